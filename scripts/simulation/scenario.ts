@@ -76,10 +76,14 @@ export interface Scenario {
   readonly taskCount: number;
   /** How often some transactions are made at nearly the same time. */
   readonly transactionBurstCount: number;
+  /** Bursts of sends and events between a few keys. If there are any, ambushes and backups add more. */
+  readonly flowBurstCount: number;
   /** How often a client falls asleep with calls under way. */
   readonly napCount: number;
   /** Calls that ask each other, once everybody is well again. */
   readonly crossingAskCount: number;
+  /** If set, the cluster begins in the last release's format, and finishes its upgrade after this time. */
+  readonly upgradeAfterMs: number | undefined;
   readonly durationMs: number;
   readonly callTimeoutMs: number;
   readonly hotShare: number;
@@ -192,8 +196,10 @@ function drawScenario(seed: number): Scenario {
     backupCount: drawBackups(seededRandom(seed, "backup count")),
     taskCount: drawTasks(seededRandom(seed, "task calls")),
     transactionBurstCount: seededRandom(seed, "transaction count")() < 0.6 ? 0 : 12,
+    flowBurstCount: drawFlowBursts(seededRandom(seed, "flow bursts")),
     napCount: drawNaps(seededRandom(seed, "naps")),
     crossingAskCount: drawCrossingAsks(seededRandom(seed, "crossing ask calls")),
+    upgradeAfterMs: drawUpgrade(seededRandom(seed, "upgrade")),
     durationMs: 48_000 + randomBelow(random, 12_000),
     callTimeoutMs: 2_000 + randomBelow(random, 12_000),
     hotShare: random() < 0.5 ? 0 : random() * 0.5,
@@ -321,6 +327,14 @@ function drawBackups(random: Random): number {
 
 function drawTasks(random: Random): number {
   return random() < 0.5 ? 0 : 8 + randomBelow(random, 8);
+}
+
+function drawFlowBursts(random: Random): number {
+  return random() < 0.5 ? 0 : 4 + randomBelow(random, 6);
+}
+
+function drawUpgrade(random: Random): number | undefined {
+  return random() < 0.8 ? undefined : random() * 40_000;
 }
 
 function drawEventWindow(random: Random): number | undefined {

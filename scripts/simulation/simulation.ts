@@ -18,6 +18,9 @@ import { Backups } from "./workload/backups.ts";
 import { bankFunctions } from "./workload/bank-functions.ts";
 import { judgeBackup } from "./judges/backup-judge.ts";
 import { Editors, editedFunctions } from "./workload/editors.ts";
+import { FlowCalls } from "./workload/flow-calls.ts";
+import { flowFunctions } from "./workload/flow-functions.ts";
+import { judgeFlow } from "./judges/flow-judge.ts";
 import { MotionCalls } from "./workload/motion-calls.ts";
 import { motionFunctions } from "./workload/motion-functions.ts";
 import { judgeMotion } from "./judges/motion-judge.ts";
@@ -34,6 +37,7 @@ import { simulatedFunctions, type Look } from "./workload/simulated-functions.ts
 import { StormWatch } from "./judges/storm-watch.ts";
 import { TaskCalls } from "./workload/task-calls.ts";
 import { TransactionCalls } from "./workload/transaction-calls.ts";
+import { armUpgrade } from "./workload/upgrade.ts";
 import { judgeTasks } from "./judges/task-judge.ts";
 import { Transcript } from "./transcript.ts";
 import { Workload, type EntityId, type SimulatedClient } from "./workload/workload.ts";
@@ -91,6 +95,7 @@ class Simulation {
   #leases: LeaseCalls | undefined;
   #motion: MotionCalls | undefined;
   #editors: Editors | undefined;
+  readonly #flow: FlowCalls;
   readonly #backups: Backups;
   readonly #transactions: TransactionCalls;
 
@@ -99,7 +104,8 @@ class Simulation {
     this.#cluster = cluster;
     this.#records = records;
     this.#lost = lost;
-    this.#backups = new Backups(cluster, scenario);
+    this.#flow = new FlowCalls(cluster, scenario);
+    this.#backups = new Backups(cluster, scenario, this.#flow);
     this.#tasks = tasks;
     this.#transactions = new TransactionCalls(cluster, scenario, this.#violations);
     this.#transcript = new Transcript(() => cluster.time.now, isReadable);
@@ -121,12 +127,17 @@ class Simulation {
         ...(scenario.motionCallCount > 0 && motionFunctions),
         ...(scenario.editCount > 0 && editedFunctions),
         ...(scenario.backupCount + scenario.transactionBurstCount > 0 && bankFunctions),
+        ...(scenario.flowBurstCount > 0 && flowFunctions),
         ...tasks.functions,
       },
       seed,
       replicas,
       partitionCount,
-      buggify: { ...scenario.buggify, losesBatch: () => lost.next() },
+      buggify: {
+        ...scenario.buggify,
+        format: scenario.upgradeAfterMs === undefined ? undefined : 9,
+        losesBatch: () => lost.next(),
+      },
       logger: (node) => recordingLogger(node, records, () => cluster.time.now),
       ...(scenario.hasDisks ? { hasDisks: true, acks: "durable" } : {}),
       verifyFrames: seed % 8 === 0,
@@ -157,6 +168,7 @@ class Simulation {
         call: (entity, count, withinMs) => {
           workload.burst(entity, count, withinMs);
           this.#transactions.burst(withinMs);
+          this.#flow.ambush();
         },
         resumed: sessions.readInside,
       });
@@ -180,12 +192,15 @@ class Simulation {
       this.#backups.start(clients);
       this.#tasks.start(this.#cluster, workload.protectedClient);
       this.#transactions.start(workload.protectedClient);
+      this.#flow.start(workload.protectedClient);
+      armUpgrade(this.#cluster, this.#scenario);
       this.#lost.begin();
       faults.start();
       observer.start();
       await time.sleep(this.#scenario.durationMs);
       workload.end();
       this.#transactions.end();
+      this.#flow.end();
       faults.stop();
       this.#lost.end();
       await this.#recover(workload, faults, observer);
@@ -244,7 +259,7 @@ class Simulation {
     await time.run({
       untilAt: time.now + successLimitMs,
       condition: () =>
-        workload.unansweredCount === 0 &&
+        workload.unansweredCount + this.#flow.unansweredCount === 0 &&
         this.#tasks.unansweredCount + this.#transactions.unansweredCount === 0 &&
         this.#relays?.unansweredCount === 0 &&
         this.#leases?.unansweredCount === 0,
@@ -278,17 +293,24 @@ class Simulation {
     judgeTasks(tasks, { ...history, isCalm }, this.#violations);
     this.#transactions.judge((name) => this.#committed(name), history);
     this.#editors?.judge(history, this.#violations);
+    await this.#judgeFlow(history);
     await this.#judgeWatchers(workload, final);
     await this.#judgeBackups(history);
     const found = this.#records.defects;
     this.#violations.check("B2", found.length === 0, () => found.join("; "));
   }
 
-  async #judgeBackups({ lossy, hasDisks }: History): Promise<void> {
+  async #judgeFlow({ lossy, hasDisks, wasDegraded, endCount }: History): Promise<void> {
+    if (this.#scenario.flowBurstCount === 0 || (lossy.length > 0 && !hasDisks)) return;
+    const setting = { wasDegraded, endCount, where: "in the end" };
+    await this.#cluster.time.settled(judgeFlow(this.#cluster.running(), setting, this.#violations));
+  }
+
+  async #judgeBackups({ lossy, hasDisks, wasDegraded }: History): Promise<void> {
     // The cluster itself may have lost money.
     if (lossy.length > 0 && !hasDisks) return;
     for (const lines of this.#backups.taken) {
-      await judgeBackup(lines, this.#scenario.seed, this.#violations);
+      await judgeBackup(lines, { seed: this.#scenario.seed, wasDegraded }, this.#violations);
     }
   }
 

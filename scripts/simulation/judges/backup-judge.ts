@@ -1,4 +1,7 @@
-/** C29: restores a backup into a new cluster, days later and key by key, and counts the money. */
+/**
+ * Restores a backup into a new cluster, days later and key by key. Then counts the money (C29), and
+ * judges the busy pairs of keys.
+ */
 import { isActive, RestorePlan } from "../../../src/cli/state/restore-plan.ts";
 import { restoreKey, type RestoreOptions } from "../../../src/features/backup/restore-key.ts";
 import type { ImageEntry } from "../../../src/features/backup/state-entry.ts";
@@ -6,8 +9,9 @@ import { entryOf } from "../../../src/gateway/admin/state-lines.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { timersWaiting, whyBusy } from "../../../src/testing/why-busy.ts";
-import { accountKeys } from "../workload/backups.ts";
-import { bankFunctions, tillsOf, tillTags } from "../workload/bank-functions.ts";
+import { accountKeys, backedUpFunctions } from "../workload/backups.ts";
+import { tillsOf, tillTags, type bankFunctions } from "../workload/bank-functions.ts";
+import { judgeFlow } from "./flow-judge.ts";
 import type { Violations } from "./invariants.ts";
 
 const laterMs = 3 * 24 * 3_600_000;
@@ -17,10 +21,10 @@ const restLimitMs = 60_000;
 
 export async function judgeBackup(
   lines: readonly string[],
-  seed: number,
+  { seed, wasDegraded }: { readonly seed: number; readonly wasDegraded: boolean },
   violations: Violations,
 ): Promise<void> {
-  const options = { functions: bankFunctions, seed, partitionCount: 2, verifyFrames: false };
+  const options = { functions: backedUpFunctions, seed, partitionCount: 2, verifyFrames: false };
   const cluster = await SimulatedCluster.create(options);
   const { time } = cluster;
   await time.sleep(laterMs);
@@ -48,6 +52,9 @@ export async function judgeBackup(
   violations.check("C29", sum === 0 && busyReason() === undefined, () => {
     return `a restored backup adds up to ${sum}, not 0; ${busyReason() ?? "it is at rest"}`;
   });
+  // A backup holds no forks, as if their processes had ended.
+  const setting = { wasDegraded, endCount: 1, where: "after a restore" };
+  await time.settled(judgeFlow(nodes, setting, violations));
   cluster.crash("anew");
 }
 

@@ -48,6 +48,8 @@ export const invariants = {
   C31: "no recorded step of a task runs again, and all attempts of a step have one idempotency key",
   C32: "while nodes only join and leave, no step of a task is repeated unless it has failed",
   C33: "a transaction takes effect once on all its keys or on none, and no copy holds a part of one",
+  C34: "between a busy pair of keys, no send or event overtakes another or takes effect twice",
+  C35: "between a busy pair of keys, every send and event either takes effect or is kept as failed",
   L1: "after the faults stop every call succeeds within 30 s",
   L2: "after the faults stop calls that ask each other are answered within 10 s",
   B1: "every queue stays within its bound",

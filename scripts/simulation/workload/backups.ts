@@ -8,8 +8,11 @@ import { seededRandom } from "../../../src/platform/seeded-random.ts";
 import type { Life, SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import type { Scenario } from "../scenario.ts";
 import { bankFunctions, ways, type Payment } from "./bank-functions.ts";
+import type { FlowCalls } from "./flow-calls.ts";
+import { flowFunctions } from "./flow-functions.ts";
 import type { SimulatedClient } from "./workload.ts";
 
+export const backedUpFunctions = { ...bankFunctions, ...flowFunctions };
 export const accountKeys = ["a", "b", "c", "d", "e"] as const;
 
 const paymentCount = 4;
@@ -21,15 +24,17 @@ interface Bank {
 }
 
 export class Backups {
-  /** Those that were read to their end: the lines of the bank. */
+  /** The lines of each backup that was read to its end. */
   readonly taken: (readonly string[])[] = [];
   readonly #cluster: SimulatedCluster;
   readonly #scenario: Scenario;
   readonly #random: Random;
+  readonly #flow: FlowCalls;
 
-  constructor(cluster: SimulatedCluster, scenario: Scenario) {
+  constructor(cluster: SimulatedCluster, scenario: Scenario, flow: FlowCalls) {
     this.#cluster = cluster;
     this.#scenario = scenario;
+    this.#flow = flow;
     this.#random = seededRandom(scenario.seed, "backups");
   }
 
@@ -52,6 +57,7 @@ export class Backups {
   async #backUp(bank: Bank): Promise<void> {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       this.#pay(bank);
+      this.#flow.burst();
       // A payment takes about four trips for each account on its route.
       await this.#pause(this.#random() * 4 * routeLength * this.#scenario.latencyMs);
       const node = this.#pick(this.#cluster.running());
@@ -70,7 +76,7 @@ export class Backups {
   /** Takes some seconds, in which faults and further payments change what is read. */
   async #read(cut: Cut, lives: ReadonlyMap<string, Life>, bank: Bank): Promise<readonly string[]> {
     const lines: string[] = [];
-    const options = { functions: Object.keys(bankFunctions), after: "", cut: cut.id };
+    const options = { functions: Object.keys(backedUpFunctions), after: "", cut: cut.id };
     for (const [partition, holder] of cut.holders.entries()) {
       if (partition === 1) this.#pay(bank);
       await this.#pause((this.#random() * 8_000) / cut.holders.length);
