@@ -35,7 +35,7 @@ export function sendBatch(
   done: (answer: BatchAnswer) => void,
 ): void {
   const { functionName, key, metadata, timeoutMs, numbers, isRetry: retry } = first;
-  if (options.registry.runsAnywhere(functionName, first.operation)) {
+  if (calls.every(({ operation }) => options.registry.runsAnywhere(functionName, operation))) {
     const address = options.addresses.of(functionName, key);
     const batch = { address, calls, metadata, settled: numbers.settled, retry, timeoutMs };
     new BatchRun(options, batch, done).start();

@@ -30,6 +30,8 @@ import { isFinal, retryDelayMs } from "./redelivery.ts";
 export interface OutboxPort extends ConfirmationPort {
   /** Whether the nodes of the cluster take several calls in one delivery. */
   mayBatch(): boolean;
+  /** Whether a call was sent without a majority, and cannot be removed until there is one again. */
+  isOfFork(sender: SendingEntity, entry: OutboxEntry): boolean;
   /** Makes one attempt to deliver calls, and calls `done` once with the outcome. */
   deliver(sender: SendingEntity, delivery: Delivery, done: (end: DeliveryEnd) => void): void;
   /** Reports that a target has permanently refused a sent call (the event `outbox.failed`). */
@@ -203,7 +205,7 @@ export class OutboxDelivery {
     lane.advance(delivery, ends.length, end.runCount);
     if (mustRetry) lane.attempt ||= 1;
     const refused = this.#confirm(sender, delivery, ends);
-    if (refused !== undefined && this.#port.mayBatch()) {
+    if (refused !== undefined && !this.#port.isOfFork(sender, refused)) {
       (sender.paused ??= new Map()).set(lane, refused);
     } else if (mustRetry) {
       this.#makeReadyAfter(lane, retryDelayMs(lane.attempt, last, this.#platform.random));

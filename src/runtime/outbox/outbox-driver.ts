@@ -92,6 +92,10 @@ export class OutboxDriver {
       { timers, random },
       {
         mayBatch: () => options.format.current >= 10,
+        isOfFork: ({ partition }, { writer }) => {
+          const replica = options.partitions.replica(partition);
+          return replica?.serving === "degraded" && replica.writer === writer;
+        },
         deliver: (sender, delivery, done) => {
           const hasBegun = options.defects.run(() => {
             this.#deliver(sender, delivery, done);
@@ -256,9 +260,10 @@ export class OutboxDriver {
   }
 
   #timeoutOf({ entries }: Delivery): number {
-    const { functionName, operation } = entries[0]!;
+    const { functionName } = entries[0]!;
+    const isInternal = entries.every(({ operation }) => isInternalName(operation));
     // A handler that only other nodes have may take as long as any; a relay of events runs none.
-    const unknownMs = isInternalName(operation) ? 0 : limits.deadlineMsMax;
+    const unknownMs = isInternal ? 0 : limits.deadlineMsMax;
     const deadlineMs = this.#options.registry.deadlineMsOf(functionName) ?? unknownMs;
     return Math.min(deliveryWaitMs + deadlineMs, this.#timeoutMsMax);
   }

@@ -38,6 +38,7 @@ interface Attempt {
 class Stage implements OutboxPort {
   readonly time: VirtualTime;
   readonly delivery: OutboxDelivery;
+  isFork = false;
   readonly attempts: Attempt[] = [];
   readonly refusals: string[] = [];
   readonly settledOnes: string[] = [];
@@ -50,6 +51,10 @@ class Stage implements OutboxPort {
   constructor(seed = 1) {
     this.time = new VirtualTime({ seed });
     this.delivery = new OutboxDelivery(this.time.node("a"), this);
+  }
+
+  isOfFork(): boolean {
+    return this.isFork;
   }
 
   mayBatch(): boolean {
@@ -152,14 +157,24 @@ test("a call without an answer is made again after a back-off, before what comes
   assert.equal(s.attempts.at(0)?.attempt, 1);
 });
 
-test("a final refusal is told, kept, and the next call goes on", async () => {
+test("a final refusal is reported, and the next call goes on once it is committed", async () => {
   const s = new Stage();
   s.update(partition, sender, [entry(1), entry(2)]);
   s.end(new LatticeError("handler_error", "no"));
-  assert.deepEqual([s.open, s.refusals], [["cart/alice main 2"], ["1 handler_error"]]);
+  assert.deepEqual([s.open, s.refusals], [[], ["1 handler_error"]]);
   await s.time.run();
   assert.deepEqual([s.confirms[0]?.ids, s.confirms[0]?.refused], [[1], 1]);
   assert.equal(s.delivery.refusedCount, 1);
+  s.update(partition, sender, [entry(2)]);
+  assert.deepEqual(s.open, ["cart/alice main 2"]);
+});
+
+test("a fork, which cannot commit a refusal, goes on at once", () => {
+  const s = new Stage();
+  s.isFork = true;
+  s.update(partition, sender, [entry(1), entry(2)]);
+  s.end(new LatticeError("handler_error", "no"));
+  assert.deepEqual(s.open, ["cart/alice main 2"]);
 });
 
 test("a confirmation that is not known to be committed is made again with what came since", async () => {

@@ -1,0 +1,51 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Lane, type Delivery } from "../../../src/runtime/outbox/lane.ts";
+import type { OutboxEntry } from "../../../src/state/envelope/outbox.ts";
+import { SendSet } from "../../../src/state/envelope/send-set.ts";
+
+/** A lane with the calls 1, 2, 3 …, of which `discarded` has left the outbox. */
+function laneOf(calls: readonly Partial<OutboxEntry>[], discarded = 0) {
+  const sender = { name: "till/1", partition: 0, pending: SendSet.empty, isDropped: false };
+  const lane = new Lane(sender, "ledger/all");
+  const send = { functionName: "ledger", key: "all", operation: "book", input: new Uint8Array() };
+  for (const [at, call] of calls.entries()) {
+    const entry = { ...send, writer: 2, number: at + 1, hybridTime: at, ...call };
+    lane.add(entry);
+    if (entry.number !== discarded) sender.pending = sender.pending.with(entry);
+  }
+  return lane;
+}
+
+const numbersOf = ({ entries }: Delivery): number[] => entries.map(({ number }) => number);
+
+function deliverAll(lane: ReturnType<typeof laneOf>, mayBatch = true): number[][] {
+  const delivery = lane.next(mayBatch);
+  if (delivery === undefined) return [];
+  lane.advance(delivery, delivery.entries.length, delivery.entries.length);
+  return [numbersOf(delivery), ...deliverAll(lane, mayBatch)];
+}
+
+test("a batch ends before another writer's call, a discarded call and a large one", () => {
+  assert.deepEqual(deliverAll(laneOf([{}, {}, { writer: 4 }])), [[1, 2], [3]]);
+  assert.deepEqual(deliverAll(laneOf([{}, {}, {}, {}], 2)), [[1], [3, 4]]);
+  assert.deepEqual(deliverAll(laneOf([{}, { input: new Uint8Array(600_000) }, {}])), [
+    [1],
+    [2],
+    [3],
+  ]);
+});
+
+test("calls travel alone until the upgrade is finished", () => {
+  assert.deepEqual(deliverAll(laneOf([{}, {}]), false), [[1], [2]]);
+});
+
+test("after a lost answer, the first call travels alone and the others stay in doubt", () => {
+  const lane = laneOf([{}, {}, {}]);
+  lane.advance(lane.next(true)!, 0, 3);
+  const retry = lane.next(true)!;
+  assert.deepEqual([numbersOf(retry), retry.isInDoubt], [[1], true]);
+  lane.advance(retry, 1, 0);
+  const rest = lane.next(true)!;
+  assert.deepEqual([numbersOf(rest), rest.isInDoubt], [[2, 3], true]);
+});
