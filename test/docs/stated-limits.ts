@@ -100,13 +100,6 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "memory in use when a key is created": `${count(fullShare * 100)} %`,
   "changes to a partition without a majority": count(partitionLimits.forkCommits),
   "total size of those changes": bytes(partitionLimits.forkBytes),
-  "background calls that began recently": count(firingsMax),
-  "background calls to one key": count(firingsMax),
-  "background calls to one function, for stuck keys": count(
-    firingsMax * capacityInWindows * shares.stuck,
-  ),
-  "background calls to one function": count(firingsMax * capacityInWindows * shares.healthy),
-  "background calls to all functions": count(firingsMax * capacityInWindows),
   "watches, per client": count(maxWatches),
   "data buffered for a connection that is not reading": bytes(limits.unreadBytesMax),
   "computations waiting for a thread": count(computeQueueMax),
@@ -115,6 +108,13 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "members in a client's routing table": count(maxTableMembers),
   "keys that `stats()` tracks individually": count(meteredKeysMax),
   "keys that `stats()` lists per function": count(topKeysMax),
+  "background calls that began recently": count(firingsMax),
+  "background calls to one key": count(firingsMax),
+  "background calls to one function, for stuck keys": count(
+    firingsMax * capacityInWindows * shares.stuck,
+  ),
+  "background calls to one function": count(firingsMax * capacityInWindows * shares.healthy),
+  "background calls to all functions": count(firingsMax * capacityInWindows),
   "a [deployed](deploy.md) bundle": bytes(limits.bundleBytesMax),
 };
 
