@@ -28,8 +28,29 @@ export const entity: MicroBench = {
         turns.run();
       });
     }
+    for (const backlog of [10, 1_000]) {
+      const name = `a send and a removal with ${backlog.toLocaleString("en-US")} calls waiting`;
+      bench.add(name, sendingTurn(backlog));
+    }
   },
 };
+
+/** Returns a turn that sends one call and removes the oldest of `backlog` waiting ones. */
+function sendingTurn(backlog: number): () => void {
+  const sender = Entity.create("till/one");
+  let hybridTime = firstHybridTime;
+  const turn = (): void => {
+    const { pending } = sender.outbox;
+    hybridTime += 1;
+    const draft = new Draft({ entity: sender, shape, writer, hybridTime });
+    draft.send({ functionName: "ledger", key: "all", operation: "add", input: noInput });
+    if (pending.count === backlog) draft.confirmSent([pending.firstOf(writer)!]);
+    sender.apply(draft.finish()!);
+    if (sender.outbox.pending.addedSince(pending).length !== 1) throw new Error("a send was lost");
+  };
+  while (sender.outbox.count < backlog) turn();
+  return turn;
+}
 
 /** Counters, and one caller that counts at random ones and has the answers of all its calls. */
 export class CounterTurns {

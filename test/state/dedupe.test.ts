@@ -162,6 +162,9 @@ test("a sender that says so is forgotten at the end of its last attempt", () => 
   const entity = Entity.create("f/k");
   record(entity, { caller: "@1:f/a", number: 1_024, received: 1_024, until: 10_000 });
   record(entity, { caller: "@1:f/b", number: 1_024, received: 1_024, until: 10_000 });
+  // This sweep schedules the next one for much later, and the notice must bring it forward.
+  entity.expireCalls(1);
+  const before = entity.clone();
   const draft = new Draft({ entity, shape: {}, writer: 2, hybridTime: 5 });
   draft.endCalls({ caller: "@1:f/a", below: 1_025, until: 70 });
   draft.endCalls({ caller: "@1:f/b", below: 1_024, until: 70 });
@@ -172,6 +175,7 @@ test("a sender that says so is forgotten at the end of its last attempt", () => 
   entity.expireCalls(71);
   assert.equal(known(entity, 1_024, "", "@1:f/a"), "new");
   assert.equal(known(entity, 1_024, "", "@1:f/b"), "hit", "that call may come again");
+  assert.equal(before.dedupe.records(71).length, 2, "a clone keeps its own records");
 });
 
 test("the table outlives a delete of the entity, and holds it until its calls are over", () => {

@@ -14,10 +14,12 @@ import type { Logger, Timers } from "../../platform/platform.ts";
 import type { NodeCaller } from "../calls/node-caller.ts";
 
 /**
- * The batch size for notices that tell a target entity which calls it can stop deduplicating. A
- * batch is sent as soon as it covers this many senders.
+ * A target is notified without delay once notices of this many senders wait for it. Waiting is
+ * cheaper, because a sender's next notice replaces its last one.
  */
-const settledMin = 256;
+const settledMin = 4_096;
+/** The most notices in one call, which bounds the size of its input and its commit. */
+const noticesPerCallMax = 256;
 /** An incomplete batch of notices is sent after one to two times this delay. */
 const patienceMs = 10_000;
 /** How many targets are notified at the same time, not counting those that have stalled. */
@@ -109,8 +111,11 @@ export class SettledSends {
       this.#waiting.delete(target);
       this.#patient.delete(target);
       if (senders === undefined) continue;
-      if (!this.#due.has(target)) this.#telling.add(target, target);
-      this.#due.set(target, new Map([...(this.#due.get(target) ?? []), ...senders]));
+      const due = this.#due.get(target);
+      if (due === undefined) {
+        this.#due.set(target, senders);
+        this.#telling.add(target, target);
+      } else for (const [caller, ended] of senders) due.set(caller, ended);
     }
     this.#telling.run();
   }
@@ -120,7 +125,10 @@ export class SettledSends {
     const ended = [...this.#due.get(target)!.values()];
     this.#due.delete(target);
     try {
-      await calls.change(target, endOperation, endInput(ended), { isProtected: false });
+      for (let at = 0; at < ended.length; at += noticesPerCallMax) {
+        const input = endInput(ended.slice(at, at + noticesPerCallMax));
+        await calls.change(target, endOperation, input, { isProtected: false });
+      }
     } catch (error) {
       logger.debug("could not tell a target which sends are over", { target, error });
     }

@@ -8,6 +8,7 @@ import {
   compareCalls,
   firstOf,
   isSettled,
+  recordOf,
   type CallName,
   type CallRecord,
   type Settled,
@@ -68,6 +69,12 @@ export class CallerRecords implements Settled {
     this.received = Math.max(this.received, record.received);
     this.settled = Math.max(this.settled, record.settled);
     this.until = Math.max(this.until, record.until);
+    if (this.#isReplacedBy(record)) {
+      // Most callers have one record. An array that was pushed to would reserve room for 17.
+      this.#records = [record];
+      this.bytes = this.#keptBytes = bytesOfCall(record);
+      return;
+    }
     const at = this.#placeOf(record);
     const known = this.#records[at];
     if (known !== undefined && compareCalls(known, record) === 0) {
@@ -92,15 +99,25 @@ export class CallerRecords implements Settled {
 
   /** Caps the expiry time at `until` for every record whose call number is less than `below`. */
   endBelow(below: number, until: number): void {
-    this.#records = this.#records.map((record) =>
-      record.number < below ? { ...record, until: Math.min(record.until, until) } : record,
-    );
-    this.until = this.#records.reduce((latest, record) => Math.max(latest, record.until), 0);
+    const records = this.#records;
+    this.until = 0;
+    for (let at = 0; at < records.length; at++) {
+      const record = records[at]!;
+      if (record.number < below && record.until > until)
+        records[at] = recordOf(record, record.hybridTime, until);
+      this.until = Math.max(this.until, records[at]!.until);
+    }
   }
 
   /** Drops the records of calls that can no longer be retried at the time `watermark`. */
   expire(watermark: number): void {
     this.#keep((record) => record.until >= watermark);
+  }
+
+  /** Whether `record` is needed, and the caller has no other record or one that is settled. */
+  #isReplacedBy(record: CallRecord): boolean {
+    if (this.count > 1 || isSettled(record, this)) return false;
+    return this.count === 0 || isSettled(this.#records[0]!, this);
   }
 
   #keep(isWanted: (record: CallRecord) => boolean): void {

@@ -136,7 +136,7 @@ export class DedupeTable {
     if (this.#callers !== undefined) {
       const records = this.#callers.get(caller);
       if (records !== undefined) this.#own(caller, records).endBelow(below, until);
-      this.#expireAt = 0;
+      this.#expireAt = Math.min(this.#expireAt, until);
     } else if (this.#caller === caller && this.#number < below) {
       this.#setUntil(Math.min(this.#until, until));
     }

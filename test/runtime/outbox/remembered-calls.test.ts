@@ -191,3 +191,21 @@ test("targets are told of many senders at once, of others after a while, and of 
   await time.run();
   assert.equal(told.length, 102);
 });
+
+test("a thousand busy senders cost their target one notice each, in calls of bounded size", async () => {
+  const time = new VirtualTime({ seed: 1 });
+  const told: Value[][] = [];
+  const change = (_entity: string, _operation: string, ended: Value): Promise<number> =>
+    Promise.resolve(told.push(ended as Value[]));
+  const timers = new Scheduler(time.timers, () => time.now);
+  const sends = new SettledSends({ calls: { change }, timers, logger: silentLogger });
+  const round = (below: number) =>
+    Array.from({ length: 1_000 }, (_, at) => ({ caller: `@1:cart/${at}`, below, until: 9 }));
+  for (const ended of [1, 2, 3].flatMap(round)) sends.note("shop/a", ended);
+  await time.run();
+  assert.deepEqual(told.flat(), endInput(round(3)));
+  assert.deepEqual(
+    told.map(({ length }) => length),
+    [256, 256, 256, 232],
+  );
+});
