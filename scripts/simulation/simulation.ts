@@ -5,7 +5,6 @@
  *   bootstrap ─▶ safety phase (calls, faults, looks) ─▶ liveness phase (heal, rest, call all) ─▶ judge
  */
 import { entityName, type EntityName } from "../../src/model/ids.ts";
-import { partitionOf } from "../../src/ring/partition.ts";
 import type { Entity } from "../../src/state/entity.ts";
 import { jitteryLink } from "../../src/testing/simulated-network.ts";
 import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
@@ -17,6 +16,7 @@ import { LostBatches } from "./faults/lost-batches.ts";
 import { Backups } from "./workload/backups.ts";
 import { bankFunctions } from "./workload/bank-functions.ts";
 import { judgeBackup } from "./judges/backup-judge.ts";
+import { committedEntity } from "./judges/committed-entity.ts";
 import { Editors, editedFunctions } from "./workload/editors.ts";
 import { FlowCalls } from "./workload/flow-calls.ts";
 import { flowFunctions } from "./workload/flow-functions.ts";
@@ -293,17 +293,17 @@ class Simulation {
     judgeTasks(tasks, { ...history, isCalm }, this.#violations);
     this.#transactions.judge((name) => this.#committed(name), history);
     this.#editors?.judge(history, this.#violations);
-    await this.#judgeFlow(history);
+    this.#judgeFlow(history);
     await this.#judgeWatchers(workload, final);
     await this.#judgeBackups(history);
     const found = this.#records.defects;
     this.#violations.check("B2", found.length === 0, () => found.join("; "));
   }
 
-  async #judgeFlow({ lossy, hasDisks, wasDegraded, endCount }: History): Promise<void> {
+  #judgeFlow({ lossy, hasDisks, wasDegraded, endCount }: History): void {
     if (this.#scenario.flowBurstCount === 0 || (lossy.length > 0 && !hasDisks)) return;
     const setting = { wasDegraded, endCount, where: "in the end" };
-    await this.#cluster.time.settled(judgeFlow(this.#cluster.running(), setting, this.#violations));
+    judgeFlow(this.#cluster.running(), setting, this.#violations);
   }
 
   async #judgeBackups({ lossy, hasDisks, wasDegraded }: History): Promise<void> {
@@ -440,14 +440,7 @@ class Simulation {
   }
 
   #committed(name: EntityName): Entity | undefined {
-    const slash = name.indexOf("/");
-    const { partitionCount } = this.#cluster;
-    const partition = partitionOf(name.slice(0, slash), name.slice(slash + 1), partitionCount);
-    for (const { parts } of this.#cluster.running()) {
-      if (!parts.partitions.isPrimary(partition)) continue;
-      return parts.partitions.replica(partition)?.committedEntity(name);
-    }
-    return undefined;
+    return committedEntity(this.#cluster.running(), name);
   }
 
   #history(workload: Workload, faults: Faults): History {

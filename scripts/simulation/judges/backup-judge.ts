@@ -54,7 +54,7 @@ export async function judgeBackup(
   });
   // A backup holds no forks, as if their processes had ended.
   const setting = { wasDegraded, endCount: 1, where: "after a restore" };
-  await time.settled(judgeFlow(nodes, setting, violations));
+  judgeFlow(nodes, setting, violations);
   cluster.crash("anew");
 }
 

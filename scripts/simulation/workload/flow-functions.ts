@@ -43,7 +43,6 @@ const producer = defineFunction({
       }
     },
   },
-  queries: { made: ({ state }) => ({ send: state.send.value, event: state.event.value }) },
 });
 
 const consumer = defineConsumer("refuse");
@@ -74,10 +73,6 @@ function defineConsumer(whenSplit: "refuse" | "serve") {
         if (draw < 0.06) throw new Error("broken");
         return draw < 0.16 ? ctx.sleep(ctx.random() * deadlineMs) : undefined;
       },
-    },
-    queries: {
-      taken: (ctx, stream: string) => ctx.state.taken.get(stream) ?? 0,
-      late: (ctx) => [...ctx.state.late.values()],
     },
   });
 }
