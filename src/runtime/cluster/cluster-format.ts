@@ -31,6 +31,7 @@ export const unlockedBy = {
   9: ["consistent backups", "tasks", "transactions", "deploys"],
   10: [
     "very large keys and partitions",
+    "delivering sends in batches",
     "keeping the rejected messages of sinks",
     "keeping more than 128 failed sends",
     "shutting out old nodes after a restore",
