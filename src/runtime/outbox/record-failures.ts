@@ -11,7 +11,7 @@ import { isDeliberate } from "../turns/deliberate-refusal.ts";
 
 export type FormatGate = Pick<ClusterFormat, "current" | "require">;
 
-/** Takes failed sends out of delivery, and counts the older ones that they push out. */
+/** Takes failed sends out of delivery, and counts the parked ones that they push out. */
 export function recordFailures(
   draft: Draft,
   failed: readonly { readonly entry: OutboxEntry; readonly error: LatticeError }[],
@@ -22,13 +22,13 @@ export function recordFailures(
     for (const { entry, error } of failed) draft.failSent(entry, error);
     return;
   }
-  const { pending, failures, parked } = draft.outbox;
+  const { pending, parked } = draft.outbox;
   const fresh = failed.filter(({ entry }) => pending.has(entry));
   const refusals = fresh.filter(({ error }) => isDeliberate(error));
   const accidents = fresh.filter(({ error }) => !isDeliberate(error));
   const evicted = parked.evictedBy(accidents.map(({ entry }) => entry));
-  const lostCount = evicted.length + failures.evictedCount(refusals.length);
-  if (accidents.length + lostCount > 0) format.require(10, "keeping failed sends");
+  const lostCount = evicted.length;
+  if (accidents.length > 0) format.require(10, "keeping failed sends");
   for (const { entry, error } of refusals) draft.failSent(entry, error);
   for (const { entry, error } of accidents) draft.parkSent(entry, error);
   draft.confirmSent(evicted);

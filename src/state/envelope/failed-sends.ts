@@ -63,15 +63,6 @@ export class FailedSends {
     return this.kept.filter((send) => isSameSend(send, id));
   }
 
-  /** The number of refused sends that are lost if `count` newer ones are added. */
-  evictedCount(count: number): number {
-    const { kept, dropped } = this;
-    const excess = kept.length + dropped.length + count - failedSendsMax;
-    if (excess <= 0) return 0;
-    const oldest = [...kept, ...dropped].sort(compareSends).slice(0, excess);
-    return excess - oldest.filter((refusal) => dropped.includes(refusal)).length;
-  }
-
   with(failed: FailedSend): FailedSends {
     return FailedSends.of([...this.kept, failed], this.dropped);
   }

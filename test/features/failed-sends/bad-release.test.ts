@@ -95,17 +95,12 @@ test("more calls than an outbox holds are redelivered in order, also after faili
   assert.equal((await overview()).refusedSendCount, 0);
 });
 
-test("refusals push out only refusals, which is a problem until it is acknowledged", async () => {
-  const { cluster, code, order, all, overview } = await open(["a", "b", "c"]);
+test("refusals push out only refusals, which is not a problem", async () => {
+  const { code, order, all, overview } = await open(["a", "b", "c"]);
   await order("throw", 5);
   await order("refuse", 130);
   assert.deepEqual(await all("redeliver"), [133]);
   assert.deepEqual(code.taken.slice(0, 6), [0, 1, 2, 3, 4, 7]);
-  const { what } = (await overview()).troubles[0]!;
-  assert.match(what, /^2 refused sends dropped/);
-  const { findings } = await cluster.settled(doctorOf(cluster.node("a"), anybody));
-  assert.equal(findings.find((finding) => finding.what === what)?.isGood, false);
-  await all("discard");
   assert.deepEqual((await overview()).troubles, []);
 });
 
@@ -114,9 +109,14 @@ test("a full sender drops its oldest calls, and keeps the rest beyond its own ex
   for (let round = 0; round < 7; round += 1) await order("throw", 10, large);
   await cluster.settled(ann.lapse());
   await cluster.sleep(600_000);
-  assert.match((await overview()).troubles[0]!.what, /^7 refused sends dropped/);
   await all("redeliver");
   assert.deepEqual(code.taken, upTo(70).slice(7));
+  const { what } = (await overview()).troubles[0]!;
+  assert.match(what, /^7 refused sends dropped/);
+  const { findings } = await cluster.settled(doctorOf(cluster.node("a"), anybody));
+  assert.equal(findings.find((finding) => finding.what === what)?.isGood, false);
+  await all("discard");
+  assert.deepEqual((await overview()).troubles, []);
 });
 
 test("a source waits rather than drop, says so, and goes on when there is room", async () => {
