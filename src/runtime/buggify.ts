@@ -47,7 +47,7 @@ export interface Buggify {
    * notified as soon as this many of its senders have finished calls.
    */
   readonly settledMin?: number | undefined;
-  /** The maximum number of event deliveries in an entity's outbox, per subscribing function. */
+  /** The most event deliveries in an outbox for one key, or before format 10 for one function. */
   readonly eventWindow?: number | undefined;
   /**
    * Fault injection: returns true to drop a batch of replication messages although the link is up.

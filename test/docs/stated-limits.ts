@@ -20,6 +20,8 @@ import { maxTableMembers } from "../../src/routing/routing-table.ts";
 import { documentBytesMax } from "../../src/state/documents/document-section.ts";
 import { failedSendsMax } from "../../src/state/envelope/failed-sends.ts";
 import { parkedBytesMax } from "../../src/state/envelope/parked-sends.ts";
+import { eventCallsMax } from "../../src/state/envelope/feed.ts";
+import { queuedRunsMax } from "../../src/features/events/queues.ts";
 import { outboxBytesMax, sendsMax } from "../../src/state/envelope/outbox.ts";
 import { scalarBytesMax } from "../../src/state/drafts/scope.ts";
 import { leasesMax, timerInputBytesMax, timersMax } from "../../src/state/envelope/timers.ts";
@@ -70,6 +72,10 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "encoded data of an event": bytes(limits.eventBytesMax),
   "events per handler run (128 bytes each, plus data)": bytes(limits.emittedBytesMax),
   "events retained per key (counted the same way)": bytes(limits.feedBytesMax),
+  "event deliveries under way from one key, shared equally by the following functions":
+    count(eventCallsMax),
+  "total size of those deliveries (a stuck key holds at least one)": bytes(outboxBytesMax / 2),
+  "deliveries queued for a function's slow keys (consecutive events count once per key)": `up to ${count(queuedRunsMax)}`,
   "`eventsKept`": count(limits.eventsKeptMax),
   "encoded data of a broadcast": bytes(limits.broadcastBytesMax),
   "broadcasts per handler run": count(limits.broadcastsPerRunMax),

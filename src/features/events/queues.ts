@@ -15,7 +15,7 @@ type Head = readonly [firstPage: number, lastPage: number, missed: number, await
 
 const runsPerPage = 16;
 /** Keeps the queues from crowding the events out of a feed, when each has very many recipients. */
-const pagesMax = 16_384;
+export const queuedRunsMax = 262_144;
 /** The estimated sizes of a page and of a run, without their names. */
 const overheadBytes = { page: 64, run: 12 };
 
@@ -36,7 +36,7 @@ export class Queues {
   }
 
   get isFull(): boolean {
-    return this.#feed.sizeOf(this.#pages) >= pagesMax;
+    return this.#feed.sizeOf(this.#pages) * runsPerPage >= queuedRunsMax;
   }
 
   /** The keys that have events in their queue, or have yet to be told that they missed some. */
