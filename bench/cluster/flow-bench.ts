@@ -1,8 +1,7 @@
 /** How fast sends, events and messages of a stream arrive on three nodes, beside plain calls. */
 import { atPlaces, type ClusterBench, type Place, type Target } from "../lib/cluster-bench.ts";
 import { closed } from "../lib/load.ts";
-
-export type FlowOperation = "call" | "send" | "event" | "random send";
+import type { FlowOperation } from "./flow.ts";
 
 /** @param keys how many keys the client calls */
 const loadOf = (operation: FlowOperation, keys: number) => closed(256, { operation, keys });

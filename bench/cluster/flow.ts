@@ -7,8 +7,9 @@ import { awaitArrivals, sumOverKeys } from "../lib/arrivals.ts";
 import { keyCount, keyOf } from "../lib/load.ts";
 import { ownFolder } from "../lib/own-folder.ts";
 import type { Caller, Subject } from "../lib/subject.ts";
-import type { FlowOperation } from "./flow-bench.ts";
 import { settled } from "./latticework.ts";
+
+export type FlowOperation = "call" | "send" | "event" | "random send";
 
 const pollMs = 50;
 const hotKey = "all";

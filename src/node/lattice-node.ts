@@ -8,7 +8,7 @@ import {
   discardOperation,
   redeliverOperation,
 } from "../features/failed-sends/failed-send-operations.ts";
-import { intervene } from "../runtime/interventions.ts";
+import { intervene } from "../runtime/calls/interventions.ts";
 import type { Latency } from "../runtime/metering/latencies.ts";
 import type { Registry, FunctionSummary } from "../runtime/registry/registry.ts";
 import { assert } from "../model/assert.ts";

@@ -1,7 +1,7 @@
 /** Counts, lists, redelivers and discards permanently refused sends. */
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
-import { intervention } from "../../runtime/interventions.ts";
+import { intervention } from "../../runtime/calls/interventions.ts";
 import { FailedSendIndex } from "./failed-send-index.ts";
 import {
   discard,

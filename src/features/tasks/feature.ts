@@ -4,7 +4,7 @@
  */
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Goal, Hooks } from "../../runtime/hooks.ts";
-import { intervention } from "../../runtime/interventions.ts";
+import { intervention } from "../../runtime/calls/interventions.ts";
 import { answering } from "../../runtime/operations.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { TaskRecords } from "../../state/envelope/task-records.ts";

@@ -33,7 +33,7 @@ import type { LatticeNode } from "../../node/lattice-node.ts";
 import { reportOf } from "../../node/reports/reports.ts";
 import type { NodeStats } from "../../node/stats.ts";
 import { finishUpgrade } from "../../runtime/cluster/finish-upgrade.ts";
-import { intervene } from "../../runtime/interventions.ts";
+import { intervene } from "../../runtime/calls/interventions.ts";
 import type { HttpAnswer } from "../../transport/http.ts";
 import type { AdmittedRequest } from "../authorization.ts";
 import { streamHeaders } from "../event-stream.ts";

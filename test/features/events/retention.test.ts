@@ -24,7 +24,10 @@ const chat = defineFunction({
 /** Starts a cluster, and runs a task to its end. */
 async function answered(ids: readonly string[], format: 9 | 10 = 10): Promise<SimulatedCluster> {
   const options = { functions: { chat }, seed: 1, partitionCount: 1, hasDisks: true };
-  const cluster = await SimulatedCluster.create({ ...options, buggify: { format } });
+  const cluster = await SimulatedCluster.create({
+    ...options,
+    buggify: format === 9 ? { format } : {},
+  });
   const { time } = cluster;
   for (const id of ids) cluster.start(id, { join: id === "a" ? [] : ["a"] });
   await time.sleep(20_000);

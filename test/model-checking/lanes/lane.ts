@@ -53,7 +53,7 @@ const steps: Readonly<Record<string, Step>> = {
   send(world, broken, primary, size) {
     const known = world.primaries[primary];
     if (known === undefined || known.length + size > world.callCount) return false;
-    if (known.includes("refused", world.removed.length) && !broken.outrunsRefusal) return false;
+    if (known.includes("refused", world.removed.length) && !broken["outrunsRefusal"]) return false;
     world.batches.push({ primary, from: known.length, size, turns: [], isAnswered: false });
     return true;
   },
@@ -65,7 +65,7 @@ const steps: Readonly<Record<string, Step>> = {
     if (batch === undefined || batch.isAnswered) return false;
     batch.isAnswered = true;
     for (const [index, { end, isHeld }] of batch.turns.entries()) {
-      if (end === "unfinished" || !(isHeld || broken.answersEarly)) break;
+      if (end === "unfinished" || !(isHeld || broken["answersEarly"])) break;
       primaries[batch.primary]![batch.from + index] ??= end;
     }
     return true;
@@ -112,8 +112,8 @@ function mayGoOn({ turns, size, isAnswered }: Batch, term: number, broken: Switc
   if (isAnswered || turns.length === size) return false;
   const last = turns.at(-1);
   if (last === undefined) return true;
-  if (last.end === "unfinished" && !broken.passesUnfinished) return false;
-  return last.term === term || broken.spansTerms === true;
+  if (last.end === "unfinished" && !broken["passesUnfinished"]) return false;
+  return last.term === term || broken["spansTerms"] === true;
 }
 
 function runOnce({ log }: World, broken: Switches, { from, turns }: Batch, end: End): End {
@@ -121,9 +121,11 @@ function runOnce({ log }: World, broken: Switches, { from, turns }: Batch, end: 
   if (log.some(({ received }) => call < received)) return "ok";
   const known = log.find((record) => record.call === call);
   if (known !== undefined) return known.end;
-  const refusedAt = broken.forgetsRefusal ? -1 : turns.findIndex((turn) => turn.end === "refused");
+  const refusedAt = broken["forgetsRefusal"]
+    ? -1
+    : turns.findIndex((turn) => turn.end === "refused");
   const received = refusedAt < 0 ? call : from + refusedAt;
-  if (end === "ok" || !broken.recordsNoRefusal) log.push({ call, end, received });
+  if (end === "ok" || !broken["recordsNoRefusal"]) log.push({ call, end, received });
   return end;
 }
 

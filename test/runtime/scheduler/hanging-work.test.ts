@@ -11,7 +11,7 @@ import { cancelTimerOperation } from "../../../src/features/timers/cancel-timer.
 import { overviewOf } from "../../../src/gateway/views/overview.ts";
 import { pendingWorkOf } from "../../../src/node/reports/pending-work.ts";
 import { anybody } from "../../../src/runtime/clients/access.ts";
-import { intervene } from "../../../src/runtime/interventions.ts";
+import { intervene } from "../../../src/runtime/calls/interventions.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 
 /** Starts a node on which the work of every key but `healthy` hangs. */
@@ -85,7 +85,7 @@ for (const [name, kind, advice, operation] of [
     await cluster.sleep(100_000);
     const { troubles } = await cluster.settled(overviewOf(node, anybody));
     const trouble = troubles.find(({ what }) => what.includes("missed its deadline"))!;
-    assert.match(trouble.advice, advice);
+    assert.match(trouble.advice!, advice);
     const [, holder = "", , named] = trouble.command!;
     const { sends, timers, tasks = [] } = pendingWorkOf(node.parts, holder);
     const id = named ?? [...sends, ...timers, ...tasks][0]!.id;

@@ -2,11 +2,11 @@
  * Operations with which an operator ends a key's stuck work. Such an operation goes to the front
  * of the key's queue, and waits long enough for a hanging handler to miss its deadline.
  */
-import { splitEntityName, type EntityName } from "../model/ids.ts";
-import { limits } from "../model/limits.ts";
-import type { NodeCaller } from "./calls/node-caller.ts";
-import type { TurnOperation } from "./operations.ts";
-import type { Registry } from "./registry/registry.ts";
+import { splitEntityName, type EntityName } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
+import type { NodeCaller } from "./node-caller.ts";
+import type { TurnOperation } from "../operations.ts";
+import type { Registry } from "../registry/registry.ts";
 
 /** How long an intervention waits, in addition to the time that one handler may run. */
 const patienceMs = 10_000;
