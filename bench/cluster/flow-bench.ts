@@ -6,7 +6,8 @@ import type { FlowOperation } from "./flow.ts";
 /** @param keys how many keys the client calls */
 const loadOf = (operation: FlowOperation, keys: number) => closed(256, { operation, keys });
 const call = loadOf("call", 1);
-const send = loadOf("send", 1);
+/** Callers pause for a second when an outbox is full, so a measurement must span several pauses. */
+const send = { ...loadOf("send", 1), timeFactor: 3 };
 
 const oneKey: Place = ["flow", call];
 const plain: Place = ["latticework-replicated", closed(256)];

@@ -31,6 +31,8 @@ export interface ClosedLoad {
    * understate a system whose calls take a good part of that window.
    */
   readonly countsEveryCall?: true;
+  /** Each measurement lasts so many times as long as usual. @default 1 */
+  readonly timeFactor?: number;
   /** Also measures what the servers keep of every call in memory, so long after the last. */
   readonly weighedAfterMs?: number;
 }

@@ -131,12 +131,13 @@ export async function warmUp(fleet: Fleet, measureMs: number, load = warmUpLoad)
 }
 
 async function measureOnce(fleet: Fleet, load: Load, timing: Timing): Promise<Measurement> {
-  const { ageMs, kills = false } = load.type === "closed" ? load : {};
+  const { ageMs, kills = false, timeFactor = 1 } = load.type === "closed" ? load : {};
   if (needsNewServers(load)) await fleet.renewServers();
   if (kills) return fleet.runWithKill(load, killTiming);
   if (ageMs === undefined) {
     await fleet.prepare(load);
-    return fleet.run(load, timing);
+    const { warmUpMs, measureMs } = timing;
+    return fleet.run(load, { warmUpMs: warmUpMs * timeFactor, measureMs: measureMs * timeFactor });
   }
   const warmUpMs = Math.max(0, ageMs - fleet.ageMs);
   return fleet.run(load, { warmUpMs, measureMs: agedMeasureMs });

@@ -84,11 +84,12 @@ test("a measurement that fails is named, and the others are still made", () => {
       file,
       `import { defineFunction } from "latticework";
       export const door = defineFunction({
-        handlers: { open: () => 1, jam() { throw new Error("jammed"); }, shut: () => 0 },
+        handlers: { knock: () => 1, jam() { throw new Error("jammed"); }, shut: () => 0 },
       });`,
     );
-    const { status, stdout } = bench("--functions", file, ...smallest, "--ms", "20");
+    const { status, stdout, stderr } = bench("--functions", file, ...smallest, "--ms", "20");
     assert.equal(status, 1);
+    assert.match(stderr, /failed at door.jam/);
     assert.match(stdout, /INVALID: own-functions failed at door.jam, c = 1 /);
     assert.match(stdout, /own-functions +door.shut, c = 64/);
     assert.doesNotMatch(stdout, /own-functions +door.jam/);
