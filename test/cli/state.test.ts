@@ -16,6 +16,7 @@ import type { LatticeNode } from "../../src/node/lattice-node.ts";
 import { whyBusy } from "../../src/testing/why-busy.ts";
 import { Shell } from "../support/shell.ts";
 import { functions as kept } from "./backups/functions.ts";
+import { functions as inOrder } from "./backups/in-order.ts";
 import { functions as underWay } from "./backups/under-way.ts";
 import { CliProcess, program, runCli, type Ended } from "./cli-process.ts";
 
@@ -359,6 +360,25 @@ test("backups of every released format can be restored", async (t) => {
     const expected = await readFile(path.join(backups, format, "exported.ndjson"), "utf8");
     assert.deepEqual(lasting((await run(target, "export")).stdout), lasting(expected));
     assert.equal(target.failedSends({}).length, format === "format-1" ? 0 : 1);
+  }
+});
+
+test("sends and events under way in a backup of 0.2.0 arrive once, in order, and before later ones", async (t) => {
+  const target = await start([], inOrder);
+  t.after(() => target.stop());
+  await resultOf(target, "restore", path.join(import.meta.dirname, "backups/busy-pairs"));
+  for (const key of ["a", "b", "c"]) {
+    const writer = target.get<typeof inOrder.writer>("writer", key);
+    await writer.write(5);
+    await until("all is delivered", patienceMs, () => whyBusy([target]) === undefined);
+    const written = Array.from({ length: await writer.count() }, (_, at) => at + 1);
+    const taken = written.filter((number) => number % 3 !== 0);
+    assert.equal(written.length, 35);
+    for (const way of ["sends", "events"]) {
+      const reader = target.get<typeof inOrder.reader>("reader", `${key} ${way}`);
+      assert.deepEqual(await reader.log(), taken);
+    }
+    assert.equal(target.failedSends({ key }).length, 2 * (written.length - taken.length));
   }
 });
 
