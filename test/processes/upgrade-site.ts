@@ -33,6 +33,8 @@ export interface SiteOptions {
   readonly hasDisks: boolean;
   /** Leave it out for the older release, which always has 1,024. */
   readonly partitionCount?: number;
+  /** Matches the problems that a test causes on purpose. The cluster counts as whole despite them. */
+  readonly expectedTrouble?: RegExp;
 }
 
 let packages: Promise<Packages> | undefined;
@@ -149,14 +151,15 @@ export class Site {
 
   /** Waits until a node finds that every running node has a copy of everything, as `status` would. */
   async whole(at: number): Promise<Overview> {
-    const { partitionCount = 1_024 } = this.#options;
+    const { partitionCount = 1_024, expectedTrouble } = this.#options;
     const url = `${this.#address(at).replace("ws", "http")}/admin/overview`;
     let view: Overview | undefined;
     await this.until(`n${at} finds the cluster whole`, async () => {
       const answer = await fetch(url).catch(() => undefined);
       view = answer?.ok === true ? ((await answer.json()) as Overview) : undefined;
       const full = view?.nodes.filter(({ holds }) => holds === partitionCount);
-      return view?.healthy === true && full?.length === this.#nodes.size;
+      const isWell = view?.troubles.every(({ what }) => expectedTrouble?.test(what) === true);
+      return isWell === true && full?.length === this.#nodes.size;
     });
     return view!;
   }

@@ -56,6 +56,48 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     await check();
   });
 
+  test("sends and events that old nodes had under way arrive once and in order", async (t) => {
+    const expectedTrouble = /missed (its )?deadline/;
+    const site = await Site.open(t, { hasDisks: true, partitionCount, expectedTrouble });
+    await site.add("old", 0, 1, 2);
+    await site.deploy("old", 0, "first");
+    const client = await site.connect("new");
+    const some = ["a", "b", "c", "d", "e", "f"];
+    const consumers = some.flatMap((key) => [`${key} sends`, `${key} events`]);
+    const make = (count: number) =>
+      Promise.all(some.map((key) => client.get("producer", key).make(count)));
+    const allow = (count: number) =>
+      client.get("producer", "gate").allow({ keys: consumers, count });
+    const logOf = (key: string) => client.get("consumer", key).log();
+    // A read that misses the short deadline is repeated by the next poll.
+    const logs = () => Promise.all(consumers.map((key) => logOf(key).catch((): number[] => [])));
+    const steps = [
+      () => site.replace("new", 0),
+      () => site.stop(1, "SIGKILL").then(() => site.add("new", 1)),
+      () => site.stop(0, "SIGKILL").then(() => site.add("old", 0)),
+      () => site.replace("new", 2, 0),
+      () => finish(site, 9),
+    ];
+
+    // Each step lets 30 through, so the old nodes' backlog outlasts the upgrade.
+    await make(200);
+    for (const [index, step] of steps.entries()) {
+      await allow(30);
+      await site.until("calls are flowing", async () =>
+        (await logs()).some(({ length }) => length > index * 30),
+      );
+      await step();
+      await make(10);
+    }
+    await allow(100);
+    let final: (readonly number[])[] = [];
+    await site.until("the last calls have arrived", async () => {
+      final = await logs();
+      return final.every((log) => log.includes(249));
+    });
+    for (const log of final) assert.deepEqual(log, [...Array(250).keys()]);
+  });
+
   test("an empty new node at a member's address ends no old node, and may be the first to use format 9", async (t) => {
     const site = await Site.open(t, { hasDisks: false, partitionCount });
     await site.add("old", 0, 1);

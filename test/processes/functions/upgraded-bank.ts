@@ -1,5 +1,6 @@
-/** What the upgrade tests deploy: the start file's functions, and a bank that needs format 9. */
+/** What the upgrade tests deploy: the start file's functions, a queue, and a bank that needs format 9. */
 import { crdt, defineFunction, type TaskEnd } from "latticework";
+import { consumer, producer } from "./upgraded-queue.ts";
 import { functions } from "./upgraded.ts";
 
 /** @param edition tells one deploy from another */
@@ -31,7 +32,7 @@ export function functionsOf(edition: string) {
       edition: () => edition,
     },
   });
-  return { ...functions, account };
+  return { ...functions, account, producer, consumer };
 }
 
 export type Functions = ReturnType<typeof functionsOf>;
