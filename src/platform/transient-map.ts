@@ -87,7 +87,10 @@ export class TransientMap<K extends string | number, V> {
   }
 }
 
-/** Hashes a key. A number is its own hash, so consecutive numbers do not collide. */
+/**
+ * Hashes a key. Consecutive numbers do not collide, and leave gaps between them: a removal scans
+ * the entries up to the next gap.
+ */
 function hashOf(key: string | number): number {
-  return typeof key === "number" ? key : hashText(key);
+  return typeof key === "number" ? Math.imul(key, 3) : hashText(key);
 }
