@@ -67,6 +67,19 @@ export type Gap = readonly [
   data: Value,
 ];
 
+/**
+ * A call from a source to itself, for an event whose recipients could not be computed (format 10).
+ * It tries again, and otherwise fails like any send, so the event is kept for redelivery.
+ */
+export const rerouteOperation = "(reroute)";
+export type Reroute = readonly [
+  follower: string,
+  handler: string,
+  subscription: number,
+  type: string,
+  data: Uint8Array,
+];
+
 /** The names of the tables that an event feed stores. */
 export const tables = {
   /**

@@ -32,6 +32,7 @@ import {
 } from "./messages.ts";
 import { Queues } from "./queues.ts";
 import { gapOf, readEvents } from "./read.ts";
+import { reroute } from "./routes.ts";
 
 /** A relay refuses further events while more than this many bytes wait at its cursor. */
 const relayBytesMax = limits.feedBytesMax / 32;
@@ -57,6 +58,7 @@ export function eventOperations(services: TurnServices): Record<string, Internal
     [messages.vacantOperation]: step(vacant),
     [messages.relayOperation]: step(relay),
     [messages.missedOperation]: step(answerMissed),
+    [messages.rerouteOperation]: step(reroute),
     [messages.gapOperation]: step(passGap),
     [eventsOperation]: {
       ...draftOperation(registry, read, { isQuery: true }),

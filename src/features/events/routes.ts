@@ -6,12 +6,14 @@ import type { Feed, StoredEvent } from "../../state/envelope/feed.ts";
 import type { SendRequest } from "../../state/envelope/send.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import { logThrown } from "../../runtime/turns/turn-failures.ts";
-import type { TurnServices } from "../../runtime/turns/turn-services.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import type { Draft } from "../../state/draft.ts";
 import * as messages from "./messages.ts";
 import { followersOf } from "./declared.ts";
-import { relayFunction, tables, type Heard, type Relayed } from "./messages.ts";
+import { relayFunction, tables, type Heard, type Relayed, type Reroute } from "./messages.ts";
+import type { EventServices } from "./services.ts";
 
-export type RouteServices = Pick<TurnServices, "registry" | "values" | "platform">;
+type RouteServices = Pick<EventServices, "registry" | "values" | "platform" | "format">;
 
 export interface Route {
   /** The name of the function that receives the events. */
@@ -48,18 +50,35 @@ function sourceRoute(
 ): Route {
   const { userCode } = services.registry;
   const site = { entity: source.name, operation: `[route to ${follower}]` } as const;
+  const addKeys = (all: Map<string, Recipient>, of: Subscription, event: StoredEvent): void => {
+    const { handler: via } = of;
+    try {
+      for (const key of keysOf(of, event.data, source.key, services))
+        all.set(`${via} ${key}`, { target: entityName(follower, key), via });
+    } catch (error) {
+      if (services.format.current >= 10 && event.type !== gapEvent) {
+        services.format.require(10, "keeping an event without recipients");
+        const again = `${messages.rerouteOperation} ${via} ${alike(subscriptions, event.type, via).indexOf(of)}`;
+        all.set(again, { target: source.name, via: again });
+      } else {
+        const what = `${source.name}: no key was found for ${event.type}, so ${via} misses it`;
+        logThrown(services.platform.logger, what, error);
+      }
+    }
+  };
   return {
     follower,
     isQuarantined: userCode.refusal(site) !== undefined,
     hearsGaps: subscriptions.some(({ event }) => event.name === gapEvent),
-    recipients(feed, { type, data }) {
+    recipients(feed, event) {
       const all = new Map<string, Recipient>();
-      for (const subscription of subscriptions.filter(({ event }) => event.name === type)) {
+      for (const subscription of subscriptions) {
+        if (subscription.event.name !== event.type) continue;
         const { handler: via, recipients } = subscription;
-        const keys = userCode.watch(site, () => keysOf(subscription, data, source, services));
-        for (const key of keys)
-          all.set(`${via} ${key}`, { target: entityName(follower, key), via });
-        if (recipients !== undefined) continue;
+        if (recipients !== undefined) {
+          userCode.watch(site, () => addKeys(all, subscription, event));
+          continue;
+        }
         for (const key of feed.keys(tables.relays(follower))) {
           all.set(`${via}/${key}`, { target: entityName(relayFunction, key), via });
         }
@@ -67,6 +86,11 @@ function sourceRoute(
       return all;
     },
     call({ target, via }, event, number) {
+      if (via.startsWith(messages.rerouteOperation)) {
+        const [, handler = "", index] = via.split(" ");
+        const input: Reroute = [follower, handler, Number(index), event.type, event.data];
+        return callOf(target, messages.rerouteOperation, services.values.encode(input), event);
+      }
       const direct = callOf(target, messages.onPrefix + via, event.data, event);
       if (direct.functionName !== relayFunction) return direct;
       const input = services.values.encode([
@@ -84,7 +108,7 @@ function callOf(
   target: EntityName,
   operation: string,
   input: Uint8Array,
-  { principal, trace }: StoredEvent,
+  { principal, trace }: Pick<StoredEvent, "principal" | "trace">,
 ): SendRequest {
   const { functionName, key } = splitEntityName(target);
   return {
@@ -97,26 +121,34 @@ function callOf(
   };
 }
 
-/**
- * Returns the keys that a subscription routes an event to. If the follower's code throws, the error
- * is logged and the source is unaffected.
- */
+/** Returns the keys that a subscription routes an event to. Throws what the follower's code throws. */
 function keysOf(
-  { event, handler, recipients }: Subscription,
+  { recipients }: Subscription,
   data: Uint8Array,
-  source: EntityAddress,
-  { values, platform }: RouteServices,
+  sourceKey: string,
+  { values }: Pick<RouteServices, "values">,
 ): readonly string[] {
-  if (recipients === undefined) return [];
-  try {
-    const value = data.length === 0 ? undefined : values.decode(data);
-    const keys = [recipients(value as never, source.key) ?? []].flat();
-    for (const key of keys) checkKey(key);
-    return keys;
-  } catch (error) {
-    const what = `${source.name}: no key was found for ${event.name}, so ${handler} misses it`;
-    logThrown(platform.logger, what, error);
-    return [];
+  const value = data.length === 0 ? undefined : values.decode(data);
+  const found = recipients?.(value as never, sourceKey) ?? [];
+  const keys = (Array.isArray(found) ? found : [found]) as readonly string[];
+  for (const key of keys) checkKey(key);
+  return keys;
+}
+
+/** The subscriptions by which a function passes one type of event to one handler. */
+function alike(all: readonly Subscription[], type: string, handler: string): Subscription[] {
+  return all.filter((one) => one.event.name === type && one.handler === handler);
+}
+
+/** Sends an event to the recipients that today's code names (`rerouteOperation`). */
+export function reroute(draft: Draft, turn: Turn, services: Omit<RouteServices, "format">): void {
+  const { address, input, metadata } = turn.request;
+  const [follower, handler, index, type, data] = services.values.decode(input) as Reroute;
+  const subscriptions = followersOf(services.registry, address.functionName).get(follower) ?? [];
+  const subscription = alike(subscriptions, type, handler)[index];
+  if (subscription === undefined) throw new Error(`${follower}.${handler} does not follow ${type}`);
+  for (const key of new Set(keysOf(subscription, data, address.key, services))) {
+    draft.send(callOf(entityName(follower, key), messages.onPrefix + handler, data, metadata));
   }
 }
 

@@ -32,6 +32,7 @@ export const unlockedBy = {
   10: [
     "very large keys and partitions",
     "delivering sends in batches",
+    "events that pass a stuck follower",
     "keeping the rejected messages of sinks",
     "keeping more than 128 failed sends",
     "shutting out old nodes after a restore",

@@ -372,7 +372,8 @@ export class Feed {
 
 /** Whether a call delivers an event to a follower or a relay (`features/events/messages.ts`). */
 export function carriesEvent({ operation }: SendRequest): boolean {
-  return operation.startsWith("(on)") || operation.startsWith("(heard)") || operation === "(relay)";
+  if (operation.startsWith("(on)") || operation.startsWith("(heard)")) return true;
+  return operation === "(relay)" || operation === "(reroute)";
 }
 
 export function eventBytes({ data }: StoredEvent): number {

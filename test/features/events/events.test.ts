@@ -246,7 +246,7 @@ describe("on", () => {
     const failed = cluster.node("node-1").failedSends();
     assert.deepEqual(
       failed.map(({ operation }) => operation),
-      ["(on)hear"],
+      ["(reroute)", "(on)hear"],
     );
   });
 

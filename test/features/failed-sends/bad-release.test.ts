@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineSource } from "../../../src/connectors/source.ts";
+import { event, on } from "../../../src/definition/events.ts";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { resolveAll } from "../../../src/gateway/admin/resolve-all.ts";
@@ -17,7 +18,18 @@ const large = "x".repeat(512 * 1024);
 
 async function open(nodes: string[], buggify: { format?: 9 } = {}) {
   const code = { mode: "throw", taken: [] as number[] };
+  const till = defineFunction({
+    state: {},
+    events: { sold: event<[number, string]>() },
+    handlers: {
+      ring(ctx, count: number) {
+        for (const item of upTo(count)) ctx.emit("sold", [item, ""]);
+      },
+    },
+  });
+  const route = (): string => (code.mode === "misroute" ? (42 as never) : "main");
   const shop = defineFunction({
+    follows: [on(till.events.sold, route, "sell")],
     state: { sold: crdt.counter() },
     handlers: {
       async sell(ctx, [item]: [number, string]) {
@@ -56,7 +68,11 @@ async function open(nodes: string[], buggify: { format?: 9 } = {}) {
     route: (item: number) => ({ key: "main", input: [item, large] as [number, string] }),
   });
   const cluster = new VirtualCluster();
-  await cluster.form(nodes, { functions: { shop, cart, orders }, partitionCount: 16, buggify });
+  await cluster.form(nodes, {
+    functions: { shop, cart, orders, till },
+    partitionCount: 16,
+    buggify,
+  });
   const node = cluster.node("a");
   const ann = node.get<typeof cart>("cart", "ann");
   const lastStep = async (action: "redeliver" | "discard") => {
@@ -68,6 +84,7 @@ async function open(nodes: string[], buggify: { format?: 9 } = {}) {
     cluster,
     code,
     ann,
+    till: node.get<typeof till>("till", "1"),
     source: node.get<typeof orders>("orders", "0"),
     overview: () => cluster.settled(overviewOf(node, anybody)),
     order: async (mode: string, count: number, note = "") => {
@@ -94,6 +111,17 @@ test("more calls than an outbox holds are redelivered in order, also after faili
   assert.deepEqual(code.taken, upTo(1_200));
   assert.equal((await overview()).refusedSendCount, 0);
 });
+
+for (const mode of ["throw", "misroute"]) {
+  test(`events are kept while the code is made to ${mode}, and redelivered in order`, async () => {
+    const { cluster, code, till, all } = await open(["a", "b", "c"]);
+    code.mode = mode;
+    await cluster.settled(till.ring(1_500));
+    await cluster.sleep(10_000);
+    assert.deepEqual(await all("redeliver"), [1_500]);
+    assert.deepEqual(code.taken, upTo(1_500));
+  });
+}
 
 test("refusals push out only refusals, which is not a problem", async () => {
   const { code, order, all, overview } = await open(["a", "b", "c"]);
