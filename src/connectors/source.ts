@@ -322,6 +322,8 @@ async function readBatch(
     ctx.state.batchSize.set(Math.ceil(ctx.state.batchSize.value / 4));
     return stall(ctx, afterFailure);
   }
+  // A read can outlast a deploy or rollback. The code that runs now reads the batch again.
+  if (portOf(ctx).isOutdated()) return { nextInMs: 0 };
   if ("lost" in batch) {
     stop(ctx, batch);
     return undefined;

@@ -41,6 +41,8 @@ export interface ConnectorPort {
    * @throws LatticeError for a key or input that cannot be sent
    */
   send(target: AnyFunction, key: string, handler: string, input: Value | undefined): boolean;
+  /** Whether a deploy or rollback has replaced the code of the running handler. */
+  isOutdated(): boolean;
   /** Refuses the call with `overloaded`, so that its sender retries it later. */
   overloaded(why: string): never;
   /**

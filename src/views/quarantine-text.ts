@@ -46,12 +46,19 @@ function quarantineRemark(call: QuarantinedCallView): Remark {
 function overrunRemark(overrun: OverrunView): Remark {
   const { kind, deadlineMs, missCount } = overrun;
   const missed = `has missed its deadline of ${deadlineMs} ms ${counted(missCount, "time")} in a row`;
+  const lingering = `${lastMissText(overrun)}once dropped, it stays listed for a while`;
   const [wayOut, command] = wayOutOf(overrun);
   return {
-    what: `the ${kind === "task" ? "task's call" : kind} ${callText(overrun)} ${missed}, and is retried until it succeeds`,
+    what: `the ${kind === "task" ? "task's call" : kind} ${callText(overrun)} ${missed}, and is retried until it succeeds or is dropped (${lingering})`,
     advice: `make the handler faster or raise its deadlineMs; ${wayOut}, run`,
     command,
   };
+}
+
+function lastMissText({ sinceMissMs }: OverrunView): string {
+  return sinceMissMs === undefined
+    ? ""
+    : `it last missed ${Math.round(sinceMissMs / 1_000)} s ago; `;
 }
 
 const removals = {

@@ -341,6 +341,8 @@ export interface OverrunView {
   readonly sender?: string | undefined;
   /** The number of consecutive missed deadlines. */
   readonly missCount: number;
+  /** The time since the last missed deadline. Older nodes do not report it. */
+  readonly sinceMissMs?: number | undefined;
   readonly deadlineMs: number;
 }
 
@@ -410,6 +412,8 @@ export interface PendingWork {
   readonly timerCount: number;
   /** The key's next timers, at most 100. */
   readonly timers: readonly TimerView[];
+  /** The number of events that have yet to become sends to a follower. Absent if there are none. */
+  readonly waitingEventCount?: number;
   readonly sendCount: number;
   /** The key's oldest unanswered sends, at most 100. */
   readonly sends: readonly SendView[];

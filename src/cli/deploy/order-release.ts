@@ -52,7 +52,14 @@ export async function orderRelease(
   terminal.progress(
     page === "deploy" ? "trying it on one node, then on all …" : "waiting for all nodes …",
   );
-  const deployed = await send(operator).catch(async (error: unknown) => {
+  const interrupted = (): void => {
+    terminal.comment(
+      `Ctrl-C does not stop a ${page} that has reached the cluster: check latticework status before you go on`,
+    );
+    process.exit(130);
+  };
+  process.once("SIGINT", interrupted);
+  const outcome = send(operator).catch(async (error: unknown) => {
     const isOpen = error instanceof LatticeError && (error.retryable || isUnknown(error));
     if (!isOpen) throw error;
     // Do not simply retry: code that has crashed one node would crash them all.
@@ -61,6 +68,7 @@ export async function orderRelease(
     const what = `the ${page} was interrupted, and no node that answers has it`;
     throw new LatticeError("unavailable", `${what}: check latticework status; ${error.message}`);
   });
+  const deployed = await outcome.finally(() => process.off("SIGINT", interrupted));
   const { release, nodes, behind } = deployed;
   terminal.result(deployed, () => `${titleOf(release)} runs on ${counted(nodes.length, "node")}`);
   for (const { node, problem } of behind) {

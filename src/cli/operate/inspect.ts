@@ -9,6 +9,7 @@ import {
   taskRow,
   timerRow,
 } from "../../views/failure-rows.ts";
+import { counted } from "../../views/wording.ts";
 import { givenNode } from "../given-node.ts";
 import { tablesOf } from "../table.ts";
 import { targetOf } from "../target.ts";
@@ -42,6 +43,9 @@ export const run: RunVerb = async (invocation, terminal) => {
   const sections = lists.map(([noun, count, rows]) =>
     `${listTitle(noun, count, rows.length)}\n${tablesOf(rows)}`.trimEnd(),
   );
+  if (work.waitingEventCount !== undefined) {
+    sections.push(`${counted(work.waitingEventCount, "event")} waiting behind the pending sends`);
+  }
   terminal.result(view, () => [expiryText(work, timeText), ...sections].join("\n\n"));
   for (const note of hiddenNotes(lists.flatMap(([, , rows]) => rows))) terminal.comment(note);
   const next = refused[0] ? ["redeliver", name, refused[0].id] : ["state", "get", name];

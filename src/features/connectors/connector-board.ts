@@ -8,11 +8,15 @@ import {
   type ConnectorNews,
 } from "../../definition/connector.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
+import type { Clock } from "../../platform/platform.ts";
 import type { Registry } from "../../runtime/registry/registry.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 
 /** The kinds of problem that a connector can have, most urgent first. */
-export const problemKinds = ["stopped", "retrying", "setAside"] as const;
+export const problemKinds = ["stopped", "retrying", "setAside", "skipped"] as const;
+
+/** How long the messages that a source has skipped count as a problem, after the last of them. */
+const skipsShownMs = 15 * 60_000;
 
 /** The number of keys that have one kind of problem, with one of them as an example. */
 export interface ConnectorProblem {
@@ -47,8 +51,17 @@ export interface ConnectorFigures {
   readonly dropped: number;
 }
 
+/** The messages that one key has recently rejected. */
+interface Skips {
+  readonly count: number;
+  readonly firstId: string;
+  readonly lastId: string;
+  readonly staleAt: number;
+}
+
 type Standing = Pick<ConnectorNews, "state" | "lag" | "problem" | "remedy"> & {
   readonly address: EntityAddress;
+  readonly skips: Skips | undefined;
 };
 type Counters = { -readonly [N in "passed" | "rejected" | "lastRejection"]: ConnectorFigures[N] };
 
@@ -57,10 +70,12 @@ const noCounts: Readonly<Counters> = { passed: 0, rejected: 0, lastRejection: ""
 export class ConnectorBoard {
   readonly #registry: Registry;
   readonly #missedBy: ReadonlyMap<string, number>;
+  readonly #clock: Clock;
   readonly #standings = new Map<PartitionId, Map<EntityName, Standing>>();
   readonly #counters = new Map<string, Counters>();
 
-  constructor(registry: Registry, missedBy: ReadonlyMap<string, number>) {
+  constructor(registry: Registry, missedBy: ReadonlyMap<string, number>, clock: Clock) {
+    this.#clock = clock;
     this.#registry = registry;
     this.#missedBy = missedBy;
   }
@@ -75,8 +90,9 @@ export class ConnectorBoard {
     if (!isLedHere) return;
     const standings = this.#standings.get(address.partition) ?? new Map<EntityName, Standing>();
     this.#standings.set(address.partition, standings);
+    const skips = withSkips(standings.get(address.name)?.skips, rejections, this.#clock.now());
     if (state === "idle" && problem === "") standings.delete(address.name);
-    else standings.set(address.name, { address, state, lag, problem, remedy });
+    else standings.set(address.name, { address, state, lag, problem, remedy, skips });
   }
 
   partitionEnded(partition: PartitionId): void {
@@ -90,7 +106,17 @@ export class ConnectorBoard {
       if (kind === undefined) return [];
       const own = all.filter(({ address }) => address.functionName === name);
       const dropped = this.#missedBy.get(name) ?? 0;
-      return { name, kind, ...summaryOf(own), ...(this.#counters.get(name) ?? noCounts), dropped };
+      const summary = summaryOf(own);
+      const skipped = kind === "source" ? skipProblems(own, this.#clock.now()) : [];
+      const problems = [...summary.problems, ...skipped];
+      return {
+        name,
+        kind,
+        ...summary,
+        problems,
+        ...(this.#counters.get(name) ?? noCounts),
+        dropped,
+      };
     });
   }
 }
@@ -120,4 +146,29 @@ function summaryOf(standings: readonly Standing[]) {
 function problemKindOf({ state }: Standing): ConnectorProblem["kind"] {
   if (state === "idle" || state === "publishing") return "setAside";
   return state === "stopped" ? "stopped" : "retrying";
+}
+
+function withSkips(
+  before: Skips | undefined,
+  rejections: readonly string[],
+  now: number,
+): Skips | undefined {
+  if (rejections.length === 0) return before;
+  const recent = before !== undefined && before.staleAt > now ? before : undefined;
+  const ids = rejections.map((rejection) => rejection.split(": ", 1)[0]!);
+  return {
+    count: (recent?.count ?? 0) + ids.length,
+    firstId: recent?.firstId ?? ids[0]!,
+    lastId: ids.at(-1)!,
+    staleAt: now + skipsShownMs,
+  };
+}
+
+function skipProblems(standings: readonly Standing[], now: number): ConnectorProblem[] {
+  const keys = standings.filter(({ skips }) => skips !== undefined && skips.staleAt > now);
+  if (keys.length === 0) return [];
+  const { address, skips } = keys[0]!;
+  const { count, firstId, lastId } = skips!;
+  const problem = count === 1 ? `id ${firstId}` : `${count} with ids from ${firstId} to ${lastId}`;
+  return [{ kind: "skipped", count: keys.length, key: address.key, problem, remedy: [] }];
 }

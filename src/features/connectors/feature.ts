@@ -30,7 +30,11 @@ const metrics = [
 ] as const;
 
 export const connectorsFeature = (runtime: Runtime) => {
-  const board = new ConnectorBoard(runtime.registry, runtime.use(eventsFeature).missedBy);
+  const board = new ConnectorBoard(
+    runtime.registry,
+    runtime.use(eventsFeature).missedBy,
+    runtime.platform.clock,
+  );
   return {
     context: { [portMember]: (turn) => portFor(turn, runtime, board) },
     onPartition: (partition, leads) => {
@@ -66,6 +70,10 @@ function portFor(turn: Turn, runtime: Runtime, board: ConnectorBoard): Connector
       if (!draft.canSend(request)) return false;
       draft.send(request);
       return true;
+    },
+    isOutdated() {
+      const { name, definition } = turn.operation.function;
+      return !registry.names.includes(name) || registry.find(name).definition !== definition;
     },
     overloaded(why) {
       throw turn.passOn(turnError(turn, "overloaded", why));

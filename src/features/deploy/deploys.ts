@@ -36,6 +36,8 @@ export class Deploys {
   readonly #runtime: Runtime;
   readonly #store: CodeStore;
   readonly #world: CodeWorld;
+  /** The bundles that this node is trying, which are not releases yet. */
+  readonly #onTrial = new Set<Bundle>();
 
   constructor(runtime: Runtime, store: CodeStore, world: CodeWorld, running: RunningCode) {
     this.#runtime = runtime;
@@ -56,6 +58,7 @@ export class Deploys {
     return this.#release(order, async (history, publish) => {
       const id = `${numberOf(history) + 1}-${platform.ids.unique()}`;
       const bundle = { id, sha256: this.#world.sha256(source), bytes: source.length, file };
+      this.#onTrial.add(bundle);
       try {
         await this.#store.put(bundle, source);
         await this.#verify(bundle, trialMs ?? usualMs);
@@ -63,6 +66,8 @@ export class Deploys {
         // If this fails, the next deploy deletes the bundle.
         await this.#store.drop(bundle).catch(() => undefined);
         throw error;
+      } finally {
+        this.#onTrial.delete(bundle);
       }
       return publish(withDeploy(history, order, bundle, clusterNow()));
     });
@@ -74,6 +79,13 @@ export class Deploys {
    */
   rollBack(order: Order, to: number | undefined): Promise<Deployed> {
     return this.#release(order, async (history, publish) => {
+      const [tried] = this.#onTrial;
+      if (tried !== undefined && to === undefined) {
+        throw refusal(
+          `the deploy of ${tried.file} is still in its trial, so a rollback would undo the release before it; ` +
+            "wait until the deploy ends, or name the release to go back to",
+        );
+      }
       const next = withRollback(history, order, to, this.#runtime.clusterNow());
       // The code has had its trial, and a rollback is urgent.
       await this.#verify(next[0]!.bundle, 0);

@@ -26,12 +26,17 @@ export function eventStatsOf(
       const { functionName, key } = splitEntityName(name);
       const stats = all.get(functionName === relayFunction ? followerOfRelay(key) : functionName);
       if (stats === undefined) continue;
-      const { first, next, firstAwaited, missedCount, count, pinnedCount } = new Feed(feedIfAny);
-      stats.kept += count;
+      const feed = new Feed(feedIfAny);
+      stats.kept += feed.count;
       stats.bytes += feedIfAny.bytes;
-      stats.waiting += pinnedCount + next - Math.max(first, firstAwaited);
-      stats.missed += missedCount;
+      stats.waiting += waitingCountOf(feed);
+      stats.missed += feed.missedCount;
     }
   }
   return all;
+}
+
+/** Counts the events of a feed that have yet to be sent to some follower. */
+export function waitingCountOf({ pinnedCount, first, next, firstAwaited }: Feed): number {
+  return pinnedCount + next - Math.max(first, firstAwaited);
 }

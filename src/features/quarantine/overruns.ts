@@ -23,13 +23,21 @@ export interface Overrun extends CallName {
   /** The key whose outbox holds the send. */
   readonly sender?: string | undefined;
   readonly missCount: number;
+  /** The time since the last missed deadline. Older nodes do not report it. */
+  readonly sinceMissMs?: number;
   readonly deadlineMs: number;
+}
+
+interface Known {
+  readonly overrun: Overrun;
+  readonly missedAt: number;
+  readonly staleAt: number;
 }
 
 export class Overruns {
   readonly #clock: Clock;
   /** The calls that missed their deadline, by turn label, with the most recent last. */
-  readonly #known = new Map<string, { readonly overrun: Overrun; readonly staleAt: number }>();
+  readonly #known = new Map<string, Known>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -40,7 +48,7 @@ export class Overruns {
     const now = this.#clock.now();
     return [...this.#known.values()]
       .filter(({ overrun, staleAt }) => overrun.missCount >= missesMin && staleAt > now)
-      .map(({ overrun }) => overrun);
+      .map(({ overrun, missedAt }) => ({ ...overrun, sinceMissMs: Math.round(now - missedAt) }));
   }
 
   ended(turn: Turn, outcome: TurnOutcome): void {
@@ -67,7 +75,7 @@ export class Overruns {
       missCount: before !== undefined && before.staleAt > now ? before.overrun.missCount + 1 : 1,
     };
     this.#known.delete(label);
-    this.#known.set(label, { overrun, staleAt: now + 2 * deadlineMs + silenceMs });
+    this.#known.set(label, { overrun, missedAt: now, staleAt: now + 2 * deadlineMs + silenceMs });
   }
 
   /**

@@ -18,6 +18,7 @@ import { WorkQueue } from "../../runtime/scheduler/work-queue.ts";
 import { isSameTimer, type EntityTimer } from "../../state/envelope/timers.ts";
 import { notQueued } from "../../runtime/scheduler/due-queue.ts";
 import { isFinal, retryDelayMs } from "../../runtime/outbox/redelivery.ts";
+import { isDeliberate } from "../../runtime/turns/deliberate-refusal.ts";
 
 /** A due timer that is to be fired or dropped. */
 export interface TimerTask {
@@ -27,6 +28,8 @@ export interface TimerTask {
    * Whether the handler failed with a final error, so the timer must be dropped rather than fired.
    */
   readonly isRefused: boolean;
+  /** Whether that error was an accident, rather than a refusal with `ctx.fail`. */
+  readonly isAccident: boolean;
 }
 
 export interface TimerDeliveryOptions {
@@ -180,6 +183,7 @@ export class TimerDelivery {
     if (isFinal(error) && !pending.isRefused) {
       this.#failedCount += 1;
       pending.isRefused = true;
+      pending.isAccident = !isDeliberate(error);
       pending.attempts = 0;
       scheduler.at(clusterNow(), pending);
       this.#options.refused(pending, error);
@@ -214,6 +218,7 @@ class Pending implements TimerTask, Job {
   wakeAt = Infinity;
   queueIndex: number = notQueued;
   isRefused = false;
+  isAccident = false;
   attempts = 0;
   /**
    * Whether the timer has fired or been dropped, but is still listed among the committed timers.

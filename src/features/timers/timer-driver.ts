@@ -9,6 +9,8 @@ import { TimerDelivery, type TimerTask } from "./timer-delivery.ts";
 import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
+import { isInternalName } from "../../runtime/registry/internal-name.ts";
+import type { Draft } from "../../state/draft.ts";
 import { Entity } from "../../state/entity.ts";
 import { noTimers, type EntityTimer } from "../../state/envelope/timers.ts";
 import { HeldTimers } from "./held-timers.ts";
@@ -106,7 +108,7 @@ export class TimerDriver {
   };
 
   #perform(task: TimerTask, done: (error: LatticeError | undefined) => void): void {
-    const { turns, addresses, clusterNow } = this.#runtime;
+    const { turns, addresses } = this.#runtime;
     const address = addresses.ofName(task.entity);
     const settle = (outcome: TurnOutcome): void =>
       done(outcome.type === "ok" ? undefined : ownTurnError(outcome));
@@ -114,10 +116,27 @@ export class TimerDriver {
       const what = `${address.name}: its handler ${task.timer.operation} is not in this version`;
       done(new LatticeError("unavailable", what));
     } else if (task.isRefused) {
-      turns.runInternal(address, (draft) => draft.take(task.timer, clusterNow()), settle);
+      turns.runInternal(address, (draft) => this.#giveUp(draft, task, address), settle);
     } else {
       turns.submitOwn({ ...callOfTimer(task.timer), address, settle });
     }
+  }
+
+  /**
+   * Removes a failed timer. If it failed by accident, its call becomes a send to its own key, which
+   * the outbox tries once more and then parks for an operator.
+   * @throws LatticeError `overloaded` if the outbox is full, so that the timer stays for now
+   */
+  #giveUp(
+    draft: Draft,
+    { timer, isAccident }: TimerTask,
+    { functionName, key }: EntityAddress,
+  ): void {
+    const { clusterNow, format } = this.#runtime;
+    if (!draft.take(timer, clusterNow())) return;
+    if (!isAccident || !isOneOff(timer) || format.current < 10) return;
+    const { operation, input, principal } = timer;
+    draft.send({ functionName, key, operation, input, principal });
   }
 
   #isMissing({ timer, isRefused }: TimerTask, { functionName }: EntityAddress): boolean {
@@ -125,4 +144,9 @@ export class TimerDriver {
     if (isRefused || registry.hasOperation(functionName, timer.operation)) return false;
     return clusterNow() < timer.at + missingHandlerMs;
   }
+}
+
+/** Whether `ctx.schedule` set the timer to fire once. */
+function isOneOff({ every, lease, operation }: EntityTimer): boolean {
+  return every === undefined && lease === undefined && !isInternalName(operation);
 }

@@ -38,7 +38,7 @@ function viewOf(figures: readonly ConnectorFigures[], seesData: boolean): Connec
     sum(figures, (each) => each[of]);
   const states = [...new Set(figures.flatMap(({ states }) => Object.keys(states)))].sort();
   const rejection = figures.find(({ lastRejection }) => lastRejection !== "")?.lastRejection;
-  const [failing] = problemsOf(figures);
+  const failing = problemsOf(figures).find((problem) => problem.kind !== "skipped");
   // If messages are merely set aside, the reason for that says more than their number.
   const isFlowing = failing === undefined || failing.kind === "setAside";
   return {
@@ -59,9 +59,7 @@ function troubleOf(
   seesData: boolean,
 ): Remark {
   const { count } = failing;
-  // A stopped source may not know where to resume.
-  const remedy =
-    failing.kind === "stopped" && failing.remedy.length === 0 ? ["seek", "oldest"] : failing.remedy;
+  const remedy = remedyOf(failing);
   const problem = printable(failing.problem);
   const target = `${name}/${seesData ? printable(failing.key) : "KEY"}`;
   const command = ["call", target, ...remedy.map((word) => printable(word))];
@@ -82,7 +80,19 @@ function troubleOf(
       const advice = "when the receiver is ready for them, run";
       return { what: `${subject} undelivered messages: ${problem}`, advice, command };
     }
+    case "skipped":
+      return {
+        what: `${subject} recently skipped messages that could not be routed: ${problem}`,
+        advice:
+          "if `route` was at fault, fix it and publish them again, or `seek` to the id before them, which also repeats every later message; to list them, run",
+        command: ["tail", target],
+      };
   }
+}
+
+function remedyOf({ kind, remedy }: ConnectorProblem): readonly string[] {
+  // A stopped source may not know where to resume.
+  return kind === "stopped" && remedy.length === 0 ? ["seek", "oldest"] : remedy;
 }
 
 /** Adds up the problems of all nodes by kind, the most urgent first. */

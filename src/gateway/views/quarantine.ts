@@ -40,9 +40,16 @@ export async function quarantineOf(
     overruns: reports
       .flatMap((report) => report.overruns)
       .map((overrun) => {
-        const { kind, sender, missCount, deadlineMs } = overrun;
+        const { kind, sender, missCount, sinceMissMs, deadlineMs } = overrun;
         const seesSender = sender !== undefined && visibility.seesName(sender);
-        return { ...named(overrun), kind, ...(seesSender && { sender }), missCount, deadlineMs };
+        return {
+          ...named(overrun),
+          kind,
+          ...(seesSender && { sender }),
+          missCount,
+          sinceMissMs,
+          deadlineMs,
+        };
       }),
   };
 }

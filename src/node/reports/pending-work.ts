@@ -3,12 +3,14 @@
  * sends.
  */
 import type { TaskView } from "../../definition/task-view.ts";
+import { waitingCountOf } from "../../features/events/count-events.ts";
 import { tasksOf } from "../../features/tasks/stored-task.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { readableText } from "../../platform/readable-fields.ts";
 import { Entity } from "../../state/entity.ts";
 import { failedSendsMax } from "../../state/envelope/failed-sends.ts";
+import { Feed } from "../../state/envelope/feed.ts";
 import { eachFailed } from "../../state/envelope/outbox.ts";
 import type { PendingTaskView, PendingWork, RefusedSendView } from "../../views/views.ts";
 import type { NodeParts } from "../node-parts.ts";
@@ -49,12 +51,18 @@ export function pendingWorkOf(parts: NodeParts, name: EntityName): PendingWork {
       whileConnected: lease !== undefined,
       input: withInput ? inputText(input) : undefined,
     })),
+    ...waitingEventsOf(entity),
     sendCount: outbox.entries.length,
     sends: outbox.entries.slice(0, listedMax).map((send) => sendOf(send, withInput)),
     refusedCount: outbox.failures.shown.length + outbox.parked.sends.count,
     refused,
     tasks: tasksOf(entity, parts.clusterNow()).map(reportedTask),
   };
+}
+
+function waitingEventsOf({ feedIfAny }: Entity): Pick<PendingWork, "waitingEventCount"> {
+  const waitingEventCount = feedIfAny === undefined ? 0 : waitingCountOf(new Feed(feedIfAny));
+  return waitingEventCount > 0 ? { waitingEventCount } : {};
 }
 
 /**

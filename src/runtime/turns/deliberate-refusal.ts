@@ -15,10 +15,11 @@ export function deliberate(error: LatticeError): LatticeError {
   return error;
 }
 
-/** Marks the error that ends a turn, if the turn handles a send and `ctx.fail` made the error. */
+/** Marks the error that ends a turn, if it handles a send or timer and `ctx.fail` made the error. */
 export function markIfDeliberate({ request }: Turn, error: LatticeError): LatticeError {
   const isSend = request.metadata.outbox && request.metadata.path === "";
-  return isSend && chosen.has(error) ? withDetails(error, { data: mark }) : error;
+  const isTimer = request.trigger?.identity[0] === "timer";
+  return (isSend || isTimer) && chosen.has(error) ? withDetails(error, { data: mark }) : error;
 }
 
 export function isDeliberate({ data }: LatticeError): boolean {

@@ -250,3 +250,17 @@ test("a send cannot change code, whatever a restore has put into an outbox", asy
   assert.deepEqual(stage.releases(), [0, 0, 0]);
   await stage.end();
 });
+
+test("a node that is trying a release refuses to roll back the one before it", async () => {
+  const stage = await three();
+  await stage.settled(stage.deploy("a", "good"));
+  const deploys = stage.node("a").deploys!;
+  const source = new TextEncoder().encode("bad");
+  const deployed = deploys.deploy({ id: "bad", by: "ann" }, "bad.ts", source, 5_000);
+  const rollBack = () => stage.settled(deploys.rollBack({ id: "back", by: "ann" }, undefined));
+  await stage.sleep(1_000);
+  await assert.rejects(rollBack(), /bad.ts is still in its trial/);
+  await stage.settled(deployed);
+  await rollBack();
+  assert.deepEqual(await stage.words("b"), ["good"]);
+});

@@ -236,6 +236,7 @@ test("a timer and a send that keep missing their deadline are shown until they s
   await cluster.sleep(60_000);
   const [send, timer, ...others] = (await troubles()).toSorted();
   assert.match(send!, /^the send ledger\/y slowly has missed its deadline of 8000 ms \d+ times/);
+  assert.match(send!, /it last missed \d+ s ago/);
   assert.match(timer!, /^the timer ledger\/x slowly has missed/);
   assert.deepEqual(others, []);
   const slow = { timeoutMs: 60_000 };

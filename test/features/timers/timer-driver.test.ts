@@ -9,13 +9,14 @@ import { TurnStage } from "../../support/turn-stage.ts";
 
 const dayMs = 24 * 3_600_000;
 
-test("a timer waits a day for a handler that does not exist, and is given up then", async () => {
+test("a timer waits a day for a handler that does not exist, and then becomes a send", async () => {
   const alarm = defineFunction({ state: {}, handlers: { set: () => 1 } });
   let aheadMs = 0;
   const told: string[] = [];
   const events = { tell: ({ type }: Happening) => void told.push(type) };
   const clusterNow = (): number => stage.node.clock.wallNow() + aheadMs;
-  const stage: TurnStage = new TurnStage({ alarm }, {}, { events, clusterNow });
+  const format = { current: 10 };
+  const stage: TurnStage = new TurnStage({ alarm }, {}, { events, clusterNow, format });
   const entity = stage.store.entity("alarm/a");
   const dueAt = stage.node.clock.wallNow();
   const draft = new Draft({ entity, shape: {}, writer: 7, hybridTime: 1 });
@@ -35,5 +36,6 @@ test("a timer waits a day for a handler that does not exist, and is given up the
     assert.deepEqual([entity.timers.length, told.length], [left, 1 - left], `${hours} h`);
   }
   assert.deepEqual(told, ["timer.failed"]);
+  assert.equal(entity.outbox.entries[0]?.operation, "ring");
   assert.ok(aheadMs > dayMs);
 });

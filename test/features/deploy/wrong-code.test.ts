@@ -1,0 +1,102 @@
+/** What timers, sources and feeds keep and report while the code is wrong. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { crdt, defineFunction, event, on } from "latticework";
+import { defineSource, type SourceAdapter } from "latticework/connectors";
+import { connectorsOf } from "../../../src/gateway/views/connectors.ts";
+import { anybody } from "../../../src/runtime/clients/access.ts";
+import { pendingWorkOf } from "../../../src/node/reports/pending-work.ts";
+import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
+
+test("a one-off timer that throws is kept for redelivery, unlike one that refuses or repeats", async () => {
+  let isBroken = true;
+  const alarm = defineFunction({
+    state: { sum: crdt.counter() },
+    handlers: {
+      set(ctx) {
+        ctx.schedule("ring", { inMs: 10 }, 7);
+        ctx.schedule("ring", { every: 1_000 }, 0);
+        ctx.schedule("refuse", { inMs: 10 });
+      },
+      ring(ctx, by: number) {
+        if (isBroken) throw new Error("broken");
+        ctx.state.sum.add(by);
+      },
+      refuse: (ctx) => ctx.fail("failed_precondition", "no"),
+    },
+    queries: { sum: ({ state }) => state.sum.value },
+  });
+  const cluster = new VirtualCluster();
+  await cluster.form(["a"], { functions: { alarm } });
+  const node = cluster.node("a");
+  const handle = node.get<typeof alarm>("alarm", "1");
+  await cluster.settled(handle.set());
+  await cluster.sleep(2_000);
+  const { refused } = pendingWorkOf(node.parts, "alarm/1");
+  assert.deepEqual(
+    refused.map(({ input }) => input),
+    ["7"],
+  );
+  isBroken = false;
+  await cluster.settled(node.redeliver("alarm/1", refused[0]!.id));
+  await cluster.sleep(2_000);
+  assert.equal(await cluster.settled(handle.sum()), 7);
+});
+
+test("a source reports recent skips, and does not route with code that was replaced", async () => {
+  const cluster = new VirtualCluster();
+  const ids = ["1", "2"];
+  const from: SourceAdapter<string> = {
+    async read({ after = "0", waitMs }) {
+      await new Promise<void>((resolve) => cluster.time.timers.after(waitMs, resolve));
+      const entries = ids.slice(Number(after)).map((id) => ({ id, position: id, message: id }));
+      return { entries, position: ids.at(-1)!, lag: 0 };
+    },
+    locate: (id) => Promise.resolve(id),
+  };
+  const shop = defineFunction({ state: {}, handlers: { order: () => 1 } });
+  const sourceOf = (route: () => { key: string }) =>
+    defineSource({ from, to: shop, handler: "order", route });
+  const orders = sourceOf(() => assert.fail("broken"));
+  await cluster.form(["a"], { functions: { shop, orders } });
+  const node = cluster.node("a");
+  const source = node.get<typeof orders>("orders", "0");
+  const troubles = async () => (await cluster.settled(connectorsOf(node, anybody))).troubles;
+  await cluster.settled(source.start());
+  await cluster.sleep(500);
+  node.parts.registry.replace({ shop, orders: sourceOf(() => ({ key: "1" })) });
+  ids.push("3");
+  await cluster.sleep(3_000);
+  const { read, rejected } = await cluster.settled(source.pause());
+  assert.deepEqual([read, rejected], [3, 2]);
+  assert.match(
+    (await troubles())[0]!.what,
+    /orders\/0 has recently skipped.*: 2 with ids from 1 to 2/,
+  );
+  await cluster.sleep(15 * 60_000);
+  assert.deepEqual(await troubles(), []);
+});
+
+test("a key's pending work includes the events that wait for a stuck follower", async () => {
+  const shop = defineFunction({
+    state: {},
+    events: { sold: event<number>() },
+    handlers: {
+      sell(ctx) {
+        for (let n = 0; n < 3_000; n++) ctx.emit("sold", n);
+      },
+    },
+  });
+  const stuck = defineFunction({
+    state: {},
+    follows: [on(shop.events.sold, () => "1", "got")],
+    handlers: { got: () => new Promise<void>(() => undefined) },
+  });
+  const cluster = new VirtualCluster();
+  await cluster.form(["a"], { functions: { shop, stuck } });
+  const node = cluster.node("a");
+  await cluster.settled(node.get<typeof shop>("shop", "1").sell());
+  await cluster.sleep(1_000);
+  const { sendCount, waitingEventCount } = pendingWorkOf(node.parts, "shop/1");
+  assert.equal(waitingEventCount, 3_000 - sendCount);
+});
