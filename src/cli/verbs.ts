@@ -446,10 +446,16 @@ export const verbs: readonly Verb[] = [
     usage: "discard [sender] [id]",
     group: "Operate",
     summary: "Drop a refused or pending send permanently",
-    options: [anyNode, allRefused, { flags: "--yes", says: "do not ask for confirmation" }],
+    options: [
+      anyNode,
+      allRefused,
+      { flags: "--to <target>", says: "all pending sends to this function or key" },
+      { flags: "--yes", says: "do not ask for confirmation" },
+    ],
     examples: [
       ["discard account/ann 1x9k-sg", "use the id from `refused` or `inspect`"],
       ["discard account/ann --all --yes", "all refused sends from one key"],
+      ["discard shop/main --to mail/bob", "the sends that wait for a stuck key"],
     ],
     load: async () => (await import("./operate/resolve-refused.ts")).verbFor("discard"),
   },

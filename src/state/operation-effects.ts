@@ -24,7 +24,7 @@ import type {
   TextOperation,
   WriteOperation,
 } from "./operation.ts";
-import { Outbox, sendsPerCommitMax, sequenceOfSend } from "./envelope/outbox.ts";
+import { Outbox, sendsPerCommitMax, sequenceOfSend, type OutboxEntry } from "./envelope/outbox.ts";
 import { Postponed, type DeferrableOperation } from "./postponed.ts";
 import { floorKey, seenPart, type Removal, type Seen } from "./crdt/seen.ts";
 import { valueBytes } from "./crdt/stored-value.ts";
@@ -128,6 +128,27 @@ function performOnContents(
   }
 }
 
+function outboxEntryOf(
+  send: Extract<Operation, { type: "send" }>,
+  commit: StateCommit,
+): OutboxEntry {
+  const { writer, sequence, hybridTime } = commit;
+  const { functionName, key, operation, input, trace, principal, wasParked } = send;
+  const number = sequence * sendsPerCommitMax + send.index;
+  const entry = {
+    writer,
+    number,
+    functionName,
+    key,
+    operation,
+    input,
+    trace,
+    principal,
+    hybridTime,
+  };
+  return wasParked ? { ...entry, wasParked } : entry;
+}
+
 function performOnEnvelope(
   parts: EntityParts,
   commit: StateCommit,
@@ -147,23 +168,9 @@ function performOnEnvelope(
     case "confirm":
       if (!removeSeen(parts, commit, operation)) deferUnseen(parts, commit, index, operation);
       return;
-    case "send": {
-      const number = sequence * sendsPerCommitMax + operation.index;
-      const { functionName, key, operation: name, input, trace, principal } = operation;
-      const entry = {
-        writer,
-        number,
-        functionName,
-        key,
-        operation: name,
-        input,
-        trace,
-        principal,
-        hybridTime,
-      };
-      outboxOf(parts).add(entry);
+    case "send":
+      outboxOf(parts).add(outboxEntryOf(operation, commit));
       return;
-    }
     case "fail": {
       const { type: _type, ...failed } = operation;
       outboxOf(parts).fail({ ...failed, hybridTime });

@@ -76,6 +76,10 @@ test("more than a page is listed and discarded, but only with --yes", async () =
   await refusedCountIs(count);
   assert.equal((await cli("discard", "", "--all", "--yes")).how, 2);
   assert.equal((await cli("discard", "account", "--all")).how, 2);
+  const pending = ["discard", "account/0", "--to", "account"];
+  assert.equal((await cli(...pending)).how, 2);
+  assert.equal((await cli(...pending, "--all", "--yes")).how, 2);
+  assert.match((await cli(...pending, "--yes", "--json")).stdout, /"count": ?0/);
   assert.equal(node.failedSends().length, count);
   assert.equal((await cli("discard", "account", "--all", "--yes")).how, 0);
   assert.deepEqual(node.failedSends(), []);

@@ -225,7 +225,7 @@ test("a trace that is none is refused, as a change and as a copy", () => {
   const image = entity.encode();
   const at = Buffer.from(image).indexOf(Buffer.from("4bf92f35", "hex"));
   assert.throws(() => Entity.decode("f/k", image.fill(0, at, at + 16)), refused);
-  assert.throws(() => Entity.decode("f/k", entity.encode().fill(4, at - 2, at - 1)), {
+  assert.throws(() => Entity.decode("f/k", entity.encode().fill(8, at - 2, at - 1)), {
     code: "incompatible",
     message: /unknown form of a sent call/,
   });

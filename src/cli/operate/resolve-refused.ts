@@ -32,6 +32,8 @@ const done = { redeliver: "redelivered", discard: "discarded" } as const;
  */
 export function verbFor(order: Order): { readonly run: RunVerb } {
   const run: RunVerb = async (invocation, terminal) => {
+    const { to } = invocation.options;
+    if (typeof to === "string") return discardPending(invocation, terminal, to);
     const [sender = "", id] = invocation.words;
     const list = ["refused", ...invocation.words.slice(0, 1), ...givenNode(invocation)];
     const isAll = invocation.options["all"] === true;
@@ -54,6 +56,29 @@ export function verbFor(order: Order): { readonly run: RunVerb } {
     terminal.next(list);
   };
   return { run };
+}
+
+/** Discards the sends that wait in one key's outbox for the function or key `to`. */
+async function discardPending(
+  invocation: Invocation,
+  terminal: Terminal,
+  to: string,
+): Promise<void> {
+  const [sender = "", id] = invocation.words;
+  if (to === "" || id !== undefined || invocation.options["all"] === true) {
+    throw new UsageError("--to takes a function or key, and cannot be used with an id or --all");
+  }
+  targetOf(sender);
+  const operator = await Operator.reach(invocation);
+  const route = printable(`of ${sender} to ${to}`);
+  await confirm({ invocation, terminal }, `The pending sends ${route} will never be delivered.`);
+  const path = `discard/${encodeURIComponent(sender)}?to=${encodeURIComponent(to)}`;
+  const { count } = await operator.send<{ count: number }>(path, "");
+  terminal.result(
+    { sender, to, count },
+    () => `discarded ${counted(count, "pending send")} ${route}`,
+  );
+  terminal.next(["inspect", sender, ...givenNode(invocation)]);
 }
 
 async function resolveAll(task: Task, from: string): Promise<void> {
@@ -114,13 +139,21 @@ function printDone({ order, terminal }: Task, sender: string, id: string): void 
   terminal.result({ sender, [done[order]]: id }, () => text);
 }
 
+async function confirmLoss(task: Task, count: number, sender: string): Promise<void> {
+  if (task.order !== "discard") return;
+  const sends = `${counted(count, "send")} of ${printable(sender || "the cluster")}`;
+  await confirm(task, `${sends} will never be delivered.`);
+}
+
 /**
  * Asks the user to confirm before sends are discarded, unless `--yes` was given.
  * @throws UsageError if the user does not confirm
  */
-async function confirmLoss(task: Task, count: number, sender: string): Promise<void> {
-  if (task.order !== "discard" || task.invocation.options["yes"] === true) return;
-  const question = `${counted(count, "send")} of ${printable(sender || "the cluster")} will never be delivered.`;
+async function confirm(
+  task: Pick<Task, "invocation" | "terminal">,
+  question: string,
+): Promise<void> {
+  if (task.invocation.options["yes"] === true) return;
   if (await task.terminal.confirm(question)) return;
   throw new UsageError(`${question} To confirm, add --yes`);
 }

@@ -91,7 +91,7 @@ export function restorationOperation(runtime: Runtime): TurnOperation {
     try {
       if (image.length > format9ImageBytesMax) runtime.format.require(10, "so large a key");
       const saved = Entity.decode(draft.entity.name, image);
-      if (saved.outbox.parked.needsOperator) runtime.format.require(10, "a key with failed sends");
+      if (hasFailedSends(saved.outbox)) runtime.format.require(10, "a key with failed sends");
       return restoreInto(draft, saved, {
         step,
         backup,
@@ -191,4 +191,9 @@ function noteOf({ backup, now }: Restoring): EndedCall {
 
 function untilOf(now: number): number {
   return Math.ceil(now) + resumableMs;
+}
+
+/** Whether an outbox has parked sends, including those that are being redelivered. */
+function hasFailedSends({ parked, entries }: Entity["outbox"]): boolean {
+  return parked.needsOperator || entries.some(({ wasParked }) => wasParked === true);
 }

@@ -4,8 +4,10 @@
  */
 import { quote } from "../../definition/checks/known-names.ts";
 import { LatticeError } from "../../model/error.ts";
+import { entityName } from "../../model/ids.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import { sendIdOf } from "../../runtime/outbox/outbox-caller.ts";
+import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import type { TurnServices } from "../../runtime/turns/turn-services.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { SendId } from "../../state/envelope/send.ts";
@@ -16,6 +18,8 @@ import { turnError } from "../../runtime/turns/turn-failures.ts";
 export const redeliverOperation = "(redeliver)";
 /** The operation that deletes a refused or pending send. */
 export const discardOperation = "(discard)";
+/** The operation that deletes the pending sends to a function or key, and returns their number. */
+export const discardPendingOperation = "(discard-pending)";
 
 /** Moves a refused send back into the outbox. */
 export function redeliver(draft: Draft, turn: Turn, id: unknown): void {
@@ -28,6 +32,20 @@ export function discard(draft: Draft, turn: Turn, id: unknown): void {
   const pending = parsed && draft.outbox.get(parsed);
   if (pending === undefined) draft.discardFailed(failedSend(draft, turn, id));
   else draft.confirmSent([pending]);
+}
+
+/** Creates `discardPendingOperation`. It leaves events and the runtime's own calls alone. */
+export function discardPending({ registry, values }: TurnServices): TurnOperation {
+  return draftOperation(registry, (draft, { request }) => {
+    const target = values.decode(request.input);
+    const sends = [...draft.outbox.pending].filter(
+      ({ functionName, key, operation }) =>
+        !isInternalName(operation) &&
+        (target === functionName || target === entityName(functionName, key)),
+    );
+    draft.confirmSent(sends);
+    return sends.length;
+  });
 }
 
 /** Creates an operation that applies `change` to the send whose id is its input. */

@@ -6,6 +6,8 @@ import { FailedSendIndex } from "./failed-send-index.ts";
 import {
   discard,
   discardOperation,
+  discardPending,
+  discardPendingOperation,
   failedSendOperation,
   redeliver,
   redeliverOperation,
@@ -27,6 +29,7 @@ export const failedSendsFeature = (runtime: Runtime) => {
       [resolveBatchOperation]: intervention(resolveBatch(runtime)),
       [redeliverOperation]: failedSendOperation(runtime, redeliver),
       [discardOperation]: intervention(failedSendOperation(runtime, discard)),
+      [discardPendingOperation]: intervention(discardPending(runtime)),
     },
     onCommit: (partition, entity, cause) => {
       if (cause !== "fork") index.entityChanged(partition, entity);

@@ -6,7 +6,7 @@ import { sendIdText } from "../../runtime/outbox/outbox-caller.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import type { TurnServices } from "../../runtime/turns/turn-services.ts";
 import type { Draft } from "../../state/draft.ts";
-import { eachFailed, sendsMax } from "../../state/envelope/outbox.ts";
+import { eachFailed, outboxBytesMax, sendBytes, sendsMax } from "../../state/envelope/outbox.ts";
 import { compareSends, type SendRequest, type TimedSend } from "../../state/envelope/send.ts";
 
 export const resolveBatchOperation = "(resolve-failed)";
@@ -28,6 +28,9 @@ export interface BatchResult {
 
 /** Redelivery leaves a quarter of the outbox free, because `ctx.send` fails if it is full. */
 const batchMax = (sendsMax * 3) / 4;
+const filledBytesMax = (outboxBytesMax * 3) / 4;
+/** The size of the redelivered calls in an outbox, well below a follower's window for events. */
+const redeliveredBytesMax = 256 * 1024;
 
 export function resolveBatch({ registry, values }: TurnServices): TurnOperation {
   return draftOperation(registry, (draft, { request }) =>
@@ -40,21 +43,34 @@ function resolveOldest(draft: Draft, request: BatchRequest): BatchResult {
   const { outbox, hybridTime } = draft.entity;
   const until = request.until ?? hybridTime;
   const isDiscard = request.action === "discard";
-  const room = batchMax - (isDiscard ? 0 : (outbox.loadsBy(originOf).get("handler")?.count ?? 0));
+  const admit = admission(draft);
   const ids: string[] = [];
   if (isDiscard) acknowledgeLosses(draft);
   for (const send of eachFailed(outbox, bySendingOrder)) {
     if ((send.failedAt ?? send.hybridTime) > until) continue;
-    if (!hasRoomFor(send)) return { ids, until, hasMore: true };
+    const fits = isDiscard ? ids.length < batchMax : admit(send);
+    if (!fits) return { ids, until, hasMore: true };
     if (isDiscard) draft.discardFailed(send);
     else draft.resendFailed(send);
     ids.push(sendIdText(send));
   }
   return { ids, until, hasMore: false };
+}
 
-  function hasRoomFor(send: SendRequest): boolean {
-    return ids.length < room && (isDiscard || draft.canSend(send));
-  }
+/** Returns a function that counts one more redelivery, and says whether it leaves room for live calls. */
+function admission(draft: Draft): (send: SendRequest) => boolean {
+  const { outbox } = draft;
+  const loads = outbox.loadsBy(originOf);
+  const earlier = loads.get("redelivery") ?? { count: 0, bytes: 0 };
+  let count = earlier.count + (loads.get("handler")?.count ?? 0);
+  let bytesLeft = Math.min(redeliveredBytesMax - earlier.bytes, filledBytesMax - outbox.bytes);
+  return (send) => {
+    // The last call may exceed the bytes that are left, or a large one would never be sent.
+    const fits = count < batchMax && bytesLeft > 0 && draft.canSend(send);
+    count += 1;
+    bytesLeft -= sendBytes(send);
+    return fits;
+  };
 }
 
 function acknowledgeLosses(draft: Draft): void {
@@ -62,7 +78,8 @@ function acknowledgeLosses(draft: Draft): void {
   if (lostCount > 0) draft.noteLosses({ total: losses.total, acknowledged: losses.total });
 }
 
-function originOf({ operation }: SendRequest): string {
+function originOf({ operation, wasParked }: SendRequest): string {
+  if (wasParked) return "redelivery";
   return isInternalName(operation) ? "runtime" : "handler";
 }
 

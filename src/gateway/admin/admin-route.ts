@@ -10,6 +10,7 @@
  *   GET  /admin/refused?after=&limit= one page of the refused sends; also `/cart`, `/cart/alice`
  *   POST /admin/redeliver/cart/alice?id=ID   sends one of them again
  *   POST /admin/discard/cart/alice?id=ID     drops it, or a pending send
+ *   POST /admin/discard/cart/alice?to=mail   drops its pending sends to a function or key
  *   POST /admin/redeliver?all=true    all of them, with progress; also `/cart`, and `discard`
  *   POST /admin/release/cart/alice    ends the quarantine of a key; also `/cart`
  *   POST /admin/cancel/chat/alice?task=ID    cancels a task; with `&force=true`, without `onEnd`
@@ -53,6 +54,7 @@ import { topOf } from "../views/top.ts";
 import { usageOf } from "../views/usage.ts";
 import { answerCut, restoreLines } from "./backup-route.ts";
 import { deploy, rollBack } from "./deploy-route.ts";
+import { discardPendingTo } from "./discard-pending.ts";
 import { eventLines } from "./event-lines.ts";
 import { resolveAll } from "./resolve-all.ts";
 import { exportPartition, importLines } from "./transfer-route.ts";
@@ -111,6 +113,9 @@ const orders: Readonly<Record<string, Page>> = {
     return json({ redelivered: id });
   },
   discard: async (node, request, sender) => {
+    const target = targetIn(request);
+    if (target !== null)
+      return json({ count: await discardPendingTo(node, sender.join("/"), target) });
     if (isForAll(request)) return answerAll(node, request, "discard");
     const id = sendIdIn(request);
     await node.discardFailed(sender.join("/"), id);
@@ -175,6 +180,13 @@ async function answerAll(
     for await (const step of steps) yield `event: progress\ndata: ${JSON.stringify(step)}\n\n`;
   }
   return { status: 200, headers: streamHeaders, body: events() };
+}
+
+function targetIn({ query }: AdmittedRequest): string | null {
+  const parameters = new URLSearchParams(query);
+  const target = parameters.get("to");
+  if (target === null || !(parameters.has("id") || parameters.has("all"))) return target;
+  throw new LatticeError("invalid_argument", "give only one of ?id=, ?all= and ?to=");
 }
 
 function sendIdIn({ query }: AdmittedRequest): string {

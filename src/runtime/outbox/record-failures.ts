@@ -1,7 +1,8 @@
 /**
  * Stores sends that failed permanently. A refusal with `ctx.fail` is an answer, and only the latest
  * are kept. Any other failure is an accident, which tends to hit every call until the code is fixed,
- * so those sends are parked in a much larger store.
+ * so those sends are parked in a much larger store. A send that was parked once is parked again
+ * even if it is refused, so that redelivering a backlog cannot destroy it.
  */
 import type { LatticeError } from "../../model/error.ts";
 import type { Draft } from "../../state/draft.ts";
@@ -11,12 +12,17 @@ import { isDeliberate } from "../turns/deliberate-refusal.ts";
 
 export type FormatGate = Pick<ClusterFormat, "current" | "require">;
 
+interface Failure {
+  readonly entry: OutboxEntry;
+  readonly error: LatticeError;
+}
+
+function isRoutine({ entry, error }: Failure): boolean {
+  return isDeliberate(error) && entry.wasParked !== true;
+}
+
 /** Takes failed sends out of delivery, and counts the parked ones that they push out. */
-export function recordFailures(
-  draft: Draft,
-  failed: readonly { readonly entry: OutboxEntry; readonly error: LatticeError }[],
-  format: FormatGate,
-): void {
+export function recordFailures(draft: Draft, failed: readonly Failure[], format: FormatGate): void {
   if (failed.length === 0) return;
   if (format.current < 10) {
     for (const { entry, error } of failed) draft.failSent(entry, error);
@@ -24,8 +30,8 @@ export function recordFailures(
   }
   const { pending, parked } = draft.outbox;
   const fresh = failed.filter(({ entry }) => pending.has(entry));
-  const refusals = fresh.filter(({ error }) => isDeliberate(error));
-  const accidents = fresh.filter(({ error }) => !isDeliberate(error));
+  const refusals = fresh.filter(isRoutine);
+  const accidents = fresh.filter((failure) => !isRoutine(failure));
   const evicted = parked.evictedBy(accidents.map(({ entry }) => entry));
   const lostCount = evicted.length;
   if (accidents.length > 0) format.require(10, "keeping failed sends");

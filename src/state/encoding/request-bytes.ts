@@ -1,6 +1,6 @@
 /**
  * The binary encoding of an outgoing call: its target and input, then a byte that says whether its
- * trace and principal follow.
+ * trace and principal follow, and whether it was parked before.
  */
 import type { ByteReader } from "../../codec/byte-reader.ts";
 import type { ByteWriter } from "../../codec/byte-writer.ts";
@@ -9,8 +9,8 @@ import { malformed } from "./damage.ts";
 import * as scalars from "./scalar-bytes.ts";
 import type { SendRequest } from "../envelope/send.ts";
 
-const parts = { trace: 1, principal: 2 } as const;
-const allParts = 3;
+const parts = { trace: 1, principal: 2, wasParked: 4 } as const;
+const allParts = 7;
 
 export function writeRequest(writer: ByteWriter, request: SendRequest): void {
   const { trace, principal } = request;
@@ -19,7 +19,9 @@ export function writeRequest(writer: ByteWriter, request: SendRequest): void {
   writer.string(request.operation);
   writer.bytes(request.input);
   writer.u8(
-    (trace === undefined ? 0 : parts.trace) | (principal === undefined ? 0 : parts.principal),
+    (trace === undefined ? 0 : parts.trace) |
+      (principal === undefined ? 0 : parts.principal) |
+      (request.wasParked ? parts.wasParked : 0),
   );
   if (trace !== undefined) writeTraceparent(writer, trace);
   if (principal !== undefined) writer.string(principal);
@@ -34,5 +36,6 @@ export function readRequest(reader: ByteReader): SendRequest {
   if (present > allParts) malformed("has an unknown form of a sent call");
   const trace = (present & parts.trace) === 0 ? undefined : readTraceparent(reader);
   const principal = (present & parts.principal) === 0 ? undefined : scalars.readString(reader);
-  return { functionName, key, operation, input, trace, principal };
+  const request = { functionName, key, operation, input, trace, principal };
+  return (present & parts.wasParked) === 0 ? request : { ...request, wasParked: true };
 }

@@ -20,6 +20,8 @@ export interface SendRequest {
   readonly trace?: string | undefined;
   /** The principal on whose behalf the call was sent, if any. */
   readonly principal?: string | undefined;
+  /** Marks the redelivery of a parked send, which any failure parks again. Requires format 10. */
+  readonly wasParked?: true;
 }
 
 /** The id of an outgoing call, with the time at which it was sent or rejected. */
@@ -29,11 +31,12 @@ export interface TimedSend extends SendId {
 
 /**
  * Copies only the request fields of an outgoing call, which are the same for every delivery
- * attempt.
+ * attempt. The request of a parked send, which alone has `failedAt`, is marked `wasParked`.
  */
-export function requestOf(sent: SendRequest): SendRequest {
+export function requestOf(sent: SendRequest & { readonly failedAt?: HybridTime }): SendRequest {
   const { functionName, key, operation, input, trace, principal } = sent;
-  return { functionName, key, operation, input, trace, principal };
+  const request = { functionName, key, operation, input, trace, principal };
+  return sent.failedAt === undefined ? request : { ...request, wasParked: true };
 }
 
 export function isSameSend(a: SendId, b: SendId): boolean {

@@ -1,14 +1,18 @@
 /** Calls that wrong code has failed are kept, and are sent again all at once. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { ByteReader } from "../../../src/codec/byte-reader.ts";
+import { ByteWriter } from "../../../src/codec/byte-writer.ts";
 import { defineSource } from "../../../src/connectors/source.ts";
 import { event, on } from "../../../src/definition/events.ts";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
+import { discardPendingTo } from "../../../src/gateway/admin/discard-pending.ts";
 import { resolveAll } from "../../../src/gateway/admin/resolve-all.ts";
 import { doctorOf } from "../../../src/gateway/views/doctor.ts";
 import { overviewOf } from "../../../src/gateway/views/overview.ts";
 import { anybody } from "../../../src/runtime/clients/access.ts";
+import { readRequest, writeRequest } from "../../../src/state/encoding/request-bytes.ts";
 import type { ResolveProgress } from "../../../src/views/views.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 
@@ -166,6 +170,52 @@ test("redelivery gives up on a key whose outbox stays full, and the rest are kep
   await order("throw", 800);
   assert.deepEqual(await all("redeliver", "hang"), [768, "cart/ann: its outbox stays full."]);
   assert.equal((await overview()).refusedSendCount, 32);
+});
+
+test("parked calls that are refused on redelivery are all kept", async () => {
+  const { code, order, all } = await open(["a", "b", "c"]);
+  await order("throw", 300);
+  assert.deepEqual(await all("redeliver", "refuse"), [300]);
+  assert.deepEqual(await all("redeliver"), [300]);
+  assert.deepEqual(code.taken, upTo(300));
+});
+
+test("redelivered events take only a small part of their follower's window", async () => {
+  const { cluster, till, all } = await open(["a"]);
+  await cluster.settled(till.ring(1_000));
+  await cluster.sleep(10_000);
+  assert.deepEqual(await all("redeliver", "hang"), [768, "till/1: its outbox stays full."]);
+});
+
+test("large redelivered calls leave room for live sends", async () => {
+  const { order, all } = await open(["a"]);
+  await order("throw", 10, large);
+  await all("redeliver", "hang");
+  await assert.doesNotReject(order("hang", 10, large));
+});
+
+test("discarding the sends to a stuck target frees the outbox, and keeps the failed ones", async () => {
+  const { cluster, code, order, all } = await open(["a", "b", "c"]);
+  const discardTo = (target: string) =>
+    cluster.settled(discardPendingTo(cluster.node("a"), "cart/ann", target));
+  await order("throw", 1);
+  await order("hang", 1_024);
+  assert.equal(await discardTo("shop/mai"), 0);
+  assert.equal(await discardTo("shop/main"), 1_024);
+  await order("hang", 5);
+  assert.equal(await discardTo("shop"), 5);
+  await cluster.sleep(60_000);
+  await all("redeliver");
+  assert.deepEqual(code.taken, [0]);
+});
+
+test("the stored form of a redelivered call stays readable", () => {
+  const stored = Uint8Array.from(Buffer.from("0166016b016f0004", "hex"));
+  const request = readRequest(new ByteReader(stored));
+  assert.deepEqual([request.key, request.wasParked], ["k", true]);
+  const writer = new ByteWriter();
+  writeRequest(writer, request);
+  assert.deepEqual([...writer.take()], [...stored]);
 });
 
 test("until the upgrade is finished, a sender keeps 128 calls", async () => {

@@ -1,0 +1,20 @@
+/** Frees an outbox that a stuck target has filled. */
+import { discardPendingOperation } from "../../features/failed-sends/failed-send-operations.ts";
+import { checkSender } from "../../features/failed-sends/failed-sends.ts";
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import { intervene } from "../../runtime/calls/interventions.ts";
+
+/**
+ * Discards the pending sends of one key to `target`, and returns their number.
+ * @param target a function, or `function/key`
+ * @throws LatticeError `invalid_argument`; `failed_precondition` during an upgrade
+ */
+export async function discardPendingTo(
+  { parts }: LatticeNode,
+  sender: string,
+  target: string,
+): Promise<number> {
+  // Older nodes lack the operation. A new cluster has no need to commit itself to the format.
+  if (parts.format.current < 10) parts.format.require(10, "discarding all sends to a target");
+  return (await intervene(parts, checkSender(sender), discardPendingOperation, target)) as number;
+}
