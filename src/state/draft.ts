@@ -42,6 +42,7 @@ import { removalAt } from "./drafts/removal-draft.ts";
 import { retireAtDefault, retirementBy } from "./crdt/retirement.ts";
 import { scalarBytesMax, Scope, tooLarge } from "./drafts/scope.ts";
 import { seenInCell } from "./crdt/cell-entry.ts";
+import type { SendLoad } from "./envelope/outbox.ts";
 import type { Losses } from "./envelope/parked-sends.ts";
 import { requestOf, type SendId, type SendRequest } from "./envelope/send.ts";
 import { asCell, type StateNode } from "./crdt/dict-node.ts";
@@ -368,8 +369,8 @@ export class Draft<S extends Shape = Shape> {
   }
 
   /** Puts a call into the outbox. @throws LatticeError `overloaded` if it is full. */
-  send(request: SendRequest): void {
-    this.#openEnvelope().send(request);
+  send(request: SendRequest, room?: SendLoad): void {
+    this.#openEnvelope().send(request, room);
   }
 
   /** Whether the outbox has room for all of `requests`. */

@@ -8,6 +8,7 @@ import { quarantineRemarks } from "../../views/quarantine-text.ts";
 import type { DoctorView, Finding, RefusedView } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
 import { connectorsOf } from "./connectors.ts";
+import { fullOutboxesOf } from "./full-outboxes.ts";
 import { quarantineOf } from "./quarantine.ts";
 import { lostSendsOf, refusedOf } from "./refused.ts";
 import { membersOf, survey, type Survey } from "./survey.ts";
@@ -19,11 +20,12 @@ const nodesForSafety = 3;
 
 export async function doctorOf(node: LatticeNode, principal: Principal): Promise<DoctorView> {
   const members = membersOf(node);
-  const [health, setup, refused, lost, quarantine, connectors] = await Promise.all([
+  const [health, setup, refused, lost, full, quarantine, connectors] = await Promise.all([
     survey(node, "health"),
     survey(node, "setup"),
     refusedOf(node, principal, { sender: "", limit: "1" }),
     lostSendsOf(node),
+    fullOutboxesOf(node, principal),
     quarantineOf(node, principal),
     connectorsOf(node, principal),
   ]);
@@ -36,7 +38,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     ...setupFindingsOf(setup),
     upgradeFindingOf(node.parts.format.stages, health),
     refusedSends(refused),
-    ...lost.map((remark) => ({ isGood: false, ...remark })),
+    ...[...lost, ...full].map((remark) => ({ isGood: false, ...remark })),
   ];
   return {
     healthy: findings.every(({ isGood }) => isGood),

@@ -6,6 +6,7 @@ import { sum } from "../../views/sum.ts";
 import type { Overview, UndefinedFunctionView } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
 import { connectorsOf } from "./connectors.ts";
+import { fullOutboxesOf } from "./full-outboxes.ts";
 import { nodeViewOf } from "./nodes.ts";
 import { percentilesOf } from "./percentiles.ts";
 import { quarantineOf } from "./quarantine.ts";
@@ -16,12 +17,13 @@ import { upgradeFindingOf } from "./upgrade.ts";
 
 export async function overviewOf(node: LatticeNode, principal: Principal): Promise<Overview> {
   const members = membersOf(node);
-  const [health, load, refused, lost, quarantine, { connectors, troubles: ofConnectors }] =
+  const [health, load, refused, lost, full, quarantine, { connectors, troubles: ofConnectors }] =
     await Promise.all([
       survey(node, "health"),
       survey(node, "load"),
       survey(node, "refusedCount"),
       lostSendsOf(node),
+      fullOutboxesOf(node, principal),
       quarantineOf(node, principal),
       connectorsOf(node, principal),
     ]);
@@ -30,6 +32,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     ...troublesOf(members, health),
     ...ofConnectors,
     ...lost,
+    ...full,
   ];
   const functions = [...load.values()].flatMap((report) => report.functions);
   const { format } = node.parts;

@@ -31,6 +31,7 @@ import {
 } from "./member-checks.ts";
 import { sendRequestOf } from "./send-request.ts";
 import { sleep } from "./sleep.ts";
+import { outboxRoom, relayRoom } from "../../state/envelope/outbox.ts";
 import type { Turn } from "../turns/turn.ts";
 import { deliberate } from "../turns/deliberate-refusal.ts";
 import { turnLogger } from "../turns/turn-log.ts";
@@ -208,7 +209,7 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
     const { values } = this.#services;
     const request = sendRequestOf(turn, values, { functionName, key, operation }, input);
     try {
-      turn.draft!.send(request);
+      turn.draft!.send(request, turn.request.metadata.outbox ? relayRoom : outboxRoom);
     } catch (error) {
       throw turn.passOnRefusedWrite(error);
     }

@@ -4,6 +4,7 @@
  */
 import type { NodeId } from "../../model/ids.ts";
 import type { Logger, Timers } from "../../platform/platform.ts";
+import { LogThrottle } from "./log-throttle.ts";
 import type { NodeEvent } from "./node-event.ts";
 
 /** Events within this time are logged together, as one line per kind. */
@@ -15,6 +16,7 @@ const memberPrefix = "member.";
 export class EventLog {
   readonly #timers: Pick<Timers, "after">;
   readonly #logger: Logger;
+  readonly #throttle: LogThrottle;
   readonly #members = new Map<string, NodeId[]>();
   #began = 0;
   #ended = 0;
@@ -25,6 +27,7 @@ export class EventLog {
   constructor(timers: Pick<Timers, "after">, logger: Logger) {
     this.#timers = timers;
     this.#logger = logger;
+    this.#throttle = new LogThrottle(timers, logger);
   }
 
   take(event: NodeEvent): void {
@@ -109,7 +112,7 @@ export class EventLog {
     } else if (type === "memory.free") {
       this.#logger.info("there is memory again: this node takes new keys", fields);
     } else if (type.endsWith(".failed") || type === "clock.skew") {
-      this.#logger.warn(type, fields);
+      if (this.#throttle.admits(type)) this.#logger.warn(type, fields);
     }
   }
 

@@ -96,6 +96,11 @@ export class OutboxDelivery {
     return this.#refusedCount;
   }
 
+  /** Yields the entities that have calls to deliver. */
+  *senders(): Generator<ConfirmingSender> {
+    for (const senders of this.#senders) yield* senders?.values() ?? [];
+  }
+
   /**
    * Updates the committed outbox of an entity that this node leads. Call it when the node starts to
    * lead the entity, and whenever the outbox may have changed.

@@ -9,6 +9,7 @@ import { batchOperation, type BatchAnswer } from "./batch-messages.ts";
 import { sendBatch, serveBatches, type BatchOptions } from "./batches.ts";
 import type { RefusedSend, SendingEntity } from "./confirmations.ts";
 import { endCalls, endOperation } from "./end-operation.ts";
+import { fullOutboxes } from "./full-outboxes.ts";
 import type { Delivery } from "./lane.ts";
 import { OutboxDelivery, type DeliveryEnd } from "./outbox-delivery.ts";
 import { outboxCaller, sendIdText } from "./outbox-caller.ts";
@@ -150,6 +151,9 @@ export class OutboxDriver {
       operations: {
         [endOperation]: endCalls(services),
         [batchOperation]: serveBatches(this.#options),
+      },
+      reports: {
+        fullOutboxes: () => fullOutboxes(this.#delivery.senders(), this.#options.clusterNow()),
       },
       onCommit: (partition, { name, outbox: { pending } }, cause) => {
         if (cause === "fork" || (pending.count === 0 && this.depth === 0)) return;

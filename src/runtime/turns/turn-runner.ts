@@ -33,6 +33,7 @@ import type { Turn, TurnPhase } from "./turn.ts";
 import type { TurnContext } from "../context/turn-context.ts";
 import * as failures from "./turn-failures.ts";
 import { failed } from "./turn-failures.ts";
+import { LogThrottle } from "../diagnostics/log-throttle.ts";
 import { turnLogger } from "./turn-log.ts";
 import type { TurnMeter } from "../metering/turn-meter.ts";
 import type { TurnServices } from "./turn-services.ts";
@@ -58,6 +59,7 @@ export interface TurnEnds {
 
 export class TurnRunner {
   readonly #services: TurnServices;
+  readonly #throttle: LogThrottle;
   readonly #hooks: HookLists;
   readonly #ends: TurnEnds;
   readonly #transactions: Transactions;
@@ -69,6 +71,7 @@ export class TurnRunner {
     transactions: Transactions,
   ) {
     this.#services = services;
+    this.#throttle = new LogThrottle(services.platform.timers, services.platform.logger);
     this.#hooks = hooks;
     this.#ends = ends;
     this.#transactions = transactions;
@@ -461,7 +464,9 @@ export class TurnRunner {
     const error = DataError.is(thrown)
       ? failures.dataRefused(turn, thrown, exposeErrors)
       : failures.handlerError(turn, thrown, exposeErrors);
-    failures.logThrown(this.#log(turn), failures.logMessageOf(thrown), thrown);
+    if (this.#throttle.admits(`${turn.operation.function.name}.${turn.operation.name} failed`)) {
+      failures.logThrown(this.#log(turn), failures.logMessageOf(thrown), thrown);
+    }
     this.#ends.meter.failures.threw(error, thrown);
     return error;
   }

@@ -137,7 +137,7 @@ export class Turns implements TurnWatcher, TurnEnds {
       operation = this.#operationOf(request);
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
-      if (request.batch === undefined) return refuse(request, error);
+      if (!request.metadata.outbox) return refuse(request, error);
       operation = this.#refusing(request, error);
     }
     const turn = this.#turnOf(request, operation);
@@ -301,7 +301,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   /**
-   * Stands in for the missing code of a call in a batch. As a turn, the call is recognized if it ran
+   * Stands in for the missing code of a sent call. As a turn, the call is recognized if it ran
    * while the code was there, and otherwise leaves the record that lets its batch go on.
    */
   #refusing({ address, operation }: TurnRequest, error: LatticeError): RegisteredOperation {

@@ -14,7 +14,13 @@ import {
 import type { EndOperation, Operation } from "../operation.ts";
 import type { OperationList } from "./operation-list.ts";
 import type { FailedSend } from "../envelope/failed-sends.ts";
-import { checkOutboxRoom, outboxBytesMax, sendBytes, sendsMax } from "../envelope/outbox.ts";
+import {
+  checkOutboxRoom,
+  outboxBytesMax,
+  sendBytes,
+  sendsMax,
+  type SendLoad,
+} from "../envelope/outbox.ts";
 import type { Losses, SendFailure } from "../envelope/parked-sends.ts";
 import { collectFields, type WholeEnvelope } from "../whole-state.ts";
 import type { Scope } from "./scope.ts";
@@ -67,10 +73,10 @@ export class EnvelopeDraft {
     });
   }
 
-  send(request: SendRequest): void {
+  send(request: SendRequest, room?: SendLoad): void {
     const bytes = this.#sendBytes + sendBytes(request);
     const waiting = { count: this.#placesTaken(request), bytes: this.#scope.entity.outbox.bytes };
-    checkOutboxRoom({ count: this.#sends + 1, bytes }, waiting);
+    checkOutboxRoom({ count: this.#sends + 1, bytes }, waiting, room);
     this.#add({ type: "send", index: this.#sends, ...request });
     this.#sends += 1;
     this.#sendBytes = bytes;

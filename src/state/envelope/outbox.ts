@@ -242,20 +242,28 @@ export interface SendLoad {
   readonly bytes: number;
 }
 
+/** How far new work may fill an outbox. */
+export const outboxRoom: SendLoad = { count: sendsMax, bytes: outboxBytesMax };
+/**
+ * How far the handler of a sent call may fill an outbox. In a cycle of sends, only the end of that
+ * handler frees room, so it must be able to go on when new work is already held back.
+ */
+export const relayRoom: SendLoad = { count: 16 * sendsMax, bytes: 10 * 1024 * 1024 };
+
 /**
  * Checks that a turn's sends fit into the outbox.
  * @throws LatticeError `overloaded` if `sent` does not fit next to the waiting calls, `too_large`
  *   if it can never fit
  */
-export function checkOutboxRoom(sent: SendLoad, waiting: SendLoad): void {
-  const isTooMuch = (count: number, bytes: number): boolean =>
-    count > sendsMax || bytes > outboxBytesMax;
-  if (!isTooMuch(sent.count + waiting.count, sent.bytes + waiting.bytes)) return;
-  const room = `${sendsMax} calls of ${outboxBytesMax} bytes together`;
-  if (isTooMuch(sent.count, sent.bytes)) {
-    const problem = `one turn can send ${room}: send less, or the rest in a later turn`;
+export function checkOutboxRoom(sent: SendLoad, waiting: SendLoad, room = outboxRoom): void {
+  if (sent.count > sendsPerCommitMax || sent.bytes > outboxBytesMax) {
+    const most = `${sendsPerCommitMax} calls of ${outboxBytesMax} bytes together`;
+    const problem = `one turn can send ${most}: send less, or the rest in a later turn`;
     throw new DataError("too_large", "ctx.send", problem);
   }
-  const message = `the outbox is full: it holds ${room}; send less per turn, or wait until its targets can be reached`;
+  const isTooMany = sent.count + waiting.count > room.count;
+  if (!isTooMany && sent.bytes + waiting.bytes <= room.bytes) return;
+  const limit = isTooMany ? `${room.count} calls` : `${room.bytes} bytes`;
+  const message = `the outbox is full: it would exceed its limit of ${limit}; send less per turn, or wait until its targets can be reached`;
   throw new LatticeError("overloaded", message, { retryAfterMs: 1_000 });
 }
