@@ -67,6 +67,9 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
 function passOnFailure(turn: Turn, error: LatticeError): LatticeError {
   const canCommit = !turn.isStateless && !turn.operation.isQuery;
   if (error.code === "aborted" && canCommit) turn.rollBack(error);
+  // A timeout is no bug of the handler, so a send or timer is retried rather than set aside.
+  const isBackground = turn.request.metadata.outbox || turn.request.trigger !== undefined;
+  if (error.code === "deadline_exceeded" && isBackground) return turn.letPass(error);
   return turn.passOn(error);
 }
 

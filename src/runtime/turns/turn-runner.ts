@@ -452,9 +452,8 @@ export class TurnRunner {
     if (turn.isRefusal(thrown)) return markIfDeliberate(turn, thrown);
     if (!turn.hasRun && thrown instanceof LatticeError) return thrown;
     if (turn.isPassable(thrown)) {
-      const code = thrown.code === "not_owner" ? "unavailable" : thrown.code;
       const { indeterminate: unknown, retryAfterMs } = thrown;
-      return failures.turnError(turn, code, thrown.message, {
+      return failures.turnError(turn, passedCode(thrown), thrown.message, {
         indeterminate: unknown,
         ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
         cause: thrown,
@@ -482,6 +481,12 @@ const unconfirmed =
 function runOperation({ operation, span }: Turn, context: TurnContext, input: unknown): unknown {
   if (span === undefined) return operation.run(context, input);
   return span.run(() => operation.run(context, input));
+}
+
+/** The code with which an error of a nested call ends the turn that made the call. */
+function passedCode({ code, indeterminate: mayHaveRun }: LatticeError): LatticeError["code"] {
+  const wasNotRun = code === "not_owner" || (code === "deadline_exceeded" && !mayHaveRun);
+  return wasNotRun ? "unavailable" : code;
 }
 
 /** Whether a failure must be recorded, because later calls of its batch will run after it. */

@@ -222,7 +222,7 @@ export class Turns implements TurnWatcher, TurnEnds {
    */
   stop(): void {
     this.#isStopped = true;
-    const open = this.#open.values();
+    const open = this.#open.values().sort((a, b) => a.openId - b.openId);
     // Waiting turns first, because they would start when running ones are aborted.
     for (const turn of open) {
       if (turn.phase === "waiting") this.#cutOff(turn, failures.stopped(turn));

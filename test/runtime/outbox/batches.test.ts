@@ -177,3 +177,28 @@ test("a client cannot send a batch, in which it could name any principal", async
   });
   assert.match(JSON.stringify(answer), /reserved for nodes/);
 });
+
+test("a send is retried if its handler's own call timed out in a queue", async () => {
+  const stock = defineFunction({
+    state: { taken: crdt.counter() },
+    handlers: { count: (ctx) => ctx.sleep(3_000), take: (ctx) => ctx.state.taken.add(1) },
+    queries: { taken: (ctx) => ctx.state.taken.value },
+  });
+  const shop = defineFunction({
+    state: {},
+    handlers: { sell: (ctx) => ctx.get(stock, "1").with({ timeoutMs: 500 }).take() },
+  });
+  const till = defineFunction({
+    state: {},
+    handlers: {
+      ring(ctx) {
+        ctx.send(stock, "1").count();
+        ctx.send(shop, "1").sell();
+      },
+    },
+  });
+  await using cluster = await createTestCluster({ functions: { stock, shop, till }, nodes: 1 });
+  await cluster.client.get("till", "1").ring();
+  await cluster.advance(20_000);
+  assert.equal(await cluster.client.get("stock", "1").taken(), 1);
+});
