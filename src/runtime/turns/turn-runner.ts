@@ -146,7 +146,7 @@ export class TurnRunner {
     if (turn.phase !== "running") return;
     turn.revoke();
     const error = this.#errorOf(turn, turn.rollback?.isRetried ? turn.rollback.error : thrown);
-    const needsCopies = turn.hasRun || isRefusedInBatch(turn, error);
+    const needsCopies = turn.hasRun || isRefusedSend(turn, error);
     if (error.retryable || error.indeterminate || !needsCopies) {
       this.#ends.settle(turn, failed(error));
       return;
@@ -342,7 +342,7 @@ export class TurnRunner {
       this.#ends.settle(turn, failed(failures.leadershipEnded(turn)));
       return;
     }
-    const isRecorded = turn.request.retry || isRefusedInBatch(turn, error);
+    const isRecorded = turn.request.retry || isRefusedSend(turn, error);
     if (open !== undefined && turn.isProtected && isRecorded) {
       const now = store.hybridTime(platform.clock.now());
       const draft = draftOf(turn, open, now);
@@ -453,7 +453,7 @@ export class TurnRunner {
     if (!turn.hasRun && thrown instanceof LatticeError) return thrown;
     if (turn.isPassable(thrown)) {
       const { indeterminate: unknown, retryAfterMs } = thrown;
-      return failures.turnError(turn, passedCode(thrown), thrown.message, {
+      return failures.turnError(turn, passedCode(turn, thrown), thrown.message, {
         indeterminate: unknown,
         ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
         cause: thrown,
@@ -483,15 +483,24 @@ function runOperation({ operation, span }: Turn, context: TurnContext, input: un
   return span.run(() => operation.run(context, input));
 }
 
-/** The code with which an error of a nested call ends the turn that made the call. */
-function passedCode({ code, indeterminate: mayHaveRun }: LatticeError): LatticeError["code"] {
-  const wasNotRun = code === "not_owner" || (code === "deadline_exceeded" && !mayHaveRun);
-  return wasNotRun ? "unavailable" : code;
+/**
+ * The code with which an error that the runtime threw into a handler ends its turn. A timeout must
+ * not be recorded as the outcome of background work, which is retried until it succeeds.
+ */
+function passedCode({ request }: Turn, error: LatticeError): LatticeError["code"] {
+  const { code } = error;
+  const isTimeout = code === "deadline_exceeded" && !error.indeterminate;
+  const isTemporary = code === "not_owner" || (isTimeout && isBackground(request));
+  return isTemporary ? "unavailable" : code;
 }
 
-/** Whether a failure must be recorded, because later calls of its batch will run after it. */
-function isRefusedInBatch({ request, draft }: Turn, error: LatticeError): boolean {
-  return request.batch !== undefined && draft !== undefined && isFinal(error);
+/**
+ * Whether a send has failed for good. That must be recorded, or an overlapping attempt could take
+ * effect although the sender keeps the call as failed.
+ */
+function isRefusedSend({ request, draft }: Turn, error: LatticeError): boolean {
+  const { outbox, path } = request.metadata;
+  return outbox && path === "" && draft !== undefined && isFinal(error);
 }
 
 function indeterminate(turn: Turn, message: string): TurnOutcome {

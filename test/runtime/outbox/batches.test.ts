@@ -14,7 +14,8 @@ const isRefused = (n: number): boolean => n % 10 === 3;
 
 /** A till and a ledger on different nodes. `during` is called in each run of the target's handler. */
 async function open(seed = 1) {
-  const runs: { n: number; at: number; callId: string; traceId: string | undefined }[] = [];
+  const runs: { n: number; at: number; callId: string | undefined; traceId: string | undefined }[] =
+    [];
   const script: { during?: (n: number) => Promise<unknown> | undefined; refuses?: boolean } = {};
   const ledger = defineFunction({
     state: { booked: crdt.register("") },

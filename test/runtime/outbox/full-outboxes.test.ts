@@ -26,6 +26,7 @@ async function open() {
       visit: (ctx): void => ctx.state.visits.add(++runs.count),
       hang: (): Promise<void> => new Promise(() => undefined),
       crash(): void {
+        runs.count += 1;
         throw new TypeError("a bug");
       },
     },
@@ -75,6 +76,20 @@ test("a single send that has run is recognized after its code is gone", async (t
     node.parts.turns.submit({ ...sent, retry: true, settle }),
   );
   assert.equal((await cluster.settled(retried)).type, "ok");
+});
+
+test("an overlapping attempt does not run a send again that has failed", async (t) => {
+  const { cluster, node, runs, a } = await open();
+  const submit = t.mock.method(node.parts.turns, "submit");
+  await cluster.settled(a.fill([1, "crash"]));
+  await cluster.until("it has run", () => runs.count === 1);
+  const sent = submit.mock.calls
+    .map((call) => call.arguments[0])
+    .find(({ operation }) => operation === "crash")!;
+  const repeated = new Promise<TurnOutcome>((settle) =>
+    node.parts.turns.submit({ ...sent, retry: true, settle }),
+  );
+  assert.deepEqual([(await cluster.settled(repeated)).type, runs.count], ["failed", 1]);
 });
 
 test("repeated failures are counted instead of logged", async () => {
