@@ -29,6 +29,7 @@ import type { Confirmation, TurnOutcome } from "./ports.ts";
 import { comesUntil, failsUntil } from "./retention.ts";
 import type { Change, Transactions } from "./transaction.ts";
 import { admissionOf, draftOf, openFor, refusalTo } from "./turn-opening.ts";
+import { isBackground } from "./turn-request.ts";
 import type { Turn, TurnPhase } from "./turn.ts";
 import type { TurnContext } from "../context/turn-context.ts";
 import * as failures from "./turn-failures.ts";
