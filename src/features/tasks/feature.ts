@@ -45,13 +45,18 @@ export const tasksFeature = (runtime: Runtime) => {
     beforeHandler: (turn) => triggerOf(turn)?.before?.(turn.draft!),
     beforeCommit: (turn, result) => triggerOf(turn)?.after?.(turn.draft!, result),
     onCommit: (partition, entity, cause) => {
-      if (cause !== "fork") driver.entityChanged(partition, entity);
+      if (cause === "fork") return;
+      driver.entityChanged(partition, entity);
+      runs.entityChanged(entity.name);
     },
     onPartition: (partition, leads) => {
-      if (!leads) driver.partitionEnded(partition);
+      if (leads) return;
+      driver.partitionEnded(partition);
+      runs.partitionEnded(partition);
     },
     onNode: ({ type }) => {
       if (type === "leaving") runs.leave();
+      else if (type === "reloaded") runs.codeReplaced();
       else if (type === "stopped") runs.stop();
     },
     pendingWork: (goal) => pendingTasks(goal, driver, runs),
@@ -62,7 +67,7 @@ function pendingTasks(goal: Goal, driver: TaskDriver, runs: Runs): string | unde
   switch (goal) {
     case "leave":
     case "sleep":
-      return runs.count > 0 ? "runs tasks" : undefined;
+      return runs.isWorking ? "runs tasks" : undefined;
     case "settle":
       // A task that sleeps, waits or is inside a step does not count.
       return driver.isBusy || runs.isBusy ? "has tasks that are due" : undefined;

@@ -1,8 +1,8 @@
 /**
  * One execution of a task by the node that has claimed it. Sends the task's changes to the primary
- * in order, and suspends the task when it is only waiting. A run that has ended stops the task's
- * code by leaving its promises pending. If it rejected them, the code could catch the error and
- * continue.
+ * in order, and suspends the task when it has only waited for a minute. A run that has ended stops
+ * the task's code by leaving its promises pending. If it rejected them, the code could catch the
+ * error and continue.
  */
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
@@ -29,6 +29,8 @@ const eventDelayMs = 50;
  * in memory is cheaper than restarting it and replaying its steps.
  */
 const suspendMsMin = 1_000;
+/** How long a run that only waits stays in memory, so that a task that polls is not replayed. */
+const idleMsMax = 60_000;
 /** Once a task's progress report exceeds this size, further changes go into the next report. */
 const reportBytes = 1024 * 1024;
 const changeOverheadBytes = 128;
@@ -40,13 +42,21 @@ interface Wait {
   readonly job: Job;
 }
 
+/** What a run tells the node that keeps it in memory. */
+interface RunListener {
+  readonly idleChanged: (isIdle: boolean) => void;
+  readonly dropped: () => void;
+}
+
 export class Run {
   readonly name: RunName;
   readonly notes: Map<string, Uint8Array>;
   /** The abort controllers of the step attempts in progress. */
   readonly attempts = new Set<AbortController>();
   readonly #runtime: Runtime;
-  readonly #dropped: () => void;
+  readonly #listener: RunListener;
+  /** Ends the run's time in memory. This job is scheduled only while the run is idle. */
+  readonly #eviction: Job = { ...newJob(() => this.#sendSoon()), isUpkeep: true };
   readonly #waits = new Set<Wait>();
   /**
    * The unreported changes, mixed with callbacks that run once everything before them is committed.
@@ -63,23 +73,32 @@ export class Run {
    */
   #isUrged = false;
   #isLeaving = false;
+  /** The cluster time since which the run has done nothing but wait, if it is idle. */
+  #idleSince: number | undefined;
+  #isEvicted = false;
+  #isAsleep = false;
   /** The run's phase. `closing` means that its last report is queued. */
   #phase: "running" | "closing" | "dropped" = "running";
 
-  constructor(runtime: Runtime, name: RunName, notes: Run["notes"], dropped: () => void) {
+  constructor(runtime: Runtime, name: RunName, notes: Run["notes"], listener: RunListener) {
     this.#runtime = runtime;
     this.name = name;
     this.notes = notes;
-    this.#dropped = dropped;
+    this.#listener = listener;
   }
 
   get isOver(): boolean {
     return this.#phase !== "running";
   }
 
-  /** Whether the node is leaving, so that this run must not begin another step. */
+  /** Whether the task is moving to another node, so that this run must not begin another step. */
   get isLeaving(): boolean {
     return this.#isLeaving;
+  }
+
+  /** Whether the run was suspended, and no other run follows until one of its waits ends. */
+  get isAsleep(): boolean {
+    return this.#isAsleep;
   }
 
   get isReporting(): boolean {
@@ -128,6 +147,7 @@ export class Run {
   /** Runs `work`, and keeps the task from being suspended meanwhile. */
   async active<T>(work: () => Promise<T>): Promise<T> {
     this.#activeCount += 1;
+    this.#endIdling();
     try {
       return await work();
     } finally {
@@ -151,6 +171,7 @@ export class Run {
       const job = newJob(() => {
         scheduler.cancel(job);
         this.#waits.delete(wait);
+        this.#endIdling();
         this.#sendSoon();
         resolve();
       });
@@ -194,6 +215,13 @@ export class Run {
     this.#close({ type: "end", outcome });
   }
 
+  /** Makes the run suspend as soon as it only waits, instead of staying in memory. */
+  evict(): void {
+    this.#isEvicted = true;
+    this.#endIdling();
+    this.#sendSoon();
+  }
+
   leave(): void {
     this.#isLeaving = true;
     this.#sendSoon();
@@ -206,7 +234,7 @@ export class Run {
   drop(): void {
     this.#phase = "dropped";
     this.#abandon();
-    this.#dropped();
+    this.#listener.dropped();
   }
 
   #close(last: Change): void {
@@ -217,6 +245,7 @@ export class Run {
   }
 
   #abandon(): void {
+    this.#endIdling();
     this.#eventTimer?.cancel();
     for (const { job } of this.#waits) this.#runtime.scheduler.cancel(job);
     this.#waits.clear();
@@ -276,11 +305,38 @@ export class Run {
   }
 
   #suspendIfIdle(): void {
-    if (this.#activeCount > 0 || (this.#waits.size === 0 && !this.#isLeaving)) return;
+    if (this.isOver || this.#activeCount > 0) return;
+    if (this.#waits.size === 0 && !this.#isLeaving) return;
     const now = this.#runtime.clusterNow();
-    let at = this.#isLeaving ? now : Infinity;
+    let at = Infinity;
     for (const { until } of this.#waits) at = Math.min(at, until);
-    if (at - now < suspendMsMin && !this.#isLeaving) return;
+    if (this.#isLeaving) this.#suspend(now);
+    else if (at - now >= suspendMsMin) this.#idleUntil(at, now);
+  }
+
+  #idleUntil(at: number, now: number): void {
+    const runtime = this.#runtime;
+    if (this.#isEvicted || now >= (this.#idleSince ?? now) + idleMsMax) {
+      this.#isAsleep = true;
+      this.#suspend(at);
+    } else if (primaryOf(runtime, this.name.entity) !== runtime.self) {
+      // Only the primary sees a notification at once, so the task moves there.
+      this.#suspend(now);
+    } else if (this.#idleSince === undefined) {
+      this.#idleSince = now;
+      runtime.scheduler.at(now + idleMsMax, this.#eviction);
+      this.#listener.idleChanged(true);
+    }
+  }
+
+  #endIdling(): void {
+    if (this.#idleSince === undefined) return;
+    this.#idleSince = undefined;
+    this.#runtime.scheduler.cancel(this.#eviction);
+    this.#listener.idleChanged(false);
+  }
+
+  #suspend(at: number): void {
     const wake = { at: at === Infinity ? null : Math.floor(at), awaited: this.awaited };
     this.#close({ type: "suspend", wake });
   }

@@ -4,7 +4,12 @@
  */
 import type { TaskPort } from "../../definition/task-port.ts";
 import { LatticeError } from "../../model/error.ts";
-import { splitEntityName, type NodeId } from "../../model/ids.ts";
+import {
+  splitEntityName,
+  type EntityName,
+  type NodeId,
+  type PartitionId,
+} from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { CodeSite } from "../../runtime/registry/user-code.ts";
 import { codeOf } from "./context.ts";
@@ -18,7 +23,10 @@ import {
 import { Run } from "./run.ts";
 import { StepPlaces } from "./step-places.ts";
 import { execute } from "./steps.ts";
-import type { StoredTask } from "./stored-task.ts";
+import { StoredTask, taskRecordsOf } from "./stored-task.ts";
+
+/** How many runs that only wait a node keeps in memory. Beyond that, the oldest is suspended. */
+const idleRunsMax = 1_024;
 
 /**
  * Returns the name that identifies a task's code to the watchdog, which detects code that blocks
@@ -32,6 +40,9 @@ export class Runs {
   readonly #runtime: Runtime;
   /** The task runs on this node, by claim id. */
   readonly #runs = new Map<string, Run>();
+  /** The runs that only wait, the one that has waited longest first. */
+  readonly #idle = new Set<Run>();
+  readonly #idleByEntity = new Map<EntityName, Set<Run>>();
   readonly #places: StepPlaces;
   #isLeaving = false;
   #isBeating = false;
@@ -41,8 +52,9 @@ export class Runs {
     this.#places = new StepPlaces(runtime.scheduler);
   }
 
-  get count(): number {
-    return this.#runs.size;
+  /** Whether any run does more than wait. */
+  get isWorking(): boolean {
+    return this.#runs.size > this.#idle.size || this.isBusy;
   }
 
   get isLeaving(): boolean {
@@ -71,11 +83,17 @@ export class Runs {
     const port: TaskPort = {
       takePlace: (limits, isRetry) => this.#places.take(limits, name.entity, isRetry),
     };
+    const isOftenLost = (task.get("claim")?.lostCount ?? 0) > 0;
     return () => {
-      const run = new Run(this.#runtime, name, notes, () => this.#runs.delete(name.claim));
+      const run: Run = new Run(this.#runtime, name, notes, {
+        idleChanged: (isIdle) => (isIdle ? this.#addIdle(run) : this.#deleteIdle(run)),
+        dropped: () => this.#runs.delete(name.claim),
+      });
       this.#runs.set(name.claim, run);
       this.#beatLater();
       if (this.#isLeaving) run.leave();
+      // Suspending resets the count of lost claims, so a task that waits is not blamed for crashes.
+      if (isOftenLost) run.evict();
       registered.userCode.watch({ ...taskSite(name.entity, start.name), lifetime: run }, () =>
         execute(this.#runtime, run, { registered, code, start, records }, port),
       );
@@ -89,6 +107,25 @@ export class Runs {
     void this.#runs.get(claim)?.flush();
   }
 
+  /** Passes an entity's committed notifications to the idle runs that wait for them. */
+  entityChanged(entity: EntityName): void {
+    if (this.#idle.size === 0) return;
+    for (const run of this.#idleByEntity.get(entity) ?? []) this.#wakeIfNotified(run);
+  }
+
+  /** Makes the idle runs of a partition that this node no longer leads move to its new primary. */
+  partitionEnded(partition: PartitionId): void {
+    for (const [entity, runs] of this.#idleByEntity) {
+      if (this.#runtime.partitions.partitionOf(entity) !== partition) continue;
+      for (const run of runs) run.leave();
+    }
+  }
+
+  /** Suspends each run at its current or next wait, so that it continues with the new code. */
+  codeReplaced(): void {
+    for (const run of this.#runs.values()) run.evict();
+  }
+
   leave(): void {
     this.#isLeaving = true;
     for (const run of this.#runs.values()) run.leave();
@@ -97,6 +134,31 @@ export class Runs {
   stop(): void {
     this.#isLeaving = true;
     for (const run of this.#runs.values()) run.drop();
+  }
+
+  #addIdle(run: Run): void {
+    const { entity } = run.name;
+    this.#idle.add(run);
+    this.#idleByEntity.set(entity, (this.#idleByEntity.get(entity) ?? new Set<Run>()).add(run));
+    this.#wakeIfNotified(run);
+    if (this.#idle.size <= idleRunsMax) return;
+    const [oldest] = this.#idle;
+    oldest!.evict();
+  }
+
+  #deleteIdle(run: Run): void {
+    const ofEntity = this.#idleByEntity.get(run.name.entity)!;
+    this.#idle.delete(run);
+    ofEntity.delete(run);
+    if (ofEntity.size === 0) this.#idleByEntity.delete(run.name.entity);
+  }
+
+  #wakeIfNotified(run: Run): void {
+    const { partitions, clusterNow } = this.#runtime;
+    const { entity: name, token } = run.name;
+    const entity = partitions.replica(partitions.partitionOf(name))?.committedEntity(name);
+    const task = StoredTask.find(taskRecordsOf(entity, clusterNow()), token);
+    if (task?.hasNote(run.awaited) === true) void run.flush();
   }
 
   #beatLater(): void {
