@@ -8,7 +8,6 @@ import type { TaskError } from "../../definition/task-view.ts";
 import { portMember } from "../../definition/connector.ts";
 import type { TaskPort } from "../../definition/task-port.ts";
 import type { Step, Task, Tasks } from "../../definition/tasks.ts";
-import { timerDelayMsMax } from "../../definition/timers.ts";
 import { equalJitterMs } from "../../model/back-off.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";
@@ -22,6 +21,7 @@ import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { logThrown, messageOf } from "../../runtime/turns/turn-failures.ts";
 import { encodeEvent } from "../events/context.ts";
 import { callOperation, requestTimeoutMs } from "./messages.ts";
+import { OutcomeOrder } from "./outcome-order.ts";
 import type { Run } from "./run.ts";
 import {
   checkName,
@@ -35,6 +35,7 @@ import {
 } from "./stored-task.ts";
 import { TaskMeter } from "./task-meter.ts";
 import { errorOf } from "./task-turns.ts";
+import { endOfSleep, endOfSleepUntil, endOfWait } from "./wait-times.ts";
 
 /**
  * The code and records from which a task's run starts. The run keeps this code even if a deploy
@@ -52,7 +53,6 @@ const stepRules = {
   backoffMs: { ...milliseconds(24 * 3_600_000), default: 1_000 },
   timeoutMs: milliseconds(24 * 3_600_000),
 };
-const waitRules = { timeoutMs: milliseconds(timerDelayMsMax) };
 const doublingsMax = 5;
 
 type Body = (step: Step) => unknown;
@@ -68,6 +68,7 @@ class Execution {
   readonly #replay: Replay;
   readonly #port: TaskPort;
   readonly #meter: TaskMeter;
+  readonly #order: OutcomeOrder;
   readonly #names = new Set<string>();
   /** The errors thrown by `task.fail`, which are neither retried nor logged as bugs. */
   readonly #refusals = new WeakSet<object>();
@@ -83,6 +84,7 @@ class Execution {
     this.#replay = replay;
     this.#port = port;
     this.#meter = new TaskMeter(runtime, run.name.entity, replay.start.principal);
+    this.#order = new OutcomeOrder(runtime, run, replay.records);
   }
 
   async toEnd(): Promise<void> {
@@ -104,7 +106,11 @@ class Execution {
       step: (name: string, body: Body, options: unknown = {}) =>
         this.#once(name, (record) => this.#step(name, body, options, record)),
       sleep: (name: string, ms: number) =>
-        this.#once(name, (record) => this.#sleep(name, ms, record)),
+        this.#once(name, (record) => this.#sleep(name, (now) => endOfSleep(now, ms), record)),
+      sleepUntil: (name: string, time: unknown) =>
+        this.#once(name, (record) =>
+          this.#sleep(name, (now) => endOfSleepUntil(now, time), record),
+        ),
       waitFor: (name: string, options: unknown = {}) =>
         this.#once(name, (record) => this.#waitFor(name, options, record)),
       call: (name: string, handler: string, input: unknown) =>
@@ -143,7 +149,9 @@ class Execution {
     const outcomeOf = async (): Promise<Outcome> => {
       this.#take(name);
       const record = this.#replay.records.get(name);
-      return isOutcome(record) ? record : perform(record);
+      const outcome = isOutcome(record) ? record : await perform(record);
+      await this.#order.admit(name, outcome);
+      return outcome;
     };
     const promise = new Promise((resolve, reject) => {
       if (this.#run.isOver) return;
@@ -165,6 +173,8 @@ class Execution {
   }
 
   #take(name: string): void {
+    if (typeof name !== "string")
+      throw misuse('steps, waits and calls take a name first, as in task.sleep("pause", 100)');
     checkName(name, "its name");
     if (this.#inside !== undefined)
       throw misuse(`it is inside the step ${this.#inside}: move it out of there`);
@@ -271,10 +281,8 @@ class Execution {
     return { state: "failed", error: { code: "indeterminate", message } };
   }
 
-  async #sleep(name: string, ms: number, record?: OpenStep): Promise<Outcome> {
-    if (typeof ms !== "number" || !(ms >= 0 && ms <= timerDelayMsMax))
-      throw misuse("task.sleep takes a name and milliseconds from 0 to ten years");
-    const until = record?.until ?? Math.ceil(this.#runtime.clusterNow() + ms);
+  async #sleep(name: string, endOf: (now: number) => number, record?: OpenStep): Promise<Outcome> {
+    const until = record?.until ?? endOf(this.#runtime.clusterNow());
     if (record?.state !== "sleeping") this.#record(name, { state: "sleeping", until });
     await this.#run.wait(until);
     return this.#record(name, this.#done(undefined, name));
@@ -282,13 +290,8 @@ class Execution {
 
   async #waitFor(name: string, options: unknown, record?: OpenStep): Promise<Outcome> {
     const run = this.#run;
-    const { timeoutMs = Infinity } = checkOptions(
-      "task.waitFor",
-      options,
-      waitRules,
-      "name, { timeoutMs }",
-    );
-    const until = record?.until ?? Math.ceil(this.#runtime.clusterNow() + timeoutMs);
+    const recorded = record?.state === "waiting" ? (record.until ?? Infinity) : record?.until;
+    const until = recorded ?? endOfWait(this.#runtime.clusterNow(), options);
     if (record?.state !== "waiting")
       this.#record(name, { state: "waiting", ...(until < Infinity && { until }) });
     await run.wait(until, name);
@@ -315,8 +318,9 @@ class Execution {
     });
   }
 
+  /** Records the progress of an open step. Outcomes are left to `OutcomeOrder`. */
   #record<R extends StepRecord>(name: string, record: R): R {
-    this.#run.add({ type: "step", name, record });
+    if (!isOutcome(record)) this.#run.add({ type: "step", name, record });
     return record;
   }
 

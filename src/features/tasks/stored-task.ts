@@ -51,9 +51,19 @@ export interface Wake {
   readonly awaited: readonly string[];
 }
 
-export type Outcome =
-  | { readonly state: "done"; readonly result: Uint8Array }
-  | { readonly state: "failed"; readonly error: TaskError };
+interface Ordered {
+  /**
+   * The position of a step's outcome among those that the task's code has seen, from format 10 on.
+   * It is `null` for a call that the primary has recorded and no run has given a position yet.
+   */
+  readonly order?: number | null;
+}
+
+export type Outcome = Ordered &
+  (
+    | { readonly state: "done"; readonly result: Uint8Array }
+    | { readonly state: "failed"; readonly error: TaskError }
+  );
 
 export interface OpenStep {
   readonly state: "running" | "retrying" | "sleeping" | "waiting";

@@ -120,13 +120,14 @@ export class TaskTurns {
     const { entity, token, claim, name, handler, input, principal } = call;
     const entry = `step:${name}` as const;
     const trigger = new TaskTrigger(entity, [token, name]);
+    const unplaced = this.#runtime.format.current >= 10 && { order: null };
     let recorded: Outcome | undefined;
     trigger.before = ({ taskRecords }) => {
       const task = StoredTask.find(taskRecords, token);
       if (task?.isClaimedBy(claim) !== true || isOutcome(task.get(entry))) throw superseded();
     };
     trigger.after = ({ taskRecords }, result) => {
-      recorded = { state: "done", result: result.slice() };
+      recorded = { state: "done", result: result.slice(), ...unplaced };
       StoredTask.find(taskRecords, token)?.set(entry, recorded);
     };
     let outcome: Outcome | undefined;
@@ -143,6 +144,7 @@ export class TaskTurns {
       if (task?.isClaimedBy(claim) !== true) return null;
       const present = task.get(entry);
       if (isOutcome(present)) return present;
+      outcome &&= { ...outcome, ...unplaced };
       if (outcome !== undefined) task.set(entry, outcome);
       return outcome;
     });
@@ -202,8 +204,9 @@ function record(task: StoredTask, draft: Draft, { number, changes }: Report): vo
   task.set("claim", { ...task.get("claim")!, reportCount: number, lostCount: 0 });
   let bytes = 0;
   for (const change of changes) {
-    if (change.type === "step") {
-      bytes += valueBytes(change.record as Value);
+    // The outcome of a call already has its room, and only gains its order.
+    if (change.type === "step" && !isOutcome(task.get(`step:${change.name}`))) {
+      bytes += valueBytes(change.record as unknown as Value);
       if (!hasRoom(draft.entity, bytes)) {
         const message = `task ${task.start.name}, step ${change.name}: ${taskRecordsAreFull}; return less, or start a new task`;
         task.end({ state: "failed", error: { code: "too_large", message } });
