@@ -8,6 +8,20 @@ import type { Fail, Log } from "./contexts.ts";
 import type { Emitter, EventSchemas } from "./events.ts";
 import type { TaskError } from "./task-view.ts";
 
+/**
+ * A `Value`, or an object whose type is an interface. The symbols rule out dates, maps, sets,
+ * promises and functions. An object's fields are checked at run time.
+ */
+export type TaskData =
+  | Value
+  | {
+      // eslint-disable-next-line @typescript-eslint/no-explicit-any -- interfaces match only `any`
+      readonly [key: string]: any;
+      readonly [Symbol.toPrimitive]?: never;
+      readonly [Symbol.toStringTag]?: never;
+      readonly [Symbol.hasInstance]?: never;
+    };
+
 /** The `tasks` of a function with the events `E`, by name. */
 export type Tasks<E = EventSchemas> = Readonly<
   Record<string, (task: Task<E>, input: never) => unknown>
@@ -63,11 +77,12 @@ export interface Task<E = EventSchemas> {
    * Calls a handler or query on the task's own key. The call takes effect once, even if the task is
    * replayed. Rejects if the handler or query refuses or throws.
    */
-  readonly call: <R = Value | undefined>(
+  call<R = Value | undefined>(
+    this: void,
     name: string,
     handler: string,
-    input?: Value,
-  ) => Promise<R>;
+    input?: TaskData,
+  ): Promise<R>;
   /**
    * Throws an error with the given code. Inside a step, it also prevents the step from being
    * retried.
@@ -146,7 +161,7 @@ export interface TaskStarter<T> {
    * @throws LatticeError `too_large` for oversized data, `overloaded` if the key's task records are
    *   full
    */
-  readonly notify: (id: string, name: string, data?: Value) => boolean;
+  notify(this: void, id: string, name: string, data?: TaskData): boolean;
   /**
    * Cancels a task and aborts its running steps, without undoing their effects. Returns whether the
    * task was in progress.

@@ -144,6 +144,7 @@ export type {
   Step,
   StepOptions,
   Task,
+  TaskData,
   TaskEnd,
   Tasks,
   TaskStarter,

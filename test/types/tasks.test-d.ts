@@ -52,6 +52,26 @@ export const above = defineFunction({
   queries: { underWay: (ctx) => ctx.tasks() },
 });
 
+interface Message {
+  text: string;
+}
+
+export const withInterfaces = defineFunction({
+  state: {},
+  tasks: {
+    async save(task, message: Message) {
+      await task.call<boolean>("one", "tell", message);
+      await task.call("nested", "tell", { message });
+      await task.call("many", "tell", [message]);
+      // @ts-expect-error -- a date is not a value
+      await task.call("date", "tell", new Date());
+      // @ts-expect-error -- an await is missing
+      await task.call("promise", "tell", Promise.resolve(message));
+    },
+  },
+  handlers: { tell: (ctx, message: Message) => ctx.notify("id", "more", message) },
+});
+
 export const below = defineFunction({
   state: {},
   handlers: {
