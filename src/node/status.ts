@@ -58,6 +58,8 @@ export interface NodeStatus {
   readonly usage?: UsageStatus;
   /** Present for an hour after this node has dropped events that a follower had not received. */
   readonly followers?: { readonly problem: string };
+  /** Present while tasks of the entities that this node leads need code that it lacks. */
+  readonly stuckTasks?: { readonly count: number; readonly problem: string };
   /** The number of commits that were made without a majority and wait to be merged. */
   readonly forkedCommits: number;
   /** The number of calls waiting in the outboxes of the entities whose primary is this node. */

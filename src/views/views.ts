@@ -47,6 +47,8 @@ export interface Overview extends Percentiles {
    * the cluster unhealthy unless some are dropped.
    */
   readonly refusedSendCount: number;
+  /** The number of tasks that wait for missing code. Nodes before 0.3.0 do not report it. */
+  readonly stuckTaskCount?: number;
   readonly callsPerS: number;
   readonly failuresPerS: number;
   /** The number of commits that too few copies have acknowledged so far. */

@@ -74,8 +74,26 @@ export async function orderRelease(
   for (const { node, problem } of behind) {
     terminal.comment(`${terminal.paint("yellow", "●")} not on ${node}: ${printable(problem)}`);
   }
+  await warnOfStuckTasks(operator, terminal);
   terminal.next(["status", ...givenNode(invocation)]);
   return behind.length === 0 ? exitCodes.ok : exitCodes.unhealthy;
+}
+
+/** Says how many tasks lack code now. The release stands even if the node cannot tell. */
+async function warnOfStuckTasks(operator: Operator, terminal: Terminal): Promise<void> {
+  const { stuckTaskCount = 0 } = await overviewOf(operator);
+  if (stuckTaskCount === 0) return;
+  const what = `this release leaves ${counted(stuckTaskCount, "task")} waiting for missing code`;
+  terminal.comment(`${terminal.paint("yellow", "●")} ${what}`);
+}
+
+/** Returns a node's overview, which is empty if the node does not answer. */
+function overviewOf(operator: Operator): Promise<Partial<Overview>> {
+  // A blocked node would keep a request for the overview waiting for a minute.
+  return operator
+    .status(answerMsMax)
+    .then(() => operator.view("overview"))
+    .catch(() => ({}));
 }
 
 /**
@@ -122,11 +140,7 @@ function isUnknown({ code }: LatticeError): boolean {
 async function whoKnows(id: string, cluster: Cluster): Promise<Operator | undefined> {
   for (const until = performance.now() + inquireMs; performance.now() < until;) {
     const operator = cluster.next();
-    // A blocked node would keep a request for the overview waiting for a minute.
-    const view: Partial<Overview> = await operator
-      .status(answerMsMax)
-      .then(() => operator.view("overview"))
-      .catch(() => ({}));
+    const view = await overviewOf(operator);
     if (view.releases?.some((release) => release.id === id) === true) return operator;
     await pause(inquireEveryMs);
   }

@@ -1,10 +1,10 @@
 /** Implements the `ctx` members with which a handler manages its entity's tasks. */
-import { operationNotFound } from "../../definition/calling/handle.ts";
 import { checkKnownNames, didYouMean, quote } from "../../definition/checks/known-names.ts";
 import { isRecord } from "../../definition/checks/options.ts";
 import { tooManyArguments } from "../../definition/calling/one-input.ts";
 import type { StartOptions, Tasks } from "../../definition/tasks.ts";
 import { LatticeError } from "../../model/error.ts";
+import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { checkEnd, withState, writing } from "../../runtime/context/member-checks.ts";
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
@@ -19,6 +19,7 @@ import {
   decoded,
   encoded,
   hasRoom,
+  isOutcome,
   taskRecordsAreFull,
   StoredTask,
   viewsOf,
@@ -47,7 +48,7 @@ export function taskMembers(runtime: Runtime): Record<string, ContextMember> {
       (turn) =>
       (id: string, name: string, data: unknown = null, ...extra: unknown[]) => {
         checkEnd("notify", data, extra, "a notification has one value as its data: use an object");
-        return notify(writing(turn, "notify"), id, name, data);
+        return notify(writing(turn, "notify"), runtime.clusterNow(), { id, name, given: data });
       },
     cancelTask: (turn) => (id: string) => cancel(underWay(writing(turn, "cancelTask").draft!, id)),
     tasks: (turn) => () => viewsOf(withState(turn, "tasks").draft!.taskRecords),
@@ -84,6 +85,14 @@ export function codeOf(
   return Object.hasOwn(tasks, name) ? tasks[name] : undefined;
 }
 
+/** Whether this node's code has the named handler or query for an entity. */
+export function canCall({ registry }: Runtime, entity: EntityName, name: string): boolean {
+  const { functionName } = splitEntityName(entity);
+  if (!registry.has(functionName)) return false;
+  const { handlers, queries } = registry.find(functionName);
+  return handlers.includes(name) || queries.includes(name);
+}
+
 interface StartRequest {
   readonly name: string;
   readonly input: unknown;
@@ -97,6 +106,9 @@ function start(turn: Turn, runtime: Runtime, request: StartRequest): string {
     checkStart(turn.operation.function, request);
     runtime.format.require(9, "a task");
   } catch (error) {
+    // An unknown name is a bug in the handler, so it must not count as an ordinary refusal.
+    if (error instanceof LatticeError && error.code === "not_found")
+      runtime.turns.meter.failures.threw(error, error);
     throw turn.letPass(error);
   }
   const token = runtime.platform.ids.unique();
@@ -129,18 +141,32 @@ function checkStart(registered: RegisteredFunction, { name, options }: StartRequ
   const { handlers } = registered;
   if (options.onEnd === undefined || handlers.includes(options.onEnd)) return;
   checkName(options.onEnd, "onEnd, the name of a handler");
-  throw operationNotFound(registered.name, options.onEnd, { handlers, queries: [] });
+  // The caller sees this message, so it does not list the handlers, which may be internal.
+  const what = `${registered.name} has no handler ${quote(options.onEnd)} for onEnd`;
+  throw new LatticeError("not_found", `ctx.start: ${what}${didYouMean(options.onEnd, handlers)}`);
 }
 
-function notify(turn: Turn, id: string, name: string, given: unknown): boolean {
+interface Notification {
+  readonly id: string;
+  readonly name: string;
+  readonly given: unknown;
+}
+
+function notify(turn: Turn, now: number, { id, name, given }: Notification): boolean {
   checkName(name, "the name of a notification");
   const data = encoded(given, `the notification ${name}`);
-  const tasks = underWay(turn.draft!, id).filter((task) => !task.hasNote([name]));
+  const tasks = underWay(turn.draft!, id).filter((task) => canHear(task, name, now));
   for (const task of tasks) {
     reserve(turn, data);
     task.set(`note:${name}`, data);
   }
   return tasks.length > 0;
+}
+
+/** Whether a notification would count: it is the first of its name, and its wait is not over. */
+function canHear(task: StoredTask, name: string, now: number): boolean {
+  const record = task.get(`step:${name}`);
+  return !task.hasNote([name]) && !isOutcome(record) && now < (record?.until ?? Infinity);
 }
 
 function cancel(tasks: readonly StoredTask[]): boolean {

@@ -15,6 +15,7 @@ import { callOperation, heartbeatOperation, nudgeOperation, reportOperation } fr
 import { Runs } from "./runs.ts";
 import { StoredTask } from "./stored-task.ts";
 import { TaskDriver } from "./task-driver.ts";
+import { TaskTroubles } from "./task-troubles.ts";
 import { taskRecordsOperation, taskRecordsTurn, TaskTurns, triggerOf } from "./task-turns.ts";
 
 /**
@@ -26,7 +27,8 @@ const outputKeptMs = 60_000;
 export const tasksFeature = (runtime: Runtime) => {
   const turns = new TaskTurns(runtime);
   const runs = new Runs(runtime);
-  const driver = new TaskDriver(runtime, turns, runs);
+  const troubles = new TaskTroubles(runtime);
+  const driver = new TaskDriver(runtime, turns, runs, troubles);
   runtime.use(eventsFeature).addKeepRule(keepOutput);
   return {
     context: taskMembers(runtime),
@@ -56,10 +58,14 @@ export const tasksFeature = (runtime: Runtime) => {
     },
     onNode: ({ type }) => {
       if (type === "leaving") runs.leave();
-      else if (type === "reloaded") runs.codeReplaced();
-      else if (type === "stopped") runs.stop();
+      else if (type === "reloaded") {
+        runs.codeReplaced();
+        driver.codeReplaced();
+      } else if (type === "stopped") runs.stop();
     },
     pendingWork: (goal) => pendingTasks(goal, driver, runs),
+    status: () => troubles.status(),
+    metrics: () => troubles.metrics(),
   } satisfies Hooks;
 };
 

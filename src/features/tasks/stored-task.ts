@@ -194,6 +194,7 @@ function viewOf(task: StoredTask): TaskView {
   if (task.isEnding) return { id, name, startedAt, status: "ending" };
   const [first] = [...task.list("step")]
     .filter((entry): entry is [string, OpenStep] => !isOutcome(entry[1]))
+    .filter(([step, record]) => isCurrent(task, step, record))
     .sort(([, a], [, b]) => openStates.indexOf(a.state) - openStates.indexOf(b.state));
   if (first === undefined) {
     return { id, name, startedAt, status: task.get("claim") === undefined ? "pending" : "running" };
@@ -209,6 +210,13 @@ function viewOf(task: StoredTask): TaskView {
     ...(error === undefined ? {} : { lastError: { code: error.code, message: error.message } }),
     ...(until === undefined ? {} : { wakeAt: until }),
   };
+}
+
+/** Whether a task is still at an open step. One that new code has dropped stays open for good. */
+function isCurrent(task: StoredTask, step: string, { state, until = 0 }: OpenStep): boolean {
+  const wake = task.get("wake");
+  if (state === "waiting") return !task.hasNote([step]) && (wake?.awaited.includes(step) ?? true);
+  return wake === undefined || until >= (wake.at ?? Infinity);
 }
 
 /** Whether an entity's task records have room for this many more bytes. */

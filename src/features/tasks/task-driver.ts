@@ -5,7 +5,7 @@
  * pause of this node does not make runs seem dead.
  */
 import { isLive } from "../../membership/member.ts";
-import type { LatticeError } from "../../model/error.ts";
+import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { isFinal, retryDelayMs } from "../../runtime/outbox/redelivery.ts";
@@ -15,7 +15,7 @@ import { WorkQueue } from "../../runtime/scheduler/work-queue.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { TaskRecords } from "../../state/envelope/task-records.ts";
 import { LedEntities } from "../timers/led-entities.ts";
-import { codeOf } from "./context.ts";
+import { canCall, codeOf } from "./context.ts";
 import {
   heartbeatMs,
   nudgeOperation,
@@ -25,6 +25,7 @@ import {
 } from "./messages.ts";
 import { taskSite, type Runs } from "./runs.ts";
 import { taskRecordsOf, StoredTask, type Claim, type Outcome } from "./stored-task.ts";
+import type { TaskTroubles } from "./task-troubles.ts";
 import type { TaskTurns } from "./task-turns.ts";
 
 const silentRoundsMax = 5;
@@ -72,10 +73,20 @@ interface Watched {
   keptUntil?: number;
 }
 
+/** A handler that a task has called and that this node's code lacks. */
+interface MissingCall {
+  readonly handler: string;
+  /** Whether a replay has called a missing handler too, so that only new code can help. */
+  readonly isRepeated: boolean;
+}
+
 export class TaskDriver {
   readonly #runtime: Runtime;
   readonly #turns: TaskTurns;
   readonly #runs: Runs;
+  readonly #troubles: TaskTroubles;
+  /** The calls of missing handlers since the code last changed, by entity and task token. */
+  readonly #missingCalls = new Map<EntityWithTasks, Map<string, MissingCall>>();
   readonly #led = new Map<EntityName, EntityWithTasks>();
   readonly #byPartition = new LedEntities();
   /** The claims whose heartbeats are monitored, by entity and claim id. */
@@ -90,10 +101,11 @@ export class TaskDriver {
   readonly #calls = new Map<string, Promise<Outcome | null>>();
   #isCounting = false;
 
-  constructor(runtime: Runtime, turns: TaskTurns, runs: Runs) {
+  constructor(runtime: Runtime, turns: TaskTurns, runs: Runs, troubles: TaskTroubles) {
     this.#runtime = runtime;
     this.#turns = turns;
     this.#runs = runs;
+    this.#troubles = troubles;
     this.#actions = new WorkQueue(runtime.scheduler, actionsMax, (action, ended) => {
       void action().then(ended);
     });
@@ -135,6 +147,12 @@ export class TaskDriver {
     for (const name of this.#byPartition.take(partition)) this.#forget(this.#led.get(name)!);
   }
 
+  /** Lets the tasks that have called a missing handler try again. */
+  codeReplaced(): void {
+    for (const led of this.#missingCalls.keys()) this.#lookSoon(led);
+    this.#missingCalls.clear();
+  }
+
   /**
    * Records that runs are alive, and returns for each whether it has a notification or has lost its
    * claim.
@@ -160,7 +178,8 @@ export class TaskDriver {
     const led = this.#led.get(call.entity) ?? { failureCount: 0 };
     const outcome = new Promise<Outcome | null>((resolve) => {
       const attempt = async (): Promise<void> => {
-        const made = this.#turns.call(call);
+        const isThere = canCall(this.#runtime, call.entity, call.handler);
+        const made = isThere ? this.#turns.call(call) : this.#releaseClaim(call);
         resolve(made);
         led.failureCount = await made.then(
           () => 0,
@@ -173,6 +192,25 @@ export class TaskDriver {
     this.#calls.set(id, outcome);
     this.#actions.run();
     return outcome;
+  }
+
+  /**
+   * Ends a run that has called a missing handler, so that the task is replayed with this node's
+   * code. While a step is running, the run is told to ask again, or that step would be repeated.
+   */
+  async #releaseClaim({ entity, token, claim, handler }: HandlerCall): Promise<null> {
+    const isReleased = await this.#turns.change(entity, token, (task) => {
+      if (task?.isClaimedBy(claim) !== true) return true;
+      const led = this.#led.get(entity);
+      const isInStep = [...task.list("step").values()].some(({ state }) => state === "running");
+      if (led === undefined || isInStep || canCall(this.#runtime, entity, handler)) return false;
+      const calls = this.#missingCalls.get(led) ?? new Map<string, MissingCall>();
+      this.#missingCalls.set(led, calls.set(token, { handler, isRepeated: calls.has(token) }));
+      task.set("claim", undefined);
+      return true;
+    });
+    if (!isReleased) throw new LatticeError("unavailable", `${handler} has not run`);
+    return null;
   }
 
   #taskRecordsOf(name: EntityName): TaskRecords {
@@ -189,6 +227,8 @@ export class TaskDriver {
   #forget(led: EntityWithTasks): void {
     this.#runtime.scheduler.cancel(led);
     this.#led.delete(led.name);
+    this.#missingCalls.delete(led);
+    this.#troubles.setMissing(led.name, []);
     this.#watched.delete(led);
   }
 
@@ -200,7 +240,10 @@ export class TaskDriver {
     const { scheduler, partitions } = this.#runtime;
     const taskRecords = this.#taskRecordsOf(led.name);
     const tokens = taskRecords.tokens();
-    this.#watch(led, StoredTask.all(taskRecords));
+    const tasks = StoredTask.all(taskRecords);
+    this.#watch(led, tasks);
+    const missing = tasks.flatMap((task) => this.#missingCode(led, task) ?? []);
+    this.#troubles.setMissing(led.name, missing);
     let nextAt = Infinity;
     for (const token of tokens) {
       if (this.#busy.has(`${led.name} ${token}`)) continue;
@@ -223,42 +266,44 @@ export class TaskDriver {
     const { clusterNow } = this.#runtime;
     const claim = task.get("claim");
     if (task.isEnding) {
-      if (this.#canEnd(led, task)) this.#act(led, task.token, () => this.#end(led, task));
+      if (this.#hasCode(led, task)) this.#act(led, task.token, () => this.#end(led, task));
     } else if (claim === undefined && task.dueAt > clusterNow()) {
       return task.dueAt;
     } else if (this.#runtime.registry.userCode.refusal(taskSite(led.name, task.start.name))) {
       if (claim) this.#watched.get(led)!.get(claim.id)!.keptUntil = clusterNow() + comebackMs;
       return clusterNow() + heartbeatMs;
     } else if (claim === undefined || this.#isLost(this.#watched.get(led)!.get(claim.id)!)) {
-      if (this.#canRun(led, task))
+      if (this.#hasCode(led, task) && !this.#runs.isLeaving)
         this.#act(led, task.token, () => this.#claim(led, task.token, claim?.id));
     }
     return Infinity;
   }
 
-  #canRun(led: EntityWithTasks, { start }: StoredTask): boolean {
+  /** Names the code that a task needs for its next run or for its end, if this node lacks it. */
+  #missingCode(led: EntityWithTasks, task: StoredTask): string | undefined {
     const { registry } = this.#runtime;
     const { functionName } = splitEntityName(led.name);
-    if (registry.has(functionName) && codeOf(registry.find(functionName), start.name) !== undefined)
-      return !this.#runs.isLeaving;
-    this.#warnOfMissing(led, { task: start.name });
-    return false;
-  }
-
-  #canEnd(led: EntityWithTasks, task: StoredTask): boolean {
     const { name, onEnd } = task.start;
-    const { functionName } = splitEntityName(led.name);
-    const isThere = onEnd === "" || this.#runtime.registry.hasOperation(functionName, onEnd);
-    if (isThere || task.get("cancel") !== undefined) return true;
-    this.#warnOfMissing(led, { task: name, onEnd });
-    return false;
+    if (task.get("cancel") !== undefined) return undefined;
+    if (task.isEnding) {
+      const isThere = onEnd === "" || registry.hasOperation(functionName, onEnd);
+      return isThere ? undefined : `the handler ${functionName}.${onEnd}`;
+    }
+    if (!registry.has(functionName) || codeOf(registry.find(functionName), name) === undefined)
+      return `the task ${functionName}.${name}`;
+    const call = this.#missingCalls.get(led)?.get(task.token);
+    return call?.isRepeated === true ? `the handler ${functionName}.${call.handler}` : undefined;
   }
 
-  #warnOfMissing(led: EntityWithTasks, fields: Readonly<Record<string, string>>): void {
-    if (led.hasWarned) return;
-    led.hasWarned = true;
+  /** Whether a task that is due has its code. If not, this warns once for each entity. */
+  #hasCode(led: EntityWithTasks, task: StoredTask): boolean {
+    const lacks = this.#missingCode(led, task);
+    if (lacks === undefined) return true;
     const message = "a task waits for code that this node lacks: deploy it, or cancel the task";
-    this.#runtime.platform.logger.warn(message, { entity: led.name, ...fields });
+    const fields = { entity: led.name, task: task.start.name, lacks };
+    if (!led.hasWarned) this.#runtime.platform.logger.warn(message, fields);
+    led.hasWarned = true;
+    return false;
   }
 
   /**
@@ -318,6 +363,13 @@ export class TaskDriver {
   }
 
   async #end(led: EntityWithTasks, task: StoredTask): Promise<void> {
+    const end = task.get("end");
+    await this.#runOnEndAndRemove(led, task);
+    this.#missingCalls.get(led)?.delete(task.token);
+    if (end?.state === "failed") this.#troubles.failed(led.name, task.start.name, end.error);
+  }
+
+  async #runOnEndAndRemove(led: EntityWithTasks, task: StoredTask): Promise<void> {
     const { id, name, onEnd } = task.start;
     const end = task.get("end");
     try {
@@ -326,7 +378,8 @@ export class TaskDriver {
         return;
       }
     } catch (error) {
-      if (!isFinal(error as LatticeError)) throw error;
+      // A deploy may have removed the handler while its turn was queued.
+      if (!isFinal(error as LatticeError) || !this.#hasCode(led, task)) throw error;
       const fields = { entity: led.name, task: name, id, onEnd, error };
       this.#runtime.platform.logger.error("onEnd has failed: the task ends without it", fields);
     }

@@ -20,6 +20,7 @@ import type { Trigger } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { valueBytes } from "../../state/crdt/stored-value.ts";
 import type { Draft } from "../../state/draft.ts";
+import { canCall } from "./context.ts";
 import type { Change, HandlerCall, Notes, Report } from "./messages.ts";
 import {
   decoded,
@@ -136,7 +137,8 @@ export class TaskTurns {
       if (recorded !== undefined) return recorded;
       outcome = { state: "done", result: result.slice() };
     } catch (error) {
-      if (isFinal(error as LatticeError))
+      // A deploy may have removed the handler while its turn was queued.
+      if (isFinal(error as LatticeError) && canCall(this.#runtime, entity, handler))
         outcome = { state: "failed", error: errorOf(error as LatticeError) };
     }
     // Queries and refusals commit nothing, and an earlier attempt may have succeeded.

@@ -46,6 +46,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     format: format.current,
     ...(upgrade.advice === undefined ? {} : { upgrade }),
     refusedSendCount: sum([...refused.values()], (count) => count),
+    stuckTaskCount: sum([...health.values()], ({ status }) => status.stuckTasks?.count ?? 0),
     callsPerS: sum(functions, ({ callsPerS }) => callsPerS),
     failuresPerS: sum(functions, ({ failuresPerS }) => failuresPerS),
     ...percentilesOf(functions),

@@ -69,32 +69,51 @@ export class HandlerFailures {
 
   /** Records that a call failed with this error. */
   note(turn: Turn, error: LatticeError): void {
-    const thrown = this.#thrown.get(error);
-    const handler = this.#handlerOf(turn);
+    // An error that passes through a handler reaches the caller as the cause of a new one.
+    const thrown = this.#thrown.get(error) ?? this.#thrown.get(error.cause as LatticeError);
+    const handler = this.#handlerOf(turn.operation.function.name, turn.operation.name);
     const tally =
       thrown === undefined && isRefusal(turn, error) ? handler.refusals : handler.errors;
-    tally.count += 1;
-    tally.latest.unshift({
+    add(tally, {
       at: this.#clock.wallNow(),
       key: turn.request.address.key,
       code: error.code,
       message: shortened(error.message),
       thrown,
     });
-    if (tally.latest.length > failuresKept) tally.latest.pop();
   }
 
-  #handlerOf({ operation }: Turn): FailingHandler {
-    const functionName = operation.function.name;
-    const name = `${functionName} ${operation.name}`;
+  /** Records an error of code that has no caller, such as a task. Only operators see its text. */
+  noteOutsideTurn(
+    functionName: string,
+    name: string,
+    key: string,
+    error: Pick<Failure, "code" | "message">,
+  ): void {
+    add(this.#handlerOf(functionName, name).errors, {
+      at: this.#clock.wallNow(),
+      key,
+      code: error.code,
+      message: `${name} failed`,
+      thrown: shortened(readableText(error.message)),
+    });
+  }
+
+  #handlerOf(functionName: string, handler: string): FailingHandler {
+    const name = `${functionName} ${handler}`;
     let found = this.#handlers.get(name);
     if (found === undefined) {
       const [refusals, errors] = [emptyTally(), emptyTally()];
-      found = { functionName, handler: operation.name, refusals, errors };
+      found = { functionName, handler, refusals, errors };
       this.#handlers.set(name, found);
     }
     return found;
   }
+}
+
+function add(tally: Tally, failure: Failure): void {
+  tally.count += 1;
+  if (tally.latest.unshift(failure) > failuresKept) tally.latest.pop();
 }
 
 function emptyTally(): Tally {
