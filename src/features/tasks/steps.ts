@@ -21,6 +21,7 @@ import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { logThrown, messageOf } from "../../runtime/turns/turn-failures.ts";
 import { encodeEvent } from "../events/context.ts";
 import { callOperation, requestTimeoutMs } from "./messages.ts";
+import { OpenSteps } from "./open-steps.ts";
 import { OutcomeOrder } from "./outcome-order.ts";
 import type { Run } from "./run.ts";
 import {
@@ -55,6 +56,8 @@ const stepRules = {
 };
 const doublingsMax = 5;
 
+const awaitCure = "await every step, and use Promise.all(list.map(...)) instead of forEach";
+
 type Body = (step: Step) => unknown;
 type Attempted = { readonly result: unknown } | { readonly thrown: unknown };
 
@@ -72,17 +75,15 @@ class Execution {
   readonly #names = new Set<string>();
   /** The errors thrown by `task.fail`, which are neither retried nor logged as bugs. */
   readonly #refusals = new WeakSet<object>();
-  /**
-   * The name of the task step whose body is executing synchronously, if any. Used to detect nested
-   * steps.
-   */
-  #inside: string | undefined;
+  readonly #steps: OpenSteps;
+  #hasReturned = false;
 
   constructor(runtime: Runtime, run: Run, replay: Replay, port: TaskPort) {
     this.#runtime = runtime;
     this.#run = run;
     this.#replay = replay;
     this.#port = port;
+    this.#steps = new OpenSteps(run);
     this.#meter = new TaskMeter(runtime, run.name.entity, replay.start.principal);
     this.#order = new OutcomeOrder(runtime, run, replay.records);
   }
@@ -93,9 +94,39 @@ class Execution {
       const result = await this.#meter.time(() =>
         code(this.#task(), decoded(start.input) as never),
       );
+      if (this.#run.isOver) return this.#warnOfLateUse(undefined);
+      this.#hasReturned = true;
+      if (this.#steps.hasForgotten) await this.#finishForgotten();
+      this.#warnOfUnfinished();
       this.#run.end(this.#done(result, undefined));
     } catch (thrown) {
       this.#failWith(this.#errorOf(thrown, undefined), thrown);
+    }
+  }
+
+  /** Lets the steps that nobody awaits finish, and the steps that directly follow them. */
+  async #finishForgotten(): Promise<void> {
+    this.#log.warn(`a task has returned before its steps began, and waits for them: ${awaitCure}`);
+    do {
+      await this.#steps.finished();
+      await new Promise<void>((resolve) => this.#runtime.scheduler.afterPoll(resolve));
+    } while (this.#steps.unfinished.length > 0);
+  }
+
+  #warnOfUnfinished(): void {
+    const { unfinished } = this.#steps;
+    if (unfinished.length === 0) return;
+    const message = `a task has returned before its steps: unless they lost a race, ${awaitCure}`;
+    this.#log.warn(message, { step: unfinished[0], count: unfinished.length });
+  }
+
+  #warnOfLateUse(step: string | undefined): void {
+    if (this.#hasReturned) {
+      this.#log.warn(`a step does not run, because its task has returned: ${awaitCure}`, { step });
+    } else if (this.#run.isAsleep) {
+      const message =
+        "a task was suspended while it awaited something outside a step, and goes on only after its wait: move that into a step";
+      this.#log.warn(message, { step });
     }
   }
 
@@ -154,10 +185,16 @@ class Execution {
       return outcome;
     };
     const promise = new Promise((resolve, reject) => {
-      if (this.#run.isOver) return;
+      if (this.#run.isOver) return this.#warnOfLateUse(name);
       outcomeOf().then(
         (outcome) => {
           if (this.#run.isOver) return;
+          this.#steps.close(name);
+          // A rejection in code that nobody awaits would end the process.
+          if (this.#hasReturned && outcome.state === "failed") {
+            const { error } = outcome;
+            return this.#log.error("a step that nobody awaits has failed", { step: name, error });
+          }
           this.#meter.timeContinuation(() => {
             if (outcome.state === "done") return resolve(decoded(outcome.result));
             const { error } = outcome;
@@ -176,15 +213,20 @@ class Execution {
     if (typeof name !== "string")
       throw misuse('steps, waits and calls take a name first, as in task.sleep("pause", 100)');
     checkName(name, "its name");
-    if (this.#inside !== undefined)
-      throw misuse(`it is inside the step ${this.#inside}: move it out of there`);
+    const { enclosing } = this.#steps;
+    if (enclosing !== undefined)
+      throw misuse(
+        `it is inside the step ${enclosing}: move it out of there, or call its function directly`,
+      );
     if (this.#names.has(name)) throw misuse("its name is used twice: in a loop, add the index");
     this.#names.add(name);
+    this.#steps.open(name);
   }
 
   async #step(name: string, body: Body, options: unknown, record?: OpenStep): Promise<Outcome> {
     if (typeof body !== "function") throw misuse("task.step takes a name and a function");
     const rules = checkOptions("task.step", options, stepRules, "name, run, { attempts }");
+    this.#steps.noteWork(name, "asked");
     let last: StepRecord = record ?? { state: "retrying" };
     while (!isOutcome(last)) {
       const { attempt = 0, until = 0, error }: OpenStep = last;
@@ -222,14 +264,14 @@ class Execution {
       const timer =
         timeoutMs === undefined ? undefined : this.#runtime.scheduler.after(timeoutMs, expire);
       run.attempts.add(abort);
-      this.#inside = name;
       const start = async (): Promise<unknown> => await body(this.#stepOf(name, attempt, abort));
       this.#meter.count("calls");
-      this.#meter.time(start).then(
-        (result) => end({ result }),
-        (thrown: unknown) => end({ thrown }),
-      );
-      this.#inside = undefined;
+      this.#meter
+        .time(() => this.#steps.runBody(name, abort, start))
+        .then(
+          (result) => end({ result }),
+          (thrown: unknown) => end({ thrown }),
+        );
     });
   }
 
@@ -310,9 +352,11 @@ class Execution {
     }
     const { principal } = this.#replay.start;
     const call = { ...run.name, name, handler, principal, input: encoded(given, "input") };
+    this.#steps.noteWork(name, "asked");
     if (run.isLeaving) return never();
     return run.active(async () => {
       await run.flush();
+      this.#steps.noteWork(name, "begun");
       const timeoutMs = Math.min(limits.deadlineMsMax, settings.deadlineMs + requestTimeoutMs);
       return run.request(callOperation, call, timeoutMs);
     });

@@ -1,7 +1,9 @@
-/** Runs that stay in memory while they wait. */
+/** Runs that stay in memory while they wait, and steps that are nested or not awaited. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineFunction, internal, type Task, type TaskEnd } from "../../../src/entry/main.ts";
+import type { Logger } from "../../../src/platform/platform.ts";
+import { silentLogger } from "../../../src/platform/silent-logger.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 type Work = (task: Task, pause: (ms: number) => Promise<void>) => unknown;
@@ -19,7 +21,13 @@ async function start(work: Work) {
       save: internal((_, end: TaskEnd) => void seen.ends.push(end.error?.message ?? end.result)),
     },
   });
-  const cluster = await SimulatedCluster.create({ functions: { job }, seed: 1 });
+  const warnings: string[] = [];
+  const log: Logger = {
+    ...silentLogger,
+    warn: (text) => void warnings.push(text),
+    child: () => log,
+  };
+  const cluster = await SimulatedCluster.create({ functions: { job }, seed: 1, logger: () => log });
   const { time } = cluster;
   cluster.start("a", { join: [] });
   await time.sleep(1_000);
@@ -31,7 +39,7 @@ async function start(work: Work) {
     await time.settled(handle(key).notify());
     await time.sleep(50);
   };
-  return { seen, time, node, handle, notify };
+  return { seen, warnings, time, node, handle, notify };
 }
 
 test("a task that polls is not replayed", async () => {
@@ -85,4 +93,54 @@ test("a branch that awaits a plain promise goes on beside a wait", async () => {
   );
   await time.sleep(6_000);
   assert.deepEqual(seen.ends, ["sent"]);
+});
+
+test("a suspended run that begins a step is reported", async () => {
+  const { warnings, time } = await start((task, pause) =>
+    Promise.all([task.waitFor("go"), pause(65_000).then(() => task.step("mail", () => 1))]),
+  );
+  await time.sleep(66_000);
+  assert.match(warnings.join(), /suspended while it awaited something outside a step/);
+});
+
+test("steps that nobody awaits run before the task ends, even if one fails", async () => {
+  const sent: string[] = [];
+  const { seen, warnings } = await start((task) => {
+    const mail = async (to: string): Promise<void> => {
+      await task.step(`find ${to}`, () => to !== "bob" || task.fail("not_found", "gone"));
+      await task.step(`mail ${to}`, () => sent.push(to));
+    };
+    for (const to of ["ann", "bob", "eve"]) void mail(to);
+    return "done";
+  });
+  assert.deepEqual([sent, seen.ends], [["ann", "eve"], ["done"]]);
+  assert.match(warnings.join(), /await every step/);
+});
+
+test("steps that are cut short or begun after the task's end are reported", async () => {
+  const { warnings } = await start(async (task, pause) => {
+    void task.step("slow", () => pause(1_000));
+    void pause(50).then(() => task.step("late", () => 1));
+    await task.step("quick", () => 1);
+  });
+  assert.match(warnings.join(), /returned before its steps.*a step does not run/);
+});
+
+test("the losers of a race do not fail the task", async () => {
+  const { seen } = await start((task, pause) =>
+    Promise.race([
+      task.step("first", () => 1).then(() => task.step("second", () => pause(1_000))),
+      task.step("quick", () => "won"),
+      task.step("slow", () => pause(1_000)),
+      task.waitFor("go"),
+    ]),
+  );
+  assert.deepEqual(seen.ends, ["won"]);
+});
+
+test("a step inside a step fails the task at once, also after an await", async () => {
+  const { seen } = await start((task, pause) =>
+    task.step("model", () => pause(10).then(() => task.step("tool", () => 1))),
+  );
+  assert.match(String(seen.ends[0]), /step tool: it is inside the step model/);
 });
