@@ -172,7 +172,14 @@ exports.layers = {
     libraries: ["@nats-io/jetstream", "@nats-io/transport-node", "@redis/client"],
   },
   testing: {
-    imports: [...allBelowNode, "platform/virtual", "node", "client", "client/documents"],
+    imports: [
+      ...allBelowNode,
+      "platform/virtual",
+      "node",
+      "client",
+      "client/documents",
+      "gateway (import())",
+    ],
     builtins: ["*"],
   },
   /** A program around the public package, whose entries it imports by their public names. */

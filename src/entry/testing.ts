@@ -12,6 +12,7 @@ export type {
   TestClusterOptions,
   TestNode,
 } from "../testing/test-cluster.ts";
+export type { StepReplacement } from "../testing/test-tasks.ts";
 export { SimulatedNetwork } from "../testing/simulated-network.ts";
 export { VirtualTime as VirtualClock } from "../platform/virtual/virtual-time.ts";
 export { clockConformance } from "../testing/conformance/clock.ts";

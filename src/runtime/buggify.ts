@@ -2,11 +2,22 @@
  * Settings with which a simulation makes a node's rare code paths common, where network faults and
  * crashes cannot ("buggify": FoundationDB; Zhou et al., SIGMOD 2021). Unused outside simulations.
  */
+import type { Step } from "../definition/tasks.ts";
 import type { DampingRules } from "../membership/flap-damping.ts";
 import type { ProcessId } from "../model/ids.ts";
 import type { ReplicationMessage } from "../wire/replication-messages.ts";
 
+/** One attempt of a task's step, about to run. */
+export interface StepSite {
+  readonly entity: string;
+  readonly name: string;
+  readonly step: Step;
+  readonly body: (step: Step) => unknown;
+}
+
 export interface Buggify {
+  /** Runs the bodies of tasks' steps, so that a test can observe or replace them. */
+  readonly runStep?: ((site: StepSite) => unknown) | undefined;
   /**
    * The data format version that nodes start with, which simulates a cluster upgraded from an
    * earlier release.

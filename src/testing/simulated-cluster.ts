@@ -42,6 +42,8 @@ export interface SimulatedClusterOptions {
   /** The normal delay and bandwidth between any two hosts. @default a local network */
   readonly link?: LinkModel;
   readonly buggify?: Buggify;
+  /** Called each time a node has started. */
+  readonly onStart?: (node: LatticeNode) => void;
   /** Gives each node a virtual disk that survives its restarts. @default false */
   readonly hasDisks?: boolean;
   /** How many copies must acknowledge a write, for functions that do not set their own `acks`. */
@@ -192,6 +194,7 @@ export class SimulatedCluster {
       (begun) => {
         const { node, failed } = begun;
         life.node = node;
+        this.#options.onStart?.(node);
         void failed.then((error) => {
           if (life.state !== "up") return;
           life.state = "fatal";

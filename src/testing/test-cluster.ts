@@ -12,8 +12,10 @@ import type { Functions } from "../definition/function-definition.ts";
 import type { HandleOf } from "../definition/calling/handle.ts";
 import type { Searcher } from "../definition/search.ts";
 import type { Session, SessionOptions } from "../definition/calling/session.ts";
+import type { TaskEnd } from "../definition/tasks.ts";
 import { timerDelayMsMax } from "../definition/timers.ts";
 import { LatticeError } from "../model/error.ts";
+import type { Value } from "../model/value.ts";
 import type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
 import type { NodeEvent } from "../runtime/diagnostics/node-event.ts";
 import { lacksYjs } from "../state/lacks-yjs.ts";
@@ -25,8 +27,11 @@ import { loadYjs } from "../state/yjs.ts";
 import { asyncDisposable } from "../platform/async-disposable.ts";
 import type { VirtualTime } from "../platform/virtual/virtual-time.ts";
 import { drivenClient, drivenHandle, drivenIterator, drivenSearcher } from "./driven-client.ts";
+import { runAtRealPace } from "./real-pace.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulatedNetwork } from "./simulated-network.ts";
+import { fetchFrom } from "./test-gateway.ts";
+import { TestTasks, type StepReplacement } from "./test-tasks.ts";
 import { idleMs, whyBusy } from "./why-busy.ts";
 
 export interface TestClusterOptions<F extends Functions> {
@@ -59,6 +64,12 @@ export interface TestNode<F extends Functions> extends Searcher<F> {
    *   running
    */
   session(options?: SessionOptions): Session<F>;
+  /**
+   * Answers an HTTP request, such as a webhook's, like `Node.fetch`.
+   * @throws LatticeError `failed_precondition` while the node is not running, `unavailable` if it
+   *   stops before it answers
+   */
+  fetch(request: Request): Promise<Response>;
   /**
    * Returns the node's status, like `Node.status`.
    * @throws LatticeError `failed_precondition` while the node is not running
@@ -174,9 +185,25 @@ export interface TestCluster<F extends Functions> extends AsyncDisposable {
   /**
    * Resolves when the cluster is idle: all running nodes know each other, every key has all its
    * copies, and no call, outbox, due timer, due task or change of owners is pending.
+   * It does not wait for the steps of tasks: use `taskEnd` for that.
    * @throws LatticeError `failed_precondition` with the reason after two virtual minutes
    */
   settled(): Promise<void>;
+  /**
+   * Resolves with how the task `id` of a key ended, once its `onEnd` has run. It skips idle time,
+   * but slows to real time while a step runs, so that steps can make real requests.
+   * @throws LatticeError `not_found` for an unknown task, `deadline_exceeded` after a virtual year
+   */
+  taskEnd<R = Value | undefined>(
+    name: keyof F & string,
+    key: string,
+    id: string,
+  ): Promise<TaskEnd<R>>;
+  /**
+   * Runs `run` in place of the steps of a function's tasks whose name is or matches `step`. The
+   * step's retries and timeout still apply. If several replacements match, the latest wins.
+   */
+  replaceStep(name: keyof F & string, step: string | RegExp, run: StepReplacement): void;
   /** Shuts down the test cluster, which cannot be used afterwards. */
   close(): Promise<void>;
 }
@@ -188,6 +215,7 @@ const startLimitMs = 60_000;
  * dead node's partitions move.
  */
 const settleLimitMs = 120_000;
+const taskLimitMs = 366 * 24 * 3_600_000;
 const skipPollMs = 1_000;
 /**
  * A jump in virtual time stops this long before its target. The rest passes normally, so that nodes
@@ -231,7 +259,10 @@ export async function createTestCluster<F extends Functions>(
   const checked = checkOptions("createTestCluster", options, rules, "{ functions }");
   const { nodes: count, seed, partitions } = checked;
   const { functions, replicas } = options;
+  const tasks = new TestTasks();
   const cluster = await SimulatedCluster.create({
+    buggify: { runStep: tasks.runStep },
+    onStart: tasks.observe,
     functions,
     seed,
     ...(replicas === undefined ? {} : { replicas }),
@@ -242,16 +273,18 @@ export async function createTestCluster<F extends Functions>(
     cluster.start(id, { join: ids.slice(0, 1).filter((first) => first !== id) });
   await untilRest(cluster, startLimitMs);
   const client = await cluster.time.settled(cluster.connect<F>(ids));
-  const running = new RunningCluster<F>(cluster, drivenClient(cluster.time, client));
+  const running = new RunningCluster<F>(cluster, drivenClient(cluster.time, client), tasks);
   return asyncDisposable(running, () => running.close());
 }
 
 class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof AsyncDisposable> {
   readonly client: Client<F>;
   readonly #cluster: SimulatedCluster;
+  readonly #tasks: TestTasks;
   #isClosed = false;
 
-  constructor(cluster: SimulatedCluster, client: Client<F>) {
+  constructor(cluster: SimulatedCluster, client: Client<F>, tasks: TestTasks) {
+    this.#tasks = tasks;
     this.#cluster = cluster;
     this.client = client;
   }
@@ -292,6 +325,10 @@ class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof 
             drivenHandle(cluster.time, session, name, key) as HandleOf<F, N, true>,
           token: () => session.token(),
         };
+      },
+      fetch: async (request) => {
+        runningNode(cluster, id);
+        return fetchFrom(cluster.time, cluster.life(id), request);
       },
       status: () => runningNode(cluster, id).status(),
       stats: (options) => runningNode(cluster, id).stats(options),
@@ -379,13 +416,40 @@ class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof 
     const untilAt = time.now + ms;
     while (time.now < untilAt) {
       await time.sleep(Math.min(skipPollMs, untilAt - time.now));
-      const jumpMs = Math.min(idleMs(this.#cluster.running()), untilAt - time.now) - wakingMs;
-      if (jumpMs > wakingMs && whyNotAtRest(this.#cluster) === undefined) time.jump(jumpMs);
+      this.#jumpIfIdle(untilAt);
     }
   }
 
   settled(): Promise<void> {
     return untilRest(this.#cluster, settleLimitMs);
+  }
+
+  async taskEnd<R>(name: string, key: string, id: string): Promise<TaskEnd<R>> {
+    const { time } = this;
+    const tasks = this.#tasks;
+    const isOver = (): boolean => tasks.of(name, key)?.unfinished.includes(id) !== true;
+    const untilAt = time.now + taskLimitMs;
+    // A send that starts the task may still be on its way.
+    if (isOver() && tasks.of(name, key)?.ends.has(id) !== true) await this.settled();
+    while (!isOver()) {
+      if (time.now >= untilAt) {
+        const what = `the task ${id} of ${name}/${key} has not ended in a virtual year`;
+        throw new LatticeError("deadline_exceeded", `${what}: does it wait for ctx.notify?`);
+      }
+      this.#jumpIfIdle(untilAt);
+      await time.run({
+        condition: () => isOver() || tasks.isInStep,
+        untilAt: time.now + skipPollMs,
+      });
+      await runAtRealPace(time, () => isOver() || !tasks.isInStep);
+    }
+    const end = tasks.of(name, key)?.ends.get(id);
+    if (end !== undefined) return end as TaskEnd<R>;
+    throw new LatticeError("not_found", `${name}/${key} has no task ${id}`);
+  }
+
+  replaceStep(functionName: string, step: string | RegExp, run: StepReplacement): void {
+    this.#tasks.replace({ functionName, step, run });
   }
 
   async close(): Promise<void> {
@@ -394,6 +458,12 @@ class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof 
     await this.client.close();
     // Simulated nodes exist only in virtual time, so stopping that is enough.
     for (const id of this.#cluster.lives.keys()) this.#cluster.crash(id);
+  }
+
+  #jumpIfIdle(untilAt: number): void {
+    const { time } = this;
+    const jumpMs = Math.min(idleMs(this.#cluster.running()), untilAt - time.now) - wakingMs;
+    if (jumpMs > wakingMs && whyNotAtRest(this.#cluster) === undefined) time.jump(jumpMs);
   }
 
   async #start(id: string, functions?: Functions): Promise<void> {

@@ -264,7 +264,8 @@ class Execution {
       const timer =
         timeoutMs === undefined ? undefined : this.#runtime.scheduler.after(timeoutMs, expire);
       run.attempts.add(abort);
-      const start = async (): Promise<unknown> => await body(this.#stepOf(name, attempt, abort));
+      const start = async (): Promise<unknown> =>
+        await this.#invoke(name, body, this.#stepOf(name, attempt, abort));
       this.#meter.count("calls");
       this.#meter
         .time(() => this.#steps.runBody(name, abort, start))
@@ -273,6 +274,11 @@ class Execution {
           (thrown: unknown) => end({ thrown }),
         );
     });
+  }
+
+  #invoke(name: string, body: Body, step: Step): unknown {
+    const { runStep } = this.#runtime.buggify;
+    return runStep ? runStep({ entity: this.#run.name.entity, name, step, body }) : body(step);
   }
 
   #stepOf(name: string, attempt: number, abort: AbortController): Step {

@@ -240,7 +240,7 @@ function apply(task: StoredTask, draft: Draft, change: Change): void {
   }
 }
 
-function endOf(task: StoredTask): TaskEnd {
+export function endOf(task: StoredTask): TaskEnd {
   const { id, name } = task.start;
   const end = task.get("end");
   if (end === undefined) return { id, name, status: "cancelled" };

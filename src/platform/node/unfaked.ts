@@ -3,4 +3,4 @@
  * globals.
  */
 export { nextTick } from "node:process";
-export { setImmediate } from "node:timers";
+export { setImmediate, setTimeout } from "node:timers";
