@@ -343,8 +343,9 @@ class Execution {
     if (record?.state !== "waiting")
       this.#record(name, { state: "waiting", ...(until < Infinity && { until }) });
     await run.wait(until, name);
-    // A notification that was committed in time may not have reached this node yet.
-    if (!run.notes.has(name)) await run.active(() => run.fetchNote(name));
+    // A notification that was committed in time may not have reached this node yet. The wait is
+    // committed first, so that the primary refuses any later one.
+    if (!run.notes.has(name)) await run.active(() => run.flush().then(() => run.fetchNote(name)));
     const result = run.notes.get(name) ?? encoded(undefined, name);
     return this.#record(name, { state: "done", result });
   }
@@ -352,7 +353,10 @@ class Execution {
   async #call(name: string, handler: string, given: unknown): Promise<Outcome> {
     const run = this.#run;
     const { handlers, queries, settings } = this.#replay.registered;
-    if (!handlers.includes(handler) && !queries.includes(handler)) {
+    // In a first run an unknown name is a typo. Later a deploy may have removed the handler, and
+    // the primary makes the task wait for it.
+    const mayWait = this.#replay.records.size > 0 && typeof handler === "string";
+    if (!mayWait && !handlers.includes(handler) && !queries.includes(handler)) {
       const known = [...handlers, ...queries].join(", ");
       throw misuse(`task.call takes a name, and then one of ${known}`);
     }

@@ -53,6 +53,7 @@ const approveAndBook: Work = async (task) => {
 describe("a task under new code", () => {
   for (const [renamed, missing] of [
     ["task", "task job.work"],
+    ["handler", "handler job.book"],
     ["onEnd", "handler job.save"],
   ] as const) {
     it(`waits visibly for its ${renamed}, and goes on after a rollback`, async () => {
