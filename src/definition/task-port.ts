@@ -9,10 +9,17 @@ export interface PlaceLimits {
   readonly placesMax: number;
 }
 
+/** The `concurrency` option of a step. */
+export interface StepGroup {
+  readonly group: string;
+  readonly limit: number;
+}
+
 /** What a connector's task gets in addition to the ordinary `task`, under `portMember`. */
 export interface TaskPort {
   /** Waits for a place, and resolves with the function that frees it. */
   takePlace(limits: PlaceLimits, isRetry: boolean): Promise<() => void>;
+  takePlaceIn(group: StepGroup): Promise<() => void>;
 }
 
 export function taskPortOf(task: object): TaskPort {

@@ -124,6 +124,18 @@ export interface StepOptions {
    * @default no limit
    */
   readonly timeoutMs?: number | undefined;
+  /**
+   * Gets what an attempt threw, if attempts are left. Return `false` to fail the step now, a positive
+   * number to wait that many milliseconds, or anything else for the usual back-off.
+   * @default every error is retried
+   */
+  readonly retry?: ((error: unknown, attempt: number) => boolean | number | undefined) | undefined;
+  /**
+   * Of all steps that pass the same `group` and `limit`, at most `limit` run at once on a node. The
+   * others wait in order, which counts against neither `attempts` nor `timeoutMs`.
+   * @default no limit
+   */
+  readonly concurrency?: { readonly group: string; readonly limit: number } | undefined;
 }
 
 export interface WaitOptions {

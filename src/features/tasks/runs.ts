@@ -82,6 +82,7 @@ export class Runs {
     const [records, notes] = [task.list("step"), task.list("note")];
     const port: TaskPort = {
       takePlace: (limits, isRetry) => this.#places.take(limits, name.entity, isRetry),
+      takePlaceIn: (group) => this.#places.takeIn(group, name.entity),
     };
     const isOftenLost = (task.get("claim")?.lostCount ?? 0) > 0;
     return () => {

@@ -2,13 +2,11 @@
  * Runs a task's code and implements its `task` object, whose methods replay recorded results and
  * record new ones.
  */
-import { checkOptions, integer, milliseconds } from "../../definition/checks/options.ts";
 import type { Fail } from "../../definition/contexts.ts";
 import type { TaskError } from "../../definition/task-view.ts";
 import { portMember } from "../../definition/connector.ts";
 import type { TaskPort } from "../../definition/task-port.ts";
 import type { Step, Task, Tasks } from "../../definition/tasks.ts";
-import { equalJitterMs } from "../../model/back-off.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
@@ -24,6 +22,10 @@ import { callOperation, requestTimeoutMs } from "./messages.ts";
 import { OpenSteps } from "./open-steps.ts";
 import { OutcomeOrder } from "./outcome-order.ts";
 import type { Run } from "./run.ts";
+import { buffersIn, withBuffers } from "./step-buffers.ts";
+import { causeOf, labeledError, stepError } from "./step-errors.ts";
+import { checkStepOptions, nextAttemptInMs, type StepRules } from "./step-options.ts";
+import { holdPlace } from "./step-places.ts";
 import {
   checkName,
   decoded,
@@ -49,13 +51,6 @@ export interface Replay {
   readonly records: ReadonlyMap<string, StepRecord>;
 }
 
-const stepRules = {
-  attempts: { ...integer(1, 1_000), default: 5 },
-  backoffMs: { ...milliseconds(24 * 3_600_000), default: 1_000 },
-  timeoutMs: milliseconds(24 * 3_600_000),
-};
-const doublingsMax = 5;
-
 const awaitCure = "await every step, and use Promise.all(list.map(...)) instead of forEach";
 
 type Body = (step: Step) => unknown;
@@ -75,6 +70,8 @@ class Execution {
   readonly #names = new Set<string>();
   /** The errors thrown by `task.fail`, which are neither retried nor logged as bugs. */
   readonly #refusals = new WeakSet<object>();
+  /** The errors from a wrong use of `task.fail` or `step.emit`, which no retry would fix. */
+  readonly #mistakes = new WeakSet<object>();
   readonly #steps: OpenSteps;
   #hasReturned = false;
 
@@ -165,12 +162,23 @@ class Execution {
   }
 
   readonly #fail: Fail = (code, message, data) => {
-    checkRefusalCode("task.fail", code);
-    const details = { data: checkOptionalValue(data, "data") };
+    const details = this.#withoutRetry(() => {
+      checkRefusalCode(`${messageOf(message)}; task.fail`, code);
+      return { data: checkOptionalValue(data, "data") };
+    });
     const refusal = new LatticeError(code, messageOf(message), details);
     this.#refusals.add(refusal);
     throw refusal;
   };
+
+  #withoutRetry<T>(check: () => T): T {
+    try {
+      return check();
+    } catch (thrown) {
+      if (thrown instanceof Object) this.#mistakes.add(thrown);
+      throw thrown;
+    }
+  }
 
   /**
    * Replays a step's recorded outcome, or calls `perform` if there is none. If `perform` throws,
@@ -196,9 +204,9 @@ class Execution {
             return this.#log.error("a step that nobody awaits has failed", { step: name, error });
           }
           this.#meter.timeContinuation(() => {
-            if (outcome.state === "done") return resolve(decoded(outcome.result));
-            const { error } = outcome;
-            reject(new LatticeError(error.code, error.message, detailsOf(error)));
+            if (outcome.state === "done")
+              return resolve(withBuffers(decoded(outcome.result), outcome.buffers));
+            reject(stepError(outcome.error, outcome.cause));
           });
         },
         (thrown: unknown) => this.#failWith(this.#named(thrown, name), thrown),
@@ -225,7 +233,7 @@ class Execution {
 
   async #step(name: string, body: Body, options: unknown, record?: OpenStep): Promise<Outcome> {
     if (typeof body !== "function") throw misuse("task.step takes a name and a function");
-    const rules = checkOptions("task.step", options, stepRules, "name, run, { attempts }");
+    const rules = checkStepOptions(options);
     this.#steps.noteWork(name, "asked");
     let last: StepRecord = record ?? { state: "retrying" };
     while (!isOutcome(last)) {
@@ -235,11 +243,21 @@ class Execution {
       if (this.#run.isLeaving) return never();
       const begun = { state: "running", attempt: attempt + 1, ...(error && { error }) } as const;
       last = await this.#run.active(async (): Promise<StepRecord> => {
+        const { concurrency } = rules;
+        const release = concurrency && (await holdPlace(this.#run, this.#port, concurrency));
+        if (this.#run.isLeaving) {
+          release?.();
+          return last;
+        }
         this.#record(name, begun);
         await this.#run.flush();
         const ended = await this.#attempt(name, body, begun.attempt, rules.timeoutMs);
-        if ("result" in ended) return this.#record(name, this.#done(ended.result, name));
-        return this.#record(name, this.#afterFailure(name, ended.thrown, begun.attempt, rules));
+        release?.();
+        if ("result" in ended) return this.#record(name, this.#afterSuccess(name, ended.result));
+        return this.#record(
+          name,
+          await this.#afterFailure(name, ended.thrown, begun.attempt, rules),
+        );
       });
     }
     return last;
@@ -287,7 +305,9 @@ class Execution {
       // The output of an attempt that has ended would garble that of the next.
       if (!run.attempts.has(abort)) return;
       const { registered } = this.#replay;
-      const data = encodeEvent("step.emit", registered, this.#runtime.values, { type, given });
+      const data = this.#withoutRetry(() =>
+        encodeEvent("step.emit", registered, this.#runtime.values, { type, given }),
+      );
       run.add({ type: "event", name: type, data });
     };
     return {
@@ -302,20 +322,42 @@ class Execution {
     };
   }
 
-  #afterFailure(
+  /** A result that cannot be recorded fails the step for good, because the step has had its effect. */
+  #afterSuccess(name: string, value: unknown): Outcome {
+    try {
+      const result = encoded(value, "result");
+      const buffers = this.#runtime.format.current >= 10 ? buffersIn(value) : [];
+      return { state: "done", result, ...(buffers.length > 0 && { buffers }) };
+    } catch (thrown) {
+      this.#meter.count("failures");
+      logThrown(this.#log.child({ step: name }), "a step's result cannot be recorded", thrown);
+      return { state: "failed", error: this.#named(thrown, name) };
+    }
+  }
+
+  async #afterFailure(
     name: string,
     thrown: unknown,
     attempt: number,
-    { attempts, backoffMs }: { readonly attempts: number; readonly backoffMs: number },
-  ): StepRecord {
+    rules: StepRules,
+  ): Promise<StepRecord> {
     this.#meter.count("failures");
     const error = this.#errorOf(thrown, name);
     if (this.#refusals.has(thrown as object)) return { state: "failed", error };
-    logThrown(this.#log.child({ step: name, attempt }), "a step failed", thrown);
-    if (attempt >= attempts) return { state: "failed", error };
-    const { clusterNow, platform } = this.#runtime;
-    const backOff = { baseMs: backoffMs, maxMs: backoffMs * 2 ** doublingsMax };
-    const until = Math.ceil(clusterNow() + equalJitterMs(backOff, attempt - 1, platform.random));
+    const log = this.#log.child({ step: name, attempt });
+    logThrown(log, "a step failed", thrown);
+    const { clusterNow, format, platform } = this.#runtime;
+    const failed: Outcome = {
+      state: "failed",
+      error,
+      ...(format.current >= 10 && { cause: causeOf(thrown) }),
+    };
+    if (this.#mistakes.has(thrown as object)) return failed;
+    const delayMs = await nextAttemptInMs(rules, thrown, attempt, platform.random).catch(
+      (bug: unknown) => logThrown(log, "a step's retry option threw, so no attempt follows", bug),
+    );
+    if (typeof delayMs !== "number") return failed;
+    const until = Math.ceil(clusterNow() + delayMs);
     return { state: "retrying", attempt, error, until };
   }
 
@@ -403,20 +445,13 @@ class Execution {
   }
 
   #named(thrown: unknown, step: string | undefined): TaskError {
-    const code = thrown instanceof LatticeError ? thrown.code : "handler_error";
-    const [label, message] = [this.#label(step), messageOf(thrown)];
-    return { code, message: message.startsWith(label) ? message : `${label}: ${message}` };
+    return labeledError(this.#label(step), thrown);
   }
 
   #label(step: unknown): string {
     const task = `task ${this.#replay.start.name}`;
     return typeof step === "string" ? `${task}, step ${messageOf(step)}` : task;
   }
-}
-
-/** Copies an error's data, so that user code cannot modify the stored record. */
-function detailsOf({ data }: TaskError): { readonly data: unknown } {
-  return { data: decoded(encoded(data, "data")) };
 }
 
 function misuse(problem: string): LatticeError {

@@ -61,8 +61,13 @@ interface Ordered {
 
 export type Outcome = Ordered &
   (
-    | { readonly state: "done"; readonly result: Uint8Array }
-    | { readonly state: "failed"; readonly error: TaskError }
+    | {
+        readonly state: "done";
+        readonly result: Uint8Array;
+        /** Which byte arrays of the result are `Buffer`s (`step-buffers.ts`). Since format 10. */
+        readonly buffers?: readonly number[];
+      }
+    | { readonly state: "failed"; readonly error: TaskError; readonly cause?: Cause }
   );
 
 export interface OpenStep {
@@ -71,6 +76,9 @@ export interface OpenStep {
   readonly error?: TaskError;
   readonly until?: number;
 }
+
+/** What a failed step threw, with fields such as `code` (`step-errors.ts`). Since format 10. */
+export type Cause = { readonly message: string; readonly cause?: Cause };
 
 export type StepRecord = Outcome | OpenStep;
 
