@@ -8,6 +8,8 @@ import { functionsMax } from "../../src/definition/function-set.ts";
 import { timerDelayMsMax, timerIdLengthMax } from "../../src/definition/timers.ts";
 import { meteredKeysMax, topKeysMax } from "../../src/runtime/metering/metering.ts";
 import { idempotencyKeyMs } from "../../src/runtime/turns/retention.ts";
+import { idleMsMax } from "../../src/features/tasks/run.ts";
+import { idleRunsMax } from "../../src/features/tasks/runs.ts";
 import { firingsMax } from "../../src/features/timers/timer-delivery.ts";
 import { capacityInWindows, shares } from "../../src/runtime/scheduler/work-queue.ts";
 import { afterCommitMax } from "../../src/runtime/turns/turn.ts";
@@ -94,6 +96,7 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "editors with an awareness state, per document": count(editorLimits.awareEditorsMax),
   "data that a node holds for its editors": bytes(editorLimits.heldBytesMax),
   connections: count(limits.connectionsMax),
+  "[waiting tasks](tasks.md#waiting) in memory": `${count(idleRunsMax)}, for ${idleMsMax / 60_000} min`,
   "connections that have not sent a hello": count(limits.greetingConnectionsMax),
   "time to send the hello": seconds(limits.helloDeadlineMs),
   "size of the hello (the first frame)": bytes(limits.helloFrameBytesMax),

@@ -30,7 +30,7 @@ const eventDelayMs = 50;
  */
 const suspendMsMin = 1_000;
 /** How long a run that only waits stays in memory, so that a task that polls is not replayed. */
-const idleMsMax = 60_000;
+export const idleMsMax = 60_000;
 /** Once a task's progress report exceeds this size, further changes go into the next report. */
 const reportBytes = 1024 * 1024;
 const changeOverheadBytes = 128;

@@ -26,7 +26,7 @@ import { execute } from "./steps.ts";
 import { StoredTask, taskRecordsOf } from "./stored-task.ts";
 
 /** How many runs that only wait a node keeps in memory. Beyond that, the oldest is suspended. */
-const idleRunsMax = 1_024;
+export const idleRunsMax = 1_024;
 
 /**
  * Returns the name that identifies a task's code to the watchdog, which detects code that blocks

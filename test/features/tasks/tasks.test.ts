@@ -119,11 +119,11 @@ describe("a task", () => {
         task.step("slow", hang, { attempts: 2, timeoutMs: 100 }).catch(codeOf),
         task.step("refused", refuse).catch(codeOf),
       ]);
-      await task.sleep("until a replay", 5_000);
+      await task.sleep("until a replay", 65_000);
       return codes;
     });
     await s.job.start();
-    assert.deepEqual(await s.endsAfter(10_000), [["deadline_exceeded", "not_found"]]);
+    assert.deepEqual(await s.endsAfter(70_000), [["deadline_exceeded", "not_found"]]);
     assert.equal(runCount, 3);
   });
 
@@ -176,11 +176,11 @@ describe("a task", () => {
       const data = await task
         .call("take", "add", -1)
         .catch((error: unknown) => (error as LatticeError).data);
-      await task.sleep("until a replay", 5_000);
+      await task.sleep("until a replay", 65_000);
       return [sum, count, data];
     });
     await s.job.start();
-    assert.deepEqual(await s.endsAfter(6_000), [[2, 2, { by: -1 }]]);
+    assert.deepEqual(await s.endsAfter(70_000), [[2, 2, { by: -1 }]]);
     assert.equal(await s.job.count(), 2);
   });
 
