@@ -63,10 +63,15 @@ export interface Task<E = EventSchemas> {
     options?: StepOptions,
   ) => Promise<Awaited<R>>;
   /**
-   * Resolves after `ms` milliseconds, 0 … ten years, even across crashes. Fails with
-   * `invalid_argument` for another duration, a name used twice, or a call inside a step.
+   * Resolves after `ms` milliseconds, even across crashes, or at once if `ms` is negative. Fails
+   * with `invalid_argument` for more than ten years, or a name used twice.
    */
   readonly sleep: (name: string, ms: number) => Promise<void>;
+  /**
+   * Resolves at `time`, a `Date` or milliseconds since 1970, or at once if that has passed. Fails
+   * with `invalid_argument` for a time more than ten years ahead, or a name used twice.
+   */
+  readonly sleepUntil: (name: string, time: Date | number) => Promise<void>;
   /**
    * Resolves with the data of `ctx.notify(id, name, data)`, even if it was sent earlier, or with
    * `undefined` after `timeoutMs`. Fails with `invalid_argument` for a name used twice, or a call

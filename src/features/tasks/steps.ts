@@ -143,7 +143,7 @@ class Execution {
         this.#once(name, (record) => this.#waitFor(name, options, record)),
       call: (name: string, handler: string, input: unknown) =>
         this.#once(name, () => this.#call(name, handler, input)),
-    } as Pick<Task, "step" | "sleep" | "waitFor" | "call">;
+    } as Pick<Task, "step" | "sleep" | "sleepUntil" | "waitFor" | "call">;
     return {
       ...members,
       id: this.#replay.start.id,
