@@ -25,7 +25,9 @@ const order = defineFunction({
 const hook = defineWebhook({
   verify: ({ text }) => setTimeout(50, text === "a"),
   calls: [{ function: order, handlers: ["pay"] }],
-  handle: async (ctx, { text }) => void (await ctx.get(order, text).pay()),
+  handle: async (ctx, { text }) => {
+    await ctx.get(order, text).pay();
+  },
 });
 const functions = { order, hook };
 

@@ -4,6 +4,8 @@ import type { Run } from "./run.ts";
 
 /** The step attempt whose body is executing, also after an `await`. */
 const currentAttempt = new AsyncLocalStorage<{ name: string; abort: AbortController }>();
+/** The number of step bodies that are running in this process. */
+let bodyCount = 0;
 
 export class OpenSteps {
   readonly #run: Run;
@@ -46,9 +48,15 @@ export class OpenSteps {
     this.#work.set(name, state);
   }
 
-  runBody<T>(name: string, abort: AbortController, body: () => T): T {
+  async runBody<T>(name: string, abort: AbortController, body: () => Promise<T>): Promise<T> {
     this.noteWork(name, "begun");
-    return currentAttempt.run({ name, abort }, body);
+    bodyCount += 1;
+    try {
+      return await currentAttempt.run({ name, abort }, body);
+    } finally {
+      // Before Node.js 24, an enabled storage slows down every promise of the process.
+      if (--bodyCount === 0) currentAttempt.disable();
+    }
   }
 
   close(name: string): void {

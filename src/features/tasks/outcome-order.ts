@@ -39,8 +39,10 @@ export class OutcomeOrder {
     if (typeof outcome.order === "number") return this.#waitInLine(outcome.order);
     if (outcome.order === undefined) {
       if (outcome === this.#records.get(name)) return;
-      if (this.#runtime.format.current < 10)
-        return this.#run.add({ type: "step", name, record: outcome });
+      if (this.#runtime.format.current < 10) {
+        this.#run.add({ type: "step", name, record: outcome });
+        return;
+      }
     }
     const order = ++this.#lastOrder;
     await this.#waitInLine(order);

@@ -91,7 +91,10 @@ class Execution {
       const result = await this.#meter.time(() =>
         code(this.#task(), decoded(start.input) as never),
       );
-      if (this.#run.isOver) return this.#warnOfLateUse(undefined);
+      if (this.#run.isOver) {
+        this.#warnOfLateUse(undefined);
+        return;
+      }
       this.#hasReturned = true;
       if (this.#steps.hasForgotten) await this.#finishForgotten();
       this.#warnOfUnfinished();

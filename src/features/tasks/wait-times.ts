@@ -21,6 +21,7 @@ export function endOfSleep(now: number, ms: unknown): number {
 }
 
 export function endOfSleepUntil(now: number, time: unknown): number {
+  // eslint-disable-next-line no-restricted-globals -- a check of the type, which reads no clock
   const at = time instanceof Date ? time.getTime() : time;
   if (typeof at === "number" && isDelay(at - now)) return after(now, at - now);
   const message = "task.sleepUntil takes a name and a Date or milliseconds since 1970";

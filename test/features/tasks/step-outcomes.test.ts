@@ -79,7 +79,7 @@ describe("a step", () => {
       const error = await outcomeOf((task) =>
         task.step("s", ({ emit }) => {
           count += 1;
-          return body(task, emit as never) as null;
+          return body(task, emit) as null;
         }),
       );
       assert.match(error.message, message);

@@ -12,7 +12,7 @@ function release(work: Work, { task = "work", handler = "book", onEnd = "save" }
     tasks: { [task]: work },
     handlers: {
       start: (ctx) => ctx.start(task, null, { id: "one", onEnd }),
-      misspell: (ctx) => ctx.start(task, null, { onEnd: "nothing" as string }),
+      misspell: (ctx) => ctx.start(task, null, { onEnd: "nothing" }),
       notify: (ctx, name: string) => ctx.notify("one", name),
       cancel: (ctx) => ctx.cancelTask("one"),
       [handler as "book"]: internal((ctx) => ctx.state.booked.add(1)),
