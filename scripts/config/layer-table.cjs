@@ -105,7 +105,6 @@ exports.layers = {
   },
   "features/compute": { imports: ["platform/node"], builtins: ["*"], libraries: ["piscina"] },
   "features/deploy": { imports: ["platform/node"], builtins: ["*"] },
-  "features/tasks": { imports: [], builtins: ["*"] },
   "features/usage": { imports: [], builtins: ["*"] },
   /** The watchdog's thread opens its own connections; the leak watch uses the memory thresholds. */
   "features/quarantine": {
