@@ -1,5 +1,4 @@
 /** Tracks what a task's code has begun, to find steps that are nested or that nobody awaits. */
-// eslint-disable-next-line no-restricted-imports -- nothing else can follow a step across an `await`
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { Run } from "./run.ts";
 

@@ -241,7 +241,7 @@ class Execution {
     let last: StepRecord = record ?? { state: "retrying" };
     while (!isOutcome(last)) {
       const { attempt = 0, until = 0, error }: OpenStep = last;
-      if (attempt >= rules.attempts) return this.#record(name, this.#exhausted(name, last));
+      if (attempt >= rules.attempts) return this.#exhausted(name, last);
       await this.#run.wait(until);
       if (this.#run.isLeaving) return never();
       const begun = { state: "running", attempt: attempt + 1, ...(error && { error }) } as const;
@@ -256,7 +256,7 @@ class Execution {
         await this.#run.flush();
         const ended = await this.#attempt(name, body, begun.attempt, rules.timeoutMs);
         release?.();
-        if ("result" in ended) return this.#record(name, this.#afterSuccess(name, ended.result));
+        if ("result" in ended) return this.#afterSuccess(name, ended.result);
         return this.#record(
           name,
           await this.#afterFailure(name, ended.thrown, begun.attempt, rules),
@@ -378,7 +378,7 @@ class Execution {
     const until = record?.until ?? endOf(this.#runtime.clusterNow());
     if (record?.state !== "sleeping") this.#record(name, { state: "sleeping", until });
     await this.#run.wait(until);
-    return this.#record(name, this.#done(undefined, name));
+    return this.#done(undefined, name);
   }
 
   async #waitFor(name: string, options: unknown, record?: OpenStep): Promise<Outcome> {
@@ -392,7 +392,7 @@ class Execution {
     // committed first, so that the primary refuses any later one.
     if (!run.notes.has(name)) await run.active(() => run.flush().then(() => run.fetchNote(name)));
     const result = run.notes.get(name) ?? encoded(undefined, name);
-    return this.#record(name, { state: "done", result });
+    return { state: "done", result };
   }
 
   async #call(name: string, handler: string, given: unknown): Promise<Outcome> {
