@@ -26,7 +26,7 @@ export interface Requests {
    * node runs no code yet.
    */
   readonly history: readonly [null, History | null];
-  /** Asks for one piece of the bundle that a node runs. */
+  /** Asks for one piece of the bundle that a node runs or has verified. */
   readonly piece: readonly [readonly [bundleId: string, index: number], Uint8Array | null];
 }
 

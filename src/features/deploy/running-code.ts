@@ -102,6 +102,7 @@ export class RunningCode {
     },
     history: () => (this.phase === "running" ? this.#running!.history : null),
     piece: ([id, index]) => {
+      if (this.#verified?.id === id) return pieceOf(this.#verified.loaded.source, index);
       const { history, source } = this.#running ?? {};
       return history?.[0]?.bundle?.id === id ? pieceOf(source!, index) : null;
     },

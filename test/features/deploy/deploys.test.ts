@@ -1,8 +1,8 @@
 /** Deploys under faults, on virtual time. A bundle here is the word that its functions answer with. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { crdt, defineFunction } from "../../../src/entry/main.ts";
-import { codeFunction, historyName } from "../../../src/features/deploy/code-store.ts";
+import { crdt, defineFunction, LatticeError } from "../../../src/entry/main.ts";
+import { codeFunction, CodeStore, historyName } from "../../../src/features/deploy/code-store.ts";
 import type { CodeWorld } from "../../../src/features/deploy/running-code.ts";
 import { sha256 } from "../../../src/platform/node/sha256.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
@@ -263,4 +263,17 @@ test("a node that is trying a release refuses to roll back the one before it", a
   await stage.settled(deployed);
   await rollBack();
   assert.deepEqual(await stage.words("b"), ["good"]);
+});
+
+test("peers get a new bundle from the deploying node while its store is out of reach", async (t) => {
+  const stage = await three();
+  const source = new TextEncoder().encode("new");
+  const deployed = stage
+    .node("a")
+    .deploys!.deploy({ id: "new", by: "ann" }, "new.ts", source, 5_000);
+  await stage.sleep(1_000);
+  const lost = new LatticeError("unavailable", "its primary has died");
+  t.mock.method(CodeStore.prototype, "piece", () => Promise.reject(lost));
+  await stage.settled(deployed);
+  assert.deepEqual(await stage.words("b"), ["new"]);
 });
