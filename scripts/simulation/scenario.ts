@@ -111,6 +111,7 @@ export interface Scenario {
     | "tombstoneMs"
     | "lapsedKeptMs"
     | "eventWindow"
+    | "taskIdleMs"
     | "retireAt"
     | "historyBytes"
     | "settledMin"
@@ -223,6 +224,7 @@ function drawScenario(seed: number): Scenario {
       tombstoneMs: drawTombstoneMs(seededRandom(seed, "tombstones")),
       lapsedKeptMs: drawTombstoneMs(seededRandom(seed, "lapsed")),
       eventWindow: drawEventWindow(seededRandom(seed, "event windows")),
+      taskIdleMs: drawTaskIdleMs(seededRandom(seed, "idle tasks")),
       retireAt: drawRetireAt(seededRandom(seed, "retirement")),
       historyBytes: drawHistoryBytes(seededRandom(seed, "histories")),
       settledMin: drawSettledMin(seededRandom(seed, "settled sends")),
@@ -327,6 +329,11 @@ function drawBackups(random: Random): number {
 
 function drawTasks(random: Random): number {
   return random() < 0.5 ? 0 : 8 + randomBelow(random, 8);
+}
+
+/** Simulated tasks wait for seconds, so with the default they would hardly ever be suspended. */
+function drawTaskIdleMs(random: Random): number | undefined {
+  return [undefined, 0, 0, 300][randomBelow(random, 4)];
 }
 
 function drawFlowBursts(random: Random): number {

@@ -18,6 +18,8 @@ export interface StepSite {
 export interface Buggify {
   /** Runs the bodies of tasks' steps, so that a test can observe or replace them. */
   readonly runStep?: ((site: StepSite) => unknown) | undefined;
+  /** How long a task that only waits stays in memory before it is suspended. */
+  readonly taskIdleMs?: number | undefined;
   /**
    * The data format version that nodes start with, which simulates a cluster upgraded from an
    * earlier release.

@@ -316,7 +316,8 @@ export class Run {
 
   #idleUntil(at: number, now: number): void {
     const runtime = this.#runtime;
-    if (this.#isEvicted || now >= (this.#idleSince ?? now) + idleMsMax) {
+    const idleMs = runtime.buggify.taskIdleMs ?? idleMsMax;
+    if (this.#isEvicted || now >= (this.#idleSince ?? now) + idleMs) {
       this.#isAsleep = true;
       this.#suspend(at);
     } else if (primaryOf(runtime, this.name.entity) !== runtime.self) {
@@ -324,7 +325,7 @@ export class Run {
       this.#suspend(now);
     } else if (this.#idleSince === undefined) {
       this.#idleSince = now;
-      runtime.scheduler.at(now + idleMsMax, this.#eviction);
+      runtime.scheduler.at(now + idleMs, this.#eviction);
       this.#listener.idleChanged(true);
     }
   }
