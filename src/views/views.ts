@@ -4,6 +4,7 @@
  * the epoch.
  */
 import type { Change } from "./changes.ts";
+import type { TaskDetailView, TaskKindView, TasksView } from "./task-views.ts";
 
 /** The response type of each view, by its path below `/admin/`. */
 export interface Views {
@@ -26,6 +27,10 @@ export interface Views {
   readonly usage: UsageView;
   /** The pending work of a key, at `/admin/inspect/{function}/{key}`. */
   readonly inspect: InspectionView;
+  /** The cluster's tasks. Append `/{function}` or `/{function}/{key}` to the path to filter. */
+  readonly tasks: TasksView;
+  /** One task, at `/admin/task/{function}/{key}?id={id}`. */
+  readonly task: TaskDetailView;
 }
 
 export interface Overview extends Percentiles {
@@ -49,6 +54,8 @@ export interface Overview extends Percentiles {
   readonly refusedSendCount: number;
   /** The number of tasks that wait for missing code. Nodes before 0.3.0 do not report it. */
   readonly stuckTaskCount?: number;
+  /** The counts of tasks by kind, absent if there are none. Failed ones do not affect `healthy`. */
+  readonly tasks?: readonly TaskKindView[];
   readonly callsPerS: number;
   readonly failuresPerS: number;
   /** The number of commits that too few copies have acknowledged so far. */
@@ -277,6 +284,8 @@ export interface CopyView {
 export interface FailuresView {
   /** The handlers that have failed since the nodes started, with the most errors first. */
   readonly handlers: readonly HandlerView[];
+  /** The counts of tasks by kind. Absent if there are none. */
+  readonly tasks?: readonly TaskKindView[];
   /** Nodes that did not answer, or run a version without this report. */
   readonly notReported: readonly string[];
 }
