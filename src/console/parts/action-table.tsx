@@ -1,9 +1,6 @@
 /** A table of a key's tasks, timers or sends, each with a button that ends it. */
-import { useState } from "preact/hooks";
-import type { Row } from "../../views/rows.ts";
-import { problemOf, request, type Problem } from "../requests.ts";
-import { Failure } from "./shown.tsx";
-import { Table } from "./table.tsx";
+import { useOrders } from "../use-orders.tsx";
+import { Table, type TableProps } from "./table.tsx";
 
 export interface Action {
   /** What the button acts on, such as "task answer-7". */
@@ -14,31 +11,29 @@ export interface Action {
   readonly path: string;
 }
 
-interface ActionTableProps {
-  readonly label: string;
-  readonly rows: readonly Row[];
-  /** The column that identifies a row. */
-  readonly by: string;
+interface ActionTableProps extends TableProps {
   readonly verb: "Cancel" | "Discard";
   /** One action per row, in the order of `rows`. */
   readonly actions: readonly Action[];
   readonly mayOperate: boolean;
 }
 
-export function ActionTable({ label, rows, by, verb, actions, mayOperate }: ActionTableProps) {
-  const [outcome, setOutcome] = useState<string | Problem>("");
-  const perform = ({ subject, warning, path }: Action): void => {
-    if (!confirm(warning)) return;
-    setOutcome("");
-    request(path, { method: "POST" }).then(
-      () => setOutcome(`${verb}ed ${subject}.`),
-      (error: unknown) => setOutcome(problemOf(error)),
-    );
-  };
+export function ActionTable({
+  rows,
+  cells,
+  verb,
+  actions,
+  mayOperate,
+  ...table
+}: ActionTableProps) {
+  const { give, outcome } = useOrders();
   const button = (_: string, index: number) => {
     const action = actions[index]!;
     return (
-      <button aria-label={`${verb} ${action.subject}`} onClick={() => perform(action)}>
+      <button
+        aria-label={`${verb} ${action.subject}`}
+        onClick={() => void give({ ...action, done: `${verb}ed ${action.subject}.` })}
+      >
         {verb}
       </button>
     );
@@ -47,13 +42,8 @@ export function ActionTable({ label, rows, by, verb, actions, mayOperate }: Acti
   const shown = mayOperate ? rows.map((row) => ({ action: verb, ...row })) : rows;
   return (
     <>
-      <Table label={label} rows={shown} by={by} cells={{ action: button }} />
-      {typeof outcome !== "string" && <Failure problem={outcome} />}
-      {typeof outcome === "string" && outcome !== "" && (
-        <p class="notice good" role="status">
-          {outcome}
-        </p>
-      )}
+      <Table {...table} rows={shown} cells={{ ...cells, action: button }} />
+      {outcome}
     </>
   );
 }

@@ -2,25 +2,25 @@
  * Lists the calls that were quarantined for blocking a node, each with its stack trace and a button
  * to release it.
  */
-import { useState } from "preact/hooks";
 import { quarantineText, releaseTarget } from "../../views/quarantine-text.ts";
 import type { QuarantinedCallView } from "../../views/views.ts";
 import { printable } from "../../views/wording.ts";
-import { pathOf, problemOf, request, type Problem } from "../requests.ts";
+import { pathOf } from "../requests.ts";
 import { timeText } from "../texts.ts";
+import { useOrders } from "../use-orders.tsx";
 import { useView } from "../use-polled.ts";
 import { Card } from "./card.tsx";
-import { Failure, Shown } from "./shown.tsx";
+import { Shown } from "./shown.tsx";
 
 export function QuarantinedCalls({ mayOperate }: { readonly mayOperate: boolean }) {
-  const [problem, setProblem] = useState<Problem>();
+  const { give, outcome } = useOrders();
   const release = (call: QuarantinedCallView): void => {
     const risk = "Release it? Unless the cause is fixed, it will block another node.";
-    if (!confirm(`${quarantineText(call)}\n\n${risk}`)) return;
-    setProblem(undefined);
-    request(pathOf("admin", "release", releaseTarget(call)), { method: "POST" }).catch(
-      (error: unknown) => setProblem(problemOf(error)),
-    );
+    void give({
+      path: pathOf("admin", "release", releaseTarget(call)),
+      warning: `${quarantineText(call)}\n\n${risk}`,
+      done: `Released ${printable(releaseTarget(call))}.`,
+    });
   };
   const entry = (call: QuarantinedCallView) => (
     <li key={call.id}>
@@ -54,7 +54,7 @@ export function QuarantinedCalls({ mayOperate }: { readonly mayOperate: boolean 
           )
         }
       </Shown>
-      {problem && <Failure problem={problem} />}
+      {outcome}
     </Card>
   );
 }

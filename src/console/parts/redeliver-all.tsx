@@ -1,9 +1,7 @@
 /** A button that redelivers all refused sends, and shows the progress. */
-import { useState } from "preact/hooks";
 import { progressText } from "../../views/failure-rows.ts";
-import type { ResolveProgress } from "../../views/views.ts";
-import { eventsOf, pathOf, problemOf, request, type Problem } from "../requests.ts";
-import { Failure } from "./shown.tsx";
+import { pathOf } from "../requests.ts";
+import { useOrders } from "../use-orders.tsx";
 
 interface RedeliverAllProps {
   /** The function whose sends are redelivered, or "" for all. */
@@ -12,28 +10,13 @@ interface RedeliverAllProps {
 }
 
 export function RedeliverAll({ sender, count }: RedeliverAllProps) {
-  const [progress, setProgress] = useState<ResolveProgress>();
-  const [problem, setProblem] = useState<Problem>();
-  const [isBusy, setBusy] = useState(false);
-  const run = async (): Promise<void> => {
-    const path = `${pathOf("admin", "redeliver", sender)}?all=true`;
-    let last: ResolveProgress | undefined;
-    for await (const step of eventsOf(await request(path, { method: "POST" }))) {
-      last = step as ResolveProgress;
-      setProgress(last);
-    }
-    const problems = last?.problems ?? ["The node stopped answering."];
-    if (problems.length === 0) return;
-    setProblem({ code: "unavailable", detail: `Some may be left. ${problems.join(" ")}` });
-  };
-  const begin = (): void => {
-    if (!confirm("Send all of these calls again? Fix the cause first.")) return;
-    setProblem(undefined);
-    setBusy(true);
-    void run()
-      .catch((error: unknown) => setProblem(problemOf(error)))
-      .finally(() => setBusy(false));
-  };
+  const { give, isBusy, outcome } = useOrders();
+  const begin = (): void =>
+    void give({
+      path: `${pathOf("admin", "redeliver", sender)}?all=true`,
+      warning: "Send all of these calls again? Fix the cause first.",
+      done: (progress) => progressText("Redelivered", progress),
+    });
   return (
     <>
       <p class="links">
@@ -42,9 +25,8 @@ export function RedeliverAll({ sender, count }: RedeliverAllProps) {
             Redeliver all
           </button>
         )}
-        {progress && <span role="status">{progressText("Redelivered", progress)}</span>}
       </p>
-      {problem && <Failure problem={problem} />}
+      {outcome}
     </>
   );
 }

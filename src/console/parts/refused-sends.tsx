@@ -4,9 +4,9 @@ import { refusalText } from "../../views/failure-rows.ts";
 import type { RefusedSendView } from "../../views/views.ts";
 import { printable } from "../../views/wording.ts";
 import { linkToKey } from "../place.ts";
-import { pathOf, problemOf, request, type Problem } from "../requests.ts";
+import { pathOf } from "../requests.ts";
 import { timeText } from "../texts.ts";
-import { Failure } from "./shown.tsx";
+import { useOrders } from "../use-orders.tsx";
 
 interface RefusedSendsProps {
   readonly sends: readonly RefusedSendView[];
@@ -14,33 +14,30 @@ interface RefusedSendsProps {
 }
 
 export function RefusedSends({ sends, mayOperate }: RefusedSendsProps) {
-  const [outcome, setOutcome] = useState<string | Problem>("");
+  const orders = useOrders();
   // Handled sends stay listed until the next poll, so their buttons are disabled meanwhile.
   const [taken, setTaken] = useState<readonly string[]>([]);
-  const give = (order: "redeliver" | "discard", send: RefusedSendView): void => {
-    const question = `${refusalText(send)}\n\nDiscard it? It will never be delivered.`;
-    if (order === "discard" && !confirm(question)) return;
+  const give = async (order: "redeliver" | "discard", send: RefusedSendView): Promise<void> => {
     const name = nameOf(send);
-    setOutcome("");
-    setTaken((names) => [...names, name]);
-    request(`${pathOf("admin", order, send.sender)}?id=${send.id}`, { method: "POST" }).then(
-      () =>
-        setOutcome(
-          order === "discard"
-            ? `Discarded ${name}.`
-            : `Sent ${name} again. If it is refused again, it will reappear with a new id.`,
-        ),
-      (error: unknown) => {
-        setTaken((names) => names.filter((other) => other !== name));
-        setOutcome(problemOf(error));
+    const texts = {
+      redeliver: {
+        done: `Sent ${name} again. If it is refused again, it will reappear with a new id.`,
       },
-    );
+      discard: {
+        warning: `${refusalText(send)}\n\nDiscard it? It will never be delivered.`,
+        done: `Discarded ${name}.`,
+      },
+    };
+    const path = `${pathOf("admin", order, send.sender)}?id=${send.id}`;
+    setTaken((names) => [...names, name]);
+    const isDone = await orders.give({ path, ...texts[order] });
+    if (!isDone) setTaken((names) => names.filter((other) => other !== name));
   };
   const button = (label: string, order: Parameters<typeof give>[0], send: RefusedSendView) => (
     <button
       aria-label={`${label} ${nameOf(send)}`}
       disabled={taken.includes(nameOf(send))}
-      onClick={() => give(order, send)}
+      onClick={() => void give(order, send)}
     >
       {label}
     </button>
@@ -78,12 +75,7 @@ export function RefusedSends({ sends, mayOperate }: RefusedSendsProps) {
           ))}
         </ul>
       )}
-      {typeof outcome !== "string" && <Failure problem={outcome} />}
-      {typeof outcome === "string" && outcome !== "" && (
-        <p class="notice good" role="status">
-          {outcome}
-        </p>
-      )}
+      {orders.outcome}
     </>
   );
 }

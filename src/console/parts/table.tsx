@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import type { Row } from "../../views/rows.ts";
 import { cellText } from "../texts.ts";
 
-interface TableProps {
+export interface TableProps {
   readonly label: string;
   readonly rows: readonly Row[];
   /** The text to show instead of the table if there are no rows. */
