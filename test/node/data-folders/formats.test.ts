@@ -14,6 +14,7 @@ import { collect } from "../../support/collect.ts";
 import { hasFreshDocument } from "./events-and-texts/fill.ts";
 import * as events from "./events-and-texts/functions.ts";
 import { functionsThat, partitionCount } from "./functions.ts";
+import * as outcomes from "./task-outcomes/functions.ts";
 import * as tasks from "./tasks/functions.ts";
 import * as transactions from "./transactions/functions.ts";
 
@@ -119,6 +120,14 @@ for (const format of taskFormats) {
     assert.deepEqual([...new Set(transactions.published)], [1, 20, 300]);
   });
 }
+
+test("a task replays the order, causes and buffers in data folders of format-3", async (t) => {
+  const functions = outcomes.functionsThat({ isOpen: true });
+  const job = outcomes.jobOf(await open(t, "task-outcomes/format-3", functions));
+  assert.equal(await job.notify(), true);
+  await until("the task ends", patienceMs, async () => (await job.end()) !== "");
+  assert.equal(await job.end(), "0,300,600; 1,größer; CardError: declined; 402; Error: expired");
+});
 
 /** Starts both nodes on copies of their folders. */
 async function open(t: TestContext, from: string, functions: Functions): Promise<LatticeNode[]> {
