@@ -23,6 +23,7 @@ import { CliProcess, type Ended } from "../cli/cli-process.ts";
 import { buildRelease, earlierRelease, lastRelease } from "../support/last-release.ts";
 import { pickPorts } from "../support/pick-ports.ts";
 import type { Functions } from "./functions/upgraded-bank.ts";
+import type { Attempt } from "./functions/upgraded-orders.ts";
 
 /** The release before the last, the last release, and this checkout. */
 export const versions = ["older", "old", "new"] as const;
@@ -140,6 +141,13 @@ export class Site {
     const client = await library.connect<Functions>({ nodes, timeoutMs: patienceMs });
     this.#clients.push(client);
     return client;
+  }
+
+  /** Returns the attempts of the orders' steps that have begun on any node. */
+  attempts(): Attempt[] {
+    const file = path.join(this.#folder, "attempts.jsonl");
+    const lines = readFileSync(file, { encoding: "utf8", flag: "a+" }).split("\n");
+    return lines.slice(0, -1).map((line) => JSON.parse(line) as Attempt);
   }
 
   /** Waits until a running node has logged something. */

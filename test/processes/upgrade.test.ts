@@ -98,6 +98,46 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     for (const log of final) assert.deepEqual(log, [...Array(250).keys()]);
   });
 
+  test("tasks that old nodes began go on through an upgrade and back, and repeat no step", async (t) => {
+    const expectedTrouble = /task.* failed/;
+    const site = await Site.open(t, { hasDisks: true, partitionCount, expectedTrouble });
+    await site.add("old", 0, 1, 2);
+    await site.deploy("old", 0, "first");
+    const client = await site.connect("new");
+    const orders = keys.map((key) => client.get("order", key));
+    const allAt = (step: string) =>
+      site.until(`all tasks are at "${step}"`, async () => {
+        const open = await Promise.all(orders.map((order) => order.openSteps()));
+        return open.every((steps) => steps.join() === step);
+      });
+    // Each change meets a round of parallel steps, calls and waits, and a task that is about to fail.
+    const changes = [
+      () => site.replace("new", 0, 1),
+      () => site.replace("new", 2).then(() => site.replace("old", 0)),
+      () => site.replace("old", 1),
+      // The tasks that wait in the memory of the last new node fall to old ones.
+      () => allAt("go 4").then(() => site.stop(2, "SIGKILL").then(() => site.add("old", 2))),
+      () => site.replace("new", 0, 1, 2),
+      () => finish(site, 9),
+      () => site.replace("new", 0),
+    ];
+
+    await Promise.all(orders.map((order) => order.begin()));
+    for (const [round, change] of changes.entries()) {
+      await Promise.all(orders.map((order) => order.proceed({ round, goesOn: true })));
+      await change();
+      await allAt(`go ${round + 1}`);
+    }
+    const roundCount = changes.length;
+    await Promise.all(orders.map((order) => order.proceed({ round: roundCount, goesOn: false })));
+    await allAt("");
+
+    const outcome = "counted,retried,handler_error,7,not_found,slept,timed out";
+    const totals = { calls: roundCount, ends: { [outcome]: 1, declined: roundCount + 1 } };
+    for (const order of orders) assert.deepEqual(await order.totals(), totals);
+    checkAttempts(site, roundCount);
+  });
+
   test("an empty new node at a member's address ends no old node, and may be the first to use format 9", async (t) => {
     const site = await Site.open(t, { hasDisks: false, partitionCount });
     await site.add("old", 0, 1);
@@ -227,6 +267,18 @@ async function checkKept(site: Site): Promise<void> {
   for (const each of versions) {
     await using client = await site.connect(each);
     assert.equal(await client.get("total", "kept").count(), 1, each);
+  }
+}
+
+/** Checks that only the orders' failed steps were repeated, each with one idempotency key. */
+function checkAttempts(site: Site, roundCount: number): void {
+  const attempts = site.attempts();
+  const steps = new Set(attempts.map(({ step }) => step));
+  assert.equal(steps.size, 3 * roundCount * keys.length);
+  assert.deepEqual(new Set(attempts.map((each) => each.version)), new Set(["old", "new"]));
+  for (const step of steps) {
+    const used = attempts.filter((each) => each.step === step).map((each) => each.idempotencyKey);
+    assert.deepEqual(used, Array(step.includes("slow") ? 1 : 2).fill(used[0]), step);
   }
 }
 

@@ -1,5 +1,6 @@
-/** What the upgrade tests deploy: the start file's functions, a queue, and a bank that needs format 9. */
+/** What the upgrade tests deploy: the start file's functions, a queue, orders, and a bank that needs format 9. */
 import { crdt, defineFunction, type TaskEnd } from "latticework";
+import { order } from "./upgraded-orders.ts";
 import { consumer, producer } from "./upgraded-queue.ts";
 import { functions } from "./upgraded.ts";
 
@@ -32,7 +33,7 @@ export function functionsOf(edition: string) {
       edition: () => edition,
     },
   });
-  return { ...functions, account, producer, consumer };
+  return { ...functions, account, order, producer, consumer };
 }
 
 export type Functions = ReturnType<typeof functionsOf>;

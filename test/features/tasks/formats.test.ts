@@ -1,0 +1,104 @@
+/** Tasks in a cluster that has not finished its upgrade to format 10, and while it does. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { defineFunction, type Task, type TaskEnd } from "../../../src/entry/main.ts";
+import type { EntityName } from "../../../src/model/ids.ts";
+import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
+import { TaskRecords } from "../../../src/state/envelope/task-records.ts";
+import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
+
+/** Starts `work` in format 9, on a node that replays it after every wait. */
+async function begin(work: (task: Task) => unknown) {
+  const ends: unknown[] = [];
+  const job = defineFunction({
+    state: {},
+    tasks: { work: (task) => work(task as Task) },
+    handlers: {
+      start: (ctx) => ctx.start("work", null, { id: "one", onEnd: "save" }),
+      notify: (ctx, name: string) => ctx.notify("one", name),
+      refuse: (ctx) => ctx.fail("not_found", "sold out"),
+      save: (_ctx, { result, error }: TaskEnd) => void ends.push(result ?? error?.message),
+    },
+  });
+  const buggify = { format: 9, taskIdleMs: 0 } as const;
+  const cluster = await SimulatedCluster.create({ functions: { job }, seed: 1, buggify });
+  const settle = (call: Promise<unknown>) =>
+    cluster.time.settled(call).then(() => cluster.time.sleep(5_000));
+  cluster.start("a", { join: [] });
+  await cluster.time.sleep(1_000);
+  const node = cluster.running()[0]!;
+  const handle = node.get<typeof job>("job", "j");
+  await settle(handle.start());
+  return {
+    ends,
+    notify: (name: string) => settle(handle.notify(name)),
+    finish: () => settle(finishUpgrade(node.parts)),
+    /** Returns the names of the fields of each stored entry. */
+    storedFields() {
+      const [{ partitions }, name] = [node.parts, "job/j" as EntityName];
+      const entity = partitions.replica(partitions.partitionOf(name))!.committedEntity(name)!;
+      const records = TaskRecords.of(entity.contents);
+      const fields: Record<string, string> = {};
+      for (const token of records.tokens())
+        for (const entry of records.entries(token))
+          fields[entry] = Object.keys(records.get(token, entry)!).sort().join(" ");
+      return fields;
+    },
+  };
+}
+
+const busy = (): Promise<never> => Promise.reject(new Error("busy"));
+
+describe("a task that begins in format 9", () => {
+  it("stores only what the last release stores, and nothing once it has failed", async () => {
+    const job = await begin(async (task) => {
+      void task.sleepUntil("slept", 0).then(() => task.sleep("asleep", 1e9));
+      void task.step("retrying", busy, { retry: () => 1e6 });
+      await Promise.allSettled([
+        task.step("bytes", () => Buffer.of(1)),
+        task.step("broken", busy, { attempts: 2 }),
+        task.call("called", "start"),
+        task.call("refused", "refuse"),
+        task.waitFor("go"),
+      ]);
+      task.fail("failed_precondition", "given up");
+    });
+    assert.deepEqual(job.storedFields(), {
+      start: "at id input name onEnd principal",
+      wake: "at awaited",
+      "step:slept": "result state",
+      "step:asleep": "state until",
+      "step:retrying": "attempt error state until",
+      "step:bytes": "result state",
+      "step:broken": "error state",
+      "step:called": "result state",
+      "step:refused": "error state",
+      "step:go": "state",
+    });
+    await job.notify("go");
+    assert.deepEqual([job.ends, job.storedFields()], [["given up"], {}]);
+  });
+
+  it("replays its old records as before, and gains order, causes and Buffers", async () => {
+    const job = await begin(async (task) => {
+      const round = async (name: string): Promise<unknown[]> => {
+        const sleeps = [200, 100].map((ms) => task.sleep(`${name} ${ms}`, ms).then(() => ms));
+        const seen = await Promise.all([
+          Promise.race(sleeps),
+          task.step(`${name} bytes`, () => Buffer.of(1)).then((bytes) => Buffer.isBuffer(bytes)),
+          task
+            .step(`${name} broken`, busy, { attempts: 1 })
+            .catch((error: unknown) => (error as Error).cause !== undefined),
+        ]);
+        await task.waitFor(name);
+        return seen;
+      };
+      return { before: await round("before"), after: await round("after") };
+    });
+    await job.finish();
+    await job.notify("before");
+    await job.notify("after");
+    // Records without an order resolve in the order in which the code asks for them.
+    assert.deepEqual(job.ends, [{ before: [200, false, false], after: [100, true, true] }]);
+  });
+});
