@@ -5,7 +5,8 @@
  */
 import { writeFileSync } from "node:fs";
 import { benchesAgainst, clusterBenches, profiledWorks, w1 } from "./cluster/benches.ts";
-import { copiesBench } from "./cluster/copies-bench.ts";
+import { copiesBench, copiesName } from "./cluster/copies-bench.ts";
+import { taskStepsAgainst } from "./cluster/task-benches.ts";
 import { parseBenchArguments, usage, type BenchArguments } from "./lib/arguments.ts";
 import { everyPlace, type ClusterBench, type Place } from "./lib/cluster-bench.ts";
 import { loadName, smallLoad } from "./lib/load.ts";
@@ -94,7 +95,10 @@ async function wantedBenches(options: BenchArguments): Promise<readonly ClusterB
   if (options.publish) return publishedBenches;
   if (against !== undefined) {
     await (await import("./cluster/baseline.ts")).buildBaseline(against);
-    return options.names.length > 0 ? [copiesBench(against)] : benchesAgainst(against);
+    if (options.names.length === 0) return benchesAgainst(against);
+    return options.names.map((name) =>
+      name === copiesName ? copiesBench(against) : taskStepsAgainst(against),
+    );
   }
   if (functionsFile === undefined) {
     return clusterBenches.filter(({ name }) => isWanted(name, options));

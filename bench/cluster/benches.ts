@@ -8,6 +8,7 @@ import { roundSize } from "../lib/transfers.ts";
 import { copiesBench } from "./copies-bench.ts";
 import { flowBench } from "./flow-bench.ts";
 import { durableSteps, inMemory, onDisk } from "./peer-benches.ts";
+import { taskListBench, taskStepsName } from "./task-benches.ts";
 import type { Work } from "../lib/parts.ts";
 
 const one = closed(1);
@@ -418,14 +419,14 @@ export const clusterBenches: readonly ClusterBench[] = [
     ],
   },
   {
-    name: "task-steps",
+    name: taskStepsName,
     title: "Steps of tasks that have 20 each, beside W1, 3 nodes",
     subjects: ["latticework-stepping", "latticework-replicated"],
     references: ["latticework-replicated"],
     loads: [counted],
     targets: [
       {
-        name: "task-steps",
+        name: taskStepsName,
         says: "steps/s beside plain calls",
         measured: "callsPerS",
         of: ["latticework-stepping", counted],
@@ -476,6 +477,7 @@ export const clusterBenches: readonly ClusterBench[] = [
       atMost: 2_048,
     })),
   },
+  taskListBench,
   {
     name: "processes",
     title: "Handlers that compute for 50 µs, on 2 nodes instead of 1",

@@ -1,6 +1,7 @@
 /** The command line of `npm run bench`. */
 import { parseArgs } from "node:util";
 import { copiesName } from "../cluster/copies-bench.ts";
+import { taskStepsName } from "../cluster/task-benches.ts";
 
 export interface BenchArguments {
   /** Empty: all. */
@@ -49,7 +50,7 @@ Measures the product beside reference programs in one interleaved run. Without a
   --functions FILE   measures your own functions instead: every handler and query of the file that can
                      be called without an input, on 10,000 keys at random, with 1 and 64 calls at once
   --against COMMIT   measures W1 on one and on three nodes, and the start of a node, beside that commit;
-                     with the bench ${copiesName}, that instead
+                     with the bench ${copiesName} or ${taskStepsName}, that instead
   --profile FOLDER   every measured process writes a profile of its processor time there
   --help             prints this
 `;
@@ -89,10 +90,12 @@ export function parseBenchArguments(
   if (functions !== undefined && positionals.length > 0) {
     throw new Error("--functions measures your own functions, without any bench beside them");
   }
-  const isComparable = functions === undefined && positionals.every((name) => name === copiesName);
+  const isComparable =
+    functions === undefined &&
+    positionals.every((name) => name === copiesName || name === taskStepsName);
   if (values.against !== undefined && !isComparable) {
     throw new Error(
-      `--against compares W1 with a commit, or the bench ${copiesName}, and no other`,
+      `--against compares W1 with a commit, or the bench ${copiesName} or ${taskStepsName}, and no other`,
     );
   }
   return {

@@ -68,6 +68,7 @@ export type Measured = keyof Pick<
   | "serverUsPerCall"
   | "lost"
   | "bytesPerKey"
+  | "longestBlockMs"
   | "startMs"
   | "startCpuMs"
 >;

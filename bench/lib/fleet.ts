@@ -73,7 +73,12 @@ export class Fleet {
   }
 
   async run(load: Load, timing: Timing): Promise<Measurement> {
-    const weighedAfterMs = load.type === "closed" ? load.weighedAfterMs : undefined;
+    const { weighedAfterMs, timesBlocks = false } = load.type === "closed" ? load : {};
+    if (timesBlocks) {
+      await this.#takeLongestBlockMs();
+      const measurement = await this.#runOn(this.#servers, load, timing);
+      return { ...measurement, longestBlockMs: await this.#takeLongestBlockMs() };
+    }
     if (weighedAfterMs === undefined) return this.#runOn(this.#servers, load, timing);
     const bytesBefore = await this.#bytes();
     const measurement = await this.#runOn(this.#servers, load, timing);
@@ -169,6 +174,11 @@ export class Fleet {
       if (leads) return server;
     }
     throw new Error(`no server of ${this.#subject} leads ${key}`);
+  }
+
+  async #takeLongestBlockMs(): Promise<number> {
+    const asked = this.#servers.map((server) => server.ask({ type: "block" }, "block", runSlackMs));
+    return Math.max(...(await Promise.all(asked)).map(({ ms }) => ms));
   }
 
   async #bytes(): Promise<number> {

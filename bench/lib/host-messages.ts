@@ -15,6 +15,8 @@ export type HostRequest =
   | { readonly type: "processor-time" }
   /** Of a server: what it holds in memory once garbage is gone. */
   | { readonly type: "memory" }
+  /** Asks a server for its event loop's longest block since the last such request. */
+  | { readonly type: "block" }
   /** Of a server: whether it leads a key. */
   | { readonly type: "leads"; readonly key: string }
   /** Of a client: its servers have ended, and others have taken their place. */
@@ -33,6 +35,7 @@ export type HostReport =
   /** Used by this process so far, microseconds. */
   | { readonly type: "processor-time"; readonly us: number }
   | { readonly type: "memory"; readonly bytes: number }
+  | { readonly type: "block"; readonly ms: number }
   | { readonly type: "leads"; readonly leads: boolean }
   /** It has connected or prepared. */
   | { readonly type: "done" }

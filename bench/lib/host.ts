@@ -2,6 +2,7 @@
  * The program of every process that a bench starts: one server of a subject, or the client that
  * makes the calls. Told by its argument which; then it does what its parent asks, and ends with it.
  */
+import { monitorEventLoopDelay } from "node:perf_hooks";
 import { setTimeout as pause } from "node:timers/promises";
 import { liveBytes } from "../../scripts/cluster/reports/live-bytes.ts";
 import { arrivalsPerS } from "./arrivals.ts";
@@ -27,6 +28,7 @@ let lastUsed: Caller | undefined;
 let touchedCount = 0;
 /** Kept: to make room for samples anew would set off a collection in what is measured. */
 let latencies: Latencies | undefined;
+const loopDelay = monitorEventLoopDelay({ resolution: 1 });
 const touchersAtOnce = 256;
 const finalizersMs = 50;
 
@@ -68,6 +70,8 @@ async function answer(request: HostRequest): Promise<HostReport> {
       liveBytes();
       await pause(finalizersMs);
       return { type: "memory", bytes: liveBytes() };
+    case "block":
+      return { type: "block", ms: await takeLongestBlockMs() };
     case "leads":
       return { type: "leads", leads: subject.leads?.(request.key) ?? false };
     case "connect":
@@ -84,6 +88,16 @@ async function answer(request: HostRequest): Promise<HostReport> {
       // Not `process.exit` from a signal: profiles are written on a regular end only.
       process.exit(0);
   }
+}
+
+/** The first call starts the monitor, so that other benches do not pay for it. */
+async function takeLongestBlockMs(): Promise<number> {
+  const ms = loopDelay.max / 1e6;
+  loopDelay.reset();
+  loopDelay.enable();
+  // The monitor misses a block that begins before its first tick.
+  while (loopDelay.count === 0) await pause(1);
+  return ms;
 }
 
 function connected(): Caller {

@@ -35,6 +35,8 @@ export interface ClosedLoad {
   readonly timeFactor?: number;
   /** Also measures what the servers keep of every call in memory, so long after the last. */
   readonly weighedAfterMs?: number;
+  /** Also measures the longest block of a server's event loop. */
+  readonly timesBlocks?: true;
 }
 
 export interface OpenLoad {

@@ -12,4 +12,6 @@ export interface Measurement extends LoadResult {
   readonly startCpuMs?: number;
   /** What all servers together keep for every new key, beyond key and value, if that was weighed. */
   readonly bytesPerKey?: number;
+  /** The longest block of any server's event loop, to within a millisecond, if that was timed. */
+  readonly longestBlockMs?: number;
 }
