@@ -8,13 +8,12 @@ import type { HandleCallee, HandleWatch } from "../definition/calling/handle.ts"
 import { checkOptions } from "../definition/checks/options.ts";
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
-import { eventsOperation } from "../model/readings.ts";
+import { eventsInput, eventsOperation } from "../model/readings.ts";
 
+const isString = (value: unknown): value is string => typeof value === "string";
 const rules = {
-  after: {
-    wanted: 'the cursor of an event or "now"',
-    accepts: (value: unknown): value is string => typeof value === "string",
-  },
+  after: { wanted: 'the cursor of an event or "now"', accepts: isString },
+  task: { wanted: "the id of a task", accepts: isString },
 };
 
 export class EventReader implements AsyncIterator<EntityEvent> {
@@ -22,6 +21,7 @@ export class EventReader implements AsyncIterator<EntityEvent> {
   readonly #request: HandleWatch;
   readonly #events = this.#read();
   #cursor: string | undefined;
+  #task: string | undefined;
   #newest: AsyncIterator<unknown> | undefined;
   #isOver = false;
 
@@ -43,16 +43,22 @@ export class EventReader implements AsyncIterator<EntityEvent> {
 
   async *#read(): AsyncGenerator<EntityEvent, void> {
     const { input = {}, options } = this.#request;
-    this.#cursor = checkOptions("events", input, rules, "{ after }").after;
+    const { after, task } = checkOptions("events", input, rules, "{ after }");
+    this.#cursor = after;
+    this.#task = task;
     while (!this.#isOver) {
-      const watch = this.#callee.watch({ ...this.#request, query: eventsOperation, input: "now" });
+      const watch = this.#callee.watch({
+        ...this.#request,
+        query: eventsOperation,
+        input: eventsInput("now", task),
+      });
       const newest = (this.#newest = watch[Symbol.asyncIterator]());
       let isAsking = false;
       let isNews = false;
       try {
         for await (const page of { [Symbol.asyncIterator]: () => newest }) {
           isAsking = true;
-          yield* this.#catchUp(page as EventPage, isNews);
+          if (yield* this.#catchUp(page as EventPage, isNews)) return;
           isNews = true;
           isAsking = false;
         }
@@ -62,7 +68,7 @@ export class EventReader implements AsyncIterator<EntityEvent> {
         // The client was closed.
         if (error.code === "cancelled" && options.signal?.aborted !== true) return;
         // A new watch tells when there is a primary again.
-        if (!error.retryable && error.code !== "deadline_exceeded") throw error;
+        if (!isTransient(error)) throw error;
       }
     }
   }
@@ -71,15 +77,18 @@ export class EventReader implements AsyncIterator<EntityEvent> {
    * Yields the events from the reader's cursor up to the page `newest`.
    * @param isNews whether the events in `newest` can be used without fetching them again; false for
    *   a watch's first page, whose events may be too old to show
+   * @returns whether the task that is being followed has ended
    */
-  async *#catchUp(newest: EventPage, isNews: boolean): AsyncGenerator<EntityEvent, void> {
+  async *#catchUp(newest: EventPage, isNews: boolean): AsyncGenerator<EntityEvent, boolean> {
     if (this.#cursor === "now") this.#cursor = newest.to;
-    for (let isBehind = this.#cursor !== newest.to; isBehind;) {
+    for (let isBehind = this.#cursor !== newest.to || newest.hasEnded === true; isBehind;) {
       const page = isNews && newest.from === this.#cursor ? newest : await this.#ask();
       this.#cursor = page.to;
       isBehind = page.hasMore;
       yield* page.events;
+      if (page.hasEnded === true) return true;
     }
+    return false;
   }
 
   /**
@@ -93,7 +102,12 @@ export class EventReader implements AsyncIterator<EntityEvent> {
       readFrom: "linearizable",
       timeoutMs: limits.deadlineMsDefault,
     } as const;
-    const call = { functionName, key, operation: eventsOperation, input: this.#cursor, options };
+    const input = eventsInput(this.#cursor, this.#task);
+    const call = { functionName, key, operation: eventsOperation, input, options };
     return this.#callee.call(call) as Promise<EventPage>;
   }
+}
+
+function isTransient({ retryable, code }: LatticeError): boolean {
+  return retryable || code === "deadline_exceeded";
 }

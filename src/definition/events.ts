@@ -25,10 +25,11 @@ export interface EventType<D = unknown> {
  * The data of the `gap` event, which is delivered in place of events that are no longer retained.
  */
 export interface Gap<S> {
-  /** The number of missed events; `null` if the source entity has been recreated since. */
+  /** The number of missed events; `null` in a task's output, or if the entity has been recreated. */
   readonly missed: number | null;
   /**
-   * The state of the emitting entity after the missed events. It is omitted if it exceeds 512 KiB.
+   * The state of the emitting entity after the missed events. It is omitted if it exceeds 512 KiB,
+   * and in a task's output.
    */
   readonly state?: Plain<S>;
 }
@@ -94,6 +95,21 @@ export interface EventsOptions {
    * @default from the oldest event that is kept
    */
   readonly after?: string | undefined;
+  /**
+   * Reads only what the task with this id emits, and ends when that task is no longer under way.
+   * @default all events of the key, without end
+   */
+  readonly task?: string | undefined;
+}
+
+/** The member that `ctx` has when a function declares tasks and the events `E`. */
+export interface TaskOutput<E> {
+  /**
+   * Returns the committed events of a task, oldest first. In `onEnd`, that includes the output of a
+   * task that was cancelled. A `gap` event comes first if the beginning is no longer kept.
+   * @throws LatticeError `failed_precondition` until an upgrade from 0.2.0 is finished
+   */
+  readonly taskOutput: (id: string) => EventOf<{ events: EventTypes<unknown, E> }>[];
 }
 
 /** One page of an entity's events, as a node returns it to a reader. */
@@ -103,6 +119,8 @@ export interface EventPage {
   readonly to: string;
   readonly events: readonly EntityEvent[];
   readonly hasMore: boolean;
+  /** For the output of one task: whether the task has ended, and this page is its last. */
+  readonly hasEnded?: boolean;
 }
 
 /** The key or keys to deliver an event to, or `undefined` for none. */

@@ -54,10 +54,13 @@ export function retryAnswer(error: LatticeError): HttpAnswer {
 }
 
 /**
- * The event id that is sent with a permanent error. An `EventSource` reconnects whenever a stream
+ * The event id that is sent at a permanent end. An `EventSource` reconnects whenever a stream
  * ends. If it reconnects with this id, the node answers 204, which makes it stop.
  */
 export const refusedId = "refused-for-good";
+
+/** The last event of a stream that a client should not open again. */
+export const endEvent = `event: end\nid: ${refusedId}\ndata: null\n\n`;
 
 /**
  * Returns the id of the last event that a reconnecting client received, or "". Some `EventSource`
@@ -166,7 +169,7 @@ const over: IteratorResult<string> = Object.freeze({ value: undefined, done: tru
  */
 export function problemEvent(error: unknown): StreamEvent {
   const problem = `event: problem\ndata: ${JSON.stringify(problemOf(error))}\n\n`;
-  const end = isFinal(error) ? `event: end\nid: ${refusedId}\ndata: null\n\n` : "";
+  const end = isFinal(error) ? endEvent : "";
   return { id: "", text: problem + end };
 }
 

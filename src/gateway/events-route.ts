@@ -1,16 +1,16 @@
 /**
- * `GET /fn/{function}/{key}/events?after=` returns one page of a key's events, or streams them. An
- * event's id is its cursor, so a reader can resume at any node.
+ * `GET /fn/{function}/{key}/events?after=&task=` returns one page of a key's events, or streams
+ * them. An event's id is its cursor, so a reader can resume at any node.
  */
 import { valueToJson } from "../codec/value-json.ts";
 import { mergeCallOptions, noCallOptions } from "../definition/calling/call-options.ts";
 import { checkKnownNames } from "../definition/checks/known-names.ts";
-import type { EntityEvent, EventPage } from "../definition/events.ts";
+import type { EntityEvent, EventPage, EventsOptions } from "../definition/events.ts";
 import { checkReader } from "../features/events/operations.ts";
 import { eventNamesOf } from "../features/events/declared.ts";
 import { SharedWatches, type Follower } from "../features/watch/shared-watches.ts";
 import { limits } from "../model/limits.ts";
-import { eventsOperation } from "../model/readings.ts";
+import { eventsInput, eventsOperation } from "../model/readings.ts";
 import type { Value } from "../model/value.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import type { Platform, Timers } from "../platform/platform.ts";
@@ -18,6 +18,7 @@ import { acceptsEvents, type HttpAnswer } from "../transport/http.ts";
 import type { AdmittedRequest } from "./authorization.ts";
 import { callOptionsOf } from "./call-headers.ts";
 import {
+  endEvent,
   endWithCredentials,
   keepAlive,
   keepAliveMs,
@@ -45,8 +46,8 @@ export function isOfEvents(
 export class EventsRoute {
   readonly #platform: Pick<Platform, "clock" | "timers">;
   /**
-   * One watch per key, which yields a page with the newest event whenever the key emits one. All
-   * HTTP clients that stream that key share it.
+   * One watch per key or task, which yields a page with the newest event whenever the key emits
+   * one. All HTTP clients that stream the same events share it.
    */
   readonly #watches = new SharedWatches((page) => page as EventPage);
 
@@ -59,7 +60,7 @@ export class EventsRoute {
     const { http, principal } = request;
     const [functionName = "", key = ""] = request.path;
     checkReader(node.registry, { functionName, key }, principal);
-    const after = startOf(request);
+    const { after, task } = optionsOf(request);
     if (after === refusedId) return { status: 204, headers: {}, body: "" };
     const { timeoutMs = limits.deadlineMsDefault } = mergeCallOptions(
       noCallOptions,
@@ -68,23 +69,22 @@ export class EventsRoute {
     // The read is linearizable, because a deposed primary would not know the cursor and would
     // report a gap.
     const options = { readFrom: "linearizable", timeoutMs } as const;
-    const ask: Ask = (input) =>
+    const ask: Ask = (cursor) =>
       node.reader.call({
         functionName,
         key,
         operation: eventsOperation,
-        input,
+        input: eventsInput(cursor, task),
         options,
       }) as Promise<EventPage>;
     const found = await ask(after);
     const page = after === "now" ? { ...found, events: [] } : found;
-    if (!acceptsEvents(http)) {
-      return jsonAnswer({ events: page.events.map(shownOf), next: page.to, hasMore: page.hasMore });
-    }
+    if (!acceptsEvents(http)) return jsonAnswer(bodyOf(page));
     const stream = new FeedStream(this.#platform.timers, page, ask);
+    const input = eventsInput("now", task);
     const watch = () =>
-      node.reader.watch({ functionName, key, query: eventsOperation, input: "now", options: {} });
-    const leave = this.#watches.follow(`${functionName}/${key}`, watch, stream);
+      node.reader.watch({ functionName, key, query: eventsOperation, input, options: {} });
+    const leave = this.#watches.follow(JSON.stringify([functionName, key, task]), watch, stream);
     const expiry = endWithCredentials(this.#platform, principal, stream);
     stream.onEnd = () => {
       expiry?.cancel();
@@ -94,12 +94,18 @@ export class EventsRoute {
   }
 }
 
-function startOf({ query, http }: AdmittedRequest): string | undefined {
+function optionsOf({ query, http }: AdmittedRequest): EventsOptions {
   const parameters = new URLSearchParams(query);
   // An `EventSource` comes back with the same URL.
   const after = takeLastEventId(http, parameters) || parameters.get("after");
-  checkKnownNames("events", "parameter", [...parameters.keys()], ["after"]);
-  return after === null || after === "" ? undefined : after;
+  checkKnownNames("events", "parameter", [...parameters.keys()], ["after", "task"]);
+  const task = parameters.get("task") ?? undefined;
+  return { after: after === null || after === "" ? undefined : after, task };
+}
+
+function bodyOf({ events, to, hasMore, hasEnded }: EventPage): Value {
+  const body = { events: events.map(shownOf), next: to, hasMore };
+  return hasEnded === undefined ? body : { ...body, hasEnded };
 }
 
 function shownOf({ type, data = null, at, cursor }: EntityEvent): Value {
@@ -159,6 +165,11 @@ class FeedStream implements AsyncIterableIterator<string>, Follower<EventPage> {
     let last = first;
     yield textOf(first) ?? positionEvent(first.to);
     while (this.#ending === undefined) {
+      if (last.hasEnded === true) {
+        this.end();
+        yield endEvent;
+        return;
+      }
       const page = await this.#pageAfter(last).catch((error: unknown) => this.end(error));
       last = page ?? last;
       yield (page && textOf(page)) ?? keepAlive;
@@ -175,7 +186,7 @@ class FeedStream implements AsyncIterableIterator<string>, Follower<EventPage> {
     if (this.#newest === undefined) await this.#news();
     const newest = this.#newest;
     this.#newest = undefined;
-    if (newest === undefined || newest.to === to) return undefined;
+    if (newest === undefined || (newest.to === to && newest.hasEnded !== true)) return undefined;
     return newest.from === to ? newest : this.#ask(to);
   }
 

@@ -80,7 +80,9 @@ export function eventPaths(registered: RegisteredFunction, problem: Json): Json 
   const type = { ...text, enum: [...new Set([...types, "gap"])] };
   const event = objectOf({ type, data: {}, at: number, cursor: text });
   const content = {
-    "application/json": { schema: objectOf({ events: listOf(event), next: text, hasMore: flag }) },
+    "application/json": {
+      schema: objectOf({ events: listOf(event), next: text, hasMore: flag }, { hasEnded: flag }),
+    },
     "text/event-stream": { schema: text },
   };
   const get = {
@@ -90,7 +92,10 @@ export function eventPaths(registered: RegisteredFunction, problem: Json): Json 
     parameters: [
       { $ref: "#/components/parameters/key" },
       { name: "Last-Event-ID", in: "header", schema: text, description: "Instead of `after`" },
-      ...parametersOf({ after: { ...text, description: "A cursor, or `now`" } }),
+      ...parametersOf({
+        after: { ...text, description: "A cursor, or `now`" },
+        task: { ...text, description: "Only the output of the task with this id" },
+      }),
     ],
     responses: { 200: { description: "The events", content }, default: problem },
   };

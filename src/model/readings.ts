@@ -21,6 +21,12 @@ export const documentOperation = "(document)";
  */
 export const broadcastsOperation = "(broadcasts)";
 
+/** Builds the input of `eventsOperation`. Without a task it is the bare cursor. */
+export function eventsInput(after: string | undefined, task: string | undefined) {
+  if (task === undefined) return after;
+  return { task, ...(after !== undefined && { after }) };
+}
+
 export function isReading(operation: unknown): boolean {
   return (
     operation === searchOperation ||

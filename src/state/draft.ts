@@ -135,6 +135,7 @@ export class Draft<S extends Shape = Shape> {
    * The minimum expiry time that `keepUntil` requested, or 0 if the expiry is not to be extended.
    */
   #keptUntil = 0;
+  #isTouched = false;
   #timers: TimersDraft | undefined;
   #taskRecords: TaskRecords | undefined;
   #followed: ElementsDraft | undefined;
@@ -233,6 +234,11 @@ export class Draft<S extends Shape = Shape> {
   keepUntil(at: number): void {
     this.#scope.checkReadable();
     this.#keptUntil = at;
+  }
+
+  /** Makes `keepUntil` extend the entity's expiry, if it has one, even if no state changes. */
+  touch(): void {
+    this.#isTouched = this.#scope.entity.expireAt !== undefined && !this.#scope.isBlank;
   }
 
   /** When an earlier commit marked the entity as expired, or 0 if none has. */
@@ -535,7 +541,8 @@ export class Draft<S extends Shape = Shape> {
     this.#collectWhole(sequence);
     const change = this.#scope.document?.finish(rule);
     if (change !== undefined) this.#collectTexts(change);
-    if (gathered.count > removalCount || this.#emitsAndStays) this.#renewExpiry();
+    if (gathered.count > removalCount || this.#emitsAndStays || this.#isTouched)
+      this.#renewExpiry();
     this.#collectHidden();
     // An expired entity's contents are removed only if the turn writes something.
     if (gathered.count === removalCount) gathered.begin();

@@ -8,12 +8,13 @@ import { FeedDriver } from "./feed-driver.ts";
 import { MissedEvents } from "./missed-events.ts";
 import { eventOperations, unwrapEvent } from "./operations.ts";
 import { pump } from "./pump.ts";
-import type { EventServices, KeepRule } from "./services.ts";
+import type { EventServices, KeepRule, OutputReader } from "./services.ts";
 
 interface EventHooks extends Hooks {
   /** How many events each following function has missed since the node started. */
   readonly missedBy: ReadonlyMap<string, number>;
   readonly addKeepRule: (rule: KeepRule) => void;
+  readonly setOutputReader: (read: OutputReader) => void;
   /** Returns the `ctx.emit` function of a turn. */
   readonly emitOf: (turn: Turn) => unknown;
 }
@@ -25,6 +26,7 @@ export const eventsFeature = (runtime: Runtime) => {
   const context = eventMembers(services);
   return {
     addKeepRule: (rule) => void services.keepRules.push(rule),
+    setOutputReader: (read) => void (services.readTaskOutput = read),
     emitOf: context.emit,
     missedBy: missed.byFollower,
     context,

@@ -33,14 +33,15 @@ import {
 import { Queues } from "./queues.ts";
 import { gapOf, readEvents } from "./read.ts";
 import { reroute } from "./routes.ts";
+import type { EventServices } from "./services.ts";
 
 /** A relay refuses further events while more than this many bytes wait at its cursor. */
 const relayBytesMax = limits.feedBytesMax / 32;
 
 type Step = (draft: Draft, turn: Turn, services: TurnServices) => unknown;
 
-export function eventOperations(services: TurnServices): Record<string, InternalOperation> {
-  const { registry, values } = services;
+export function eventOperations(services: EventServices): Record<string, InternalOperation> {
+  const { registry } = services;
   const step = (run: Step): TurnOperation =>
     draftOperation(registry, (draft, turn) => run(draft, turn, services));
   const toHandler = (prefix: string): TurnOperation => ({
@@ -49,7 +50,8 @@ export function eventOperations(services: TurnServices): Record<string, Internal
     resolve: ({ address, operation }) =>
       registry.operation(address.functionName, operation.slice(prefix.length)),
   });
-  const read = (_: Draft, turn: Turn): unknown => readEvents(turn, inputOf(turn, services), values);
+  const read = (_: Draft, turn: Turn): unknown =>
+    readEvents(turn, inputOf(turn, services), services);
   return {
     [messages.onPrefix]: toHandler(messages.onPrefix),
     [messages.heardPrefix]: toHandler(messages.heardPrefix),

@@ -3,6 +3,7 @@
  * numbers repeat when an entity is recreated or a cluster loses its last commits. In that case the
  * reader gets a gap event.
  */
+import { isRecord } from "../../definition/checks/options.ts";
 import { gapEvent, type EntityEvent, type EventPage } from "../../definition/events.ts";
 import { LatticeError } from "../../model/error.ts";
 import { shown } from "../../model/shown.ts";
@@ -16,6 +17,7 @@ import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { ValueCodec } from "../../runtime/turns/turn-services.ts";
 import { eventNamesOf } from "./declared.ts";
+import type { EventServices } from "./services.ts";
 
 /** A page of events ends as soon as it reaches this size. */
 const pageBytes = 256 * 1024;
@@ -24,14 +26,17 @@ const cursorPattern = /^([0-9a-z]{1,11})\.([0-9a-z]{1,11})$/;
 
 /**
  * Returns one page of an entity's events.
- * @param after a cursor; "now" for only the newest event; `undefined` to start at the oldest
+ * @param after a cursor; "now" for only the newest event; `undefined` to start at the oldest; or
+ *   `{ task, after }` for the output of one task
  * @throws LatticeError `invalid_argument`; `unavailable` for a moment after a merge
  */
-export function readEvents(turn: Turn, after: unknown, values: ValueCodec): EventPage {
+export function readEvents(turn: Turn, after: unknown, services: EventServices): EventPage {
+  const { values } = services;
   const { feed, hybridTime } = turn.draft!;
   const { name, settings } = turn.operation.function;
   if (eventNamesOf(turn.operation.function).length === 0)
     throw new LatticeError("invalid_argument", `${name} declares no events`);
+  if (isRecord(after)) return services.readTaskOutput!(turn, after);
   const first = firstSince(
     feed,
     hybridTime - (settings.eventsKeptMs ?? Infinity) * hybridTicksPerMs,
@@ -43,8 +48,7 @@ export function readEvents(turn: Turn, after: unknown, values: ValueCodec): Even
   if (isKnown && number + 1 >= first) return pageOf(feed, number + 1, values);
   // The state is ahead of the feed.
   if (feed.hasUnplaced) throw new LatticeError("unavailable", "events are being merged: try again");
-  const isOfThisFeed =
-    isKnown || (number < feed.first - 1 && (number === 0 || stamp >= feed.beganAt));
+  const isOfThisFeed = isKnown || wasDropped(feed, number, stamp);
   const data = gapOf(turn, isOfThisFeed ? feed.next - 1 - number : null, values);
   const cursor = cursorOf(feed, feed.next - 1);
   const gap = { type: gapEvent, data, at: hybridTimeToMs(hybridTime), cursor };
@@ -80,11 +84,13 @@ function stateOf(entity: Entity, registered: RegisteredFunction): Value {
   }
 }
 
-function pageOf(feed: Feed, first: number, values: ValueCodec): EventPage {
+/** Returns the page that starts at the event `first`, with only the events of `task` if given. */
+export function pageOf(feed: Feed, first: number, values: ValueCodec, task?: string): EventPage {
   const events: EntityEvent[] = [];
   let next = first;
   for (let bytes = 0; next < feed.next && bytes < pageBytes; next++) {
     const event = feed.event(next)!;
+    if (task !== undefined && event.task?.[0] !== task) continue;
     const data = event.data.length === 0 ? undefined : values.decode(event.data);
     const at = hybridTimeToMs(event.stamp);
     events.push({ type: event.type, data, at, cursor: cursorOf(feed, next) });
@@ -104,11 +110,15 @@ function firstSince(feed: Feed, stamp: number): number {
   return first;
 }
 
+function wasDropped(feed: Feed, number: number, stamp: number): boolean {
+  return number < feed.first - 1 && (number === 0 || stamp >= feed.beganAt);
+}
+
 function cursorOf(feed: Feed, number: number): string {
   return `${number.toString(36)}.${feed.stampOf(number)!.toString(36)}`;
 }
 
-function parseCursor(cursor: unknown): { readonly number: number; readonly stamp: number } {
+export function parseCursor(cursor: unknown): { readonly number: number; readonly stamp: number } {
   const [, number, stamp] = (typeof cursor === "string" ? cursorPattern.exec(cursor) : null) ?? [];
   if (number === undefined || stamp === undefined) {
     const message = `after must be the cursor of an event or "now", got ${shown(cursor)}`;

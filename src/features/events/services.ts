@@ -1,7 +1,9 @@
 /** What the parts of the events feature share. */
+import type { EventPage, EventsOptions } from "../../definition/events.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
 import type { TurnServices } from "../../runtime/turns/turn-services.ts";
 import type { TaskRecords } from "../../state/envelope/task-records.ts";
 import type { MissedEvents } from "./missed-events.ts";
@@ -9,7 +11,11 @@ import type { MissedEvents } from "./missed-events.ts";
 export interface EventServices extends TurnServices, Pick<Runtime, "format" | "buggify"> {
   readonly keepRules: KeepRule[];
   readonly missed: MissedEvents;
+  readTaskOutput?: OutputReader;
 }
+
+/** Reads a page of one task's events. The tasks feature provides it. */
+export type OutputReader = (turn: Turn, options: EventsOptions) => EventPage;
 
 /** A rule by which another feature keeps a key's events, regardless of `eventsKept`. */
 export type KeepRule = (

@@ -4,7 +4,7 @@
  * maps of cells, which replicates and merges like other state:
  *
  *     head        ""       [id, first, next, bytes, stamp before the first, missed, cursors, aside?]
- *     <id>        number   [type, data, stamp, principal, trace]
+ *     <id>        number   [type, data, stamp, principal, trace, task? (format 10)]
  *     <id> pins   number   how many deliveries of that event were set aside (format 10)
  *     unplaced    dot      an event emitted in degraded service, not yet numbered
  *     …                    tables of `features/events`
@@ -37,6 +37,8 @@ export interface StoredEvent {
   /** The principal on whose behalf the event was emitted, or "" for none. */
   readonly principal: string;
   readonly trace: string;
+  /** The task that emitted the event, and the timestamp of that task's first event. */
+  readonly task?: readonly [id: string, since: HybridTime];
 }
 
 /** The progress of delivering an entity's events to one subscriber. */
@@ -49,7 +51,7 @@ export interface FeedCursor {
   readonly after: string;
 }
 
-type EventTuple = readonly [string, Uint8Array, HybridTime, string, string];
+type EventTuple = readonly [string, Uint8Array, HybridTime, string, string, StoredEvent["task"]?];
 type HeadTuple = readonly [
   id: string,
   first: number,
@@ -384,11 +386,13 @@ function firstHead(stamp: HybridTime, writer: WriterId): HeadTuple {
   return [`${stamp.toString(36)}.${writer.toString(36)}`, 1, 1, 0, 0, 0, []];
 }
 
-function valueOf({ type, data, stamp, principal, trace }: StoredEvent): EventTuple {
-  return [type, data, stamp, principal, trace];
+function valueOf({ type, data, stamp, principal, trace, task }: StoredEvent): Value {
+  const tuple = [type, data, stamp, principal, trace] satisfies EventTuple;
+  return task === undefined ? tuple : [...tuple, task];
 }
 
 function eventOf(value: Value): StoredEvent {
-  const [type, data, stamp, principal, trace] = value as EventTuple;
-  return { type, data, stamp, principal, trace };
+  const [type, data, stamp, principal, trace, task] = value as EventTuple;
+  if (task === undefined) return { type, data, stamp, principal, trace };
+  return { type, data, stamp, principal, trace, task };
 }
