@@ -120,6 +120,7 @@ type Context = HandlerContext<typeof state> & {
   readonly emit: (name: "rejected", data: Unpublishable) => void;
   readonly start: (name: "publish", job: Job, options: StartOptions) => string;
   readonly cancelTask: (id: string) => boolean;
+  readonly discardTask: (id: string) => boolean;
 };
 
 /**
@@ -345,6 +346,8 @@ async function publish(
 }
 
 function published(ctx: Context, end: TaskEnd<Outcome>): void {
+  // The queue publishes these messages again, so nobody may retry the task as well.
+  if (end.status === "failed") ctx.discardTask(end.id);
   const { abandoned } = ctx.state;
   if (abandoned.has(end.id)) {
     abandoned.delete(end.id);

@@ -7,6 +7,36 @@ export type TaskError = {
   readonly code: ErrorCode;
   readonly message: string;
   readonly data?: Value;
+  /** What the step or the task's code threw. Only the error that `onEnd` gets has this. */
+  readonly cause?: TaskErrorCause;
+};
+
+/** The recorded properties of an exception. */
+export type TaskErrorCause = {
+  readonly message: string;
+  readonly name?: string;
+  readonly code?: string | number;
+  readonly status?: string | number;
+  readonly statusCode?: string | number;
+  readonly type?: string | number;
+  readonly cause?: TaskErrorCause;
+};
+
+/** A task that has failed within the last week, as listed by `ctx.failedTasks()`. */
+export type FailedTaskView = {
+  readonly id: string;
+  readonly name: string;
+  /** When the task was first started, in milliseconds since the epoch. */
+  readonly startedAt: number;
+  /** When the task ended, in milliseconds since the epoch. */
+  readonly failedAt: number;
+  readonly error: Pick<TaskError, "code" | "message">;
+  /** The step or call that failed. It is absent if the task failed between steps. */
+  readonly step?: string;
+  /** How often the task has been retried. */
+  readonly retryCount: number;
+  /** Why a retry could do harm. A task with a warning is retried only by force. */
+  readonly warning?: string;
 };
 
 /** The status of an unfinished task, as listed by `ctx.tasks()`. */

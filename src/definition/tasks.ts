@@ -184,6 +184,19 @@ export interface TaskStarter<T> {
    * task was in progress.
    */
   readonly cancelTask: (id: string) => boolean;
+  /**
+   * Resumes the last failed task with this id from the step that failed. Its `onEnd` runs again
+   * when it ends. Returns `false` if there is none, or if a task with this id has not ended.
+   * @throws LatticeError `failed_precondition` if the task has a `warning` and `force` is not set;
+   *   `overloaded` if the key has too many tasks; `unavailable` without a majority
+   */
+  readonly retryTask: (id: string, options?: { readonly force?: boolean }) => boolean;
+  /**
+   * Deletes the last failed task with this id, so that it cannot be retried. Returns whether there
+   * was one.
+   * @throws LatticeError `unavailable` without a majority
+   */
+  readonly discardTask: (id: string) => boolean;
 }
 
 /** What `ctx.start` takes after the name of the task `F`. */

@@ -150,7 +150,7 @@ export type {
   TaskStarter,
   WaitOptions,
 } from "../definition/tasks.ts";
-export type { TaskError, TaskView } from "../definition/task-view.ts";
+export type { FailedTaskView, TaskError, TaskErrorCause, TaskView } from "../definition/task-view.ts";
 export type { PresenceOptions, ScheduleOptions, TimerView } from "../definition/timers.ts";
 export type {
   ReceivedWebhookRequest,

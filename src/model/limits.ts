@@ -111,6 +111,10 @@ export const limits = {
    */
   tasksMax: 256,
   taskRecordsBytesMax: 8 * 1024 * 1024,
+  /** How many failed tasks an entity keeps. `failedTasksBytesMax` bounds their total size. */
+  failedTasksMax: 50_000,
+  failedTasksBytesMax: 64 * 1024 * 1024,
+  failedTaskKeptMs: 7 * 86_400_000,
 
   /** The maximum encoded size of one broadcast. */
   broadcastBytesMax: 64 * 1024,

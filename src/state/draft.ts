@@ -27,11 +27,13 @@ import {
   authorsField,
   documentField,
   expiryField,
+  failedTasksField,
   followedField,
   taskRecordsField,
   reservedField,
   versionField,
 } from "./crdt/field-tag.ts";
+import { bytesWithoutFailedTasks, failedTaskRecords } from "./envelope/failed-task-records.ts";
 import { TaskRecords, taskRecordsBytes } from "./envelope/task-records.ts";
 import type { EndedCall } from "./envelope/call-record.ts";
 import type { EndOperation, Path } from "./operation.ts";
@@ -138,6 +140,7 @@ export class Draft<S extends Shape = Shape> {
   #isTouched = false;
   #timers: TimersDraft | undefined;
   #taskRecords: TaskRecords | undefined;
+  #failedTaskRecords: TaskRecords | undefined;
   #followed: ElementsDraft | undefined;
   #authors: ElementsDraft | undefined;
   #whole: WholeState | undefined;
@@ -273,6 +276,13 @@ export class Draft<S extends Shape = Shape> {
   get taskRecords(): TaskRecords {
     this.#scope.checkReadable();
     return (this.#taskRecords ??= new TaskRecords(() => this.#scope.committed(taskRecordsField)));
+  }
+
+  /** The entity's failed tasks, this turn's changes included. Adding one requires format 10. */
+  get failedTaskRecords(): TaskRecords {
+    this.#scope.checkReadable();
+    this.#failedTaskRecords ??= failedTaskRecords(() => this.#scope.committed(failedTasksField));
+    return this.#failedTaskRecords;
   }
 
   /**
@@ -445,6 +455,7 @@ export class Draft<S extends Shape = Shape> {
     this.#fields?.reset();
     this.#timers?.reset();
     this.#taskRecords?.reset();
+    this.#failedTaskRecords?.reset();
     this.#followed?.reset();
   }
 
@@ -553,6 +564,7 @@ export class Draft<S extends Shape = Shape> {
   #collectHidden(): void {
     this.#timers?.collect(gathered);
     this.#taskRecords?.collect(gathered, this.#scope.writer);
+    this.#failedTaskRecords?.collect(gathered, this.#scope.writer);
     this.#followed?.collect(gathered);
     this.#authors?.collect(gathered);
     if (this.#expiry !== undefined) this.#write(expiryPath, this.#expiry);
@@ -682,9 +694,10 @@ export class Draft<S extends Shape = Shape> {
     const isTyped = this.#whole?.about !== undefined;
     const isSmall = growth === 0 || entity.contents.bytes + growth <= scalarBytesMax;
     if (isSmall && !isTyped) return;
+    if (!isTyped && bytesWithoutFailedTasks(entity.contents) + growth <= scalarBytesMax) return;
     const trial = entity.clone();
     trial.apply(commit);
-    const bytes = trial.contents.bytes - taskRecordsBytes(trial.contents);
+    const bytes = bytesWithoutFailedTasks(trial.contents) - taskRecordsBytes(trial.contents);
     if (bytes > scalarBytesMax) throw tooLarge(entity.name, bytes);
   }
 }

@@ -29,7 +29,13 @@ import type { EntityParts, StoredParts } from "./entity-parts.ts";
 import { expireAtIn, expiryTimerIn, lapsedAtIn } from "./envelope/expiry.ts";
 import { FailedSends } from "./envelope/failed-sends.ts";
 import { Feed } from "./envelope/feed.ts";
-import { expiryField, taskRecordsField, timersField, versionField } from "./crdt/field-tag.ts";
+import {
+  expiryField,
+  failedTasksField,
+  taskRecordsField,
+  timersField,
+  versionField,
+} from "./crdt/field-tag.ts";
 import { highHalf, joinHalves, lowHalf } from "./encoding/halves.ts";
 import { performCommit } from "./operation-effects.ts";
 import { Outbox } from "./envelope/outbox.ts";
@@ -292,8 +298,7 @@ export class Entity implements EntityParts {
   /** Whether the entity can be kept as bytes in memory: it is small and has no pending work. */
   get mayBePacked(): boolean {
     if (this.dead || this.retryBytes > 0 || this.contents.bytes > packedBytesMax) return false;
-    if (this.contents.get(timersField) !== undefined || this.feedIfAny !== undefined) return false;
-    if (this.hasTasks || (this.expireAt ?? Infinity) !== Infinity) return false;
+    if (hasScheduledWork(this) || this.feedIfAny !== undefined) return false;
     if (hasSends(this.outbox) || this.outbox.failures !== FailedSends.none) return false;
     return this.documentsIfAny === undefined && this.postponed === undefined;
   }
@@ -377,6 +382,10 @@ export class Entity implements EntityParts {
     return this.contents.get(taskRecordsField) !== undefined;
   }
 
+  get hasFailedTasks(): boolean {
+    return this.contents.get(failedTasksField) !== undefined;
+  }
+
   /** A read-only view of the entity's call records, which only commits add to. */
   get dedupe(): Pick<DedupeTable, "bytes" | "isOver" | "lookup" | "records"> {
     return this.dedupeIfAny ?? noDedupe;
@@ -412,6 +421,12 @@ export class Entity implements EntityParts {
 function hold(parts: EntityParts, commit: StateCommit): boolean {
   parts.postponed ??= new Postponed();
   return parts.postponed.hold(commit);
+}
+
+/** Whether an entity holds anything that its primary must act on at some time. */
+function hasScheduledWork(entity: Entity): boolean {
+  if (entity.hasTasks || entity.hasFailedTasks) return true;
+  return entity.contents.get(timersField) !== undefined || (entity.expireAt ?? Infinity) < Infinity;
 }
 
 /** Whether an outbox has sends that wait for delivery or for an operator. */

@@ -14,6 +14,8 @@ import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { messageOf } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Draft } from "../../state/draft.ts";
+import { FailedTasks } from "./failed-tasks.ts";
+import { changeableFailedTasks, retire, retry, supersede } from "./retry.ts";
 import {
   checkName,
   decoded,
@@ -52,6 +54,24 @@ export function taskMembers(runtime: Runtime): Record<string, ContextMember> {
       },
     cancelTask: (turn) => (id: string) => cancel(underWay(writing(turn, "cancelTask").draft!, id)),
     tasks: (turn) => () => viewsOf(withState(turn, "tasks").draft!.taskRecords),
+    failedTasks: (turn) => () => {
+      const failed = new FailedTasks(withState(turn, "failedTasks").draft!.failedTaskRecords);
+      return failed
+        .all()
+        .map((task) => failed.viewOf(task))
+        .sort((a, b) => a.failedAt - b.failedAt || (a.id < b.id ? -1 : 1));
+    },
+    retryTask:
+      (turn) =>
+      (id: string, options: unknown = {}) =>
+        retryTask(writing(turn, "retryTask"), id, options),
+    discardTask: (turn) => (id: string) => {
+      checkName(id, "the id of a task");
+      const failed = changeableFailedTasks(writing(turn, "discardTask"));
+      const task = failed.withId(id);
+      if (task !== undefined) failed.remove(task);
+      return task !== undefined;
+    },
   };
 }
 
@@ -63,15 +83,17 @@ export const removeTaskOperation = "(remove-task)";
  * has finished but is stuck because its `onEnd` handler is missing.
  */
 export function cancellation(
-  { registry, clusterNow }: Runtime,
+  runtime: Runtime,
   { skipsOnEnd }: { readonly skipsOnEnd: boolean },
 ): TurnOperation {
-  return draftOperation(registry, ({ entity, taskRecords }, { request }) => {
+  const { registry, clusterNow } = runtime;
+  return draftOperation(registry, (draft, { request }) => {
+    const { entity, taskRecords } = draft;
     const id = decoded(request.input);
     const tasks = entity.hasExpired(clusterNow()) ? [] : StoredTask.all(taskRecords);
     const named = tasks.filter(({ start }) => start.id === id);
     if (!skipsOnEnd) return cancel(named);
-    for (const task of named) task.remove();
+    for (const task of named) retire(runtime, draft, task);
     return named.length > 0;
   });
 }
@@ -124,6 +146,7 @@ function start(turn: Turn, runtime: Runtime, request: StartRequest): string {
   reserve(turn, input);
   const { principal } = turn.request.metadata;
   const at = Math.floor(runtime.clusterNow());
+  if (options.id !== undefined && runtime.format.current >= 10) supersede(draft, id);
   StoredTask.add(draft.taskRecords, token, { id, name, input, onEnd, principal, at });
   return id;
 }
@@ -144,6 +167,24 @@ function checkStart(registered: RegisteredFunction, { name, options }: StartRequ
   // The caller sees this message, so it does not list the handlers, which may be internal.
   const what = `${registered.name} has no handler ${quote(options.onEnd)} for onEnd`;
   throw new LatticeError("not_found", `ctx.start: ${what}${didYouMean(options.onEnd, handlers)}`);
+}
+
+function retryTask(turn: Turn, id: string, options: unknown): boolean {
+  checkName(id, "the id of a task");
+  if (!isRecord(options)) throw tooManyArguments("ctx.retryTask", "pass id, { force }");
+  checkKnownNames("ctx.retryTask", "option", Object.keys(options), ["force"]);
+  const failed = changeableFailedTasks(turn);
+  const task = failed.withId(id);
+  if (task === undefined) return false;
+  const reservedBytes = addedBytes.get(turn) ?? 0;
+  const resolution = retry(turn.draft!, task, { force: options["force"] === true, reservedBytes });
+  if (resolution === "full") throw overloaded(turn, "the key has no room for another task");
+  if (resolution === "needs-force") {
+    const message = `the task ${quote(id)} is retried only by force: ${failed.viewOf(task).warning!}`;
+    throw turn.refuse(new LatticeError("failed_precondition", message));
+  }
+  if (resolution === "done") addedBytes.set(turn, reservedBytes + task.records.length);
+  return resolution === "done";
 }
 
 interface Notification {

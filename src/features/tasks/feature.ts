@@ -12,6 +12,8 @@ import { eventsFeature } from "../events/feature.ts";
 import type { Keeping } from "../events/services.ts";
 import { cancellation, cancelTaskOperation, removeTaskOperation, taskMembers } from "./context.ts";
 import { callOperation, heartbeatOperation, nudgeOperation, reportOperation } from "./messages.ts";
+import { FailedTaskKeys } from "./failed-task-keys.ts";
+import { failedTaskOperations } from "./retry.ts";
 import { Runs } from "./runs.ts";
 import { StoredTask } from "./stored-task.ts";
 import { TaskDriver } from "./task-driver.ts";
@@ -26,6 +28,7 @@ const outputKeptMs = 60_000;
 
 export const tasksFeature = (runtime: Runtime) => {
   const turns = new TaskTurns(runtime);
+  const failedKeys = new FailedTaskKeys(runtime, turns);
   const runs = new Runs(runtime);
   const troubles = new TaskTroubles(runtime);
   const driver = new TaskDriver(runtime, turns, runs, troubles);
@@ -35,6 +38,7 @@ export const tasksFeature = (runtime: Runtime) => {
     operations: {
       [cancelTaskOperation]: intervention(cancellation(runtime, { skipsOnEnd: false })),
       [removeTaskOperation]: intervention(cancellation(runtime, { skipsOnEnd: true })),
+      ...failedTaskOperations(runtime),
       [taskRecordsOperation]: taskRecordsTurn(runtime),
       ...answering(reportOperation, ({ input }) => turns.report(input)),
       ...answering(callOperation, ({ input }) => driver.call(input)),
@@ -49,11 +53,13 @@ export const tasksFeature = (runtime: Runtime) => {
     onCommit: (partition, entity, cause) => {
       if (cause === "fork") return;
       driver.entityChanged(partition, entity);
+      failedKeys.entityChanged(partition, entity);
       runs.entityChanged(entity.name);
     },
     onPartition: (partition, leads) => {
       if (leads) return;
       driver.partitionEnded(partition);
+      failedKeys.partitionEnded(partition);
       runs.partitionEnded(partition);
     },
     onNode: ({ type }) => {

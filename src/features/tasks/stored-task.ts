@@ -2,13 +2,14 @@
  * One task in the task records of its entity. The entries are a stored format: only add to them.
  *
  *     start, cancel, note:<name>    requests, which handlers add, even without a majority
+ *     superseded                    a request too, from format 10 on
  *     claim, wake, end, output      the task's status, written only by primaries
  *     step:<name>                   a step, sleep, wait or call, written only by primaries
  *
  * Requests have names of their own, so merging changes that were made without a majority never
  * overwrites a primary's entry.
  */
-import type { TaskError, TaskView } from "../../definition/task-view.ts";
+import type { TaskError, TaskErrorCause, TaskView } from "../../definition/task-view.ts";
 import { noBytes } from "../../model/empty.ts";
 import { DataError } from "../../model/data-error.ts";
 import type { BootId, NodeId } from "../../model/ids.ts";
@@ -18,6 +19,7 @@ import { checkOptionalValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { Entity } from "../../state/entity.ts";
+import { bytesWithoutFailedTasks } from "../../state/envelope/failed-task-records.ts";
 import { TaskRecords, taskRecordsBytes } from "../../state/envelope/task-records.ts";
 
 export interface Start {
@@ -28,6 +30,10 @@ export interface Start {
   readonly onEnd: string;
   readonly principal: string;
   readonly at: number;
+  /** How often the task was retried after it had failed. Since format 10. */
+  readonly retryCount?: number;
+  /** Whether the task's last retry was forced. */
+  readonly isForced?: boolean;
 }
 
 /** One run's exclusive right to record a task's progress. */
@@ -51,7 +57,26 @@ export interface Wake {
   readonly awaited: readonly string[];
 }
 
-interface Ordered {
+/** What a timeline shows of a step, with times by the cluster's clock. Since format 10. */
+export interface History {
+  readonly kind?: "step" | "sleep" | "wait" | "call";
+  readonly startedAt?: number;
+  readonly endedAt?: number;
+  /** The number of the step's latest attempt. Open steps have it in every format. */
+  readonly attempt?: number;
+  /** The error of the last failed attempt of a step that then succeeded. */
+  readonly lastError?: TaskError;
+}
+
+/** Where a task has failed (`failure-trace.ts`). Since format 10. */
+export interface Failure {
+  /** The failed steps and calls that a retry runs again, in the order of their failures. */
+  readonly steps: readonly string[];
+  /** The first step, call or wait that began after the failure. */
+  readonly undo?: string;
+}
+
+interface Ordered extends History {
   /**
    * The position of a step's outcome among those that the task's code has seen, from format 10 on.
    * It is `null` for a call that the primary has recorded and no run has given a position yet.
@@ -67,24 +92,33 @@ export type Outcome = Ordered &
         /** Which byte arrays of the result are `Buffer`s (`step-buffers.ts`). Since format 10. */
         readonly buffers?: readonly number[];
       }
-    | { readonly state: "failed"; readonly error: TaskError; readonly cause?: Cause }
+    | {
+        readonly state: "failed";
+        readonly error: TaskError;
+        readonly cause?: Cause;
+        /** Set if a step's body succeeded, but its result could not be recorded. */
+        readonly hadEffect?: true;
+        /** Where the task has failed. Only the outcome of a whole task has this. */
+        readonly failure?: Failure;
+      }
   );
 
-export interface OpenStep {
+export interface OpenStep extends History {
   readonly state: "running" | "retrying" | "sleeping" | "waiting";
-  readonly attempt?: number;
   readonly error?: TaskError;
   readonly until?: number;
 }
 
 /** What a failed step threw, with fields such as `code` (`step-errors.ts`). Since format 10. */
-export type Cause = { readonly message: string; readonly cause?: Cause };
+export type Cause = TaskErrorCause;
 
 export type StepRecord = Outcome | OpenStep;
 
 interface Entries {
   start: Start;
   cancel: true;
+  /** Set if the id of a failed task was started again before its `onEnd` ran. */
+  superseded: true;
   claim: Claim;
   wake: Wake;
   end: Outcome;
@@ -230,7 +264,7 @@ function isCurrent(task: StoredTask, step: string, { state, until = 0 }: OpenSte
 /** Whether an entity's task records have room for this many more bytes. */
 export function hasRoom({ contents }: Entity, bytes: number): boolean {
   const left = limits.taskRecordsBytesMax - bytes;
-  return contents.bytes <= left || taskRecordsBytes(contents) <= left;
+  return bytesWithoutFailedTasks(contents) <= left || taskRecordsBytes(contents) <= left;
 }
 
 export const taskRecordsAreFull = `the tasks of one key may record ${limits.taskRecordsBytesMax} bytes`;

@@ -23,6 +23,7 @@ import {
   type HandlerCall,
   type Heartbeat,
 } from "./messages.ts";
+import { retire } from "./retry.ts";
 import { taskSite, type Runs } from "./runs.ts";
 import { taskRecordsOf, StoredTask, type Claim, type Outcome } from "./stored-task.ts";
 import type { TaskTroubles } from "./task-troubles.ts";
@@ -390,8 +391,9 @@ export class TaskDriver {
   }
 
   #remove({ name }: EntityWithTasks, token: string): Promise<void> {
-    return this.#turns.change(name, token, (task, { taskRecords }) => {
-      if (task?.isEnding !== false) taskRecords.remove(token);
+    return this.#turns.change(name, token, (task, draft) => {
+      if (task === undefined) draft.taskRecords.remove(token);
+      else if (task.isEnding) retire(this.#runtime, draft, task);
     });
   }
 

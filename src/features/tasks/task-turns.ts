@@ -22,6 +22,8 @@ import { valueBytes } from "../../state/crdt/stored-value.ts";
 import type { Draft } from "../../state/draft.ts";
 import { canCall } from "./context.ts";
 import type { Change, HandlerCall, Notes, Report } from "./messages.ts";
+import { retire } from "./retry.ts";
+import { withHistory } from "./step-history.ts";
 import {
   decoded,
   encoded,
@@ -106,7 +108,7 @@ export class TaskTurns {
     return this.change(report.entity, report.token, (task, draft) => {
       if (task?.isClaimedBy(report.claim) !== true) return null;
       const isNew = report.changes.length > 0 && report.number > task.get("claim")!.reportCount;
-      if (isNew) record(task, draft, report);
+      if (isNew) record(task, draft, report, this.#runtime);
       if (!task.isClaimedBy(report.claim)) return null;
       const notes = report.awaited.filter((name) => task.hasNote([name]));
       return notes.map((name) => [name, task.get(`note:${name}`)!] as const);
@@ -121,14 +123,18 @@ export class TaskTurns {
     const { entity, token, claim, name, handler, input, principal } = call;
     const entry = `step:${name}` as const;
     const trigger = new TaskTrigger(entity, [token, name]);
-    const unplaced = this.#runtime.format.current >= 10 && { order: null };
+    const { format, clusterNow } = this.#runtime;
+    const startedAt = Math.floor(clusterNow());
+    const unplaced = () =>
+      format.current >= 10 &&
+      ({ order: null, kind: "call", startedAt, endedAt: Math.floor(clusterNow()) } as const);
     let recorded: Outcome | undefined;
     trigger.before = ({ taskRecords }) => {
       const task = StoredTask.find(taskRecords, token);
       if (task?.isClaimedBy(claim) !== true || isOutcome(task.get(entry))) throw superseded();
     };
     trigger.after = ({ taskRecords }, result) => {
-      recorded = { state: "done", result: result.slice(), ...unplaced };
+      recorded = { state: "done", result: result.slice(), ...unplaced() };
       StoredTask.find(taskRecords, token)?.set(entry, recorded);
     };
     let outcome: Outcome | undefined;
@@ -146,7 +152,7 @@ export class TaskTurns {
       if (task?.isClaimedBy(claim) !== true) return null;
       const present = task.get(entry);
       if (isOutcome(present)) return present;
-      outcome &&= { ...outcome, ...unplaced };
+      outcome &&= { ...outcome, ...unplaced() };
       if (outcome !== undefined) task.set(entry, outcome);
       return outcome;
     });
@@ -161,11 +167,17 @@ export class TaskTurns {
   async runOnEnd(entity: EntityName, ending: StoredTask): Promise<void> {
     const { token, start } = ending;
     const end = endOf(ending);
-    const trigger = new TaskTrigger(entity, [token]);
-    trigger.before = ({ taskRecords }) => {
-      const task = StoredTask.find(taskRecords, token);
+    const { retryCount } = start;
+    // Each end of a retried task has its own `ctx.callId`. No step has an empty name.
+    const trigger = new TaskTrigger(
+      entity,
+      retryCount === undefined ? [token] : [token, "", `${retryCount}`],
+    );
+    trigger.before = (draft) => {
+      const task = StoredTask.find(draft.taskRecords, token);
       if (task?.isEnding !== true || endOf(task).status !== end.status) throw superseded();
-      task.remove();
+      if (task.start.retryCount !== retryCount) throw superseded();
+      retire(this.#runtime, draft, task);
     };
     const input = this.#runtime.values.encode(end as unknown as Value);
     await this.#run(entity, { operation: start.onEnd, input, principal: start.principal, trigger });
@@ -202,7 +214,12 @@ export class TaskTurns {
   }
 }
 
-function record(task: StoredTask, draft: Draft, { number, changes }: Report): void {
+function record(
+  task: StoredTask,
+  draft: Draft,
+  { number, changes }: Report,
+  runtime: Runtime,
+): void {
   task.set("claim", { ...task.get("claim")!, reportCount: number, lostCount: 0 });
   let bytes = 0;
   for (const change of changes) {
@@ -215,15 +232,23 @@ function record(task: StoredTask, draft: Draft, { number, changes }: Report): vo
         return;
       }
     }
-    apply(task, draft, change);
+    apply(task, draft, change, runtime);
   }
 }
 
-function apply(task: StoredTask, draft: Draft, change: Change): void {
+function apply(
+  task: StoredTask,
+  draft: Draft,
+  change: Change,
+  { format, clusterNow }: Runtime,
+): void {
   switch (change.type) {
-    case "step":
-      task.set(`step:${change.name}`, change.record);
+    case "step": {
+      const entry = `step:${change.name}` as const;
+      if (format.current < 10) task.set(entry, change.record);
+      else task.set(entry, withHistory(change.record, task.get(entry), clusterNow()));
       return;
+    }
     case "event": {
       const { hybridTime: stamp } = draft;
       if (task.get("output") === undefined) task.set("output", stamp);
@@ -244,7 +269,10 @@ export function endOf(task: StoredTask): TaskEnd {
   const { id, name } = task.start;
   const end = task.get("end");
   if (end === undefined) return { id, name, status: "cancelled" };
-  if (end.state === "failed") return { id, name, status: "failed", error: end.error };
+  if (end.state === "failed") {
+    const { error, cause } = end;
+    return { id, name, status: "failed", error: { ...error, ...(cause && { cause }) } };
+  }
   const result = decoded(end.result);
   return { id, name, status: "done", ...(result === undefined ? {} : { result }) };
 }

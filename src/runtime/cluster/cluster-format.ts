@@ -35,6 +35,7 @@ export const unlockedBy = {
     "events that pass a stuck follower",
     "keeping the rejected messages of sinks",
     "keeping more than 128 failed sends",
+    "keeping and retrying failed tasks",
     "shutting out old nodes after a restore",
   ],
 } as const;

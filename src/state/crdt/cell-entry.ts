@@ -39,7 +39,7 @@ export class CellEntry {
 export type EntryFields = Omit<CellEntry, "type" | "next">;
 
 /** Estimated encoded bytes of an entry without its value. */
-const entryBytes = 16;
+export const entryBytes = 16;
 
 /** Returns the cell with `entry` added, and without the entries that its writer had seen. */
 export function writeToCell(

@@ -25,6 +25,8 @@ export const expiryField = "r/";
 export const timersField = "v/";
 /** The key of the hidden field that holds task records (`../envelope/task-records.ts`). */
 export const taskRecordsField = "mmr/";
+/** The key of the hidden field that holds failed tasks (`../envelope/failed-task-records.ts`). */
+export const failedTasksField = "mmv/";
 /** The key of the hidden field that holds the version of the code that last wrote the state. */
 export const versionField = "n/";
 /**

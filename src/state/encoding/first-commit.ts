@@ -7,7 +7,13 @@ import { ByteReader } from "../../codec/byte-reader.ts";
 import type { CommitLike } from "../commit-like.ts";
 import { beginningVersion, codes, followingVersion } from "./delta-bytes.ts";
 import { entityDigest } from "./digest.ts";
-import { expiryField, feedField, taskRecordsField, timersField } from "../crdt/field-tag.ts";
+import {
+  expiryField,
+  failedTasksField,
+  feedField,
+  taskRecordsField,
+  timersField,
+} from "../crdt/field-tag.ts";
 import { readName, readNumber } from "./scalar-bytes.ts";
 import { shortBytesMax } from "./short-bytes.ts";
 
@@ -43,7 +49,7 @@ export function packedDigestOf({
   return entityDigest(entity, incarnation, [writer, sequence]);
 }
 
-const tendedFields = [timersField, expiryField, feedField, taskRecordsField];
+const tendedFields = [timersField, expiryField, feedField, taskRecordsField, failedTasksField];
 
 /**
  * Reads past an encoded operation, and returns whether it allows the entity to stay undecoded. Only

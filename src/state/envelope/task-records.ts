@@ -5,22 +5,33 @@
  */
 import type { WriterId } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
-import { seenInCell, winner, type CellEntry } from "../crdt/cell-entry.ts";
+import { entryBytes, seenInCell, winner, type CellEntry } from "../crdt/cell-entry.ts";
 import type { Contents } from "../crdt/contents.ts";
-import { asCell, asDict, nodeBytes, type DictNode, type StateNode } from "../crdt/dict-node.ts";
+import {
+  asCell,
+  asDict,
+  keyBytes,
+  nodeBytes,
+  type DictNode,
+  type StateNode,
+} from "../crdt/dict-node.ts";
 import { taskRecordsField } from "../crdt/field-tag.ts";
+import { valueBytes } from "../crdt/stored-value.ts";
 import type { OperationList } from "../drafts/operation-list.ts";
 
 /** An entity's stored task records, overlaid with the changes of one turn. */
 export class TaskRecords {
   readonly #stored: () => StateNode | undefined;
+  readonly #root: readonly string[];
   readonly #changes = new Map<string, Map<string, Value | undefined>>();
 
   /**
    * Takes a getter for the stored field, because a merge may replace the field during an `await`.
+   * @param root the path of the node that `stored` returns
    */
-  constructor(stored: () => StateNode | undefined) {
+  constructor(stored: () => StateNode | undefined, root: readonly string[] = [taskRecordsField]) {
     this.#stored = stored;
+    this.#root = root;
   }
 
   /** Opens the task records in an entity's contents for reading. */
@@ -73,7 +84,7 @@ export class TaskRecords {
     for (const [token, changes] of this.#changes) {
       for (const [entry, value] of changes) {
         const cell = this.#cell(token, entry);
-        const path = [taskRecordsField, token, entry];
+        const path = [...this.#root, token, entry];
         const seen = seenInCell(cell, writer);
         if (value !== undefined) operations.push({ type: "write", path, seen, value });
         else if (cell !== undefined) operations.push({ type: "remove", path, seen, floors: [] });
@@ -88,6 +99,11 @@ export class TaskRecords {
   #cell(token: string, entry: string): CellEntry | undefined {
     return asCell(this.#task(token)?.get(entry));
   }
+}
+
+/** What one entry adds to `contents.bytes`. */
+export function recordBytes(entry: string, value: Value | undefined): number {
+  return value === undefined ? 0 : keyBytes(entry) + entryBytes + valueBytes(value);
 }
 
 /** The part of `contents.bytes` that task records take up. Computing it visits every entry. */

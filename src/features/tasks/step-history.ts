@@ -1,0 +1,29 @@
+/** Adds to the records of steps what a task's timeline shows. Replays ignore these fields. */
+import { isOutcome, type History, type StepRecord } from "./stored-task.ts";
+
+const kinds = { running: "step", retrying: "step", sleeping: "sleep", waiting: "wait" } as const;
+
+/**
+ * Returns a step's new record with its history, which is carried over from the record it replaces.
+ * @param now the cluster's time
+ */
+export function withHistory(
+  record: StepRecord,
+  before: StepRecord | undefined,
+  now: number,
+): StepRecord {
+  const at = Math.floor(now);
+  const startedAt = before?.startedAt ?? at;
+  if (!isOutcome(record)) return { kind: kinds[record.state], startedAt, ...record };
+  if (before === undefined || isOutcome(before)) return record;
+  const { kind = kinds[before.state], attempt, error } = before;
+  const history: History = {
+    kind,
+    startedAt,
+    endedAt: at,
+    ...(attempt !== undefined && { attempt }),
+    ...(record.state === "done" &&
+      error && { lastError: { code: error.code, message: error.message } }),
+  };
+  return { ...record, ...history };
+}
