@@ -100,13 +100,13 @@ exports.layers = {
       ...["runtime/turns", "runtime/context", "runtime/registry", "runtime/calls"],
       ...["runtime/context/call-id", "runtime/outbox/outbox-caller", "runtime/outbox/redelivery"],
       ...["runtime/clients/access", "runtime/clients/connected-client"],
-      "features/tasks/open-steps",
+      "features/tasks/step-names",
     ],
     globals: ["Buffer"],
   },
   "features/compute": { imports: ["platform/node"], builtins: ["*"], libraries: ["piscina"] },
   "features/deploy": { imports: ["platform/node"], builtins: ["*"] },
-  "features/tasks/open-steps": { imports: [], builtins: ["*"] },
+  "features/tasks/step-names": { imports: [], builtins: ["*"] },
   "features/usage": { imports: [], builtins: ["*"] },
   /** The watchdog's thread opens its own connections; the leak watch uses the memory thresholds. */
   "features/quarantine": {

@@ -35,13 +35,16 @@ export type Change =
   | { readonly type: "suspend"; readonly wake: Wake }
   | { readonly type: "end"; readonly outcome: Outcome };
 
-export type Notes = readonly (readonly [name: string, data: Uint8Array])[];
+/** Notifications, each with the cluster time at which it was sent, if that is recorded. */
+export type Notes = readonly (readonly [name: string, data: Uint8Array, at?: number])[];
 
 export interface HandlerCall extends RunName {
   readonly name: string;
   readonly handler: string;
   readonly input: Uint8Array;
   readonly principal: string;
+  /** The order to record with the outcome, if the run knows it already. */
+  readonly order?: number;
 }
 
 export type Heartbeat = RunName & Pick<Report, "awaited">;

@@ -1,68 +1,119 @@
-/** Tracks what a task's code has begun, to find steps that are nested or that nobody awaits. */
-import { AsyncLocalStorage } from "node:async_hooks";
-import type { Run } from "./run.ts";
+/**
+ * Tracks the steps, calls and waits whose outcome a task's code has not received, to decide what
+ * becomes of them when the code returns.
+ */
+import type { StepPromise } from "./step-promise.ts";
 
-/** The step attempt whose body is executing, also after an `await`. */
-const currentAttempt = new AsyncLocalStorage<{ name: string; abort: AbortController }>();
-/** The number of step bodies that are running in this process. */
-let bodyCount = 0;
+/**
+ * Why something is still open when its task returns. It is `unclear` in an async function that ran
+ * beside others, because JavaScript does not show whether that function was raced or forgotten.
+ */
+type Leftover = "lost" | "forgotten" | "unclear";
+
+interface Entry {
+  readonly promise: StepPromise;
+  /** The value of `#clock` when the code asked for it. */
+  readonly askedAt: number;
+  readonly kind: "work" | "wait";
+  /** The value of `#clock` when its body or handler began, or `Infinity`. */
+  begunAt: number;
+  isRaced: boolean;
+  hasEnded: boolean;
+  leftover: Leftover | undefined;
+}
 
 export class OpenSteps {
-  readonly #run: Run;
-  /** The steps, calls and waits whose outcome the task's code has not received. */
-  readonly #open = new Set<string>();
-  /** The open steps and calls. Unlike a wait, they lose work if the task ends first. */
-  readonly #work = new Map<string, "asked" | "begun">();
-  #mayHaveRaced = false;
-  #onFinished: (() => void) | undefined;
+  readonly #open = new Map<string, Entry>();
+  /** The first entry that got each callback. `race` and `any` give all their members the same. */
+  readonly #byCallback = new WeakMap<object, Entry>();
+  /** Counts the entries, to tell which were opened before an event. */
+  #clock = 0;
+  #lastOutcomeAt = 0;
+  #lastRaceEndAt = 0;
+  #hasReturned = false;
+  #onClosed: (() => void) | undefined;
 
-  constructor(run: Run) {
-    this.#run = run;
+  get count(): number {
+    return this.#open.size;
   }
 
-  /** The name of the step whose body is calling, if any. */
-  get enclosing(): string | undefined {
-    const attempt = currentAttempt.getStore();
-    return attempt && this.#run.attempts.has(attempt.abort) ? attempt.name : undefined;
+  get hasReturned(): boolean {
+    return this.#hasReturned;
   }
 
+  /** The names of what the end of the task would cut short, apart from the losers of races. */
   get unfinished(): string[] {
-    return [...this.#work.keys()];
+    return [...this.#open].filter(([, { leftover }]) => leftover !== "lost").map(([name]) => name);
   }
 
-  /** Whether a step or call has not even begun, and cannot have lost a race against another. */
-  get hasForgotten(): boolean {
-    return !this.#mayHaveRaced && [...this.#work.values()].includes("asked");
+  open(name: string, kind: "work" | "wait", promise: StepPromise): void {
+    const entry: Entry = {
+      promise,
+      askedAt: this.#clock++,
+      kind,
+      begunAt: Infinity,
+      isRaced: false,
+      hasEnded: false,
+      leftover: this.#hasReturned ? "forgotten" : undefined,
+    };
+    this.#open.set(name, entry);
+    promise.onCombined = (callback) => this.#combine(entry, callback);
   }
 
-  /** Resolves when the last open step or call ends. */
-  finished(): Promise<void> {
-    return new Promise((resolve) => (this.#onFinished = resolve));
+  noteBegun(name: string): void {
+    this.#open.get(name)!.begunAt = this.#clock;
   }
 
-  open(name: string): void {
-    this.#open.add(name);
-  }
-
-  noteWork(name: string, state: "asked" | "begun"): void {
-    this.#work.set(name, state);
-  }
-
-  async runBody<T>(name: string, abort: AbortController, body: () => Promise<T>): Promise<T> {
-    this.noteWork(name, "begun");
-    bodyCount += 1;
-    try {
-      return await currentAttempt.run({ name, abort }, body);
-    } finally {
-      // Before Node.js 24, an enabled storage slows down every promise of the process.
-      if (--bodyCount === 0) currentAttempt.disable();
-    }
-  }
-
-  close(name: string): void {
+  /** Notes an outcome, and returns whether the code should get it. */
+  close(name: string): boolean {
+    const entry = this.#open.get(name);
+    if (entry === undefined) return true;
     this.#open.delete(name);
-    this.#work.delete(name);
-    this.#mayHaveRaced ||= this.#open.size > 0;
-    if (this.#work.size === 0) this.#onFinished?.();
+    entry.hasEnded = true;
+    this.#lastOutcomeAt = this.#clock;
+    if (entry.isRaced) this.#lastRaceEndAt = this.#clock;
+    this.#onClosed?.();
+    return entry.leftover !== "lost";
+  }
+
+  /** Notes an outcome that the code will not get, so that a step around it may never end. */
+  withhold(name: string): Leftover | undefined {
+    const { leftover, askedAt = Infinity } = this.#open.get(name) ?? {};
+    for (const other of this.#open.values())
+      if (other.leftover === "forgotten" && other.begunAt <= askedAt) other.leftover = "unclear";
+    this.close(name);
+    return leftover;
+  }
+
+  noteReturn(): void {
+    this.#hasReturned = true;
+    for (const entry of this.#open.values()) entry.leftover = this.#classify(entry);
+  }
+
+  /** Whether a step or call is open for this reason. */
+  has(reason: Leftover): boolean {
+    for (const { leftover, kind } of this.#open.values())
+      if (leftover === reason && kind === "work") return true;
+    return false;
+  }
+
+  nextOutcome(): Promise<void> {
+    return new Promise((resolve) => (this.#onClosed = resolve));
+  }
+
+  #combine(entry: Entry, callback: object): void {
+    const first = this.#byCallback.get(callback) ?? entry;
+    this.#byCallback.set(callback, first);
+    // A wait needs no visible rival: it is the usual timeout of an async function.
+    if (first === entry && entry.kind === "work") return;
+    first.isRaced = entry.isRaced = true;
+    if (first.hasEnded || entry.hasEnded) this.#lastRaceEndAt = this.#clock;
+  }
+
+  #classify({ promise, askedAt, begunAt, kind, isRaced }: Entry): Leftover {
+    if (promise.isUsed && askedAt < this.#lastRaceEndAt) return "lost";
+    const isNew = askedAt >= this.#lastOutcomeAt;
+    if (kind === "wait") return isNew && promise.isUsed && !isRaced ? "forgotten" : "lost";
+    return isNew && begunAt === Infinity ? "forgotten" : "unclear";
   }
 }

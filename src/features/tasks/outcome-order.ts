@@ -16,11 +16,21 @@ interface Delivery extends QueueItem {
   readonly resume: () => void;
 }
 
+/** A sleep or wait that is over, and has no outcome yet. */
+interface EndedWait {
+  readonly at: number;
+  readonly ready: Promise<void> | undefined;
+  readonly resume: () => void;
+}
+
 export class OutcomeOrder {
   readonly #runtime: Runtime;
   readonly #run: Run;
   readonly #records: ReadonlyMap<string, StepRecord>;
   readonly #queue = new DueQueue<Delivery>();
+  readonly #endedWaits: EndedWait[] = [];
+  readonly #lastReplayedOrder: number;
+  #areWaitsSorted = true;
   #lastOrder = -1;
 
   constructor(runtime: Runtime, run: Run, records: ReadonlyMap<string, StepRecord>) {
@@ -29,6 +39,7 @@ export class OutcomeOrder {
     this.#records = records;
     for (const record of records.values())
       if (isOutcome(record)) this.#lastOrder = Math.max(this.#lastOrder, record.order ?? -1);
+    this.#lastReplayedOrder = this.#lastOrder;
   }
 
   /**
@@ -36,9 +47,11 @@ export class OutcomeOrder {
    * that it shares a commit with whatever the code begins next.
    */
   async admit(name: string, outcome: Outcome): Promise<void> {
-    if (typeof outcome.order === "number") return this.#waitInLine(outcome.order);
+    const isReplayed = outcome === this.#records.get(name);
+    if (typeof outcome.order === "number" && (isReplayed || outcome.order === this.#lastOrder))
+      return this.#waitInLine(outcome.order);
     if (outcome.order === undefined) {
-      if (outcome === this.#records.get(name)) return;
+      if (isReplayed) return;
       if (this.#runtime.format.current < 10) {
         this.#run.add({ type: "step", name, record: outcome });
         return;
@@ -47,6 +60,41 @@ export class OutcomeOrder {
     const order = ++this.#lastOrder;
     await this.#waitInLine(order);
     this.#run.add({ type: "step", name, record: { ...outcome, order } });
+  }
+
+  /**
+   * Numbers the outcome of a call in advance, which saves the commit that would number it later.
+   * Nothing else may be open, or it could end first.
+   */
+  reserve(): { order: number } | undefined {
+    return this.#runtime.format.current >= 10 ? { order: ++this.#lastOrder } : undefined;
+  }
+
+  /**
+   * Resolves after `ready`, when the code has seen all waits that ended before the cluster time
+   * `at`. Several are over at once if a task wakes late.
+   */
+  waitForEarlier(at: number, ready?: Promise<void>): Promise<void> {
+    return new Promise((resume) => {
+      this.#areWaitsSorted = false;
+      if (this.#endedWaits.push({ at, ready, resume }) === 1)
+        void this.#run.active(() => this.#resumeWaits());
+    });
+  }
+
+  async #resumeWaits(): Promise<void> {
+    const waits = this.#endedWaits;
+    // The primary may have an earlier notification.
+    if (this.#run.awaited.length > 0) await this.#run.flush();
+    while (waits.length > 0) {
+      await new Promise<void>((resolve) => this.#runtime.scheduler.afterPoll(resolve));
+      // A replayed outcome may lead the code to an earlier wait.
+      if ((this.#queue.first?.wakeAt ?? Infinity) <= this.#lastReplayedOrder) continue;
+      if (!this.#areWaitsSorted) waits.sort((a, b) => a.at - b.at);
+      this.#areWaitsSorted = true;
+      await waits[0]!.ready;
+      waits.shift()!.resume();
+    }
   }
 
   #waitInLine(order: number): Promise<void> {

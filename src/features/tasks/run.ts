@@ -18,6 +18,7 @@ import {
   reportOperation,
   requestTimeoutMs,
   type Change,
+  type Notes,
   type RunName,
 } from "./messages.ts";
 import type { Outcome } from "./stored-task.ts";
@@ -50,7 +51,7 @@ interface RunListener {
 
 export class Run {
   readonly name: RunName;
-  readonly notes: Map<string, Uint8Array>;
+  readonly notes = new Map<string, { readonly data: Uint8Array; readonly at: number }>();
   /** The abort controllers of the step attempts in progress. */
   readonly attempts = new Set<AbortController>();
   readonly #runtime: Runtime;
@@ -80,10 +81,10 @@ export class Run {
   /** The run's phase. `closing` means that its last report is queued. */
   #phase: "running" | "closing" | "dropped" = "running";
 
-  constructor(runtime: Runtime, name: RunName, notes: Run["notes"], listener: RunListener) {
+  constructor(runtime: Runtime, name: RunName, notes: Notes, listener: RunListener) {
     this.#runtime = runtime;
     this.name = name;
-    this.notes = notes;
+    this.#addNotes(notes);
     this.#listener = listener;
   }
 
@@ -141,7 +142,7 @@ export class Run {
   /** Fetches the named notification from the primary into `notes`, if it has been committed. */
   async fetchNote(name: string): Promise<void> {
     const report = { ...this.name, number: 0, changes: [], awaited: [name] };
-    for (const [, data] of await this.request(reportOperation, report)) this.notes.set(name, data);
+    this.#addNotes(await this.request(reportOperation, report));
   }
 
   /** Runs `work`, and keeps the task from being suspended meanwhile. */
@@ -237,6 +238,10 @@ export class Run {
     this.#listener.dropped();
   }
 
+  #addNotes(notes: Notes): void {
+    for (const [name, data, at = 0] of notes) this.notes.set(name, { data, at });
+  }
+
   #close(last: Change): void {
     if (this.isOver) return;
     this.add(last);
@@ -277,9 +282,7 @@ export class Run {
       this.#isUrged = this.#queue.length > 0;
       const changes = batch.filter((item) => typeof item !== "function");
       const report = { ...this.name, number: ++this.#reportCount, changes, awaited: this.awaited };
-      for (const [name, data] of await this.request(reportOperation, report)) {
-        this.notes.set(name, data);
-      }
+      this.#addNotes(await this.request(reportOperation, report));
       if (!this.isOver) this.#resume(batch);
     }
     this.#isSending = false;

@@ -24,8 +24,10 @@ import { OutcomeOrder } from "./outcome-order.ts";
 import type { Run } from "./run.ts";
 import { buffersIn, withBuffers } from "./step-buffers.ts";
 import { causeOf, labeledError, stepError } from "./step-errors.ts";
+import { StepNames } from "./step-names.ts";
 import { checkStepOptions, nextAttemptInMs, type StepRules } from "./step-options.ts";
 import { holdPlace } from "./step-places.ts";
+import { StepPromise } from "./step-promise.ts";
 import {
   checkName,
   decoded,
@@ -52,6 +54,8 @@ export interface Replay {
 }
 
 const awaitCure = "await every step, and use Promise.all(list.map(...)) instead of forEach";
+/** How long the end of a task waits for steps that may be forgotten, or may have lost a race. */
+const graceMs = 5_000;
 
 type Body = (step: Step) => unknown;
 type Attempted = { readonly result: unknown } | { readonly thrown: unknown };
@@ -67,20 +71,20 @@ class Execution {
   readonly #port: TaskPort;
   readonly #meter: TaskMeter;
   readonly #order: OutcomeOrder;
-  readonly #names = new Set<string>();
+  readonly #names = new StepNames();
   /** The errors thrown by `task.fail`, which are neither retried nor logged as bugs. */
   readonly #refusals = new WeakSet<object>();
   /** The errors from a wrong use of `task.fail` or `step.emit`, which no retry would fix. */
   readonly #mistakes = new WeakSet<object>();
-  readonly #steps: OpenSteps;
-  #hasReturned = false;
+  readonly #steps = new OpenSteps();
+  /** Whether the task is about to end, so that no further step may begin. */
+  #isEnding = false;
 
   constructor(runtime: Runtime, run: Run, replay: Replay, port: TaskPort) {
     this.#runtime = runtime;
     this.#run = run;
     this.#replay = replay;
     this.#port = port;
-    this.#steps = new OpenSteps(run);
     this.#meter = new TaskMeter(runtime, run.name.entity, replay.start.principal);
     this.#order = new OutcomeOrder(runtime, run, replay.records);
   }
@@ -95,33 +99,41 @@ class Execution {
         this.#warnOfLateUse(undefined);
         return;
       }
-      this.#hasReturned = true;
-      if (this.#steps.hasForgotten) await this.#finishForgotten();
-      this.#warnOfUnfinished();
+      this.#steps.noteReturn();
+      if (this.#steps.count > 0) await this.#finishLeftovers();
       this.#run.end(this.#done(result, undefined));
     } catch (thrown) {
       this.#failWith(this.#errorOf(thrown, undefined), thrown);
     }
   }
 
-  /** Lets the steps that nobody awaits finish, and the steps that directly follow them. */
-  async #finishForgotten(): Promise<void> {
-    this.#log.warn(`a task has returned before its steps began, and waits for them: ${awaitCure}`);
-    do {
-      await this.#steps.finished();
-      await new Promise<void>((resolve) => this.#runtime.scheduler.afterPoll(resolve));
-    } while (this.#steps.unfinished.length > 0);
-  }
-
-  #warnOfUnfinished(): void {
+  /**
+   * Runs forgotten steps, and those that follow them, to their end. A step that may have lost a race
+   * instead could hang until it is aborted, so it gets a limited time and no successor.
+   */
+  async #finishLeftovers(): Promise<void> {
+    const run = this.#run;
+    await this.#finish("forgotten");
+    this.#isEnding = true;
+    if (this.#steps.has("unclear")) {
+      const timeout = run.wait(this.#runtime.clusterNow() + graceMs);
+      await run.active(() => Promise.race([this.#finish("unclear"), timeout]));
+    }
     const { unfinished } = this.#steps;
     if (unfinished.length === 0) return;
     const message = `a task has returned before its steps: unless they lost a race, ${awaitCure}`;
     this.#log.warn(message, { step: unfinished[0], count: unfinished.length });
   }
 
+  async #finish(kind: "forgotten" | "unclear"): Promise<void> {
+    while (this.#steps.has(kind)) {
+      await this.#steps.nextOutcome();
+      await new Promise<void>((resolve) => this.#runtime.scheduler.afterPoll(resolve));
+    }
+  }
+
   #warnOfLateUse(step: string | undefined): void {
-    if (this.#hasReturned) {
+    if (this.#steps.hasReturned) {
       this.#log.warn(`a step does not run, because its task has returned: ${awaitCure}`, { step });
     } else if (this.#run.isAsleep) {
       const message =
@@ -135,17 +147,19 @@ class Execution {
     const members = {
       [portMember]: this.#port,
       step: (name: string, body: Body, options: unknown = {}) =>
-        this.#once(name, (record) => this.#step(name, body, options, record)),
+        this.#once(name, "work", (record) => this.#step(name, body, options, record)),
       sleep: (name: string, ms: number) =>
-        this.#once(name, (record) => this.#sleep(name, (now) => endOfSleep(now, ms), record)),
+        this.#once(name, "wait", (record) =>
+          this.#sleep(name, (now) => endOfSleep(now, ms), record),
+        ),
       sleepUntil: (name: string, time: unknown) =>
-        this.#once(name, (record) =>
+        this.#once(name, "wait", (record) =>
           this.#sleep(name, (now) => endOfSleepUntil(now, time), record),
         ),
       waitFor: (name: string, options: unknown = {}) =>
-        this.#once(name, (record) => this.#waitFor(name, options, record)),
+        this.#once(name, "wait", (record) => this.#waitFor(name, options, record)),
       call: (name: string, handler: string, input: unknown) =>
-        this.#once(name, () => this.#call(name, handler, input)),
+        this.#once(name, "work", () => this.#call(name, handler, input)),
     } as Pick<Task, "step" | "sleep" | "sleepUntil" | "waitFor" | "call">;
     return {
       ...members,
@@ -187,57 +201,59 @@ class Execution {
    * Replays a step's recorded outcome, or calls `perform` if there is none. If `perform` throws,
    * the task has a bug that no retry would fix, and fails.
    */
-  #once(name: string, perform: (record?: OpenStep) => Promise<Outcome>): Promise<unknown> {
-    const outcomeOf = async (): Promise<Outcome> => {
-      this.#take(name);
+  #once(
+    name: string,
+    kind: "work" | "wait",
+    perform: (record?: OpenStep) => Promise<Outcome>,
+  ): Promise<unknown> {
+    let resolve: (result: unknown) => void;
+    let reject: (error: unknown) => void;
+    const promise = new StepPromise((...settlers) => ([resolve, reject] = settlers));
+    promise.ignoreRejection();
+    if (this.#run.isOver || this.#isEnding) {
+      this.#warnOfLateUse(name);
+      return promise;
+    }
+    const begin = async (): Promise<Outcome> => {
+      this.#steps.open(name, kind, promise);
       const record = this.#replay.records.get(name);
       const outcome = isOutcome(record) ? record : await perform(record);
       await this.#order.admit(name, outcome);
       return outcome;
     };
-    const promise = new Promise((resolve, reject) => {
-      if (this.#run.isOver) return this.#warnOfLateUse(name);
-      outcomeOf().then(
-        (outcome) => {
-          if (this.#run.isOver) return;
-          this.#steps.close(name);
-          // A rejection in code that nobody awaits would end the process.
-          if (this.#hasReturned && outcome.state === "failed") {
-            const { error } = outcome;
-            return this.#log.error("a step that nobody awaits has failed", { step: name, error });
-          }
-          this.#meter.timeContinuation(() => {
-            if (outcome.state === "done")
-              return resolve(withBuffers(decoded(outcome.result), outcome.buffers));
-            reject(stepError(outcome.error, outcome.cause));
-          });
-        },
-        (thrown: unknown) => this.#failWith(this.#named(thrown, name), thrown),
-      );
-    });
-    // The task may await it later, or never: that must not end the process.
-    promise.catch(() => undefined);
+    this.#take(name, begin).then(
+      (outcome) => {
+        if (this.#run.isOver) return;
+        // A rejection in code that nobody awaits would end the process.
+        if (this.#steps.hasReturned && outcome.state === "failed") {
+          if (this.#steps.withhold(name) !== "forgotten") return;
+          const fields = { step: name, error: outcome.error };
+          return this.#log.error(`a step that nobody awaits has failed: ${awaitCure}`, fields);
+        }
+        if (!this.#steps.close(name)) return;
+        this.#meter.timeContinuation(() => {
+          if (outcome.state === "done")
+            return resolve(withBuffers(decoded(outcome.result), outcome.buffers));
+          reject(stepError(outcome.error, outcome.cause));
+        });
+      },
+      (thrown: unknown) => this.#failWith(this.#named(thrown, name), thrown),
+    );
     return promise;
   }
 
-  #take(name: string): void {
+  async #take(name: string, begin: () => Promise<Outcome>): Promise<Outcome> {
     if (typeof name !== "string")
       throw misuse('steps, waits and calls take a name first, as in task.sleep("pause", 100)');
     checkName(name, "its name");
-    const { enclosing } = this.#steps;
-    if (enclosing !== undefined)
-      throw misuse(
-        `it is inside the step ${enclosing}: move it out of there, or call its function directly`,
-      );
-    if (this.#names.has(name)) throw misuse("its name is used twice: in a loop, add the index");
-    this.#names.add(name);
-    this.#steps.open(name);
+    const outcome = this.#names.use(name, begin);
+    if (outcome === undefined) throw misuse("its name is used twice: in a loop, add the index");
+    return await outcome;
   }
 
   async #step(name: string, body: Body, options: unknown, record?: OpenStep): Promise<Outcome> {
     if (typeof body !== "function") throw misuse("task.step takes a name and a function");
     const rules = checkStepOptions(options);
-    this.#steps.noteWork(name, "asked");
     let last: StepRecord = record ?? { state: "retrying" };
     while (!isOutcome(last)) {
       const { attempt = 0, until = 0, error }: OpenStep = last;
@@ -287,9 +303,10 @@ class Execution {
       run.attempts.add(abort);
       const start = async (): Promise<unknown> =>
         await this.#invoke(name, body, this.#stepOf(name, attempt, abort));
+      this.#steps.noteBegun(name);
       this.#meter.count("calls");
       this.#meter
-        .time(() => this.#steps.runBody(name, abort, start))
+        .time(() => this.#names.runAttempt(name, start))
         .then(
           (result) => end({ result }),
           (thrown: unknown) => end({ thrown }),
@@ -378,6 +395,7 @@ class Execution {
     const until = record?.until ?? endOf(this.#runtime.clusterNow());
     if (record?.state !== "sleeping") this.#record(name, { state: "sleeping", until });
     await this.#run.wait(until);
+    await this.#order.waitForEarlier(until);
     return this.#done(undefined, name);
   }
 
@@ -390,8 +408,9 @@ class Execution {
     await run.wait(until, name);
     // A notification that was committed in time may not have reached this node yet. The wait is
     // committed first, so that the primary refuses any later one.
-    if (!run.notes.has(name)) await run.active(() => run.flush().then(() => run.fetchNote(name)));
-    const result = run.notes.get(name) ?? encoded(undefined, name);
+    const fetched = run.notes.has(name) ? undefined : run.flush().then(() => run.fetchNote(name));
+    await this.#order.waitForEarlier(Math.min(until, run.notes.get(name)?.at ?? until), fetched);
+    const result = run.notes.get(name)?.data ?? encoded(undefined, name);
     return { state: "done", result };
   }
 
@@ -407,13 +426,13 @@ class Execution {
     }
     const { principal } = this.#replay.start;
     const call = { ...run.name, name, handler, principal, input: encoded(given, "input") };
-    this.#steps.noteWork(name, "asked");
     if (run.isLeaving) return never();
     return run.active(async () => {
       await run.flush();
-      this.#steps.noteWork(name, "begun");
+      this.#steps.noteBegun(name);
       const timeoutMs = Math.min(limits.deadlineMsMax, settings.deadlineMs + requestTimeoutMs);
-      return run.request(callOperation, call, timeoutMs);
+      const placed = this.#steps.count === 1 && this.#order.reserve();
+      return run.request(callOperation, { ...call, ...placed }, timeoutMs);
     });
   }
 

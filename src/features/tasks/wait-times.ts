@@ -39,5 +39,5 @@ function isDelay(ms: unknown): ms is number {
 }
 
 function after(now: number, ms: number): number {
-  return ms > 0 ? Math.ceil(now + ms) : Math.floor(now);
+  return ms > 0 ? Math.ceil(now + ms) : Math.max(0, Math.floor(now + ms));
 }

@@ -372,12 +372,6 @@ describe("bad input", () => {
       /^task work, step s8: the tasks of one key may record/,
     ],
     [
-      "a step in a step",
-      (task) => task.step("a", () => task.step("b", () => 1)),
-      "invalid_argument",
-      /step b: it is inside the step a/,
-    ],
-    [
       "a wrong option",
       (task) => task.step("a", () => 1, { attempts: 0 }),
       "invalid_argument",

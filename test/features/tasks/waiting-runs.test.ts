@@ -105,42 +105,114 @@ test("a suspended run that begins a step is reported", async () => {
 
 test("steps that nobody awaits run before the task ends, even if one fails", async () => {
   const sent: string[] = [];
-  const { seen, warnings } = await start((task) => {
+  const { seen } = await start(async (task) => {
     const mail = async (to: string): Promise<void> => {
       await task.step(`find ${to}`, () => to !== "bob" || task.fail("not_found", "gone"));
       await task.step(`mail ${to}`, () => sent.push(to));
     };
+    await Promise.race([task.step("a", () => 1), task.step("b", () => 1)]);
     for (const to of ["ann", "bob", "eve"]) void mail(to);
     return "done";
   });
   assert.deepEqual([sent, seen.ends], [["ann", "eve"], ["done"]]);
-  assert.match(warnings.join(), /await every step/);
 });
 
-test("steps that are cut short or begun after the task's end are reported", async () => {
-  const { warnings } = await start(async (task, pause) => {
-    void task.step("slow", () => pause(1_000));
-    void pause(50).then(() => task.step("late", () => 1));
-    await task.step("quick", () => 1);
+test("a failure inside a step that nobody awaits does not hold the task for good", async () => {
+  const { seen, time } = await start((task) => {
+    void task.step("outer", () => task.step("inner", () => task.fail("not_found", "gone")));
+    return "done";
   });
-  assert.match(warnings.join(), /returned before its steps.*a step does not run/);
+  await time.sleep(5_100);
+  assert.deepEqual(seen.ends, ["done"]);
 });
 
-test("the losers of a race do not fail the task", async () => {
-  const { seen } = await start((task, pause) =>
-    Promise.race([
-      task.step("first", () => 1).then(() => task.step("second", () => pause(1_000))),
-      task.step("quick", () => "won"),
-      task.step("slow", () => pause(1_000)),
-      task.waitFor("go"),
-    ]),
-  );
-  assert.deepEqual(seen.ends, ["won"]);
+test("a step that is left running gets five seconds, and is reported if that is too short", async () => {
+  for (const ms of [4_000, 60_000]) {
+    let isSent = false;
+    const { seen, warnings, time } = await start(async (task, pause) => {
+      void task.step("slow", ({ signal }) => pause(ms).then(() => (isSent = !signal.aborted)));
+      return await task.step("quick", () => "done");
+    });
+    await time.sleep(5_100);
+    assert.deepEqual([seen.ends, isSent], [["done"], ms === 4_000]);
+    assert.equal(warnings.join().includes("await every step"), !isSent);
+  }
 });
 
-test("a step inside a step fails the task at once, also after an await", async () => {
-  const { seen } = await start((task, pause) =>
-    task.step("model", () => pause(10).then(() => task.step("tool", () => 1))),
-  );
-  assert.match(String(seen.ends[0]), /step tool: it is inside the step model/);
+test("a step that is begun after the task's end is reported", async () => {
+  const { warnings } = await start((task, pause) => {
+    void pause(50).then(() => task.step("late", () => 1));
+  });
+  assert.match(warnings.join(), /a step does not run/);
+});
+
+test("the losers of a race neither delay the task nor warn", async () => {
+  const { seen, warnings } = await start(async (task, pause) => {
+    const slow = (name: string) => task.step(name, () => pause(60_000));
+    await Promise.race([slow("a").then(() => slow("b")), task.sleep("timeout", 10)]);
+    return Promise.any([slow("c"), task.step("quick", () => "won"), task.waitFor("go")]);
+  });
+  assert.deepEqual([seen.ends, warnings], [["won"], []]);
+});
+
+for (const [waitMs, runCount] of [
+  [10, 1],
+  [90_000, 3],
+] as const) {
+  test(`a step inside a step runs once, if the outer one is retried after ${waitMs} ms`, async () => {
+    let toolCount = 0;
+    const { seen, time } = await start((task, pause) =>
+      task.step(
+        "model",
+        async ({ attempt }) => {
+          const first = await task.step("first", () => ++toolCount);
+          await pause(10);
+          const second = await task.step("second", () => task.step("deep", () => ++toolCount));
+          if (attempt < 3) throw new Error("busy");
+          return [first, second];
+        },
+        { retry: () => waitMs },
+      ),
+    );
+    await time.sleep(3 * waitMs);
+    assert.deepEqual(seen, { runCount, ends: [[1, 2]] });
+  });
+}
+
+test("a retry does not excuse a name that is repeated inside it or beside it", async () => {
+  for (const isInside of [true, false]) {
+    const { seen } = await start((task, pause) => {
+      const tool = () => task.step("tool", () => 1);
+      const model = task.step(
+        "model",
+        async ({ attempt }) => {
+          if (attempt === 1) await tool().then(() => Promise.reject(new Error("busy")));
+          await (isInside ? tool().then(tool) : pause(1_000));
+        },
+        { backoffMs: 1 },
+      );
+      return isInside ? model : task.sleep("beside", 50).then(tool);
+    });
+    assert.match(String(seen.ends), /step tool: its name is used twice/);
+  }
+});
+
+test("waits that are overdue in a replay end in the order of their times", async () => {
+  let runCount = 0;
+  const { seen, time, notify } = await start(async (task, pause) => {
+    if (++runCount > 1) await pause(100_000);
+    const ended: string[] = [];
+    const waits = {
+      d: task.sleep("d", 110_000),
+      c: task.waitFor("go"),
+      b: task.sleep("b", 90_000),
+      a: task.waitFor("a", { timeoutMs: 80_000 }),
+    };
+    await Promise.all(Object.entries(waits).map(([name, end]) => end.then(() => ended.push(name))));
+    return ended.join("");
+  });
+  await time.sleep(100_000);
+  await notify();
+  await time.sleep(100_000);
+  assert.deepEqual(seen, { runCount: 2, ends: ["abcd"] });
 });
