@@ -3,7 +3,7 @@
  * leave running on known ports gets free ones. Pages show how something is written; the tests that
  * run it are in `pages/`, under the name of the page.
  */
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync, readdirSync, symlinkSync } from "node:fs";
 import path from "node:path";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { pickPorts } from "../support/pick-ports.ts";
@@ -34,6 +34,9 @@ export async function writePages(project: Project): Promise<string> {
     .filter((name) => name.endsWith(".md"))
     .map((name) => `docs/${name}`);
   for (const page of ["README.md", ...docs]) writePage(project, page, place);
+  // The recipe for an agent imports this package.
+  const openai = path.join(project.folder, "node_modules/openai");
+  if (!existsSync(openai)) symlinkSync(path.join(repositoryRoot, "node_modules/openai"), openai);
   const types = path.join(repositoryRoot, "test/types/entry-points.test-d.ts");
   project.copy("pages/types", [types]);
   return path.join(project.folder, "pages");
