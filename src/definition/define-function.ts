@@ -26,6 +26,7 @@ import {
   type EventTypes,
   type Subscription,
   type SubscriptionOf,
+  type TaskOutput,
 } from "./events.ts";
 import type {
   AnyFunction,
@@ -50,7 +51,9 @@ import { checkTasks, type KnownTasks, type Tasks, type TaskStarter } from "./tas
 
 /** The `ctx` of handlers with the state `S`, the events `E` and the tasks `T`. */
 export type ContextOf<S, E, T = Nothing> = HandlerContext<S> &
-  ([keyof E] extends [never] ? unknown : Emitter<E>) &
+  ([keyof E] extends [never]
+    ? unknown
+    : Emitter<E> & ([keyof T] extends [never] ? unknown : TaskOutput<E>)) &
   ([keyof T] extends [never] ? unknown : TaskStarter<T>);
 
 /**

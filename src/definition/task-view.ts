@@ -56,7 +56,7 @@ export type TaskView = {
    */
   readonly step?: string;
   readonly attempt?: number;
-  /** The error of the current step's last failed attempt. */
+  /** The last error of the current step, call or `onEnd`, or the code that is missing. */
   readonly lastError?: TaskError;
   /**
    * When the task's current sleep, wait or retry back-off ends, in milliseconds since the epoch.

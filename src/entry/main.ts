@@ -45,6 +45,7 @@ export type {
   EventOf,
   EventSchemas,
   EventsOptions,
+  TaskOutput,
   EventType,
   EventTypes,
   Gap,
@@ -150,7 +151,12 @@ export type {
   TaskStarter,
   WaitOptions,
 } from "../definition/tasks.ts";
-export type { FailedTaskView, TaskError, TaskErrorCause, TaskView } from "../definition/task-view.ts";
+export type {
+  FailedTaskView,
+  TaskError,
+  TaskErrorCause,
+  TaskView,
+} from "../definition/task-view.ts";
 export type { PresenceOptions, ScheduleOptions, TimerView } from "../definition/timers.ts";
 export type {
   ReceivedWebhookRequest,

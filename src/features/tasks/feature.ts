@@ -17,6 +17,7 @@ import { failedTaskOperations } from "./retry.ts";
 import { Runs } from "./runs.ts";
 import { StoredTask } from "./stored-task.ts";
 import { TaskDriver } from "./task-driver.ts";
+import { outputMember, readOutput } from "./task-output.ts";
 import { TaskTroubles } from "./task-troubles.ts";
 import { taskRecordsOperation, taskRecordsTurn, TaskTurns, triggerOf } from "./task-turns.ts";
 
@@ -32,9 +33,11 @@ export const tasksFeature = (runtime: Runtime) => {
   const runs = new Runs(runtime);
   const troubles = new TaskTroubles(runtime);
   const driver = new TaskDriver(runtime, turns, runs, troubles);
-  runtime.use(eventsFeature).addKeepRule(keepOutput);
+  const events = runtime.use(eventsFeature);
+  events.addKeepRule(keepOutput);
+  events.setOutputReader((turn, options) => readOutput(runtime, turn, options));
   return {
-    context: taskMembers(runtime),
+    context: { ...taskMembers(runtime), taskOutput: outputMember(runtime) },
     operations: {
       [cancelTaskOperation]: intervention(cancellation(runtime, { skipsOnEnd: false })),
       [removeTaskOperation]: intervention(cancellation(runtime, { skipsOnEnd: true })),

@@ -4,6 +4,7 @@
  *     start, cancel, note:<name>    requests, which handlers add, even without a majority
  *     superseded                    a request too, from format 10 on
  *     claim, wake, end, output      the task's status, written only by primaries
+ *     obstacle                      why the task cannot go on, written only by primaries
  *     step:<name>                   a step, sleep, wait or call, written only by primaries
  *
  * Requests have names of their own, so merging changes that were made without a majority never
@@ -114,6 +115,17 @@ export type Cause = TaskErrorCause;
 
 export type StepRecord = Outcome | OpenStep;
 
+/** A failure that keeps a task from going on (`obstacles.ts`). Since format 10. */
+interface Obstacle {
+  readonly error: TaskError;
+  /** The number of failures in a row. */
+  readonly count: number;
+  /** The name of the `task.call` that fails, if it is one. */
+  readonly call?: string;
+  /** Whether it is `onEnd` that cannot run. */
+  readonly isOfEnd: boolean;
+}
+
 interface Entries {
   start: Start;
   cancel: true;
@@ -122,6 +134,7 @@ interface Entries {
   claim: Claim;
   wake: Wake;
   end: Outcome;
+  obstacle: Obstacle;
   /**
    * The timestamp of the task's first event. Events from then on are retained while the task
    * exists.
@@ -182,6 +195,14 @@ export class StoredTask {
     return this.get("end") !== undefined || this.get("cancel") !== undefined;
   }
 
+  /** The recorded obstacle, unless the task has got past it. */
+  get obstacle(): Obstacle | undefined {
+    const obstacle = this.get("obstacle");
+    if (obstacle === undefined || obstacle.isOfEnd !== this.isEnding) return undefined;
+    const isPast = obstacle.call !== undefined && isOutcome(this.get(`step:${obstacle.call}`));
+    return isPast ? undefined : obstacle;
+  }
+
   isClaimedBy(claim: string): boolean {
     return this.get("claim")?.id === claim && !this.isEnding;
   }
@@ -232,6 +253,15 @@ export function viewsOf(taskRecords: TaskRecords): TaskView[] {
 const openStates: readonly string[] = ["running", "retrying", "waiting", "sleeping"];
 
 function viewOf(task: StoredTask): TaskView {
+  const { obstacle } = task;
+  if (obstacle === undefined) return progressOf(task);
+  const { id, name, at: startedAt } = task.start;
+  const view = { id, name, startedAt, lastError: { ...obstacle.error } };
+  if (obstacle.call !== undefined) return { ...view, status: "retrying", step: obstacle.call };
+  return { ...view, status: task.isEnding ? "ending" : "pending" };
+}
+
+function progressOf(task: StoredTask): TaskView {
   const { id, name, at: startedAt } = task.start;
   if (task.isEnding) return { id, name, startedAt, status: "ending" };
   const [first] = [...task.list("step")]

@@ -4,6 +4,7 @@
  * primary can continue from them. It counts missed heartbeat rounds rather than elapsed time, so a
  * pause of this node does not make runs seem dead.
  */
+import type { TaskError } from "../../definition/task-view.ts";
 import { isLive } from "../../membership/member.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
@@ -16,6 +17,7 @@ import type { Entity } from "../../state/entity.ts";
 import type { TaskRecords } from "../../state/envelope/task-records.ts";
 import { LedEntities } from "../timers/led-entities.ts";
 import { canCall, codeOf } from "./context.ts";
+import { reportLostTasks, seenTasksOf, type SeenTask } from "./lost-tasks.ts";
 import {
   heartbeatMs,
   nudgeOperation,
@@ -23,11 +25,12 @@ import {
   type HandlerCall,
   type Heartbeat,
 } from "./messages.ts";
+import { missingCodeError, noteObstacle, stuckReason } from "./obstacles.ts";
 import { retire } from "./retry.ts";
 import { taskSite, type Runs } from "./runs.ts";
 import { taskRecordsOf, StoredTask, type Claim, type Outcome } from "./stored-task.ts";
 import type { TaskTroubles } from "./task-troubles.ts";
-import type { TaskTurns } from "./task-turns.ts";
+import { errorOf, type TaskTurns } from "./task-turns.ts";
 
 const silentRoundsMax = 5;
 /**
@@ -53,6 +56,7 @@ class EntityWithTasks implements Job {
   /** The number of consecutive failed claims, calls and ends of tasks, which sets the backoff. */
   failureCount = 0;
   hasWarned = false;
+  seen: readonly SeenTask[] = [];
 
   constructor(name: EntityName, look: (led: EntityWithTasks) => void) {
     this.name = name;
@@ -199,12 +203,15 @@ export class TaskDriver {
    * Ends a run that has called a missing handler, so that the task is replayed with this node's
    * code. While a step is running, the run is told to ask again, or that step would be repeated.
    */
-  async #releaseClaim({ entity, token, claim, handler }: HandlerCall): Promise<null> {
+  async #releaseClaim({ entity, token, claim, name, handler }: HandlerCall): Promise<null> {
     const isReleased = await this.#turns.change(entity, token, (task) => {
       if (task?.isClaimedBy(claim) !== true) return true;
       const led = this.#led.get(entity);
       const isInStep = [...task.list("step").values()].some(({ state }) => state === "running");
-      if (led === undefined || isInStep || canCall(this.#runtime, entity, handler)) return false;
+      if (led === undefined || canCall(this.#runtime, entity, handler)) return false;
+      const lacks = `the handler ${splitEntityName(entity).functionName}.${handler}`;
+      noteObstacle(this.#runtime, task, missingCodeError(lacks), name);
+      if (isInStep) return false;
       const calls = this.#missingCalls.get(led) ?? new Map<string, MissingCall>();
       this.#missingCalls.set(led, calls.set(token, { handler, isRepeated: calls.has(token) }));
       task.set("claim", undefined);
@@ -214,10 +221,13 @@ export class TaskDriver {
     return null;
   }
 
+  #entityOf(name: EntityName): Entity | undefined {
+    const { partitions } = this.#runtime;
+    return partitions.replica(partitions.partitionOf(name))?.committedEntity(name);
+  }
+
   #taskRecordsOf(name: EntityName): TaskRecords {
-    const { partitions, clusterNow } = this.#runtime;
-    const entity = partitions.replica(partitions.partitionOf(name))?.committedEntity(name);
-    return taskRecordsOf(entity, clusterNow());
+    return taskRecordsOf(this.#entityOf(name), this.#runtime.clusterNow());
   }
 
   #lookSoon(led: EntityWithTasks | undefined): void {
@@ -230,6 +240,7 @@ export class TaskDriver {
     this.#led.delete(led.name);
     this.#missingCalls.delete(led);
     this.#troubles.setMissing(led.name, []);
+    this.#troubles.setFailing(led.name, []);
     this.#watched.delete(led);
   }
 
@@ -243,8 +254,7 @@ export class TaskDriver {
     const tokens = taskRecords.tokens();
     const tasks = StoredTask.all(taskRecords);
     this.#watch(led, tasks);
-    const missing = tasks.flatMap((task) => this.#missingCode(led, task) ?? []);
-    this.#troubles.setMissing(led.name, missing);
+    this.#reportTroubles(led, tasks);
     let nextAt = Infinity;
     for (const token of tokens) {
       if (this.#busy.has(`${led.name} ${token}`)) continue;
@@ -253,11 +263,24 @@ export class TaskDriver {
       else nextAt = Math.min(nextAt, this.#advance(led, task));
     }
     if (nextAt < Infinity) scheduler.at(nextAt, led);
-    if (tokens.length === 0) {
+    if (tokens.length === 0 && led.seen.length === 0) {
       this.#forget(led);
       this.#byPartition.delete(partitions.partitionOf(led.name), led.name);
     }
     this.#actions.run();
+  }
+
+  #reportTroubles(led: EntityWithTasks, tasks: readonly StoredTask[]): void {
+    const missing = tasks.flatMap((task) => this.#missingCode(led, task) ?? []);
+    const failing = tasks.filter((task) => stuckReason(task) && !this.#missingCode(led, task));
+    this.#troubles.setMissing(led.name, missing);
+    this.#troubles.setFailing(
+      led.name,
+      failing.map((task) => stuckReason(task)!),
+    );
+    const after = seenTasksOf(this.#entityOf(led.name), this.#runtime.clusterNow());
+    reportLostTasks(this.#runtime, this.#troubles, led.name, { before: led.seen, after });
+    led.seen = after;
   }
 
   /**
@@ -296,7 +319,7 @@ export class TaskDriver {
     return call?.isRepeated === true ? `the handler ${functionName}.${call.handler}` : undefined;
   }
 
-  /** Whether a task that is due has its code. If not, this warns once for each entity. */
+  /** Whether a task that is due has its code. If not, this records that, and warns once per entity. */
   #hasCode(led: EntityWithTasks, task: StoredTask): boolean {
     const lacks = this.#missingCode(led, task);
     if (lacks === undefined) return true;
@@ -304,7 +327,16 @@ export class TaskDriver {
     const fields = { entity: led.name, task: task.start.name, lacks };
     if (!led.hasWarned) this.#runtime.platform.logger.warn(message, fields);
     led.hasWarned = true;
+    const error = missingCodeError(lacks);
+    if (this.#runtime.format.current >= 10 && task.obstacle?.error.message !== error.message)
+      this.#act(led, task.token, () => this.#noteObstacle(led, task.token, error));
     return false;
+  }
+
+  #noteObstacle({ name }: EntityWithTasks, token: string, error: TaskError): Promise<void> {
+    return this.#turns.change(name, token, (task) => {
+      if (task !== undefined) noteObstacle(this.#runtime, task, error);
+    });
   }
 
   /**
@@ -358,6 +390,7 @@ export class TaskDriver {
       const run = this.#runs.prepare({ entity, token, claim: id }, task);
       task.set("claim", { id, node, boot, reportCount: 0, lostCount });
       task.set("wake", undefined);
+      task.set("obstacle", undefined);
       return run;
     });
     start?.();
@@ -380,7 +413,10 @@ export class TaskDriver {
       }
     } catch (error) {
       // A deploy may have removed the handler while its turn was queued.
-      if (!isFinal(error as LatticeError) || !this.#hasCode(led, task)) throw error;
+      if (!isFinal(error as LatticeError) || this.#missingCode(led, task) !== undefined) {
+        await this.#noteObstacle(led, task.token, errorOf(error as LatticeError));
+        throw error;
+      }
       const fields = { entity: led.name, task: name, id, onEnd, error };
       this.#runtime.platform.logger.error("onEnd has failed: the task ends without it", fields);
     }

@@ -1,4 +1,4 @@
-/** Counts the tasks that lack code and those that have failed, for operators. */
+/** Counts the tasks that are stuck and those that have failed, for operators. */
 import type { TaskError } from "../../definition/task-view.ts";
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -14,6 +14,8 @@ export class TaskTroubles {
   readonly #missing = new Map<EntityName, readonly string[]>();
   /** The number of stuck tasks, by what they lack. */
   readonly #stuckCounts = new Map<string, number>();
+  /** The errors of each entity's tasks whose call or `onEnd` keeps failing. */
+  readonly #failing = new Map<EntityName, readonly string[]>();
   #stuckCount = 0;
   #failedCount = 0;
 
@@ -33,6 +35,17 @@ export class TaskTroubles {
     else this.#missing.set(entity, missing);
   }
 
+  /** Replaces the errors of an entity's tasks whose call or `onEnd` keeps failing. */
+  setFailing(entity: EntityName, errors: readonly string[]): void {
+    const added = errors.length - (this.#failing.get(entity)?.length ?? 0);
+    const fields = { entity, error: errors.at(-1) };
+    if (added > 0)
+      this.#runtime.platform.logger.warn("a task's call or onEnd keeps failing", fields);
+    this.#stuckCount += added;
+    if (errors.length === 0) this.#failing.delete(entity);
+    else this.#failing.set(entity, errors);
+  }
+
   failed(entity: EntityName, task: string, error: TaskError): void {
     const { functionName, key } = splitEntityName(entity);
     const { operation } = taskSite(entity, task);
@@ -43,16 +56,24 @@ export class TaskTroubles {
   status(): object {
     const count = this.#stuckCount;
     if (count === 0) return {};
+    const lacking = [...this.#stuckCounts.values()].reduce((sum, each) => sum + each, 0);
     const all = [...this.#stuckCounts.keys()];
     const named = all.slice(0, namedMax).join(", ") + (all.length > namedMax ? ", …" : "");
-    const [who, whom] = count === 1 ? ["1 task waits", "task"] : [`${count} tasks wait`, "tasks"];
-    const problem = `${who} for missing code (${named}): deploy it, or cancel the ${whom}`;
+    const [[error = ""] = []] = this.#failing.values();
+    const problem = [
+      ...waitingFor(lacking, `missing code (${named}): deploy it`),
+      ...waitingFor(count - lacking, `a handler that keeps failing (${error}): fix it`),
+    ].join("; ");
     return { stuckTasks: { count, problem } };
   }
 
   metrics(): FeatureMetric[] {
     return [
-      { name: "tasks_stuck", help: "Tasks that wait for missing code.", value: this.#stuckCount },
+      {
+        name: "tasks_stuck",
+        help: "Tasks that wait for missing code or a failing handler.",
+        value: this.#stuckCount,
+      },
       { name: "tasks_failed_total", help: "Tasks that have failed.", value: this.#failedCount },
     ];
   }
@@ -63,4 +84,9 @@ export class TaskTroubles {
     else this.#stuckCounts.set(code, count);
     this.#stuckCount += change;
   }
+}
+
+function waitingFor(count: number, what: string): string[] {
+  const [who, whom] = count === 1 ? ["1 task waits", "task"] : [`${count} tasks wait`, "tasks"];
+  return count === 0 ? [] : [`${who} for ${what}, or cancel the ${whom}`];
 }

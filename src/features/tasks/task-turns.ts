@@ -22,6 +22,7 @@ import { valueBytes } from "../../state/crdt/stored-value.ts";
 import type { Draft } from "../../state/draft.ts";
 import { canCall } from "./context.ts";
 import type { Change, HandlerCall, Notes, Report } from "./messages.ts";
+import { noteObstacle } from "./obstacles.ts";
 import { retire } from "./retry.ts";
 import { withHistory } from "./step-history.ts";
 import {
@@ -138,6 +139,7 @@ export class TaskTurns {
       StoredTask.find(taskRecords, token)?.set(entry, recorded);
     };
     let outcome: Outcome | undefined;
+    let failure: TaskError | undefined;
     try {
       const result = await this.#run(entity, { operation: handler, input, principal, trigger });
       if (recorded !== undefined) return recorded;
@@ -146,6 +148,7 @@ export class TaskTurns {
       // A deploy may have removed the handler while its turn was queued.
       if (isFinal(error as LatticeError) && canCall(this.#runtime, entity, handler))
         outcome = { state: "failed", error: errorOf(error as LatticeError) };
+      else failure = errorOf(error as LatticeError);
     }
     // Queries and refusals commit nothing, and an earlier attempt may have succeeded.
     const kept = await this.change(entity, token, (task) => {
@@ -154,6 +157,7 @@ export class TaskTurns {
       if (isOutcome(present)) return present;
       outcome &&= { ...outcome, ...unplaced() };
       if (outcome !== undefined) task.set(entry, outcome);
+      if (failure !== undefined) noteObstacle(this.#runtime, task, failure, name);
       return outcome;
     });
     if (kept === undefined) throw new LatticeError("unavailable", `${handler} has not run`);
@@ -232,6 +236,8 @@ function record(
         return;
       }
     }
+    // Progress renews `ttlMs`, as a change of the state does.
+    if (change.type !== "suspend") draft.touch();
     apply(task, draft, change, runtime);
   }
 }
@@ -252,8 +258,9 @@ function apply(
     case "event": {
       const { hybridTime: stamp } = draft;
       if (task.get("output") === undefined) task.set("output", stamp);
-      const { principal } = task.start;
-      draft.emit({ type: change.name, data: change.data, stamp, principal, trace: "" });
+      const { id, principal } = task.start;
+      const event = { type: change.name, data: change.data, stamp, principal, trace: "" };
+      draft.emit(format.current >= 10 ? { ...event, task: [id, task.get("output")!] } : event);
       return;
     }
     case "suspend":

@@ -1,0 +1,40 @@
+/** Reports the tasks that are removed without having ended, above all by the expiry of their key. */
+import type { EntityName } from "../../model/ids.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { Entity } from "../../state/entity.ts";
+import { TaskRecords } from "../../state/envelope/task-records.ts";
+import { StoredTask } from "./stored-task.ts";
+import type { TaskTroubles } from "./task-troubles.ts";
+
+/** What a primary remembers of a task, to report it when its records are gone. */
+export interface SeenTask extends Pick<StoredTask, "token" | "start" | "isEnding"> {
+  readonly expireAt: number | undefined;
+}
+
+/** Lists an entity's tasks. They count until an expiry is final, since `onExpire` may keep the key. */
+export function seenTasksOf(entity: Entity | undefined, now: number): SeenTask[] {
+  if (entity === undefined || (entity.lapsedAt > 0 && entity.hasExpired(now))) return [];
+  const { contents, expireAt } = entity;
+  const tasks = StoredTask.all(TaskRecords.of(contents));
+  return tasks.map(({ token, start, isEnding }) => ({ token, start, isEnding, expireAt }));
+}
+
+/** Logs the tasks that are in `before` but not in `after`. Those that expired count as failed. */
+export function reportLostTasks(
+  { platform: { logger }, clusterNow }: Runtime,
+  troubles: TaskTroubles,
+  entity: EntityName,
+  { before, after }: Readonly<Record<"before" | "after", readonly SeenTask[]>>,
+): void {
+  const kept = new Set(after.map(({ token }) => token));
+  for (const { token, start, isEnding, expireAt = Infinity } of before) {
+    if (kept.has(token)) continue;
+    const fields = { entity, task: start.name, id: start.id };
+    if (expireAt <= clusterNow()) {
+      const message = "a task has expired with its key: raise ttlMs, or call ctx.expireIn";
+      logger.warn(message, fields);
+      troubles.failed(entity, start.name, { code: "aborted", message });
+    } else if (!isEnding)
+      logger.info("a task was removed, or its key was, before it ended", fields);
+  }
+}
