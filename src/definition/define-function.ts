@@ -47,7 +47,13 @@ import { checkMigrate, type Migrate } from "./migration.ts";
 import { checkFieldName, checkMemberName, type reservedNames } from "./checks/names.ts";
 import type { AnyIndex, Index } from "./search.ts";
 import { checkShape } from "./checks/shape.ts";
-import { checkTasks, type KnownTasks, type Tasks, type TaskStarter } from "./tasks.ts";
+import {
+  checkTasks,
+  type KnownTasks,
+  type TaskContext,
+  type Tasks,
+  type TaskStarter,
+} from "./tasks.ts";
 
 /** The `ctx` of handlers with the state `S`, the events `E` and the tasks `T`. */
 export type ContextOf<S, E, T = Nothing> = HandlerContext<S> &
@@ -73,6 +79,8 @@ export type StatelessQueries = Readonly<
 
 // eslint-disable-next-line @typescript-eslint/no-generated-empty-object-type -- no members, on purpose
 type Nothing = Record<never, never>;
+/** Infers the names of an object's members, which are known before their types are. */
+type Named<K extends string> = { readonly [Name in K]?: unknown };
 type Reserved = (typeof reservedNames)[number];
 type Clash<H, Q> = (keyof H & (Reserved | keyof Q)) | (keyof Q & Reserved);
 
@@ -180,7 +188,9 @@ export function defineFunction<
   Q extends Queries<S> = Nothing,
   I extends Index<S> = Nothing,
   N extends string = never,
-  T extends Tasks<E> = Tasks<E>,
+  T extends Tasks<E, never> = Tasks<E, never>,
+  HandlerName extends string = string,
+  QueryName extends string = never,
 >(
   parts: FunctionParts<S, H, Q, I, E> & {
     /**
@@ -192,8 +202,11 @@ export function defineFunction<
      * Long-running work that handlers may `ctx.start`. Declare it above `handlers`, so that its
      * inputs are typed.
      */
-    readonly tasks?: T & Record<N, unknown>;
-    readonly handlers: Handlers<S, E, KnownTasks<N, T>>;
+    readonly tasks?: T &
+      Record<N, unknown> &
+      NoInfer<Tasks<E, TaskContext<E, HandlerName | QueryName>>>;
+    readonly handlers: Handlers<S, E, KnownTasks<N, T>> & Named<HandlerName>;
+    readonly queries?: Named<QueryName> | undefined;
   } & ({ readonly events: unknown } | { readonly tasks: unknown }),
 ): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> & PublishedBy<NoInfer<S>, NoInfer<E>, NoInfer<I>>;
 /**

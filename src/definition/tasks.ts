@@ -6,6 +6,7 @@ import { checkFieldName } from "./checks/names.ts";
 import { invalid } from "./checks/options.ts";
 import type { Fail, Log } from "./contexts.ts";
 import type { Emitter, EventSchemas } from "./events.ts";
+import type { Recordable } from "./step-result.ts";
 import type { TaskError } from "./task-view.ts";
 
 /**
@@ -22,9 +23,9 @@ export type TaskData =
       readonly [Symbol.hasInstance]?: never;
     };
 
-/** The `tasks` of a function with the events `E`, by name. */
-export type Tasks<E = EventSchemas> = Readonly<
-  Record<string, (task: Task<E>, input: never) => unknown>
+/** The `tasks` of a function with the events `E`, by name. Each takes the context `C`. */
+export type Tasks<E = EventSchemas, C = Task<E>> = Readonly<
+  Record<string, (task: C, input: never) => unknown>
 >;
 
 /**
@@ -33,6 +34,32 @@ export type Tasks<E = EventSchemas> = Readonly<
  * looked up by name. So use each name only once, and keep clock reads, randomness and side effects
  * inside steps.
  */
+export interface TaskContext<E = EventSchemas, K extends string = string> extends Task<E> {
+  /**
+   * Resolves at `time`, a `Date` or milliseconds since 1970, or at once if that has passed. Fails
+   * with `invalid_argument` for a time more than ten years ahead, or a name used twice.
+   */
+  readonly sleepUntil: (name: string, time: Date | number) => Promise<void>;
+  /**
+   * Calls one of the key's handlers or queries `K`, and records the outcome under that name. The
+   * call takes effect once, and rejects if the handler refuses or throws. The input is wrapped so
+   * that a string is never taken for the name of a handler.
+   */
+  call<R = Value | undefined>(
+    this: void,
+    handler: K,
+    options?: { readonly input: TaskData | undefined },
+  ): Promise<R>;
+  /** Records the call under a `name` of its own, so that a task can call a handler again. */
+  call<R = Value | undefined>(
+    this: void,
+    name: string,
+    handler: string,
+    input?: TaskData,
+  ): Promise<R>;
+}
+
+/** The core of a `TaskContext`. It gains no members, so tests can build one by hand. */
 export interface Task<E = EventSchemas> {
   /** The task's id, as returned by `ctx.start`. */
   readonly id: string;
@@ -59,7 +86,7 @@ export interface Task<E = EventSchemas> {
    */
   readonly step: <R>(
     name: string,
-    run: (step: Step<E>) => R,
+    run: ((step: Step<E>) => R) & NoInfer<Recordable<R>>,
     options?: StepOptions,
   ) => Promise<Awaited<R>>;
   /**
@@ -67,11 +94,6 @@ export interface Task<E = EventSchemas> {
    * with `invalid_argument` for more than ten years, or a name used twice.
    */
   readonly sleep: (name: string, ms: number) => Promise<void>;
-  /**
-   * Resolves at `time`, a `Date` or milliseconds since 1970, or at once if that has passed. Fails
-   * with `invalid_argument` for a time more than ten years ahead, or a name used twice.
-   */
-  readonly sleepUntil: (name: string, time: Date | number) => Promise<void>;
   /**
    * Resolves with the data of `ctx.notify(id, name, data)`, even if it was sent earlier, or with
    * `undefined` after `timeoutMs`. Fails with `invalid_argument` for a name used twice, or a call

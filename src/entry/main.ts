@@ -145,6 +145,7 @@ export type {
   Step,
   StepOptions,
   Task,
+  TaskContext,
   TaskData,
   TaskEnd,
   Tasks,

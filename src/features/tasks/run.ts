@@ -54,6 +54,8 @@ export class Run {
   readonly notes = new Map<string, { readonly data: Uint8Array; readonly at: number }>();
   /** The abort controllers of the step attempts in progress. */
   readonly attempts = new Set<AbortController>();
+  /** Called when the task has nothing left to do but wait. */
+  onIdle: (() => void) | undefined;
   readonly #runtime: Runtime;
   readonly #listener: RunListener;
   /** Ends the run's time in memory. This job is scheduled only while the run is idle. */
@@ -318,6 +320,7 @@ export class Run {
   }
 
   #idleUntil(at: number, now: number): void {
+    this.onIdle?.();
     const runtime = this.#runtime;
     const idleMs = runtime.buggify.taskIdleMs ?? idleMsMax;
     if (this.#isEvicted || now >= (this.#idleSince ?? now) + idleMs) {

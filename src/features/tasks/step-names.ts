@@ -25,6 +25,11 @@ export class StepNames {
   readonly #firstAttempts = new Map<string, number>();
   #useCount = 0;
 
+  /** The names in the order of their first use. */
+  get all(): string[] {
+    return [...this.#uses.keys()];
+  }
+
   /** Returns the outcome that `begin` gave at the name's first use, unless this use is a mistake. */
   use(name: string, begin: () => Promise<Outcome>): Promise<Outcome> | undefined {
     const earlier = this.#uses.get(name);

@@ -2,11 +2,13 @@
  * Runs a task's code and implements its `task` object, whose methods replay recorded results and
  * record new ones.
  */
+import { didYouMean, quote } from "../../definition/checks/known-names.ts";
 import type { Fail } from "../../definition/contexts.ts";
 import type { TaskError } from "../../definition/task-view.ts";
 import { portMember } from "../../definition/connector.ts";
 import type { TaskPort } from "../../definition/task-port.ts";
-import type { Step, Task, Tasks } from "../../definition/tasks.ts";
+import type { Step, TaskContext, Tasks } from "../../definition/tasks.ts";
+import { isPlainObject } from "../../model/any-realm.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
@@ -21,6 +23,7 @@ import { encodeEvent } from "../events/context.ts";
 import { callOperation, requestTimeoutMs } from "./messages.ts";
 import { OpenSteps } from "./open-steps.ts";
 import { OutcomeOrder } from "./outcome-order.ts";
+import { abandonedNames } from "./renamed-steps.ts";
 import type { Run } from "./run.ts";
 import { buffersIn, withBuffers } from "./step-buffers.ts";
 import { causeOf, labeledError, stepError } from "./step-errors.ts";
@@ -56,6 +59,7 @@ export interface Replay {
 const awaitCure = "await every step, and use Promise.all(list.map(...)) instead of forEach";
 /** How long the end of a task waits for steps that may be forgotten, or may have lost a race. */
 const graceMs = 5_000;
+const callForms = "write task.call(handler, { input }) or task.call(name, handler, input)";
 
 type Body = (step: Step) => unknown;
 type Attempted = { readonly result: unknown } | { readonly thrown: unknown };
@@ -79,6 +83,7 @@ class Execution {
   readonly #steps = new OpenSteps();
   /** Whether the task is about to end, so that no further step may begin. */
   #isEnding = false;
+  #hasCheckedRecords = false;
 
   constructor(runtime: Runtime, run: Run, replay: Replay, port: TaskPort) {
     this.#runtime = runtime;
@@ -87,6 +92,7 @@ class Execution {
     this.#port = port;
     this.#meter = new TaskMeter(runtime, run.name.entity, replay.start.principal);
     this.#order = new OutcomeOrder(runtime, run, replay.records);
+    run.onIdle = () => this.#warnOfUnusedRecords();
   }
 
   async toEnd(): Promise<void> {
@@ -101,6 +107,7 @@ class Execution {
       }
       this.#steps.noteReturn();
       if (this.#steps.count > 0) await this.#finishLeftovers();
+      this.#warnOfUnusedRecords();
       this.#run.end(this.#done(result, undefined));
     } catch (thrown) {
       this.#failWith(this.#errorOf(thrown, undefined), thrown);
@@ -132,6 +139,17 @@ class Execution {
     }
   }
 
+  /** Reports the records that a replay has not asked for by the time it first waits or returns. */
+  #warnOfUnusedRecords(): void {
+    if (this.#hasCheckedRecords || this.#replay.records.size === 0) return;
+    this.#hasCheckedRecords = true;
+    const unused = abandonedNames(this.#replay.records, this.#names.all);
+    if (unused.length === 0) return;
+    const message =
+      "a task has records that its code has not asked for: a renamed step runs again, and a renamed wait misses its notification";
+    this.#log.warn(message, { step: unused[0], count: unused.length });
+  }
+
   #warnOfLateUse(step: string | undefined): void {
     if (this.#steps.hasReturned) {
       this.#log.warn(`a step does not run, because its task has returned: ${awaitCure}`, { step });
@@ -142,7 +160,7 @@ class Execution {
     }
   }
 
-  #task(): Task {
+  #task(): TaskContext {
     const log = (): Logger => this.#log;
     const members = {
       [portMember]: this.#port,
@@ -158,9 +176,9 @@ class Execution {
         ),
       waitFor: (name: string, options: unknown = {}) =>
         this.#once(name, "wait", (record) => this.#waitFor(name, options, record)),
-      call: (name: string, handler: string, input: unknown) =>
-        this.#once(name, "work", () => this.#call(name, handler, input)),
-    } as Pick<Task, "step" | "sleep" | "sleepUntil" | "waitFor" | "call">;
+      call: (name: string, ...rest: unknown[]) =>
+        this.#once(name, "work", () => this.#call(name, ...handlerAndInput(name, rest))),
+    } as Pick<TaskContext, "step" | "sleep" | "sleepUntil" | "waitFor" | "call">;
     return {
       ...members,
       id: this.#replay.start.id,
@@ -419,10 +437,11 @@ class Execution {
     const { handlers, queries, settings } = this.#replay.registered;
     // In a first run an unknown name is a typo. Later a deploy may have removed the handler, and
     // the primary makes the task wait for it.
-    const mayWait = this.#replay.records.size > 0 && typeof handler === "string";
+    const mayWait = this.#replay.records.size > 0;
     if (!mayWait && !handlers.includes(handler) && !queries.includes(handler)) {
-      const known = [...handlers, ...queries].join(", ");
-      throw misuse(`task.call takes a name, and then one of ${known}`);
+      // This message may reach clients, so it does not list the handlers, which may be internal.
+      const similar = didYouMean(handler, [...handlers, ...queries]);
+      throw misuse(`there is no handler or query ${quote(handler)}${similar}; ${callForms}`);
     }
     const { principal } = this.#replay.start;
     const call = { ...run.name, name, handler, principal, input: encoded(given, "input") };
@@ -474,6 +493,14 @@ class Execution {
     const task = `task ${this.#replay.start.name}`;
     return typeof step === "string" ? `${task}, step ${messageOf(step)}` : task;
   }
+}
+
+/** Reads the arguments of either form of `task.call`. */
+function handlerAndInput(name: string, [second = {}, third]: unknown[]): [string, unknown] {
+  if (typeof second === "string") return [second, third];
+  const isWrapped = isPlainObject(second) && Object.keys(second).every((key) => key === "input");
+  if (isWrapped && third === undefined) return [name, second["input"]];
+  throw misuse(callForms);
 }
 
 function misuse(problem: string): LatticeError {

@@ -1,7 +1,7 @@
 /** A replay shows a task's code the same outcomes, in the same order, as the run before it. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { crdt, defineFunction, type Task, type TaskEnd } from "../../../src/entry/main.ts";
+import { crdt, defineFunction, type TaskContext, type TaskEnd } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 import { Run } from "../../../src/features/tasks/run.ts";
 import { seededRandom } from "../../../src/platform/seeded-random.ts";
@@ -9,7 +9,10 @@ import { seededRandom } from "../../../src/platform/seeded-random.ts";
 type Pause = (ms: number) => Promise<void>;
 
 /** Runs `work` on the keys "0", "1" and so on, and returns each result or error message. */
-async function endsOf(work: (task: Task, pause: Pause) => unknown, count = 1): Promise<unknown[]> {
+async function endsOf(
+  work: (task: TaskContext, pause: Pause) => unknown,
+  count = 1,
+): Promise<unknown[]> {
   const ends: unknown[] = Array.from({ length: count }, () => "hangs");
   const pause: Pause = (ms) => new Promise((resolve) => cluster.time.timers.after(ms, resolve));
   const job = defineFunction({
@@ -33,7 +36,12 @@ async function endsOf(work: (task: Task, pause: Pause) => unknown, count = 1): P
  * Runs the random program whose seed is the task's key, and appends what it observes to `seen`.
  * Each `version` above 0 leaves out other parts of the program.
  */
-async function program(task: Task, pause: Pause, seen: string[], version = 0): Promise<unknown> {
+async function program(
+  task: TaskContext,
+  pause: Pause,
+  seen: string[],
+  version = 0,
+): Promise<unknown> {
   const part = async (name: string): Promise<unknown> => {
     const random = seededRandom(Number(task.key), name);
     const below = (count: number): number => Math.floor(random() * count);

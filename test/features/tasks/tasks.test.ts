@@ -352,7 +352,7 @@ describe("bad input", () => {
     ],
     [
       "a result that is no value",
-      (task) => task.step("a", () => () => 1),
+      (task) => task.step("a", (): unknown => () => 1),
       "invalid_argument",
       /^task work, step a: result/,
     ],
@@ -387,7 +387,7 @@ describe("bad input", () => {
       "an unknown handler",
       (task) => task.call("a", "ad"),
       "invalid_argument",
-      /step a: task.call takes .* add/,
+      /step a: .* 'ad' \(did you mean 'add'/,
     ],
   ];
   for (const [what, work, code, message] of cases) {
