@@ -481,6 +481,38 @@ export const verbs: readonly Verb[] = [
     load: () => import("./operate/inspect.ts"),
   },
   {
+    usage: "tasks [target]",
+    group: "Operate",
+    summary: "List tasks, show one, or retry or discard failed ones",
+    details:
+      "TARGET is a function name or function/key. Tasks are listed oldest first. Exits with code 3 if part of the cluster did not answer, and with 1 if a task could not be retried.",
+    options: [
+      anyNode,
+      {
+        flags: "--status <status>",
+        says: "failed, stuck, running or waiting; repeatable",
+        isList: true,
+      },
+      { flags: "--name <task>", says: "only tasks with this name" },
+      { flags: "--older-than <time>", says: "only tasks started longer ago than this, such as 2h" },
+      { flags: "--newer-than <time>", says: "only tasks started within this time" },
+      { flags: "--limit <count>", says: "tasks on a page (default: 50)" },
+      { flags: "--after <cursor>", says: "continue after an earlier page" },
+      { flags: "--id <id>", says: "one task of the key TARGET" },
+      { flags: "--retry", says: "resume from the step that failed; needs --id or --all" },
+      { flags: "--discard", says: "drop failed tasks permanently; needs --id or --all" },
+      { flags: "--all", says: "all failed tasks that match" },
+      { flags: "--force", says: "retry even if that could do harm, as after an undo" },
+      { flags: "--yes", says: "do not ask for confirmation" },
+    ],
+    examples: [
+      ["tasks --status failed,stuck", "what needs attention, and why"],
+      ["tasks order/17 --id pay-17", "one task's input and steps"],
+      ["tasks order --name pay --retry --all", "retry all failed tasks of one kind"],
+    ],
+    load: () => import("./operate/tasks.ts"),
+  },
+  {
     usage: "cancel <function/key>",
     group: "Operate",
     summary: "Cancel one of a key's tasks or timers",

@@ -16,7 +16,7 @@ import type {
 import { counted, durationText, printable } from "./wording.ts";
 
 /** The placeholder for a value that the reader is not allowed to see. */
-const hidden = "(hidden)";
+export const hidden = "(hidden)";
 
 export function handlerRow({ function: name, handler, refusals, errors }: HandlerView): Row {
   return { function: name, handler, refusals, errors };
@@ -119,13 +119,18 @@ export function listTitle(noun: string, count: number, shownCount: number): stri
 
 /** The footnotes that say what a list of refused sends leaves out. */
 export function refusedNotes(view: RefusedView): readonly string[] {
-  const { hiddenCount, notReported, missingPartitions } = view;
-  const leaderless = `Not reported: ${counted(missingPartitions, "partition")} without a primary or a majority.`;
-  const isLeaderless = missingPartitions > 0 && notReported.length === 0;
-  const grants = `Not shown: ${counted(hiddenCount, "send")} from keys that you are not allowed to list.`;
+  const grants = `Not shown: ${counted(view.hiddenCount, "send")} from keys that you are not allowed to list.`;
+  return [...(view.hiddenCount > 0 ? [grants] : []), ...uncoveredNotes(view)];
+}
+
+/** A footnote on the nodes or partitions that a list does not cover. Empty if it covers all. */
+export function uncoveredNotes(
+  view: Pick<RefusedView, "notReported" | "missingPartitions">,
+): readonly string[] {
+  const { notReported, missingPartitions } = view;
+  if (missingPartitions === 0 || notReported.length > 0) return notReportedNotes(notReported);
   return [
-    ...(hiddenCount > 0 ? [grants] : []),
-    ...(isLeaderless ? [leaderless] : notReportedNotes(notReported)),
+    `Not reported: ${counted(missingPartitions, "partition")} without a primary or a majority.`,
   ];
 }
 
@@ -170,7 +175,7 @@ function reasonText({ message = "", target, operation }: RefusedSendView): strin
 }
 
 /** Strips a leading `label: ` from a message, because the row already shows the key and handler. */
-function withoutLabel(message: string, label: string): string {
+export function withoutLabel(message: string, label: string): string {
   return message.startsWith(`${label}: `) ? message.slice(label.length + 2) : message;
 }
 

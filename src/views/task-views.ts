@@ -1,12 +1,15 @@
 /** The types of the views of tasks. Times are milliseconds since the epoch. */
 
 /**
- * What a task is doing, the most urgent first. A `stuck` task lacks code, and a `waiting` one
- * sleeps or waits for a notification. A task between two attempts of a step counts as `running`.
+ * What a task is doing, the most urgent first. A `stuck` task lacks code or needs a handler that
+ * keeps failing. A `waiting` one sleeps or waits for a notification. Between two attempts of a step,
+ * a task counts as `running`.
  */
 export const taskStatuses = ["failed", "stuck", "running", "waiting"] as const;
 export type TaskStatus = (typeof taskStatuses)[number];
-export type TaskCounts = Readonly<Record<TaskStatus, number>>;
+
+/** What an operator can do with a failed task. */
+export type TaskAction = "retry" | "discard";
 
 /** The maximum page size (`limit`) when listing tasks. */
 export const tasksPageMax = 500;
@@ -17,6 +20,8 @@ export interface TasksView {
   readonly count: number;
   /** The number of tasks omitted because the requester may not list their keys. */
   readonly hiddenCount: number;
+  /** The number of failed tasks that the matching keys have recently dropped for lack of room. */
+  readonly droppedCount: number;
   readonly kinds: readonly TaskKindView[];
   /** The commonest errors of the matching tasks, the most frequent first. */
   readonly errors: readonly CommonErrorView[];
@@ -30,7 +35,7 @@ export interface TasksView {
 }
 
 /** The number of tasks with one function and name, by status. */
-export interface TaskKindView extends TaskCounts {
+export interface TaskKindView extends Readonly<Record<TaskStatus, number>> {
   readonly function: string;
   readonly name: string;
 }
@@ -65,7 +70,7 @@ export interface ListedTaskView {
   readonly failedAt?: number | undefined;
   /** Why the task failed or is stuck, or else the error of its step's last attempt. */
   readonly error?: TaskErrorView | undefined;
-  /** Whether the task recorded something after its failure, so that a retry must be forced. */
+  /** Whether a retry could do harm, so that it must be forced. */
   readonly needsForce?: boolean | undefined;
 }
 
@@ -75,6 +80,11 @@ export interface TaskDetailView extends ListedTaskView {
   readonly input?: string | undefined;
   /** The handler that runs when the task ends, or "" for none. */
   readonly onEnd: string;
+  readonly retryCount: number;
+  /** Why a retry must be forced. */
+  readonly warning?: string | undefined;
+  /** The cluster's time when the task was read. */
+  readonly now: number;
   readonly stepCount: number;
   /** The task's latest steps, calls and waits, oldest first. */
   readonly steps: readonly StepView[];
@@ -83,6 +93,7 @@ export interface TaskDetailView extends ListedTaskView {
 /** A step, call or wait. It has no times if it was recorded before format 10. */
 export interface StepView {
   readonly name: string;
+  readonly kind?: "step" | "sleep" | "wait" | "call" | undefined;
   readonly state: "running" | "retrying" | "sleeping" | "waiting" | "done" | "failed";
   readonly startedAt?: number | undefined;
   readonly endedAt?: number | undefined;
@@ -91,7 +102,10 @@ export interface StepView {
   readonly until?: number | undefined;
   /** The result for display, like the task's input. */
   readonly result?: string | undefined;
+  /** The error of the last failed attempt, even if a later one succeeded. */
   readonly error?: TaskErrorView | undefined;
+  /** What a failed step threw, and its causes, outermost first. Only operators see them. */
+  readonly causes?: readonly string[];
 }
 
 /** One step of retrying or discarding all failed tasks that match a filter. */

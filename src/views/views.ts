@@ -56,6 +56,8 @@ export interface Overview extends Percentiles {
   readonly stuckTaskCount?: number;
   /** The counts of tasks by kind, absent if there are none. Failed ones do not affect `healthy`. */
   readonly tasks?: readonly TaskKindView[];
+  /** The nodes whose tasks are missing from the counts. Absent if there are none. */
+  readonly tasksNotReported?: readonly string[];
   readonly callsPerS: number;
   readonly failuresPerS: number;
   /** The number of commits that too few copies have acknowledged so far. */
@@ -286,6 +288,8 @@ export interface FailuresView {
   readonly handlers: readonly HandlerView[];
   /** The counts of tasks by kind. Absent if there are none. */
   readonly tasks?: readonly TaskKindView[];
+  /** The nodes whose tasks are missing from the counts. Absent if there are none. */
+  readonly tasksNotReported?: readonly string[];
   /** Nodes that did not answer, or run a version without this report. */
   readonly notReported: readonly string[];
 }

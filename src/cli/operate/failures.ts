@@ -6,10 +6,12 @@ import {
   latestFailures,
   notReportedNotes,
 } from "../../views/failure-rows.ts";
+import { taskRemarks, uncountedNotes } from "../../views/task-rows.ts";
 import { givenNode } from "../given-node.ts";
 import { tablesOf } from "../table.ts";
 import { timeText } from "../time-text.ts";
 import type { RunVerb } from "../verb.ts";
+import { warnOf } from "./advice-text.ts";
 import { unlessOlder } from "./older-node.ts";
 import { Operator } from "./operator.ts";
 
@@ -21,6 +23,8 @@ export const run: RunVerb = async (invocation, terminal) => {
   for (const note of [...hiddenNotes(latest), ...notReportedNotes(view.notReported)]) {
     terminal.comment(note);
   }
+  warnOf(taskRemarks(view.tasks, ["failed", "stuck"]), invocation, terminal);
+  for (const note of uncountedNotes(view.tasksNotReported)) terminal.comment(note);
   const worst = invocation.words.length === 0 ? view.handlers[0] : undefined;
   const next = worst === undefined ? ["refused"] : ["failures", worst.function];
   terminal.next([...next, ...givenNode(invocation)]);

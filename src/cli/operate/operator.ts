@@ -68,7 +68,12 @@ export class Operator {
 
   /** Fetches a view of the whole cluster, which the node gathers from its peers. */
   view<N extends keyof Views>(name: N, ...words: readonly string[]): Promise<Views[N]> {
-    return this.#ask([name, ...words].map(encodeURIComponent).join("/"), workTimeoutMs);
+    return this.gather([name, ...words].map(encodeURIComponent).join("/"));
+  }
+
+  /** Like `get`, but leaves the node time to wait for peers that do not answer. */
+  gather<T>(page: string): Promise<T> {
+    return this.#ask(page, workTimeoutMs);
   }
 
   status(timeoutMs = answerTimeoutMs): Promise<NodeStatus> {

@@ -2,6 +2,7 @@
  * `latticework status`: lists the nodes and any problems. Exits with code 5 if there are problems.
  */
 import { briefNodeRows, connectorRow, releaseRow } from "../../views/rows.ts";
+import { taskRemarks, uncountedNotes } from "../../views/task-rows.ts";
 import type { Overview, Remark } from "../../views/views.ts";
 import { counted, undefinedFunctionText } from "../../views/wording.ts";
 import { exitCodes } from "../exit-codes.ts";
@@ -9,7 +10,7 @@ import { givenNode } from "../given-node.ts";
 import { tablesOf } from "../table.ts";
 import { timeText } from "../time-text.ts";
 import type { RunVerb } from "../verb.ts";
-import { adviceText } from "./advice-text.ts";
+import { warnOf } from "./advice-text.ts";
 import { Operator } from "./operator.ts";
 
 const releasesShown = 10;
@@ -23,18 +24,12 @@ export const run: RunVerb = async (invocation, terminal) => {
   const view = await (await Operator.reach(invocation)).view("overview");
   const notes = view.undefinedFunctions.map((each) => `● ${undefinedFunctionText(each)}`);
   terminal.result(view, () => [tablesText(view), ...notes].join("\n"));
-  for (const trouble of view.troubles) {
-    terminal.comment(
-      `${terminal.paint("yellow", "●")} ${trouble.what}\n  ${adviceText(trouble, invocation)}`,
-    );
-  }
+  warnOf(view.troubles, invocation, terminal);
   if (view.healthy) terminal.comment(`${terminal.paint("green", "●")} ${view.summary}`);
   const upgrade = view.format === undefined ? olderNode : view.upgrade;
-  if (upgrade !== undefined) {
-    terminal.comment(
-      `${terminal.paint("yellow", "●")} ${upgrade.what}\n  ${adviceText(upgrade, invocation)}`,
-    );
-  }
+  if (upgrade !== undefined) warnOf([upgrade], invocation, terminal);
+  warnOf(taskRemarks(view.tasks), invocation, terminal);
+  for (const note of uncountedNotes(view.tasksNotReported)) terminal.comment(note);
   // Older nodes do not report this count.
   const hasRefused = view.refusedSendCount > 0;
   if (hasRefused) {

@@ -34,10 +34,6 @@ export class FailedTaskKeys {
     });
   }
 
-  names(): Iterable<EntityName> {
-    return this.#jobs.keys();
-  }
-
   entityChanged(partition: PartitionId, entity: Entity): void {
     const { name, hasFailedTasks } = entity;
     if (!hasFailedTasks && this.#jobs.size === 0) return;

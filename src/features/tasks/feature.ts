@@ -18,6 +18,7 @@ import { Runs } from "./runs.ts";
 import { StoredTask } from "./stored-task.ts";
 import { TaskDriver } from "./task-driver.ts";
 import { outputMember, readOutput } from "./task-output.ts";
+import { TaskIndex } from "./task-index.ts";
 import { TaskTroubles } from "./task-troubles.ts";
 import { taskRecordsOperation, taskRecordsTurn, TaskTurns, triggerOf } from "./task-turns.ts";
 
@@ -33,10 +34,12 @@ export const tasksFeature = (runtime: Runtime) => {
   const runs = new Runs(runtime);
   const troubles = new TaskTroubles(runtime);
   const driver = new TaskDriver(runtime, turns, runs, troubles);
+  const index = new TaskIndex(runtime, driver);
   const events = runtime.use(eventsFeature);
   events.addKeepRule(keepOutput);
   events.setOutputReader((turn, options) => readOutput(runtime, turn, options));
   return {
+    index,
     context: { ...taskMembers(runtime), taskOutput: outputMember(runtime) },
     operations: {
       [cancelTaskOperation]: intervention(cancellation(runtime, { skipsOnEnd: false })),
@@ -57,12 +60,14 @@ export const tasksFeature = (runtime: Runtime) => {
       if (cause === "fork") return;
       driver.entityChanged(partition, entity);
       failedKeys.entityChanged(partition, entity);
+      index.entityChanged(partition, entity);
       runs.entityChanged(entity.name);
     },
     onPartition: (partition, leads) => {
       if (leads) return;
       driver.partitionEnded(partition);
       failedKeys.partitionEnded(partition);
+      index.partitionEnded(partition);
       runs.partitionEnded(partition);
     },
     onNode: ({ type }) => {
@@ -74,8 +79,8 @@ export const tasksFeature = (runtime: Runtime) => {
     },
     pendingWork: (goal) => pendingTasks(goal, driver, runs),
     status: () => troubles.status(),
-    metrics: () => troubles.metrics(),
-  } satisfies Hooks;
+    metrics: () => [...troubles.metrics(), ...index.metrics()],
+  } satisfies Hooks & { index: TaskIndex };
 };
 
 function pendingTasks(goal: Goal, driver: TaskDriver, runs: Runs): string | undefined {

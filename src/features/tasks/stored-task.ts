@@ -252,7 +252,7 @@ export function viewsOf(taskRecords: TaskRecords): TaskView[] {
 
 const openStates: readonly string[] = ["running", "retrying", "waiting", "sleeping"];
 
-function viewOf(task: StoredTask): TaskView {
+export function viewOf(task: StoredTask): TaskView {
   const { obstacle } = task;
   if (obstacle === undefined) return progressOf(task);
   const { id, name, at: startedAt } = task.start;

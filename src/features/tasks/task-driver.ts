@@ -152,6 +152,14 @@ export class TaskDriver {
     for (const name of this.#byPartition.take(partition)) this.#forget(this.#led.get(name)!);
   }
 
+  /** Returns the error that keeps a task from going on, if it is stuck. */
+  whyStuck(entity: EntityName, task: StoredTask): TaskError | undefined {
+    const led = this.#led.get(entity);
+    const lacks = led && this.#missingCode(led, task);
+    if (lacks !== undefined) return missingCodeError(lacks);
+    return stuckReason(task) === undefined ? undefined : task.obstacle?.error;
+  }
+
   /** Lets the tasks that have called a missing handler try again. */
   codeReplaced(): void {
     for (const led of this.#missingCalls.keys()) this.#lookSoon(led);

@@ -15,6 +15,10 @@
  *   POST /admin/release/cart/alice    ends the quarantine of a key; also `/cart`
  *   POST /admin/cancel/chat/alice?task=ID    cancels a task; with `&force=true`, without `onEnd`
  *   POST /admin/cancel/chat/alice?timer=ID   cancels a timer
+ *   GET  /admin/tasks?status=failed   one page of the tasks; also `/chat`, `/chat/alice`
+ *   GET  /admin/task/chat/alice?id=ID        one task with its steps
+ *   POST /admin/retry-tasks/chat/alice?id=ID retries a failed task; also `discard-tasks`
+ *   POST /admin/retry-tasks?all=true  all that match the filters of the list, with progress
  *   POST /admin/drain                 begins to hand over, then stops
  *   POST /admin/drain/NODE            tells another node to drain
  *   POST /admin/forget/NODE           the process known as this node will not return
@@ -36,6 +40,7 @@ import type { NodeStats } from "../../node/stats.ts";
 import { finishUpgrade } from "../../runtime/cluster/finish-upgrade.ts";
 import { intervene } from "../../runtime/calls/interventions.ts";
 import type { HttpAnswer } from "../../transport/http.ts";
+import type { TaskAction } from "../../views/task-views.ts";
 import type { AdmittedRequest } from "../authorization.ts";
 import { streamHeaders } from "../event-stream.ts";
 import { checkMethod } from "../router.ts";
@@ -49,6 +54,8 @@ import { quarantineOf } from "../views/quarantine.ts";
 import { refusedOf } from "../views/refused.ts";
 import { ringOf } from "../views/ring.ts";
 import { survey } from "../views/survey.ts";
+import { taskQueryOf } from "../views/task-query.ts";
+import { taskOf, tasksOf } from "../views/tasks.ts";
 import { timelineOf } from "../views/timeline.ts";
 import { topOf } from "../views/top.ts";
 import { usageOf } from "../views/usage.ts";
@@ -57,6 +64,7 @@ import { deploy, rollBack } from "./deploy-route.ts";
 import { discardPendingTo } from "./discard-pending.ts";
 import { eventLines } from "./event-lines.ts";
 import { resolveAll } from "./resolve-all.ts";
+import { resolveTask, resolveTasks } from "./resolve-tasks.ts";
 import { exportPartition, importLines } from "./transfer-route.ts";
 
 type Answer = HttpAnswer | Promise<HttpAnswer>;
@@ -81,6 +89,8 @@ const questions: Readonly<Record<string, Page>> = {
     const { after, limit } = Object.fromEntries(new URLSearchParams(query));
     return json(await refusedOf(node, principal, { sender: sender.join("/"), after, limit }));
   },
+  tasks: async (node, request) => json(await tasksOf(node, taskQueryOf(node, request))),
+  task: async (node, request) => json(await taskOf(node, request)),
   quarantine: async (node, { principal }) => json(await quarantineOf(node, principal)),
   usage: async (node, { principal }) => json(await usageOf(node, principal)),
   inspect: async (node, request, name) => json(await inspectionOf(node, request, name.join("/"))),
@@ -121,6 +131,8 @@ const orders: Readonly<Record<string, Page>> = {
     await node.discardFailed(sender.join("/"), id);
     return json({ discarded: id });
   },
+  "retry-tasks": (node, request) => answerTasks(node, request, "retry"),
+  "discard-tasks": (node, request) => answerTasks(node, request, "discard"),
   release: async ({ parts }, _, target) =>
     json({
       released: (await parts.feature(quarantineFeature)?.quarantine.release(target.join("/"))) ?? 0,
@@ -169,13 +181,28 @@ function isForAll({ query }: AdmittedRequest): boolean {
   return parameters.get("all") === "true" && !parameters.has("id");
 }
 
-/** Redelivers or discards all refused sends, and streams the progress as server-sent events. */
+/** Redelivers or discards all refused sends. */
 async function answerAll(
   node: LatticeNode,
   { principal, path }: AdmittedRequest,
   action: "redeliver" | "discard",
 ): Promise<HttpAnswer> {
   const steps = await resolveAll(node, principal, { action, sender: path.slice(1).join("/") });
+  return progress(steps);
+}
+
+async function answerTasks(
+  node: LatticeNode,
+  request: AdmittedRequest,
+  action: TaskAction,
+): Promise<HttpAnswer> {
+  if (isForAll(request)) return progress(await resolveTasks(node, request, action));
+  const id = await resolveTask(node, request, action);
+  return json(action === "retry" ? { retried: id } : { discarded: id });
+}
+
+/** Streams the steps of long work as server-sent events. */
+function progress(steps: AsyncIterable<object>): HttpAnswer {
   async function* events(): AsyncGenerator<string> {
     for await (const step of steps) yield `event: progress\ndata: ${JSON.stringify(step)}\n\n`;
   }

@@ -28,12 +28,12 @@ interface Job {
   advancedAt: number;
 }
 
-const jobsMax = 64;
-const problemsMax = 10;
-/** How long to wait when no outbox has room. */
-const pauseMs = 100;
-/** How long an outbox may stay full before its key is given up. */
-const patienceMs = 30_000;
+export const jobsMax = 64;
+export const problemsMax = 10;
+/** How long to wait when a key has no room for more sends or tasks. */
+export const pauseMs = 100;
+/** How long a key may stay full before it is given up. */
+export const patienceMs = 30_000;
 
 /**
  * Returns the steps of the work, which advances only while they are read.

@@ -5,6 +5,7 @@ import type { Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { refusalText } from "../../views/failure-rows.ts";
 import { quarantineRemarks } from "../../views/quarantine-text.ts";
+import { taskRemarks, uncountedNotes } from "../../views/task-rows.ts";
 import type { DoctorView, Finding, RefusedView } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
 import { connectorsOf } from "./connectors.ts";
@@ -12,6 +13,7 @@ import { fullOutboxesOf } from "./full-outboxes.ts";
 import { quarantineOf } from "./quarantine.ts";
 import { lostSendsOf, refusedOf } from "./refused.ts";
 import { membersOf, survey, type Survey } from "./survey.ts";
+import { taskFieldsOf } from "./tasks.ts";
 import { troublesOf } from "./troubles.ts";
 import { upgradeFindingOf } from "./upgrade.ts";
 
@@ -20,7 +22,7 @@ const nodesForSafety = 3;
 
 export async function doctorOf(node: LatticeNode, principal: Principal): Promise<DoctorView> {
   const members = membersOf(node);
-  const [health, setup, refused, lost, full, quarantine, connectors] = await Promise.all([
+  const [health, setup, refused, lost, full, quarantine, connectors, counts] = await Promise.all([
     survey(node, "health"),
     survey(node, "setup"),
     refusedOf(node, principal, { sender: "", limit: "1" }),
@@ -28,6 +30,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     fullOutboxesOf(node, principal),
     quarantineOf(node, principal),
     connectorsOf(node, principal),
+    taskFieldsOf(node),
   ]);
   const troubles = troublesOf(members, health).map((trouble) => ({ isGood: false, ...trouble }));
   const well = { isGood: true, what: "all nodes answer, and every key has its copies" };
@@ -38,7 +41,11 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     ...setupFindingsOf(setup),
     upgradeFindingOf(node.parts.format.stages, health),
     refusedSends(refused),
-    ...[...lost, ...full].map((remark) => ({ isGood: false, ...remark })),
+    ...[...lost, ...full, ...taskRemarks(counts.tasks)].map((remark) => ({
+      isGood: false,
+      ...remark,
+    })),
+    ...uncountedNotes(counts.tasksNotReported).map((what) => ({ isGood: true, what })),
   ];
   return {
     healthy: findings.every(({ isGood }) => isGood),

@@ -7,6 +7,7 @@ import { Visibility } from "../../node/reports/visibility.ts";
 import { sum } from "../../views/sum.ts";
 import type { FailuresView, FailureView, HandlerView } from "../../views/views.ts";
 import { notReported, survey } from "./survey.ts";
+import { taskFieldsOf } from "./tasks.ts";
 
 interface Reported extends FailingHandler {
   readonly node: string;
@@ -24,7 +25,10 @@ export async function failuresOf(
 ): Promise<FailuresView> {
   if (functionName !== "") node.registry.find(functionName);
   const latestCount = functionName === "" ? 1 : failuresKept;
-  const reports = await survey(node, "failures", [functionName, String(latestCount)]);
+  const [reports, tasks] = await Promise.all([
+    survey(node, "failures", [functionName, String(latestCount)]),
+    taskFieldsOf(node, functionName),
+  ]);
   const byHandler = new Map<string, Reported[]>();
   for (const [id, handlers] of reports) {
     for (const each of handlers) {
@@ -36,6 +40,7 @@ export async function failuresOf(
   const handlers = [...byHandler.values()].map((all) => handlerOf(all, visibility, latestCount));
   return {
     handlers: handlers.sort((a, b) => b.errors - a.errors || b.refusals - a.refusals),
+    ...tasks,
     notReported: notReported(node, reports),
   };
 }

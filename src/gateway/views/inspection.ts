@@ -1,4 +1,5 @@
 /** Builds the view for `latticework inspect`. */
+import { isGranted } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { reportOf } from "../../node/reports/reports.ts";
 import { Visibility } from "../../node/reports/visibility.ts";
@@ -18,12 +19,9 @@ export async function inspectionOf(
 ): Promise<InspectionView> {
   const [functionName = "", ...rest] = name.split("/");
   const key = rest.join("/");
-  const visibility = new Visibility(request.principal, node.registry);
-  if (!visibility.mayOperate) {
-    demand(request, "watch", functionName, key);
-    node.registry.checkStateForClients(functionName);
-  }
+  demandInspection(node, request, functionName, key);
   const { primary } = node.where(functionName, key);
+  const visibility = new Visibility(request.principal, node.registry);
   const work = await reportOf(node.parts, primary, "pendingWork", [name]);
   if (work === undefined) return { node: primary };
   const seesInputs = visibility.seesState(name);
@@ -34,7 +32,22 @@ export async function inspectionOf(
       timers: work.timers.map((timer) => (seesInputs ? timer : { ...timer, input: undefined })),
       sends: work.sends.map((send) => visibility.send(name, send)),
       refused: work.refused.map((send) => visibility.refusedSend(send)),
-      tasks: (work.tasks ?? []).map((task) => visibility.task(task)),
+      tasks: (work.tasks ?? []).map((task) => ({
+        ...task,
+        lastError: visibility.taskError(task.lastError),
+      })),
     },
   };
+}
+
+/** @throws LatticeError `permission_denied` if the principal may neither watch the key nor operate */
+export function demandInspection(
+  node: LatticeNode,
+  request: AdmittedRequest,
+  functionName: string,
+  key: string,
+): void {
+  if (isGranted(request.principal, "operate")) return;
+  demand(request, "watch", functionName, key);
+  node.registry.checkStateForClients(functionName);
 }

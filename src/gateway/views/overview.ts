@@ -12,21 +12,31 @@ import { percentilesOf } from "./percentiles.ts";
 import { quarantineOf } from "./quarantine.ts";
 import { lostSendsOf } from "./refused.ts";
 import { membersOf, survey, type Survey } from "./survey.ts";
+import { taskFieldsOf } from "./tasks.ts";
 import { troublesOf } from "./troubles.ts";
 import { upgradeFindingOf } from "./upgrade.ts";
 
 export async function overviewOf(node: LatticeNode, principal: Principal): Promise<Overview> {
   const members = membersOf(node);
-  const [health, load, refused, lost, full, quarantine, { connectors, troubles: ofConnectors }] =
-    await Promise.all([
-      survey(node, "health"),
-      survey(node, "load"),
-      survey(node, "refusedCount"),
-      lostSendsOf(node),
-      fullOutboxesOf(node, principal),
-      quarantineOf(node, principal),
-      connectorsOf(node, principal),
-    ]);
+  const [
+    health,
+    load,
+    refused,
+    lost,
+    full,
+    quarantine,
+    tasks,
+    { connectors, troubles: ofConnectors },
+  ] = await Promise.all([
+    survey(node, "health"),
+    survey(node, "load"),
+    survey(node, "refusedCount"),
+    lostSendsOf(node),
+    fullOutboxesOf(node, principal),
+    quarantineOf(node, principal),
+    taskFieldsOf(node),
+    connectorsOf(node, principal),
+  ]);
   const troubles = [
     ...quarantineRemarks(quarantine),
     ...troublesOf(members, health),
@@ -47,6 +57,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     ...(upgrade.advice === undefined ? {} : { upgrade }),
     refusedSendCount: sum([...refused.values()], (count) => count),
     stuckTaskCount: sum([...health.values()], ({ status }) => status.stuckTasks?.count ?? 0),
+    ...tasks,
     callsPerS: sum(functions, ({ callsPerS }) => callsPerS),
     failuresPerS: sum(functions, ({ failuresPerS }) => failuresPerS),
     ...percentilesOf(functions),

@@ -15,9 +15,8 @@ import { Visibility } from "../../node/reports/visibility.ts";
 import { sum } from "../../views/sum.ts";
 import { refusedPageMax, type RefusedView, type Remark } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
+import { limitOf } from "./page-limit.ts";
 import { notReported, survey } from "./survey.ts";
-
-const pageDefault = 50;
 
 interface Wanted {
   /** The sender to filter by: a function, `function/key`, or "" for all. */
@@ -44,7 +43,7 @@ export async function refusedOf(
     const { functionName, key } = splitEntityName(sender);
     throw denial(principal, "list", functionName, key);
   }
-  const limit = limitOf(limitText);
+  const limit = limitOf(limitText, refusedPageMax);
   const query: RefusedQuery = {
     principal,
     sender,
@@ -85,15 +84,6 @@ export async function lostSendsOf(node: LatticeNode): Promise<readonly Remark[]>
       command: ["discard", "--all"],
     },
   ];
-}
-
-function limitOf(text: string | undefined): number {
-  const limit = Number(text ?? pageDefault);
-  if (Number.isInteger(limit) && limit >= 1 && limit <= refusedPageMax) return limit;
-  throw new LatticeError(
-    "invalid_argument",
-    `limit must be an integer from 1 to ${refusedPageMax}; for more, pass next as after`,
-  );
 }
 
 function textOf({ hybridTime, writer, number, sender }: SendPlace): string {

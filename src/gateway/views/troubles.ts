@@ -117,9 +117,11 @@ function troublesOfNode(
  * that have their own dedicated check.
  */
 function otherProblemsOf(status: NodeStatus): readonly Remark[] {
-  return Object.entries(status).flatMap(([name, field]) => {
+  return Object.entries(status).flatMap(([name, field]): Remark[] => {
     const problem = (field as { readonly problem?: unknown } | null)?.problem;
     if (typeof problem !== "string" || explainedFields.has(name)) return [];
-    return [{ what: `on ${status.node}, ${printable(problem)}`, advice: "check its log" }];
+    const what = `on ${status.node}, ${printable(problem)}`;
+    if (name !== "stuckTasks") return [{ what, advice: "check its log" }];
+    return [{ what, advice: "to list them", command: ["tasks", "--status", "stuck"] }];
   });
 }

@@ -2,23 +2,21 @@
  * Reports a key's pending work, as seen by its primary: tasks, timers, expiry and undelivered
  * sends.
  */
-import type { TaskView } from "../../definition/task-view.ts";
 import { waitingCountOf } from "../../features/events/count-events.ts";
 import { tasksOf } from "../../features/tasks/stored-task.ts";
+import { shownError } from "../../features/tasks/task-summary.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
-import { readableText } from "../../platform/readable-fields.ts";
 import { Entity } from "../../state/entity.ts";
 import { failedSendsMax } from "../../state/envelope/failed-sends.ts";
 import { Feed } from "../../state/envelope/feed.ts";
 import { eachFailed } from "../../state/envelope/outbox.ts";
-import type { PendingTaskView, PendingWork, RefusedSendView } from "../../views/views.ts";
+import type { PendingWork, RefusedSendView } from "../../views/views.ts";
 import type { NodeParts } from "../node-parts.ts";
 import { inputText, refusedSendOf, sendOf, showsState } from "./sends.ts";
 
 /** The maximum number of timers, and of sends, that a report lists. The rest are only counted. */
 const listedMax = 100;
-const messageLengthMax = 500;
 
 /**
  * Lists a key's tasks, timers and sends.
@@ -56,22 +54,14 @@ export function pendingWorkOf(parts: NodeParts, name: EntityName): PendingWork {
     sends: outbox.entries.slice(0, listedMax).map((send) => sendOf(send, withInput)),
     refusedCount: outbox.failures.shown.length + outbox.parked.sends.count,
     refused,
-    tasks: tasksOf(entity, parts.clusterNow()).map(reportedTask),
+    tasks: tasksOf(entity, parts.clusterNow()).map((task) => ({
+      ...task,
+      lastError: shownError(task.lastError),
+    })),
   };
 }
 
 function waitingEventsOf({ feedIfAny }: Entity): Pick<PendingWork, "waitingEventCount"> {
   const waitingEventCount = feedIfAny === undefined ? 0 : waitingCountOf(new Feed(feedIfAny));
   return waitingEventCount > 0 ? { waitingEventCount } : {};
-}
-
-/**
- * Redacts and shortens a task's last error, which may quote secrets such as the address of a
- * database.
- */
-function reportedTask(task: TaskView): PendingTaskView {
-  if (task.lastError === undefined) return task;
-  const text = readableText(task.lastError.message);
-  const message = text.length > messageLengthMax ? `${text.slice(0, messageLengthMax)}…` : text;
-  return { ...task, lastError: { code: task.lastError.code, message } };
 }

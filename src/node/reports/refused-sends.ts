@@ -9,6 +9,7 @@ import { eachFailed } from "../../state/envelope/outbox.ts";
 import { compareSends, type TimedSend } from "../../state/envelope/send.ts";
 import type { RefusedSendView } from "../../views/views.ts";
 import type { NodeParts } from "../node-parts.ts";
+import { Oldest } from "./oldest.ts";
 import { refusedSendOf, showsState } from "./sends.ts";
 import { Visibility } from "./visibility.ts";
 
@@ -58,7 +59,7 @@ export function refusedSendsOf(
 ): RefusedReport {
   const { registry, partitions } = parts;
   const visibility = new Visibility(principal, registry);
-  const oldest = new Oldest(limit);
+  const oldest = new Oldest<Found>(limit, (a, b) => comparePlaces(a.place, b.place));
   let count = 0;
   let hiddenCount = 0;
   const isWanted = filterOf(wanted);
@@ -96,40 +97,9 @@ export function failedSendersOf(parts: NodeParts, wanted: string, after: string)
     .slice(0, sendersPageMax);
 }
 
-function filterOf(wanted: string): (sender: EntityName) => boolean {
+/** Returns a test for the keys of a function, for one `function/key`, or with "" for all. */
+export function filterOf(wanted: string): (sender: EntityName) => boolean {
   if (wanted.includes("/")) return (sender) => sender === wanted;
   const beginning = wanted === "" ? "" : `${wanted}/`;
   return (sender) => sender.startsWith(beginning);
-}
-
-/** Keeps the oldest `limit` of the sends that are offered to it. */
-class Oldest {
-  readonly #limit: number;
-  #found: Found[] = [];
-  /**
-   * The cutoff for the page of oldest sends. A send that sorts after it is too new for the page and
-   * is ignored.
-   */
-  #bound: SendPlace | undefined;
-
-  constructor(limit: number) {
-    this.#limit = limit;
-  }
-
-  /**
-   * Adds a send as a candidate for the page of oldest sends. Returns false if it is too new for the
-   * page, in which case the caller can skip all newer sends.
-   */
-  offer(found: Found): boolean {
-    if (this.#bound !== undefined && comparePlaces(found.place, this.#bound) > 0) return false;
-    if (this.#found.push(found) >= 2 * this.#limit) {
-      this.#found = this.take();
-      this.#bound = this.#found.at(-1)?.place;
-    }
-    return true;
-  }
-
-  take(): Found[] {
-    return this.#found.sort((a, b) => comparePlaces(a.place, b.place)).slice(0, this.#limit);
-  }
 }

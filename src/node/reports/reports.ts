@@ -19,6 +19,8 @@ import { DemandGauge } from "./demand-gauge.ts";
 import { LoadGauge } from "./load-gauge.ts";
 import { pendingWorkOf } from "./pending-work.ts";
 import { failedSendersOf, refusedSendsOf, type RefusedQuery } from "./refused-sends.ts";
+import { taskDetailOf, type WantedTask } from "./task-detail.ts";
+import { taskCountsOf, taskPageOf, type TaskQuery } from "./task-list.ts";
 
 /** The methods of the node that reports need in addition to its parts. */
 interface Life {
@@ -129,6 +131,10 @@ function reportersOf(parts: NodeParts, life: Life) {
     failedSenders: ([wanted = "", after = ""]: readonly string[]) =>
       failedSendersOf(parts, wanted, after),
     pendingWork: ([name = ""]: readonly string[]) => pendingWorkOf(parts, name),
+    taskCounts: () => taskCountsOf(parts),
+    tasks: ([query = ""]: readonly string[]) => taskPageOf(parts, JSON.parse(query) as TaskQuery),
+    task: ([wanted = ""]: readonly string[]) =>
+      taskDetailOf(parts, JSON.parse(wanted) as WantedTask),
     demand: async () => ({
       demand: demand.report(),
       isWhole: (await lackingCountOf(parts)) === 0,

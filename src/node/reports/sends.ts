@@ -54,9 +54,9 @@ export function refusedSendOf(
  * Formats a call's encoded input for display: truncated JSON, only its size if it is large, or ""
  * if there is none.
  */
-export function inputText(input: Uint8Array): string {
+export function inputText(input: Uint8Array, lengthMax = inputLengthMax): string {
   if (input.length === 0) return "";
   if (input.length > inputBytesMax) return `(${input.length.toLocaleString("en-US")} bytes)`;
   const json = JSON.stringify(valueToJson(decodeValue(input)));
-  return json.length > inputLengthMax ? `${json.slice(0, inputLengthMax)}…` : json;
+  return json.length > lengthMax ? `${json.slice(0, lengthMax)}…` : json;
 }

@@ -7,7 +7,8 @@
 import type { Registry } from "../../runtime/registry/registry.ts";
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import { isGranted, type Permission, type Principal } from "../../model/principal.ts";
-import type { PendingTaskView, RefusedSendView, SendView } from "../../views/views.ts";
+import type { TaskErrorView } from "../../views/task-views.ts";
+import type { RefusedSendView, SendView } from "../../views/views.ts";
 import { showsState } from "./sends.ts";
 
 export class Visibility {
@@ -62,13 +63,11 @@ export class Visibility {
   }
 
   /**
-   * Removes the message of a task's last error unless the principal has the `operate` permission.
-   * The message comes from an exception, so it may contain sensitive data.
+   * Removes the message of a task's error unless the principal has the `operate` permission. The
+   * message comes from an exception, so it may contain sensitive data.
    */
-  task(task: PendingTaskView): PendingTaskView {
-    const { lastError } = task;
-    if (lastError === undefined || this.mayOperate) return task;
-    return { ...task, lastError: { code: lastError.code } };
+  taskError(error: TaskErrorView | undefined): TaskErrorView | undefined {
+    return error === undefined || this.mayOperate ? error : { code: error.code };
   }
 
   #may(permission: Permission, entity: EntityName): boolean {

@@ -1,0 +1,91 @@
+/** Checks the arguments of `latticework tasks`, and turns them into requests. */
+import { taskStatuses, tasksPageMax, type TaskAction } from "../../views/task-views.ts";
+import type { Views } from "../../views/views.ts";
+import { durationOf } from "../duration.ts";
+import { targetOf } from "../target.ts";
+import type { Terminal } from "../terminal.ts";
+import { UsageError } from "../usage-error.ts";
+import type { Invocation } from "../verb.ts";
+import { unlessOlder } from "./older-node.ts";
+import { Operator } from "./operator.ts";
+
+type Query = Readonly<Record<string, string>>;
+
+export interface TasksCommand {
+  readonly invocation: Invocation;
+  readonly terminal: Terminal;
+  readonly operator: Operator;
+  readonly action: TaskAction | undefined;
+  /** A function, `function/key`, or "" for all. */
+  readonly target: string;
+  readonly query: Query;
+}
+
+/** Checks the arguments, and then finds a node. @throws UsageError */
+export async function tasksCommandOf(
+  invocation: Invocation,
+  terminal: Terminal,
+): Promise<TasksCommand> {
+  const { words, options } = invocation;
+  const [target = ""] = words;
+  // An empty word, such as an unset shell variable, must not mean every task.
+  if ([...words, options["name"], options["id"]].includes(""))
+    throw new UsageError("the target, --name and --id must not be empty");
+  if (options["id"] !== undefined) targetOf(target);
+  const action = actionOf(invocation);
+  const query = queryOf(invocation);
+  checkQuery(query);
+  const operator = await Operator.reach(invocation);
+  return { invocation, terminal, operator, action, target, query };
+}
+
+/** The path below `/admin/` that applies a route to the command's tasks. */
+export function pathOf({ target, query }: TasksCommand, route: string, more: Query = {}): string {
+  const parameters = new URLSearchParams({ ...query, ...more });
+  return `${route}/${encodeURIComponent(target)}?${parameters.toString()}`;
+}
+
+export function readTasks<N extends "task" | "tasks">(
+  command: TasksCommand,
+  view: N,
+  more?: Query,
+): Promise<Views[N]> {
+  const { operator } = command;
+  return unlessOlder(operator, operator.gather<Views[N]>(pathOf(command, view, more)), "tasks");
+}
+
+function actionOf({ options }: Invocation): TaskAction | undefined {
+  const has = (name: string): boolean => options[name] !== undefined;
+  const [action, other] = (["retry", "discard"] as const).filter(has);
+  if (other !== undefined) throw new UsageError("use either --retry or --discard");
+  if (has("force") && action !== "retry") throw new UsageError("--force goes with --retry");
+  if (action === undefined) {
+    if (has("all")) throw new UsageError("--all goes with --retry or --discard");
+    return undefined;
+  }
+  if (has("all") === has("id")) throw new UsageError(`--${action} needs either --id or --all`);
+  if (has("limit") || has("after")) throw new UsageError("--limit and --after are only for lists");
+  if (String(options["status"] ?? "failed") !== "failed")
+    throw new UsageError(`--${action} is only for failed tasks`);
+  return action;
+}
+
+function queryOf({ options }: Invocation): Query {
+  const query: Record<string, string> = {};
+  for (const name of ["id", "name", "status", "limit", "after", "all", "force"]) {
+    if (options[name] !== undefined) query[name] = String(options[name]);
+  }
+  for (const side of ["older", "newer"]) {
+    const age = options[`${side}Than`];
+    if (typeof age === "string") query[`${side}ThanMs`] = String(durationOf(`--${side}-than`, age));
+  }
+  return query;
+}
+
+function checkQuery({ status, limit = "1" }: Query): void {
+  const known: readonly string[] = taskStatuses;
+  if (status?.split(",").every((each) => known.includes(each)) === false)
+    throw new UsageError(`--status takes one or more of ${known.join(", ")}`);
+  if (!/^[1-9]\d*$/.test(limit) || Number(limit) > tasksPageMax)
+    throw new UsageError(`--limit takes a number from 1 to ${tasksPageMax}; for more, use --after`);
+}

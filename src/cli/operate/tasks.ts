@@ -1,0 +1,75 @@
+/** `latticework tasks`: lists the cluster's tasks, shows one, or retries or discards failed ones. */
+import { hidden, hiddenNotes } from "../../views/failure-rows.ts";
+import {
+  commonErrorRow,
+  kindRow,
+  listedTaskRow,
+  stepRow,
+  tasksNotes,
+} from "../../views/task-rows.ts";
+import type { TaskDetailView } from "../../views/task-views.ts";
+import { counted, printable } from "../../views/wording.ts";
+import { exitCodes, type ExitCode } from "../exit-codes.ts";
+import { givenNode } from "../given-node.ts";
+import { tablesOf } from "../table.ts";
+import { timeText } from "../time-text.ts";
+import type { RunVerb } from "../verb.ts";
+import { resolveTasks } from "./resolve-tasks.ts";
+import { readTasks, tasksCommandOf, type TasksCommand } from "./tasks-command.ts";
+
+export const run: RunVerb = async (invocation, terminal) => {
+  const command = await tasksCommandOf(invocation, terminal);
+  if (command.action !== undefined) return resolveTasks(command, command.action);
+  return command.query["id"] === undefined ? list(command) : show(command);
+};
+
+async function list(command: TasksCommand): Promise<ExitCode> {
+  const { terminal } = command;
+  const view = await readTasks(command, "tasks");
+  const errors = view.errors.map(commonErrorRow);
+  const rows = view.tasks.map((task) => listedTaskRow(task, timeText));
+  terminal.result(view, () => tablesOf(view.kinds.map(kindRow), errors, rows) || "No tasks");
+  if (view.next !== undefined) {
+    const shown = `${rows.length} of ${counted(view.count, "task")} shown.`;
+    terminal.comment(`${shown} For the next page, add --after ${view.next}`);
+  }
+  for (const note of [...hiddenNotes([...errors, ...rows]), ...tasksNotes(view)])
+    terminal.comment(note);
+  const [first] = view.tasks;
+  if (first) suggest(command, [`${first.function}/${first.key}`, "--id", first.token]);
+  const isWhole = view.notReported.length === 0 && view.missingPartitions === 0;
+  return isWhole ? exitCodes.ok : exitCodes.unreachable;
+}
+
+async function show(command: TasksCommand): Promise<ExitCode> {
+  const { terminal, target } = command;
+  const task = await readTasks(command, "task");
+  const facts = factsOf(task);
+  const lines = Object.entries(facts)
+    .filter(([, value]) => value !== "")
+    .map(([name, value]) => `  ${name.padEnd(9)}${value}`);
+  const steps = task.steps.map((step) => stepRow(step, timeText));
+  terminal.result(task, () => [...lines, "", tablesOf(steps) || "No steps"].join("\n"));
+  if (steps.length < task.stepCount)
+    terminal.comment(`The last ${steps.length} of ${counted(task.stepCount, "step")} shown.`);
+  for (const note of hiddenNotes([facts, ...steps])) terminal.comment(note);
+  if (task.status === "failed") suggest(command, [target, "--id", task.token, "--retry"]);
+  return exitCodes.ok;
+}
+
+function factsOf(task: TaskDetailView) {
+  const failedStep = task.steps.find(({ name }) => name === task.step);
+  return {
+    ...listedTaskRow(task, timeText),
+    failed: task.failedAt === undefined ? "" : timeText(task.failedAt),
+    cause: printable(failedStep?.causes?.join("; caused by ") ?? ""),
+    warning: printable(task.warning ?? ""),
+    retries: task.retryCount || "",
+    onEnd: printable(task.onEnd),
+    input: printable(task.input ?? hidden),
+  };
+}
+
+function suggest({ terminal, invocation }: TasksCommand, words: readonly string[]): void {
+  terminal.next(["tasks", ...words.map(printable), ...givenNode(invocation)]);
+}

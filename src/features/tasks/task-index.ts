@@ -1,0 +1,198 @@
+/**
+ * Keeps a summary of each task that this node leads, by kind and status, so that counting and
+ * listing tasks reads no idle entity. A summary visits all of a task's steps, so changed entities
+ * are summarised in the background or before a read, rather than at every commit.
+ */
+import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { FeatureMetric } from "../../runtime/hooks.ts";
+import type { Entity } from "../../state/entity.ts";
+import { LedEntities } from "../timers/led-entities.ts";
+import { failedTasksOf } from "./failed-tasks.ts";
+import { StoredTask, taskRecordsOf } from "./stored-task.ts";
+import type { TaskDriver } from "./task-driver.ts";
+import { failedSummaryOf, summaryOf, type TaskSummary } from "./task-summary.ts";
+
+/** How long changes accumulate before they are summarised in the background. */
+const refreshMs = 1_000;
+/** After running for this long, a scan pauses so that the node can serve calls. */
+const sliceMs = 4;
+
+/** The tasks that share a function, a name and a status. */
+export interface TaskGroup extends Pick<TaskSummary, "name" | "status"> {
+  readonly functionName: string;
+  readonly byEntity: Map<EntityName, readonly TaskSummary[]>;
+  count: number;
+}
+
+export class TaskIndex {
+  /** How many failed tasks each entity has dropped for lack of room, if any. */
+  readonly dropped = new Map<EntityName, number>();
+  readonly #runtime: Runtime;
+  readonly #driver: TaskDriver;
+  readonly #led = new LedEntities();
+  readonly #groups = new Map<string, TaskGroup>();
+  /** The entities whose summaries are out of date. */
+  readonly #changed = new Set<EntityName>();
+  #refreshing = Promise.resolve();
+  #isScheduled = false;
+
+  constructor(runtime: Runtime, driver: TaskDriver) {
+    this.#runtime = runtime;
+    this.#driver = driver;
+  }
+
+  /** The groups as of the last refresh. None is empty. */
+  get groups(): TaskGroup[] {
+    return [...this.#groups.values()];
+  }
+
+  entityChanged(partition: PartitionId, { name, hasTasks, hasFailedTasks }: Entity): void {
+    if (hasTasks || hasFailedTasks) {
+      this.#led.add(partition, name);
+      this.#changed.add(name);
+      this.#refreshLater();
+    } else if (this.#led.has(partition, name)) {
+      this.#led.delete(partition, name);
+      this.#remove(name);
+    }
+  }
+
+  partitionEnded(partition: PartitionId): void {
+    for (const name of this.#led.take(partition)) this.#remove(name);
+  }
+
+  /** Summarises an unfinished task as it is now. */
+  summarise(entity: EntityName, task: StoredTask): TaskSummary {
+    return summaryOf(entity, task, this.#driver.whyStuck(entity, task));
+  }
+
+  /** Summarises the entities that have changed until now. Refreshes run one after another. */
+  refresh(): Promise<void> {
+    this.#refreshing = this.#refreshing.then(() => this.#inSlices(this.#updateChanged()));
+    return this.#refreshing;
+  }
+
+  /** Visits the tasks of the wanted groups as they were at one moment, without blocking the node. */
+  async scan(
+    isWanted: (group: TaskGroup) => boolean,
+    visit: (task: TaskSummary) => void,
+  ): Promise<void> {
+    await this.refresh();
+    const groups = this.groups.filter(isWanted).map(({ byEntity }) => [...byEntity.values()]);
+    function* visits(): Generator<undefined> {
+      for (const lists of groups) {
+        for (const tasks of lists) {
+          for (const task of tasks) {
+            visit(task);
+            yield;
+          }
+        }
+      }
+    }
+    await this.#inSlices(visits());
+  }
+
+  metrics(): FeatureMetric[] {
+    const countOf = (status: TaskGroup["status"]): number =>
+      this.groups.reduce((sum, group) => (group.status === status ? sum + group.count : sum), 0);
+    return [
+      { name: "tasks_running", help: "Tasks that run or retry a step.", value: countOf("running") },
+      { name: "tasks_waiting", help: "Tasks that sleep or wait.", value: countOf("waiting") },
+      {
+        name: "failed_tasks",
+        help: "Failed tasks that are kept for a retry. See latticework tasks --status failed.",
+        value: countOf("failed"),
+      },
+      {
+        name: "failed_tasks_dropped",
+        help: "Failed tasks that were recently dropped for lack of room.",
+        value: [...this.dropped.values()].reduce((sum, count) => sum + count, 0),
+      },
+    ];
+  }
+
+  #refreshLater(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#runtime.scheduler.after(refreshMs, () => {
+      void this.refresh().then(() => {
+        this.#isScheduled = false;
+        if (this.#changed.size > 0) this.#refreshLater();
+      });
+    });
+  }
+
+  *#updateChanged(): Generator<undefined> {
+    for (const name of [...this.#changed]) {
+      this.#changed.delete(name);
+      yield* this.#update(name);
+      yield;
+    }
+  }
+
+  /** Replaces an entity's summaries. It yields after each task, since one key may have thousands. */
+  *#update(name: EntityName): Generator<undefined> {
+    const { partitions, clusterNow } = this.#runtime;
+    const partition = partitions.partitionOf(name);
+    if (!this.#led.has(partition, name)) return;
+    const entity = partitions.replica(partition)?.committedEntity(name);
+    const { functionName } = splitEntityName(name);
+    const found = new Map<string, TaskSummary[]>();
+    const add = (task: TaskSummary): void => {
+      const id = `${task.status} ${functionName} ${task.name}`;
+      if (found.has(id)) found.get(id)!.push(task);
+      else found.set(id, [task]);
+    };
+    for (const task of StoredTask.all(taskRecordsOf(entity, clusterNow())))
+      add(this.summarise(name, task));
+    const failed = failedTasksOf(entity, clusterNow());
+    for (const task of failed.all()) {
+      add(failedSummaryOf(name, failed, task));
+      yield;
+    }
+    if (!this.#led.has(partition, name)) return;
+    this.#remove(name);
+    if (failed.droppedCount > 0) this.dropped.set(name, failed.droppedCount);
+    for (const [id, tasks] of found) this.#add(id, functionName, tasks);
+  }
+
+  #add(id: string, functionName: string, tasks: readonly TaskSummary[]): void {
+    const { entity, name, status } = tasks[0]!;
+    const group: TaskGroup = this.#groups.get(id) ?? {
+      functionName,
+      name,
+      status,
+      byEntity: new Map(),
+      count: 0,
+    };
+    this.#groups.set(id, group);
+    group.byEntity.set(entity, tasks);
+    group.count += tasks.length;
+  }
+
+  #remove(name: EntityName): void {
+    this.dropped.delete(name);
+    for (const [id, group] of this.#groups) {
+      group.count -= group.byEntity.get(name)?.length ?? 0;
+      group.byEntity.delete(name);
+      if (group.count === 0) this.#groups.delete(id);
+    }
+  }
+
+  /** Runs work to its end, and pauses where it yields once a slice of time is used up. */
+  #inSlices(work: Iterator<undefined>): Promise<void> {
+    const { scheduler, platform, defects } = this.#runtime;
+    return new Promise((resolve) => {
+      const slice = (): void => {
+        const pauseAt = platform.clock.now() + sliceMs;
+        defects.run(() => {
+          while (platform.clock.now() < pauseAt && work.next().done !== true);
+        });
+        if (platform.clock.now() < pauseAt) resolve();
+        else scheduler.after(0, slice);
+      };
+      slice();
+    });
+  }
+}
