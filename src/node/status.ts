@@ -59,7 +59,12 @@ export interface NodeStatus {
   /** Present for an hour after this node has dropped events that a follower had not received. */
   readonly followers?: { readonly problem: string };
   /** Present while tasks of the entities that this node leads need code that it lacks. */
-  readonly stuckTasks?: { readonly count: number; readonly problem: string };
+  readonly stuckTasks?: {
+    readonly count: number;
+    /** How many of them wait for missing code. */
+    readonly withoutCode: number;
+    readonly problem: string;
+  };
   /** The number of commits that were made without a majority and wait to be merged. */
   readonly forkedCommits: number;
   /** The number of calls waiting in the outboxes of the entities whose primary is this node. */

@@ -64,7 +64,7 @@ export class TaskTroubles {
       ...waitingFor(lacking, `missing code (${named}): deploy it`),
       ...waitingFor(count - lacking, `a handler that keeps failing (${error}): fix it`),
     ].join("; ");
-    return { stuckTasks: { count, problem } };
+    return { stuckTasks: { count, withoutCode: lacking, problem } };
   }
 
   metrics(): FeatureMetric[] {

@@ -40,12 +40,12 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     ...connectors.troubles.map((remark) => ({ isGood: false, ...remark })),
     ...setupFindingsOf(setup),
     upgradeFindingOf(node.parts.format.stages, health),
+    ...uncountedNotes(counts.tasksNotReported).map((what) => ({ isGood: true, what })),
     refusedSends(refused),
     ...[...lost, ...full, ...taskRemarks(counts.tasks)].map((remark) => ({
       isGood: false,
       ...remark,
     })),
-    ...uncountedNotes(counts.tasksNotReported).map((what) => ({ isGood: true, what })),
   ];
   return {
     healthy: findings.every(({ isGood }) => isGood),

@@ -56,7 +56,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     format: format.current,
     ...(upgrade.advice === undefined ? {} : { upgrade }),
     refusedSendCount: sum([...refused.values()], (count) => count),
-    stuckTaskCount: sum([...health.values()], ({ status }) => status.stuckTasks?.count ?? 0),
+    stuckTaskCount: sum([...health.values()], ({ status }) => status.stuckTasks?.withoutCode ?? 0),
     ...tasks,
     callsPerS: sum(functions, ({ callsPerS }) => callsPerS),
     failuresPerS: sum(functions, ({ failuresPerS }) => failuresPerS),
