@@ -58,7 +58,7 @@ export interface NodeStatus {
   readonly usage?: UsageStatus;
   /** Present for an hour after this node has dropped events that a follower had not received. */
   readonly followers?: { readonly problem: string };
-  /** Present while tasks of the entities that this node leads need code that it lacks. */
+  /** Present while tasks of the entities that this node leads are stuck. */
   readonly stuckTasks?: {
     readonly count: number;
     /** How many of them wait for missing code. */

@@ -59,10 +59,10 @@ export class TaskTroubles {
     const lacking = [...this.#stuckCounts.values()].reduce((sum, each) => sum + each, 0);
     const all = [...this.#stuckCounts.keys()];
     const named = all.slice(0, namedMax).join(", ") + (all.length > namedMax ? ", …" : "");
-    const [[error = ""] = []] = this.#failing.values();
+    // Errors may quote keys and state, which not every reader of the status may see.
     const problem = [
       ...waitingFor(lacking, `missing code (${named}): deploy it`),
-      ...waitingFor(count - lacking, `a handler that keeps failing (${error}): fix it`),
+      ...waitingFor(count - lacking, "a handler that keeps failing: fix it"),
     ].join("; ");
     return { stuckTasks: { count, withoutCode: lacking, problem } };
   }

@@ -45,7 +45,7 @@ describe("a task that cannot go on", () => {
       const { node, job, time, metric } = await started(release(work, { hangs }));
       await time.sleep(10_000);
       assert.equal((await time.settled(job.task()))?.lastError?.code, "deadline_exceeded");
-      assert.match(node.status().stuckTasks?.problem ?? "", new RegExp(`job/j ${hangs}`));
+      assert.match(node.status().stuckTasks?.problem ?? "", /a handler that keeps failing: fix/);
       await time.settled(Promise.resolve(node.reload(release(work))));
       await time.sleep(15_000);
       assert.deepEqual([await time.settled(job.ended()), metric("tasks_stuck")], [true, 0]);
