@@ -1,7 +1,7 @@
 /** Tasks whose handlers hang or are missing, and tasks of keys that expire. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { crdt, defineFunction, type Task } from "../../../src/entry/main.ts";
+import { crdt, defineFunction, type HandlerContext, type Task } from "../../../src/entry/main.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 type Work = (task: Task) => unknown;
@@ -20,7 +20,9 @@ function release(work: Work, { hangs = "", task = "work", ttlMs = 3_600_000, kee
       save: (ctx) => (hangs === "save" ? never() : ctx.state.ended.enable()),
     },
     queries: { task: (ctx) => ctx.tasks()[0], ended: (ctx) => ctx.state.ended.value },
-    ...(keeps && { onExpire: (ctx) => ctx.expireIn(ctx.tasks().length > 0 ? ttlMs : 0) }),
+    ...(keeps && {
+      onExpire: (ctx: HandlerContext<unknown>) => ctx.expireIn(ctx.tasks().length > 0 ? ttlMs : 0),
+    }),
   });
   return { job };
 }
