@@ -64,6 +64,8 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "total size of timer inputs": bytes(timerInputBytesMax),
   "[tasks](tasks.md) that have not ended": count(limits.tasksMax),
   "total size of their inputs and records": bytes(limits.taskRecordsBytesMax),
+  "failed tasks kept": count(limits.failedTasksMax),
+  "total size of failed tasks": bytes(limits.failedTasksBytesMax),
   "sends kept after an error (512 bytes each, plus data)": bytes(parkedBytesMax),
   "refused sends kept": count(failedSendsMax),
   "`afterCommit` callbacks per handler run": count(afterCommitMax),

@@ -7,7 +7,8 @@ import { draftOperation, type TurnOperation } from "../../runtime/operations.ts"
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Draft } from "../../state/draft.ts";
 import { FailedTasks, packRecords, recordsOf, type FailedTask } from "./failed-tasks.ts";
-import { decoded, hasRoom, StoredTask, type Failure } from "./stored-task.ts";
+import { countOutcomes, type RetriedStart, type TracedFailure } from "./failure-trace.ts";
+import { decoded, hasRoom, StoredTask, type Failure, type Outcome } from "./stored-task.ts";
 
 /** The operation that retries a failed task. It takes the token, and returns a `Resolution`. */
 export const retryTaskOperation = "(retry-task)";
@@ -58,8 +59,12 @@ export function retire({ format, clusterNow }: Runtime, draft: Draft, task: Stor
   if (end?.state === "failed" && format.current >= 10 && !draft.isFork) {
     format.require(10, "keeping a failed task");
     const { token, start } = task;
-    const step = end.failure?.steps[0];
-    const warning = end.failure && warningOf(task, end.failure);
+    const failure = failureOf(task);
+    const [step] = failure.steps;
+    const isUntraced = end.failure === undefined && step !== undefined;
+    const warning = isUntraced
+      ? "what followed its failure was not recorded, and may have been an undo"
+      : warningOf(task, failure);
     const failed: FailedTask = {
       token,
       id: start.id,
@@ -82,10 +87,20 @@ export function retire({ format, clusterNow }: Runtime, draft: Draft, task: Stor
   task.remove();
 }
 
+/** Says where a task has failed. A run in format 9 has not recorded that, so its error must tell. */
+function failureOf(task: StoredTask): TracedFailure {
+  const { failure, error } = task.get("end") as Extract<Outcome, { state: "failed" }>;
+  if (failure !== undefined) return failure;
+  const sources = [...task.list("step")].filter(
+    ([, record]) => record.state === "failed" && error.message.includes(record.error.message),
+  );
+  return { steps: sources.map(([name]) => name) };
+}
+
 /** Says why a retry could do harm, if it could. */
 function warningOf(task: StoredTask, { steps, undo }: Failure): string | undefined {
   if (undo !== undefined)
-    return `the step ${undo} began after the failure, and may have undone what a retry relies on`;
+    return `the step ${undo} may have undone earlier steps, which a retry does not repeat`;
   const unsure = steps.find((name) => {
     const record = task.get(`step:${name}`);
     if (record?.state !== "failed") return false;
@@ -123,16 +138,22 @@ export function retry(
   failedTasks.remove(failed);
   failedTasks.supersede(failed.id);
   const task = recordsOf(failed, taskRecords);
-  resetSteps(task);
-  for (const entry of ["end", "cancel", "wake", "superseded"] as const)
+  const { steps, mustReach = null } = failureOf(task);
+  resetSteps(task, new Set(steps));
+  for (const entry of ["end", "cancel", "wake", "obstacle", "superseded"] as const)
     task.set(entry, undefined);
-  task.set("start", { ...task.start, retryCount: failed.retryCount + 1, isForced: force });
+  const start: RetriedStart = {
+    ...task.start,
+    retryCount: failed.retryCount + 1,
+    isForced: force,
+    mustReach,
+    outcomeCount: countOutcomes(task.list("step")),
+  };
+  task.set("start", start);
   return "done";
 }
 
-function resetSteps(task: StoredTask): void {
-  const end = task.get("end");
-  const failed = new Set(end?.state === "failed" ? end.failure?.steps : []);
+function resetSteps(task: StoredTask, failed: ReadonlySet<string>): void {
   for (const [name, record] of task.list("step")) {
     if (failed.has(name) || record.state === "retrying") task.set(`step:${name}`, undefined);
     // An interrupted attempt counts, as after a crash, so that `attempts: 1` still means at most once.

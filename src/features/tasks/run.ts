@@ -76,6 +76,8 @@ export class Run {
    */
   #isUrged = false;
   #isLeaving = false;
+  /** Ends a task that has failed, and waits only for its running steps. */
+  #ending: Job | undefined;
   /** The cluster time since which the run has done nothing but wait, if it is idle. */
   #idleSince: number | undefined;
   #isEvicted = false;
@@ -94,7 +96,7 @@ export class Run {
     return this.#phase !== "running";
   }
 
-  /** Whether the task is moving to another node, so that this run must not begin another step. */
+  /** Whether the task has failed or is moving to another node, so that no step may begin. */
   get isLeaving(): boolean {
     return this.#isLeaving;
   }
@@ -218,6 +220,14 @@ export class Run {
     this.#close({ type: "end", outcome });
   }
 
+  /** Ends the task when its running steps and calls are recorded, or after `graceMs`. */
+  endAfterSteps(outcomeOf: () => Outcome, graceMs: number): void {
+    const { scheduler, clusterNow } = this.#runtime;
+    this.#ending = newJob(() => this.end(outcomeOf()));
+    scheduler.at(clusterNow() + graceMs, this.#ending);
+    this.leave();
+  }
+
   /** Makes the run suspend as soon as it only waits, instead of staying in memory. */
   evict(): void {
     this.#isEvicted = true;
@@ -252,6 +262,7 @@ export class Run {
   }
 
   #abandon(): void {
+    if (this.#ending) this.#runtime.scheduler.cancel(this.#ending);
     this.#endIdling();
     this.#eventTimer?.cancel();
     for (const { job } of this.#waits) this.#runtime.scheduler.cancel(job);
@@ -315,7 +326,8 @@ export class Run {
     const now = this.#runtime.clusterNow();
     let at = Infinity;
     for (const { until } of this.#waits) at = Math.min(at, until);
-    if (this.#isLeaving) this.#suspend(now);
+    if (this.#ending) this.#ending.run();
+    else if (this.#isLeaving) this.#suspend(now);
     else if (at - now >= suspendMsMin) this.#idleUntil(at, now);
   }
 

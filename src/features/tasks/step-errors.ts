@@ -11,6 +11,8 @@ import { decoded, encoded, type Cause } from "./stored-task.ts";
 const causeFields = ["name", "code", "status", "statusCode", "type"];
 /** The longest chain of causes that is recorded. A chain may be circular. */
 const causesMax = 8;
+/** The most errors that are looked at in a tree of causes and `AggregateError`s. */
+const errorsMax = 10_000;
 
 /** Converts an exception to a task error whose message begins with `label`. */
 export function labeledError(label: string, thrown: unknown): TaskError {
@@ -27,6 +29,16 @@ export function causeOf(thrown: unknown, depth = 1): Cause {
     message: describe(thrown),
     ...(inner !== undefined && { cause: causeOf(inner, depth + 1) }),
   };
+}
+
+/** Returns an exception with its causes and the members of `AggregateError`s. */
+export function errorsIn(thrown: unknown): Set<unknown> {
+  const errors = new Set([thrown]);
+  for (const error of errors) {
+    for (const inner of [propertyOf(error, "cause"), propertyOf(error, "errors")].flat())
+      if (errors.size < errorsMax) errors.add(inner);
+  }
+  return errors;
 }
 
 /** Builds the error of a failed step from its record alone, so that a replay gets the same. */

@@ -21,6 +21,7 @@ import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { logThrown, messageOf } from "../../runtime/turns/turn-failures.ts";
 import { encodeEvent } from "../events/context.ts";
 import { callOperation, requestTimeoutMs } from "./messages.ts";
+import { FailureTrace } from "./failure-trace.ts";
 import { OpenSteps } from "./open-steps.ts";
 import { OutcomeOrder } from "./outcome-order.ts";
 import { abandonedNames } from "./renamed-steps.ts";
@@ -57,7 +58,7 @@ export interface Replay {
 }
 
 const awaitCure = "await every step, and use Promise.all(list.map(...)) instead of forEach";
-/** How long the end of a task waits for steps that may be forgotten, or may have lost a race. */
+/** How long the end of a task waits for steps that run beside a failure, or may have lost a race. */
 const graceMs = 5_000;
 const callForms = "write task.call(handler, { input }) or task.call(name, handler, input)";
 
@@ -83,6 +84,8 @@ class Execution {
   readonly #steps = new OpenSteps();
   /** Whether the task is about to end, so that no further step may begin. */
   #isEnding = false;
+  #hasFailed = false;
+  readonly #trace: FailureTrace;
   #hasCheckedRecords = false;
 
   constructor(runtime: Runtime, run: Run, replay: Replay, port: TaskPort) {
@@ -90,6 +93,7 @@ class Execution {
     this.#run = run;
     this.#replay = replay;
     this.#port = port;
+    this.#trace = new FailureTrace(replay.start, replay.records);
     this.#meter = new TaskMeter(runtime, run.name.entity, replay.start.principal);
     this.#order = new OutcomeOrder(runtime, run, replay.records);
     run.onIdle = () => this.#warnOfUnusedRecords();
@@ -105,10 +109,11 @@ class Execution {
         this.#warnOfLateUse(undefined);
         return;
       }
+      if (this.#trace.isBehind) await this.#checkForUndo();
       this.#steps.noteReturn();
       if (this.#steps.count > 0) await this.#finishLeftovers();
       this.#warnOfUnusedRecords();
-      this.#run.end(this.#done(result, undefined));
+      if (!this.#hasFailed) this.#run.end(this.#done(result, undefined));
     } catch (thrown) {
       this.#failWith(this.#errorOf(thrown, undefined), thrown);
     }
@@ -235,6 +240,8 @@ class Execution {
     const begin = async (): Promise<Outcome> => {
       this.#steps.open(name, kind, promise);
       const record = this.#replay.records.get(name);
+      this.#trace.noteAsked(name);
+      if (this.#trace.isBehind && !isOutcome(record)) await this.#checkForUndo();
       const outcome = isOutcome(record) ? record : await perform(record);
       await this.#order.admit(name, outcome);
       return outcome;
@@ -242,6 +249,11 @@ class Execution {
     this.#take(name, begin).then(
       (outcome) => {
         if (this.#run.isOver) return;
+        if (this.#hasFailed) {
+          if (outcome.state === "failed") this.#trace.noteFailed(name, stepError(outcome.error));
+          return;
+        }
+        if (kind === "work" && outcome.state === "done") this.#trace.noteWorkEnded(name);
         // A rejection in code that nobody awaits would end the process.
         if (this.#steps.hasReturned && outcome.state === "failed") {
           if (this.#steps.withhold(name) !== "forgotten") return;
@@ -252,12 +264,22 @@ class Execution {
         this.#meter.timeContinuation(() => {
           if (outcome.state === "done")
             return resolve(withBuffers(decoded(outcome.result), outcome.buffers));
-          reject(stepError(outcome.error, outcome.cause));
+          const error = stepError(outcome.error, outcome.cause);
+          this.#trace.noteFailed(name, error);
+          reject(error);
         });
       },
       (thrown: unknown) => this.#failWith(this.#named(thrown, name), thrown),
     );
     return promise;
+  }
+
+  /** Stops a retry without force that skips a step of the run that failed. */
+  async #checkForUndo(): Promise<void> {
+    const skipped = await this.#run.active(() => this.#trace.findSkipped(this.#runtime.scheduler));
+    if (skipped === undefined) return;
+    const message = `the retry skips the step ${skipped}, which may have been an undo, so it needs force`;
+    throw new LatticeError("failed_precondition", message);
   }
 
   async #take(name: string, begin: () => Promise<Outcome>): Promise<Outcome> {
@@ -369,7 +391,11 @@ class Execution {
     } catch (thrown) {
       this.#meter.count("failures");
       logThrown(this.#log.child({ step: name }), "a step's result cannot be recorded", thrown);
-      return { state: "failed", error: this.#named(thrown, name) };
+      return {
+        state: "failed",
+        error: this.#named(thrown, name),
+        ...(this.#runtime.format.current >= 10 && { hadEffect: true }),
+      };
     }
   }
 
@@ -380,6 +406,7 @@ class Execution {
     rules: StepRules,
   ): Promise<StepRecord> {
     this.#meter.count("failures");
+    this.#trace.noteThrown(name, thrown);
     const error = this.#errorOf(thrown, name);
     if (this.#refusals.has(thrown as object)) return { state: "failed", error };
     const log = this.#log.child({ step: name, attempt });
@@ -472,9 +499,18 @@ class Execution {
   }
 
   #failWith(error: TaskError, thrown: unknown): void {
-    if (this.#run.isOver) return;
-    if (!this.#refusals.has(thrown as object)) logThrown(this.#log, "a task failed", thrown);
-    this.#run.end({ state: "failed", error });
+    if (this.#run.isOver || this.#hasFailed) return;
+    this.#hasFailed = this.#isEnding = true;
+    const isRefusal = this.#refusals.has(thrown as object);
+    if (!isRefusal) logThrown(this.#log, "a task failed", thrown);
+    if (this.#runtime.format.current < 10) return this.#run.end({ state: "failed", error });
+    const original = thrown instanceof LatticeError ? thrown.cause : thrown;
+    const cause = original !== undefined && { cause: causeOf(original) };
+    const failureOf = this.#trace.conclude(thrown, isRefusal);
+    this.#run.endAfterSteps(
+      () => ({ state: "failed", error, ...cause, failure: failureOf() }),
+      graceMs,
+    );
   }
 
   /**

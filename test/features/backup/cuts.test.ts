@@ -68,6 +68,7 @@ const auditor = defineFunction({
 });
 /** Name and idempotency key of each run of a step, in all clusters. */
 const stepRuns: string[] = [];
+let isRepaired = false;
 const order = defineFunction({
   state: {},
   tasks: {
@@ -75,12 +76,14 @@ const order = defineFunction({
       const run = (name: string) =>
         task.step(name, ({ idempotencyKey }) => void stepRuns.push(`${name} ${idempotencyKey}`));
       await run("pay");
+      if (task.key === "broken" && !isRepaired) throw new Error("a bug");
       await task.sleep("pack", 10_000);
       await run("ship");
     },
   },
   handlers: {
     place: (ctx) => ctx.start("fulfil", null, { onEnd: "book" }),
+    retry: (ctx) => ctx.failedTasks().map(({ id }) => ctx.retryTask(id)),
     book: (ctx) => ctx.send(account, "shop").add(1),
   },
 });
@@ -447,4 +450,23 @@ test("a restored task goes on once all keys are there, and repeats only later st
   await restored.restore("fill", lines);
   await restored.sleep(1_000);
   assert.deepEqual([stepRuns, await restored.balances(["shop"])], [[pay, ship, ship], [11]]);
+});
+
+test("a failed task is restored, and can be retried", async () => {
+  stepRuns.length = 0;
+  const orderAt = (bank: Bank) => bank.node().get<typeof order>("order", "broken");
+  const bank = await Bank.start(["a"]);
+  await bank.done(orderAt(bank).place());
+  await bank.sleep(1_000);
+  const lines = await bank.backUp();
+  const restored = await Bank.start(["a"], dayMs);
+  await restored.restore("reserve", lines);
+  await restored.restore("fill", lines);
+  isRepaired = true;
+  assert.deepEqual(await restored.done(orderAt(restored).retry()), [true]);
+  await restored.sleep(11_000);
+  assert.deepEqual(
+    stepRuns.map((run) => run.split(" ")[0]),
+    ["pay", "ship"],
+  );
 });

@@ -181,7 +181,7 @@ for (const [waitMs, runCount] of [
 
 test("a retry does not excuse a name that is repeated inside it or beside it", async () => {
   for (const isInside of [true, false]) {
-    const { seen } = await start((task, pause) => {
+    const { seen, time } = await start((task, pause) => {
       const tool = () => task.step("tool", () => 1);
       const model = task.step(
         "model",
@@ -193,6 +193,7 @@ test("a retry does not excuse a name that is repeated inside it or beside it", a
       );
       return isInside ? model : task.sleep("beside", 50).then(tool);
     });
+    await time.sleep(5_000);
     assert.match(String(seen.ends), /step tool: its name is used twice/);
   }
 });

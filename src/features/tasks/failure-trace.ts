@@ -1,0 +1,134 @@
+/**
+ * Follows a run's steps and their errors, to tell where a task has failed and what it did
+ * afterwards. A replay rebuilds the trace, so only the conclusion is stored.
+ */
+import type { Scheduler } from "../../runtime/scheduler/scheduler.ts";
+import { messageOf } from "../../runtime/turns/turn-failures.ts";
+import { errorsIn } from "./step-errors.ts";
+import { isOutcome, type Failure, type Start, type StepRecord } from "./stored-task.ts";
+
+export interface TracedFailure extends Failure {
+  /** The last step before the task's own code threw. It may be an undo if a retry skips it. */
+  readonly mustReach?: string;
+}
+
+/** The `start` record of a task that was retried. */
+export interface RetriedStart extends Start {
+  /** The step that a retry without force must replay before it does anything new. */
+  readonly mustReach?: string | null;
+  /** How many outcomes the task had when it was retried. With more, it has passed that check. */
+  readonly outcomeCount?: number;
+}
+
+export function countOutcomes(records: ReadonlyMap<string, StepRecord>): number {
+  return [...records.values()].filter(isOutcome).length;
+}
+
+interface FailedStep {
+  readonly name: string;
+  readonly error: Error;
+  /** How many steps, calls and waits the code had asked for when this one failed. */
+  readonly askedCount: number;
+}
+
+export class FailureTrace {
+  readonly #asked: string[] = [];
+  readonly #failed: FailedStep[] = [];
+  /** The index in `#failed` of the step from which each error stems. */
+  readonly #sources = new Map<unknown, number>();
+  /** For a step whose body threw the error of a step inside it, that one's index in `#failed`. */
+  readonly #innerFailures = new Map<string, number>();
+  /** The last step or call whose result the code has received. */
+  #lastWork: string | undefined;
+  #unreached: string | undefined;
+  #skipped: string | undefined;
+
+  constructor(
+    { mustReach, isForced, outcomeCount }: RetriedStart,
+    records: ReadonlyMap<string, StepRecord>,
+  ) {
+    if (isForced === false && countOutcomes(records) === outcomeCount)
+      this.#unreached = mustReach ?? undefined;
+  }
+
+  /** Whether a retried task has yet to replay the last step of the run that failed. */
+  get isBehind(): boolean {
+    return this.#unreached !== undefined;
+  }
+
+  noteAsked(name: string): void {
+    this.#asked.push(name);
+    if (name === this.#unreached) this.#unreached = undefined;
+  }
+
+  noteWorkEnded(name: string): void {
+    this.#lastWork = name;
+  }
+
+  /** Notes what an attempt of a step has thrown. */
+  noteThrown(name: string, thrown: unknown): void {
+    const inner = this.#indexOfPassedOn(thrown);
+    if (inner !== undefined) this.#innerFailures.set(name, inner);
+  }
+
+  noteFailed(name: string, error: Error): void {
+    this.#sources.set(error, this.#innerFailures.get(name) ?? this.#failed.length);
+    if (error.cause !== undefined) this.#sources.set(error.cause, this.#sources.get(error)!);
+    this.#failed.push({ name, error, askedCount: this.#asked.length });
+  }
+
+  /**
+   * Waits until the replay has come to rest, and returns the step that it has skipped, if any.
+   * Nothing shows when a task's own code throws, so this is the only sign of an undo that followed.
+   */
+  async findSkipped(scheduler: Scheduler): Promise<string | undefined> {
+    let askedCount = -1;
+    while (this.isBehind && askedCount < this.#asked.length) {
+      askedCount = this.#asked.length;
+      await new Promise<void>((resolve) => scheduler.afterPoll(resolve));
+    }
+    this.#skipped = this.#unreached;
+    return this.#skipped;
+  }
+
+  /**
+   * Says where a task has failed, given what its code has thrown.
+   * @param isRefusal whether `thrown` came from `task.fail`
+   * @returns a getter, whose result includes the running steps that have failed in the meantime
+   */
+  conclude(thrown: unknown, isRefusal: boolean): () => Failure {
+    const source = this.#indexOfSource(thrown, isRefusal);
+    return () => this.#failureFrom(source);
+  }
+
+  #failureFrom(blamed: number): TracedFailure {
+    if (this.#skipped !== undefined) return { steps: [], undo: this.#skipped };
+    // Without a step to blame, only those failures count after which the task began nothing.
+    const failed =
+      blamed >= 0
+        ? this.#failed.slice(blamed)
+        : this.#failed.filter(({ askedCount }) => askedCount === this.#asked.length);
+    const undo = failed[0] && this.#asked[failed[0].askedCount];
+    const mustReach = this.#unreached ?? (blamed < 0 ? this.#lastWork : undefined);
+    return {
+      steps: [...new Set(failed.map(({ name }) => name))],
+      ...(undo !== undefined && { undo }),
+      ...(mustReach !== undefined && { mustReach }),
+    };
+  }
+
+  /** Finds the failed step whose error the task has passed on, wrapped or quoted; -1 for none. */
+  #indexOfSource(thrown: unknown, isRefusal: boolean): number {
+    const passedOn = this.#indexOfPassedOn(thrown);
+    if (passedOn !== undefined) return passedOn;
+    // `task.fail` takes no cause, so it counts as the answer to the last failure.
+    if (isRefusal) return this.#failed.length - 1;
+    const message = messageOf(thrown);
+    return this.#failed.map(({ error }) => message.includes(error.message)).lastIndexOf(true);
+  }
+
+  #indexOfPassedOn(thrown: unknown): number | undefined {
+    const indexes = [...errorsIn(thrown)].flatMap((error) => this.#sources.get(error) ?? []);
+    return indexes.length > 0 ? Math.min(...indexes) : undefined;
+  }
+}

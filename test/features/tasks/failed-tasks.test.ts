@@ -1,0 +1,46 @@
+/** The bounds on the failed tasks of one entity. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FailedTasks, failedTasksOf } from "../../../src/features/tasks/failed-tasks.ts";
+import { entityName } from "../../../src/model/ids.ts";
+import { limits } from "../../../src/model/limits.ts";
+import { Draft } from "../../../src/state/draft.ts";
+import { Entity } from "../../../src/state/entity.ts";
+import { bytesWithoutFailedTasks } from "../../../src/state/envelope/failed-task-records.ts";
+
+for (const [limit, count, bytes] of [
+  ["number", limits.failedTasksMax + 1, 0],
+  ["size", 100, limits.failedTasksBytesMax / 90],
+] as const) {
+  test(`beyond the limit on their ${limit}, the oldest failed tasks are dropped and counted`, () => {
+    const entity = Entity.create(entityName("order", "o"));
+    function commit(change: (failed: FailedTasks) => void): void {
+      const draft = new Draft({ entity, shape: {}, writer: 1, hybridTime: entity.hybridTime + 1 });
+      change(new FailedTasks(draft.failedTaskRecords));
+      entity.apply(draft.finish()!);
+    }
+    const error = { code: "aborted", message: "lost" } as const;
+    const task = {
+      name: "pay",
+      startedAt: 0,
+      retryCount: 0,
+      error,
+      records: new Uint8Array(bytes),
+    };
+    for (let at = 1; at <= count; at += 1)
+      commit((failed) =>
+        failed.add({ ...task, id: `${at}`, token: `t${at}`, failedAt: at }, false, at),
+      );
+
+    const failed = failedTasksOf(entity, count);
+    assert.ok(failed.droppedCount > 0 && failed.count > count * 0.8);
+    assert.deepEqual(
+      [failed.all().length, failed.droppedCount],
+      [failed.count, count - failed.count],
+    );
+    assert.ok(failed.all().every(({ failedAt }) => failedAt > failed.droppedCount));
+    assert.ok(Math.abs(bytesWithoutFailedTasks(entity.contents)) < 512);
+    commit((kept) => kept.trim(failed.trimAt));
+    assert.ok(entity.isBlank);
+  });
+}
