@@ -12,6 +12,7 @@ import { PlaygroundPage } from "./pages/playground.tsx";
 import { RingPage } from "./pages/ring.tsx";
 import { SearchPage } from "./pages/search.tsx";
 import { StatePage } from "./pages/state.tsx";
+import { TasksPage } from "./pages/tasks.tsx";
 import { TimelinePage } from "./pages/timeline.tsx";
 import { UsagePage } from "./pages/usage.tsx";
 import { usePlace } from "./place.ts";
@@ -24,6 +25,7 @@ const pages = [
   { title: "Nodes", Page: NodesPage },
   { title: "Timeline", Page: TimelinePage },
   { title: "Functions", Page: FunctionsPage },
+  { title: "Tasks", Page: TasksPage },
   { title: "Usage", Page: UsagePage },
   { title: "Failures", Page: FailuresPage },
   { title: "State", Page: StatePage, isForAll: true },
@@ -51,7 +53,7 @@ export function Frame({ visitor }: Pick<PageProps, "visitor">) {
     scrollTo(0, 0);
     // Move the keyboard focus into the new page, as a page load would.
     if (page !== "") heading.current?.focus({ preventScroll: true });
-  }, [current]);
+  }, [current, choices.id]);
   return (
     <>
       <header>

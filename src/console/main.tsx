@@ -5,6 +5,7 @@ import { render } from "preact";
 import "uplot/dist/uPlot.min.css";
 import type { Visitor } from "../views/views.ts";
 import "./console.css";
+import "./tasks.css";
 import { Frame } from "./frame.tsx";
 import { Shown } from "./parts/shown.tsx";
 import { SignIn } from "./sign-in.tsx";

@@ -4,9 +4,15 @@
 import { useLayoutEffect, useState } from "preact/hooks";
 
 export type Choices = Readonly<
-  Partial<Record<"function" | "key" | "prefix" | "after" | "operation" | "node" | OfSearch, string>>
+  Partial<
+    Record<
+      "function" | "key" | "prefix" | "after" | "operation" | "node" | OfSearch | OfTasks,
+      string
+    >
+  >
 >;
 type OfSearch = "where" | "order" | "direction" | "by" | "sum";
+type OfTasks = "name" | "status" | "age" | "id";
 
 export function usePlace(): { readonly page: string; readonly choices: Choices } {
   const [hash, setHash] = useState(location.hash);
@@ -26,8 +32,11 @@ export function linkToKey(name: string): string {
 }
 
 export function linkTo(page: string, choices: Choices = {}): string {
-  const query = String(
-    new URLSearchParams(Object.entries(choices).filter(([, text]) => text !== "")),
-  );
-  return query === "" ? `#${page}` : `#${page}?${query}`;
+  return `#${page}${queryOf(choices)}`;
+}
+
+/** The query of a URL with its question mark, or "". Empty parameters are omitted. */
+export function queryOf(parameters: Readonly<Record<string, string>>): string {
+  const given = Object.entries(parameters).filter(([, text]) => text !== "");
+  return given.length === 0 ? "" : `?${String(new URLSearchParams(given))}`;
 }

@@ -1,5 +1,5 @@
 /** Formats times, table cells and commands for the console's pages. */
-import { asksCluster, quoted } from "../views/wording.ts";
+import { asksCluster, durationText, quoted } from "../views/wording.ts";
 import { base } from "./requests.ts";
 
 /** The node's WebSocket URL, as passed to clients and commands. */
@@ -13,6 +13,13 @@ export function timeText(at: number): string {
   return new Date(at)
     .toLocaleString("sv-SE")
     .replace(`${new Date().toLocaleDateString("sv-SE")} `, "");
+}
+
+/** Formats a duration that may be as short as a millisecond. */
+export function elapsedText(ms: number): string {
+  if (ms < 1_000) return `${Math.max(0, Math.round(ms))} ms`;
+  // A sleep is recorded a moment after it begins, which must not turn 7 days into 6.
+  return ms < 60_000 ? `${(ms / 1_000).toPrecision(3)} s` : durationText(ms * 1.001);
 }
 
 export function cellText(cell: string | number): string {

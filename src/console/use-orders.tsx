@@ -4,13 +4,15 @@ import type { ResolveProgress } from "../views/views.ts";
 import { Failure } from "./parts/shown.tsx";
 import { eventsOf, problemOf, request, type Problem } from "./requests.ts";
 
-export interface Order {
+type Progress = Pick<ResolveProgress, "problems">;
+
+export interface Order<P> {
   /** The path to post to. */
   readonly path: string;
   /** A consequence that the operator must confirm first. */
   readonly warning?: string | undefined;
   /** The notice of success. An order for many things words each report of its progress instead. */
-  readonly done: string | ((progress: ResolveProgress) => string);
+  readonly done: string | ((progress: P) => string);
 }
 
 export type Orders = ReturnType<typeof useOrders>;
@@ -20,7 +22,7 @@ export function useOrders() {
   const [problem, setProblem] = useState<Problem>();
   const [isBusy, setBusy] = useState(false);
   /** Resolves with whether the order was confirmed and succeeded. */
-  const give = async (order: Order): Promise<boolean> => {
+  const give = async <P extends Progress>(order: Order<P>): Promise<boolean> => {
     if (order.warning !== undefined && !confirm(order.warning)) return false;
     setText("");
     setProblem(undefined);
@@ -33,7 +35,7 @@ export function useOrders() {
   const outcome = (
     <>
       {text !== "" && (
-        <p class={isBusy || problem ? "notice plain" : "notice good"} role="status">
+        <p class="notice plain" role="status">
           {text}
         </p>
       )}
@@ -44,8 +46,8 @@ export function useOrders() {
 }
 
 /** Resolves with a problem if an order for many things has left some of them out. */
-async function post(
-  { path, done }: Order,
+async function post<P extends Progress>(
+  { path, done }: Order<P>,
   show: (text: string) => void,
 ): Promise<Problem | undefined> {
   const response = await request(path, { method: "POST" });
@@ -53,9 +55,9 @@ async function post(
     show(done);
     return undefined;
   }
-  let last: ResolveProgress | undefined;
+  let last: P | undefined;
   for await (const progress of eventsOf(response)) {
-    last = progress as ResolveProgress;
+    last = progress as P;
     show(done(last));
   }
   const problems = last?.problems ?? ["The node stopped answering."];

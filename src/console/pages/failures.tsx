@@ -13,20 +13,21 @@ import { QuarantinedCalls } from "../parts/quarantined-calls.tsx";
 import { RedeliverAll } from "../parts/redeliver-all.tsx";
 import { RefusedSends } from "../parts/refused-sends.tsx";
 import { Shown } from "../parts/shown.tsx";
-import { linkTo } from "../place.ts";
+import { TaskNotices } from "../parts/task-marks.tsx";
+import { linkTo, queryOf } from "../place.ts";
 import { pathOf } from "../requests.ts";
 import { timeText } from "../texts.ts";
 import { usePolled } from "../use-polled.ts";
 
-export function FailuresPage({ choices, visitor }: PageProps) {
+export function FailuresPage({ choices, overview, visitor }: PageProps) {
   const { function: name = "", after = "" } = choices;
   const words = name === "" ? [] : [name];
-  const query = after === "" ? "" : `?${String(new URLSearchParams({ after }))}`;
-  const path = pathOf("admin", "refused", ...words) + query;
+  const path = pathOf("admin", "refused", ...words) + queryOf({ after });
   const pageAfter = (place: string): string => linkTo("failures", { function: name, after: place });
   return (
     <>
       <p class="links">{name !== "" && <a href="#failures">All functions</a>}</p>
+      {overview.value && <TaskNotices overview={overview.value} />}
       <Card title={name === "" ? "Refused sends" : `Refused sends from ${name}`}>
         <Shown asked={usePolled<RefusedView>(path)}>
           {(view) => (

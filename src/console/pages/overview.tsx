@@ -11,6 +11,7 @@ import { stateCell } from "../parts/marks.tsx";
 import { Moments } from "../parts/moments.tsx";
 import { Shown } from "../parts/shown.tsx";
 import { Table } from "../parts/table.tsx";
+import { TaskNotices } from "../parts/task-marks.tsx";
 import { cellText, commandText, timeText } from "../texts.ts";
 import { useView } from "../use-polled.ts";
 
@@ -25,6 +26,7 @@ export function OverviewPage({ overview, samples }: PageProps) {
           <p class={`notice summary ${view.healthy ? "good" : "bad"}`} role="status">
             {view.summary}
           </p>
+          <TaskNotices overview={view} />
           {!view.healthy && (
             <Findings findings={view.troubles.map((each) => ({ ...each, isGood: false }))} />
           )}

@@ -85,6 +85,11 @@ function State({ target, visitor }: { readonly target: Target } & Pick<PageProps
       <p class="links">
         <a href={linkTo("state", { ...target, key: "" })}>Other keys</a>
         <a href={linkTo("playground", target)}>Call it</a>
+        {visitor.mayObserve && (
+          <a href={linkTo("tasks", { function: target.function, key: target.key })}>
+            Current and failed tasks
+          </a>
+        )}
         {visitor.mayObserve && <a href={linkTo("ring", target)}>Find it on the ring</a>}
       </p>
       <Shown asked={asked}>

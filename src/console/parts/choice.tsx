@@ -9,10 +9,12 @@ interface ChoiceProps {
   readonly value: string;
   /** The entries of a drop-down list. Without entries, the field is a text input. */
   readonly options?: readonly string[];
+  /** The text of the entry "" in a drop-down list. */
+  readonly blank?: string;
   readonly onChange?: (value: string) => void;
 }
 
-export function Choice({ label, name, value, options = [], onChange }: ChoiceProps) {
+export function Choice({ label, name, value, options = [], blank, onChange }: ChoiceProps) {
   const id = useId();
   const field = useRef<HTMLInputElement & HTMLSelectElement>(null);
   // Setting the value on every render would let each poll erase what the user is typing.
@@ -28,7 +30,9 @@ export function Choice({ label, name, value, options = [], onChange }: ChoicePro
       ) : (
         <select {...shared}>
           {options.map((option) => (
-            <option key={option}>{option}</option>
+            <option key={option} value={option}>
+              {option === "" ? blank : option}
+            </option>
           ))}
         </select>
       )}

@@ -12,6 +12,7 @@ import {
 } from "../../views/failure-rows.ts";
 import type { PendingWork } from "../../views/views.ts";
 import { printable } from "../../views/wording.ts";
+import { linkTo } from "../place.ts";
 import { pathOf } from "../requests.ts";
 import { timeText } from "../texts.ts";
 import { useView } from "../use-polled.ts";
@@ -36,7 +37,7 @@ export function PendingWorkCard({ target: { function: name, key }, mayOperate }:
             view.work === undefined ? (
               <Notes notes={[notInspectedText(view)]} />
             ) : (
-              <Lists name={`${name}/${key}`} work={view.work} mayOperate={mayOperate} />
+              <Lists target={{ function: name, key }} work={view.work} mayOperate={mayOperate} />
             )
           }
         </Shown>
@@ -49,13 +50,8 @@ export function PendingWorkCard({ target: { function: name, key }, mayOperate }:
   );
 }
 
-interface ListsProps {
-  readonly name: string;
-  readonly work: PendingWork;
-  readonly mayOperate: boolean;
-}
-
-function Lists({ name, work, mayOperate }: ListsProps) {
+function Lists({ target, work, mayOperate }: PendingWorkProps & { readonly work: PendingWork }) {
+  const name = `${target.function}/${target.key}`;
   const { tasks: views = [] } = work;
   const tasks = views.map((task) => taskRow(task, timeText));
   const timers = work.timers.map((timer) => timerRow(timer, timeText));
@@ -68,6 +64,11 @@ function Lists({ name, work, mayOperate }: ListsProps) {
       <ActionTable
         label="Tasks"
         rows={tasks}
+        cells={{
+          id: (text, index) => (
+            <a href={linkTo("tasks", { ...target, id: views[index]!.id })}>{text}</a>
+          ),
+        }}
         by="id"
         verb="Cancel"
         actions={views.map(({ id }) => cancel("task", id, name))}

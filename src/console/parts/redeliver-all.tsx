@@ -1,5 +1,6 @@
 /** A button that redelivers all refused sends, and shows the progress. */
 import { progressText } from "../../views/failure-rows.ts";
+import type { ResolveProgress } from "../../views/views.ts";
 import { pathOf } from "../requests.ts";
 import { useOrders } from "../use-orders.tsx";
 
@@ -15,7 +16,7 @@ export function RedeliverAll({ sender, count }: RedeliverAllProps) {
     void give({
       path: `${pathOf("admin", "redeliver", sender)}?all=true`,
       warning: "Send all of these calls again? Fix the cause first.",
-      done: (progress) => progressText("Redelivered", progress),
+      done: (progress: ResolveProgress) => progressText("Redelivered", progress),
     });
   return (
     <>

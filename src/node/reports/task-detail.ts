@@ -24,7 +24,7 @@ import { inputText } from "./sends.ts";
 import { listedTaskOf } from "./task-list.ts";
 import { Visibility } from "./visibility.ts";
 
-const stepsMax = 500;
+const stepsMax = 1_000;
 const valueLengthMax = 1_000;
 
 export interface WantedTask {
