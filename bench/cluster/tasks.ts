@@ -87,7 +87,10 @@ export const listing: Subject = {
         if (!(await isPageFull(status))) throw new Error(`${status} tasks are missing`);
       },
     });
-    return { call, of, close: () => client.close() };
+    // The node is still starting tasks when the last call has been answered.
+    const prepare = () =>
+      until("the tasks sleep", 240_000, async () => !(await isPageFull("running")));
+    return { call, of, prepare, close: () => client.close() };
   },
 };
 

@@ -80,7 +80,8 @@ async function answer(request: HostRequest): Promise<HostReport> {
       touchedCount = 0;
       return { type: "done" };
     case "prepare":
-      await prepare(connected(), request.load);
+      await touchKeys(connected(), request.load);
+      await connected().prepare?.();
       return { type: "done" };
     case "run":
       return { type: "result", result: await run(connected(), request) };
@@ -105,8 +106,7 @@ function connected(): Caller {
   return caller;
 }
 
-async function prepare(client: Caller, load: Load): Promise<void> {
-  await client.prepare?.();
+async function touchKeys(client: Caller, load: Load): Promise<void> {
   // The usual number is called often enough while everything warms up.
   if (load.type !== "closed" || typeof load.keys !== "number") return;
   const { keys } = load;
