@@ -44,7 +44,7 @@ export const invariants = {
   C27: "editors end with the document that the cluster has",
   C28: "what editors and handlers wrote into a document is there once, unless it was refused",
   C29: "a cluster that is restored from a backup has all the money, no more and no less",
-  C30: "a task that was started ends once, and each of its calls takes effect once",
+  C30: "a task ends once for its start and once for each retry, and each of its calls takes effect once",
   C31: "no recorded step of a task runs again, and all attempts of a step have one idempotency key",
   C32: "while nodes only join and leave, no step of a task is repeated unless it has failed",
   C33: "a transaction takes effect once on all its keys or on none, and no copy holds a part of one",

@@ -2,10 +2,15 @@
 import type { History } from "../history.ts";
 import type { Violations } from "./invariants.ts";
 
+/** The index of the step that fails its task. A retry of the task counts its attempts anew. */
+export const refusingStep = 3;
+
 export interface StartedTask {
   readonly id: string;
   readonly key: string;
   readonly mayBeCancelled: boolean;
+  /** The most times that the task fails, and is retried. */
+  readonly refusalCount: number;
   answer: "ok" | "failed" | "unknown" | undefined;
 }
 
@@ -25,6 +30,8 @@ export interface TaskRecord {
   readonly runs: readonly StepRun[];
   /** How often each has happened, such as "t1 ended". */
   readonly effects: ReadonlyMap<string, number>;
+  /** Whether the cluster began in format 9, which keeps no failed tasks. */
+  readonly hasUpgrade: boolean;
 }
 
 /** @param isCalm nodes have only joined and left */
@@ -42,7 +49,7 @@ export function judgeTasks(
       const did = [...record.effects].filter(([effect]) => effect.startsWith(`${task.id} `));
       return `task ${task.id}, answered ${task.answer ?? "never"}, ran the attempts ${ran.join(" ")}: ${did.join("; ")}`;
     };
-    violations.check("C30", endsOnce(task, record), what);
+    violations.check("C30", endsOnce(task, record) && retriesFailures(task, record), what);
     violations.check("C31", keepsRecords(task, runs, record), what);
     if (isCalm) violations.check("C32", repeatsOnlyFailures(runs), what);
   }
@@ -62,11 +69,20 @@ function endsOnce(
   const hasCause = started > 0 || runs.every((run) => run.id !== id);
   return (
     isTrue &&
-    count("ended") === started &&
-    count("done") + cancelled === started &&
+    count("ended") === started + count("retried") &&
+    count("done") + cancelled + count("not kept") === started &&
     isCalled &&
     hasCause
   );
+}
+
+function retriesFailures(
+  { id, refusalCount }: StartedTask,
+  { effects, hasUpgrade }: TaskRecord,
+): boolean {
+  const count = (what: string): number => effects.get(`${id} ${what}`) ?? 0;
+  const notKept = hasUpgrade ? count("not kept") : 0;
+  return count("failed") <= refusalCount && count("failed") === count("retried") + notKept;
 }
 
 /**
@@ -78,7 +94,8 @@ function keepsRecords(
   own: readonly StepRun[],
   { runs, effects }: TaskRecord,
 ): boolean {
-  const attempts = new Set(own.map(({ index, attempt }) => `${index}.${attempt}`));
+  const counted = own.filter(({ index }) => index !== refusingStep);
+  const attempts = new Set(counted.map(({ index, attempt }) => `${index}.${attempt}`));
   const keys = new Set(own.map(({ idempotencyKey }) => idempotencyKey));
   const steps = new Set(own.map(({ index }) => index));
   const recorded = runs[(effects.get(`${id} result`) ?? 0) - 1];
@@ -87,7 +104,7 @@ function keepsRecords(
   );
   const isAtMostOnce = own.every(({ index, attempt }) => index !== 1 || attempt === 1);
   return (
-    attempts.size === own.length &&
+    attempts.size === counted.length &&
     keys.size === steps.size &&
     isLast &&
     isAtMostOnce &&

@@ -1,6 +1,6 @@
 /**
- * Starts, notifies and cancels tasks. Their steps write down when they run, outside the cluster, as an
- * outside service would; what their calls and ends did is counted in the state.
+ * Starts, notifies, cancels and retries tasks. Their steps write down when they run, outside the cluster,
+ * as an outside service would; what their calls and ends did is counted in the state.
  */
 import type { CallOptions } from "../../../src/definition/calling/call-options.ts";
 import type { Handle } from "../../../src/definition/calling/handle.ts";
@@ -11,7 +11,12 @@ import { LatticeError } from "../../../src/model/error.ts";
 import { randomBelow } from "../../../src/model/random.ts";
 import { seededRandom } from "../../../src/platform/seeded-random.ts";
 import type { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
-import type { StartedTask, StepRun, TaskRecord } from "../judges/task-judge.ts";
+import {
+  refusingStep,
+  type StartedTask,
+  type StepRun,
+  type TaskRecord,
+} from "../judges/task-judge.ts";
 import type { Scenario } from "../scenario.ts";
 import type { SimulatedClient } from "./workload.ts";
 
@@ -20,11 +25,13 @@ interface Plan {
   readonly stepMs: number;
   readonly sleepMs: number;
   readonly waitMs: number;
+  readonly refusalCount: number;
 }
 
 const keys = ["e1", "e2", "e3"] as const;
 /** Longer than a primary waits for a silent run, and within the budget of a leave. */
 const stepMsMax = 9_000;
+const retryDelayMs = 500;
 const readLimitMs = 30_000;
 
 export class TaskCalls {
@@ -65,13 +72,21 @@ export class TaskCalls {
     const reads = [...used].map((key) => this.#handle(who, key, { timeoutMs: readLimitMs }).look());
     const looks = await this.#cluster.time.settled(Promise.all(reads));
     const effects = new Map(looks.flatMap((look) => Object.entries(look)));
-    return { started: this.#started, runs: this.#runs, effects };
+    const hasUpgrade = this.#scenario.upgradeAfterMs !== undefined;
+    return { started: this.#started, runs: this.#runs, effects, hasUpgrade };
   }
 
   async #start(who: SimulatedClient, id: string): Promise<void> {
     const random = this.#random;
     const key = keys[randomBelow(random, keys.length)]!;
-    const task: StartedTask = { id, key, answer: undefined, mayBeCancelled: random() < 0.15 };
+    const refusalCount = random() < 0.6 ? 0 : 1 + randomBelow(random, 2);
+    const task: StartedTask = {
+      id,
+      key,
+      refusalCount,
+      answer: undefined,
+      mayBeCancelled: random() < 0.15,
+    };
     this.#started.push(task);
     const errand = this.#handle(who, key, { timeoutMs: this.#scenario.callTimeoutMs });
     const plan = {
@@ -79,6 +94,7 @@ export class TaskCalls {
       stepMs: random() ** 2 * stepMsMax,
       sleepMs: random() * 2_500,
       waitMs: 1 + random() * 3_000,
+      refusalCount,
     };
     try {
       await errand.begin(plan);
@@ -100,6 +116,10 @@ export class TaskCalls {
       .with(options);
   }
 
+  #runCount(id: string, index: number): number {
+    return this.#runs.filter((run) => run.id === id && run.index === index).length;
+  }
+
   #pause(ms: number): Promise<void> {
     return new Promise((resolve) => void this.#cluster.time.timers.after(ms, resolve));
   }
@@ -110,7 +130,7 @@ export class TaskCalls {
       whenSplit: "refuse",
       deadlineMs: 20_000,
       tasks: {
-        run: async (task, { id, stepMs, sleepMs, waitMs }: Plan) => {
+        run: async (task, { id, stepMs, sleepMs, waitMs, refusalCount }: Plan) => {
           const step = (index: number, attempts: number, ms: number): Promise<number> =>
             task.step(
               `step ${index}`,
@@ -120,6 +140,8 @@ export class TaskCalls {
                   this.#runs.push({ id, index, attempt, idempotencyKey, isFailing }) - 1;
                 await this.#pause(ms);
                 if (isFailing) throw new Error("it fails");
+                if (index === refusingStep && this.#runCount(id, index) <= refusalCount)
+                  task.fail("failed_precondition", "it refuses");
                 return number;
               },
               { attempts, backoffMs: 300 },
@@ -132,6 +154,7 @@ export class TaskCalls {
           ]);
           await step(1, 1, stepMs / 4).catch(() => undefined);
           await step(2, 100, 0);
+          if (refusalCount > 0) await step(refusingStep, 100, 0);
           return first;
         },
       },
@@ -143,7 +166,12 @@ export class TaskCalls {
         notify: (ctx, id: string) => ctx.notify(id, "go"),
         cancel: (ctx, id: string) => ctx.cancelTask(id),
         count: (ctx, what: string) => ctx.state.effects.at(what).add(1),
-        end({ state: { effects } }, { id, status, result }: TaskEnd<number>): void {
+        retry(ctx, id: string): void {
+          ctx.state.effects.at(`${id} ${ctx.retryTask(id) ? "retried" : "not kept"}`).add(1);
+        },
+        end(ctx, { id, status, result }: TaskEnd<number>): void {
+          const { effects } = ctx.state;
+          if (status === "failed") ctx.schedule("retry", { inMs: retryDelayMs }, id);
           effects.at(`${id} ended`).add(1);
           effects.at(`${id} ${status}`).add(1);
           if (result !== undefined) effects.at(`${id} result`).add(result + 1);
