@@ -132,7 +132,7 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     await Promise.all(orders.map((order) => order.proceed({ round: roundCount, goesOn: false })));
     await allAt("");
 
-    const outcome = "counted,retried,handler_error,7,not_found,slept,timed out";
+    const outcome = "counted,nested,retried,handler_error,7,not_found,slept,timed out";
     const totals = { calls: roundCount, ends: { [outcome]: 1, declined: roundCount + 1 } };
     for (const order of orders) assert.deepEqual(await order.totals(), totals);
     checkAttempts(site, roundCount);

@@ -1,21 +1,22 @@
 /** Tasks in a cluster that has not finished its upgrade to format 10, and while it does. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { defineFunction, type Task, type TaskEnd } from "../../../src/entry/main.ts";
+import { defineFunction, type TaskContext, type TaskEnd } from "../../../src/entry/main.ts";
 import type { EntityName } from "../../../src/model/ids.ts";
 import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { TaskRecords } from "../../../src/state/envelope/task-records.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 /** Starts `work` in format 9, on a node that replays it after every wait. */
-async function begin(work: (task: Task) => unknown) {
+async function begin(work: (task: TaskContext) => unknown) {
   const ends: unknown[] = [];
   const job = defineFunction({
     state: {},
-    tasks: { work: (task) => work(task as Task) },
+    tasks: { work: (task) => work(task as TaskContext) },
     handlers: {
       start: (ctx) => ctx.start("work", null, { id: "one", onEnd: "save" }),
       notify: (ctx, name: string) => ctx.notify("one", name),
+      retry: (ctx) => ctx.retryTask("one"),
       refuse: (ctx) => ctx.fail("not_found", "sold out"),
       save: (_ctx, { result, error }: TaskEnd) => void ends.push(result ?? error?.message),
     },
@@ -32,6 +33,7 @@ async function begin(work: (task: Task) => unknown) {
   return {
     ends,
     notify: (name: string) => settle(handle.notify(name)),
+    retry: () => settle(handle.retry()),
     finish: () => settle(finishUpgrade(node.parts)),
     /** Returns the names of the fields of each stored entry. */
     storedFields() {
@@ -100,5 +102,35 @@ describe("a task that begins in format 9", () => {
     await job.notify("after");
     // Records without an order resolve in the order in which the code asks for them.
     assert.deepEqual(job.ends, [{ before: [200, false, false], after: [100, true, true] }]);
+  });
+
+  it("can be retried if it fails after the upgrade, and keeps its old steps", async () => {
+    const ran: string[] = [];
+    const job = await begin(async (task) => {
+      await task.step("reserve", () => ran.push("reserve"));
+      await task.waitFor("go");
+      return task.step("pay", () =>
+        ran.push("pay") > 2 ? "paid" : task.fail("not_found", "no card"),
+      );
+    });
+    await job.finish();
+    await job.notify("go");
+    await job.retry();
+    assert.deepEqual(ran, ["reserve", "pay", "pay"]);
+    assert.deepEqual(job.ends, ["no card", "paid"]);
+  });
+
+  it("is retried only by force if it began to undo its work before the upgrade", async () => {
+    const job = await begin(async (task) => {
+      try {
+        await task.step("pay", busy, { attempts: 1 });
+      } finally {
+        await task.step("undo", () => null);
+        await task.waitFor("go");
+      }
+    });
+    await job.finish();
+    await job.notify("go");
+    await assert.rejects(job.retry(), /only by force/);
   });
 });

@@ -67,6 +67,9 @@ function runRound(task: Task, round: number): Promise<unknown[]> {
   const codeOf = (error: unknown): string => (error as LatticeError).code;
   return Promise.all([
     step("slow", () => pause(500, "")).then(() => task.call(`count ${round}`, "count")),
+    task.step(`outer ${round}`, () =>
+      pause(1).then(() => task.step(`inner ${round}`, () => "nested")),
+    ),
     step("flaky", (attempt) => (attempt === 1 ? busy() : Promise.resolve("retried"))),
     step("broken", busy).catch(codeOf),
     task.step(`bytes ${round}`, () => Buffer.of(7)).then((bytes) => bytes[0]),
