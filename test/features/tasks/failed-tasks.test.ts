@@ -1,7 +1,11 @@
-/** The bounds on the failed tasks of one entity. */
+/** The bounds and the stored form of the failed tasks of one entity. */
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import path from "node:path";
 import { test } from "node:test";
 import { FailedTasks, failedTasksOf } from "../../../src/features/tasks/failed-tasks.ts";
+import { retry } from "../../../src/features/tasks/retry.ts";
+import { decoded, StoredTask } from "../../../src/features/tasks/stored-task.ts";
 import { entityName } from "../../../src/model/ids.ts";
 import { limits } from "../../../src/model/limits.ts";
 import { Draft } from "../../../src/state/draft.ts";
@@ -44,3 +48,19 @@ for (const [limit, count, bytes] of [
     assert.ok(entity.isBlank);
   });
 }
+
+test("a failed task that format 10 has stored can be read and retried", () => {
+  const image = readFileSync(path.join(import.meta.dirname, "failed-task.format-10.bin"));
+  const entity = Entity.decode(entityName("order", "o"), new Uint8Array(image));
+  const kept = failedTasksOf(entity, 0);
+  const failed = kept.withId("one")!;
+  assert.deepEqual([kept.count, failed.step, failed.retryCount], [1, "charge", 1]);
+  const draft = new Draft({ entity, shape: {}, writer: 1, hybridTime: entity.hybridTime + 1 });
+  assert.equal(retry(draft, failed, { force: false }), "needs-force");
+  assert.equal(retry(draft, failed, { force: true }), "done");
+  const task = StoredTask.find(draft.taskRecords, failed.token)!;
+  assert.deepEqual([...task.list("step").keys()].sort(), ["reserve", "undo"]);
+  assert.deepEqual([decoded(task.start.input), task.hasNote(["approval"])], ["größer", true]);
+  const { kind, attempt, startedAt, endedAt } = task.get("step:reserve")!;
+  assert.deepEqual([kind, attempt, startedAt! <= endedAt!], ["step", 1, true]);
+});
