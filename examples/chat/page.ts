@@ -1,5 +1,7 @@
 import { connect } from "latticework/client";
-import type { Exchange, Functions } from "./functions.ts";
+import type { Exchange, ToolCall } from "./conversation.ts";
+import { extendDraft, noDraft } from "./draft.ts";
+import type { Functions } from "./functions.ts";
 
 const nodes = (await (await fetch("/nodes.json")).json()) as string[];
 const client = await connect<Functions>({ nodes });
@@ -9,44 +11,96 @@ const input = document.querySelector("input")!;
 const ask = document.querySelector<HTMLButtonElement>("#ask")!;
 const stop = document.querySelector<HTMLButtonElement>("#stop")!;
 
-let exchanges: readonly Exchange[] = [];
-/** The answer that is being written. */
-let draft = { id: "", pid: 0, text: "" };
+const notes: Partial<Record<Exchange["status"], string>> = {
+  length: "The answer reached the model's length limit.",
+  content_filter: "A content filter cut the answer short.",
+  refusal: "The model refused.",
+  too_many_rounds: "The model kept calling tools, and was stopped.",
+  cancelled: "Stopped.",
+};
+
+let draft = noDraft;
+/** Only this element changes while text streams in. */
+const draftElement = element("p");
+let current: Exchange | undefined;
 
 async function followState(): Promise<void> {
-  for await (const state of chat.watch()) {
-    exchanges = state.exchanges;
-    show();
+  let reader = new AbortController();
+  for await (const { earlier, latest } of chat.watch()) {
+    const answering = latest?.status === "answering" ? latest : undefined;
+    if (answering?.id !== current?.id) {
+      reader.abort();
+      reader = new AbortController();
+      if (answering) void followDraft(answering.id, reader.signal);
+    }
+    current = answering;
+    show(latest ? [...earlier, latest] : []);
   }
 }
 
 /** A task's events are kept while it runs, so a page that was reloaded gets all of them. */
-async function followDraft(): Promise<void> {
-  for await (const event of chat.events()) {
-    if (event.type === "gap") return followDraft();
-    if (event.type === "begun") draft = { ...event.data, text: "" };
-    else draft.text += event.data;
-    show();
+async function followDraft(id: string, signal: AbortSignal): Promise<void> {
+  draft = noDraft;
+  try {
+    for await (const event of chat.with({ signal }).events({ task: id })) {
+      draft = extendDraft(draft, event);
+      showDraft();
+    }
+  } catch (error) {
+    if (!signal.aborted) showError(error);
   }
 }
 
-function answerOf({ answer, status }: Exchange, id: string): string {
-  if (status === "answering") return draft.id === id ? draft.text : "";
-  return { done: answer, cancelled: "(stopped)", failed: `(failed: ${answer})` }[status];
-}
-
-function show(): void {
-  const element = (tag: string, textContent: string) =>
-    Object.assign(document.createElement(tag), { textContent });
-  const items = exchanges.flatMap((exchange, index) => [
+function show(exchanges: readonly Exchange[]): void {
+  const items = exchanges.flatMap((exchange) => [
     element("dt", exchange.prompt),
-    element("dd", answerOf(exchange, String(index))),
+    element("dd", ...answerOf(exchange)),
   ]);
   document.querySelector("dl")!.replaceChildren(...items);
-  ask.disabled = exchanges.at(-1)?.status === "answering";
+  document.querySelector<HTMLElement>("#dropped")!.hidden = !Number(exchanges[0]?.id);
+  ask.disabled = current !== undefined;
   stop.disabled = !ask.disabled;
-  const hasBegun = ask.disabled && draft.id === String(exchanges.length - 1);
-  status.textContent = hasBegun ? `Process ${String(draft.pid)} is answering.` : "";
+  showDraft();
+}
+
+function showDraft(): void {
+  const isUnsaved = draft.round === current?.replies.length;
+  draftElement.textContent = isUnsaved ? draft.text : "";
+  status.textContent = isUnsaved ? `Process ${draft.pid} is answering.` : "";
+}
+
+function answerOf(exchange: Exchange): HTMLElement[] {
+  const { replies, status, error = "" } = exchange;
+  const parts = replies.flatMap(({ text, calls }) => [
+    element("p", text),
+    element("ul", ...calls.map((call) => callOf(exchange, call))),
+  ]);
+  if (status === "answering") return [...parts, draftElement];
+  if (replies.some(({ omittedCount }) => omittedCount))
+    parts.push(element("small", "Older questions were left out to fit the model. "));
+  const note = status === "failed" ? `Failed: ${error}` : notes[status];
+  return note ? [...parts, element("small", note)] : parts;
+}
+
+function callOf({ id, status }: Exchange, call: ToolCall): HTMLElement {
+  const item = (text: string, ...buttons: HTMLElement[]) => {
+    const code = element("code", `${call.name} ${call.arguments}\n`);
+    return element("li", element("span", code, text), ...buttons);
+  };
+  const button = (label: string, isApproved: boolean) => {
+    const onclick = () => chat.decide({ id, step: call.step, isApproved }).catch(showError);
+    return Object.assign(element("button", label), { onclick });
+  };
+  if (call.result !== undefined) return item(call.result);
+  if (status !== "answering") return item(call.needsApproval ? "Not approved." : "Interrupted.");
+  if (!call.needsApproval) return item("Running…");
+  return item("This needs your approval.", button("Approve", true), button("Deny", false));
+}
+
+function element(tag: string, ...children: (Node | string)[]): HTMLElement {
+  const created = document.createElement(tag);
+  created.append(...children);
+  return created;
 }
 
 function showError(error: unknown): void {
@@ -63,6 +117,6 @@ input.form!.addEventListener("submit", (event) => {
   });
 });
 stop.addEventListener("click", () => {
-  chat.stop(String(exchanges.length - 1)).catch(showError);
+  chat.stop(current!.id).catch(showError);
 });
-Promise.all([followState(), followDraft()]).catch(showError);
+followState().catch(showError);

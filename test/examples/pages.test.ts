@@ -161,7 +161,7 @@ test(
     await page.click("#stop");
     await until("the request is aborted", patienceMs, () => model.responses[2]!.destroyed);
     await page.reload();
-    await shows(page, "dd", `${whole},(stopped)`);
+    await shows(page, "dd", `${whole},${model.allow(2, 5)}Stopped.`);
     assert.equal(model.responses.length, 3);
     // The browser reports its attempts to reach the node that was killed.
     assert.deepEqual(
@@ -176,4 +176,21 @@ test("chat: without MODEL_URL a stand-in answers, and says so", chromium, async 
   await using browser = await visitPage(server.url);
   await askChat(browser.page, "Hello");
   await browser.page.getByText("I am a stand-in").waitFor({ timeout: patienceMs });
+});
+
+test("chat: a tool call waits through a reload to be approved or denied", chromium, async () => {
+  await using server = await serve("chat", { PORT: "0", MODEL_URL: "", MODEL_API_KEY: "" });
+  await using browser = await visitPage(server.url);
+  const { page } = browser;
+  for (const [name, result] of [
+    ["Approve", "The mail to ann@example.org was printed"],
+    ["Deny", "The user denied this."],
+  ] as const) {
+    await askChat(page, "Mail Ann");
+    await page.getByRole("button", { name }).waitFor({ timeout: patienceMs });
+    await page.reload();
+    await page.getByRole("button", { name }).click();
+    await page.getByText(`My tool says: ${result}`).waitFor({ timeout: patienceMs });
+  }
+  assert.deepEqual(browser.complaints, []);
 });
