@@ -50,7 +50,7 @@ export function taskMembers(runtime: Runtime): Record<string, ContextMember> {
       (turn) =>
       (id: string, name: string, data: unknown = null, ...extra: unknown[]) => {
         checkEnd("notify", data, extra, "a notification has one value as its data: use an object");
-        return notify(writing(turn, "notify"), runtime.clusterNow(), { id, name, given: data });
+        return notify(writing(turn, "notify"), runtime, { id, name, given: data });
       },
     cancelTask: (turn) => (id: string) => cancel(underWay(writing(turn, "cancelTask").draft!, id)),
     tasks: (turn) => () => viewsOf(withState(turn, "tasks").draft!.taskRecords),
@@ -193,13 +193,15 @@ interface Notification {
   readonly given: unknown;
 }
 
-function notify(turn: Turn, now: number, { id, name, given }: Notification): boolean {
+function notify(turn: Turn, runtime: Runtime, { id, name, given }: Notification): boolean {
   checkName(name, "the name of a notification");
   const data = encoded(given, `the notification ${name}`);
+  const now = runtime.clusterNow();
   const tasks = underWay(turn.draft!, id).filter((task) => canHear(task, name, now));
   for (const task of tasks) {
     reserve(turn, data);
     task.set(`note:${name}`, data);
+    if (runtime.format.current >= 10) task.set(`noted:${name}`, Math.floor(now));
   }
   return tasks.length > 0;
 }

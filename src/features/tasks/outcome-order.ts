@@ -59,7 +59,7 @@ export class OutcomeOrder {
     }
     const order = ++this.#lastOrder;
     await this.#waitInLine(order);
-    this.#run.add({ type: "step", name, record: { ...outcome, order } });
+    this.#run.add({ type: "step", name, record: Object.assign({}, outcome, { order }) });
   }
 
   /**

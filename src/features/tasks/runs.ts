@@ -79,7 +79,7 @@ export class Runs {
     const { start } = task;
     const code = codeOf(registered, start.name);
     if (code === undefined) throw new LatticeError("unavailable", "the code has been replaced");
-    const [records, notes] = [task.list("step"), [...task.list("note")]];
+    const [records, notes] = [task.list("step"), task.notes([...task.list("note").keys()])];
     const port: TaskPort = {
       takePlace: (limits, isRetry) => this.#places.take(limits, name.entity, isRetry),
       takePlaceIn: (group) => this.#places.takeIn(group, name.entity),

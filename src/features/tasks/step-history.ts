@@ -25,5 +25,5 @@ export function withHistory(
     ...(record.state === "done" &&
       error && { lastError: { code: error.code, message: error.message } }),
   };
-  return { ...record, ...history };
+  return Object.assign(history, record);
 }

@@ -140,7 +140,11 @@ interface Entries {
    * exists.
    */
   output: HybridTime;
+  /** Set once a step has failed for lack of room, which opens the reserve. Since format 10. */
+  full: true;
   [note: `note:${string}`]: Uint8Array;
+  /** The cluster time at which a notification was sent. Since format 10. */
+  [noted: `noted:${string}`]: number;
   [step: `step:${string}`]: StepRecord;
 }
 
@@ -205,6 +209,12 @@ export class StoredTask {
 
   isClaimedBy(claim: string): boolean {
     return this.get("claim")?.id === claim && !this.isEnding;
+  }
+
+  /** Returns those of the named notifications that were sent. An unknown time is 0. */
+  notes(names: readonly string[]): [name: string, data: Uint8Array, at: number][] {
+    const sent = names.filter((name) => this.hasNote([name]));
+    return sent.map((name) => [name, this.get(`note:${name}`)!, this.get(`noted:${name}`) ?? 0]);
   }
 
   hasNote(names: readonly string[]): boolean {

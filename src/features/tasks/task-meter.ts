@@ -3,6 +3,8 @@ import type { EntityName } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Charge } from "../../runtime/hooks.ts";
 
+const resolved = Promise.resolve();
+
 export class TaskMeter {
   readonly #runtime: Runtime;
   readonly #payer: Pick<Charge, "address" | "principal">;
@@ -14,7 +16,7 @@ export class TaskMeter {
 
   /** Bills one call or failure. Each attempt of a step counts as a call. */
   count(counter: "calls" | "failures"): void {
-    this.#runtime.turns.meter.bill({ ...this.#payer, [counter]: 1 });
+    this.#runtime.turns.meter.bill({ [counter]: 1, ...this.#payer });
   }
 
   /** Runs users' code, and times it up to its first `await`. */
@@ -34,15 +36,15 @@ export class TaskMeter {
    */
   timeContinuation(settle: () => void): void {
     let beganAt = 0;
-    void Promise.resolve().then(() => (beganAt = this.#runtime.platform.clock.now()));
+    void resolved.then(() => (beganAt = this.#runtime.platform.clock.now()));
     settle();
-    void Promise.resolve().then(() => this.#spentSince(beganAt));
+    void resolved.then(() => this.#spentSince(beganAt));
   }
 
   #spentSince(beganAt: number): void {
     const { platform, turns } = this.#runtime;
     const cpuMs = platform.clock.now() - beganAt;
     turns.meter.metering.spent(this.#payer.address, cpuMs);
-    turns.meter.bill({ ...this.#payer, cpuMs });
+    turns.meter.bill({ cpuMs, ...this.#payer });
   }
 }

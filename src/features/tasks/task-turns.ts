@@ -18,22 +18,14 @@ import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
 import type { Trigger } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
-import { valueBytes } from "../../state/crdt/stored-value.ts";
 import type { Draft } from "../../state/draft.ts";
 import { canCall } from "./context.ts";
 import type { Change, HandlerCall, Notes, Report } from "./messages.ts";
+import { RecordRoom } from "./record-room.ts";
 import { noteObstacle } from "./obstacles.ts";
 import { retire } from "./retry.ts";
 import { withHistory } from "./step-history.ts";
-import {
-  decoded,
-  encoded,
-  hasRoom,
-  isOutcome,
-  taskRecordsAreFull,
-  StoredTask,
-  type Outcome,
-} from "./stored-task.ts";
+import { decoded, encoded, isOutcome, StoredTask, type Outcome } from "./stored-task.ts";
 
 export const taskRecordsOperation = "(journal)";
 
@@ -111,8 +103,7 @@ export class TaskTurns {
       const isNew = report.changes.length > 0 && report.number > task.get("claim")!.reportCount;
       if (isNew) record(task, draft, report, this.#runtime);
       if (!task.isClaimedBy(report.claim)) return null;
-      const notes = report.awaited.filter((name) => task.hasNote([name]));
-      return notes.map((name) => [name, task.get(`note:${name}`)!] as const);
+      return task.notes(report.awaited);
     });
   }
 
@@ -126,16 +117,21 @@ export class TaskTurns {
     const trigger = new TaskTrigger(entity, [token, name]);
     const { format, clusterNow } = this.#runtime;
     const startedAt = Math.floor(clusterNow());
-    const unplaced = () =>
+    const stamps = () =>
       format.current >= 10 &&
-      ({ order: null, kind: "call", startedAt, endedAt: Math.floor(clusterNow()) } as const);
+      ({
+        order: call.order ?? null,
+        kind: "call",
+        startedAt,
+        endedAt: Math.floor(clusterNow()),
+      } as const);
     let recorded: Outcome | undefined;
     trigger.before = ({ taskRecords }) => {
       const task = StoredTask.find(taskRecords, token);
       if (task?.isClaimedBy(claim) !== true || isOutcome(task.get(entry))) throw superseded();
     };
     trigger.after = ({ taskRecords }, result) => {
-      recorded = { state: "done", result: result.slice(), ...unplaced() };
+      recorded = { state: "done", result: result.slice(), ...stamps() };
       StoredTask.find(taskRecords, token)?.set(entry, recorded);
     };
     let outcome: Outcome | undefined;
@@ -155,7 +151,7 @@ export class TaskTurns {
       if (task?.isClaimedBy(claim) !== true) return null;
       const present = task.get(entry);
       if (isOutcome(present)) return present;
-      outcome &&= { ...outcome, ...unplaced() };
+      outcome &&= { ...outcome, ...stamps() };
       if (outcome !== undefined) task.set(entry, outcome);
       if (failure !== undefined) noteObstacle(this.#runtime, task, failure, name);
       return outcome;
@@ -187,13 +183,18 @@ export class TaskTurns {
     await this.#run(entity, { operation: start.onEnd, input, principal: start.principal, trigger });
   }
 
-  #run(entity: EntityName, { principal, ...call }: TaskTurn): Promise<Uint8Array> {
+  #run(
+    entity: EntityName,
+    { operation, input, principal, trigger }: TaskTurn,
+  ): Promise<Uint8Array> {
     const { turns, addresses } = this.#runtime;
     return new Promise((resolve, reject) => {
       const address = addresses.ofName(entity);
       const metadata = { ...plainMetadata, principal, acks: this.#acksOf(address) };
       turns.submitOwn({
-        ...call,
+        operation,
+        input,
+        trigger,
         address,
         metadata,
         settle: (outcome) => {
@@ -225,17 +226,9 @@ function record(
   runtime: Runtime,
 ): void {
   task.set("claim", { ...task.get("claim")!, reportCount: number, lostCount: 0 });
-  let bytes = 0;
+  const room = new RecordRoom(task, draft.entity, runtime);
   for (const change of changes) {
-    // The outcome of a call already has its room, and only gains its order.
-    if (change.type === "step" && !isOutcome(task.get(`step:${change.name}`))) {
-      bytes += valueBytes(change.record as unknown as Value);
-      if (!hasRoom(draft.entity, bytes)) {
-        const message = `task ${task.start.name}, step ${change.name}: ${taskRecordsAreFull}; return less, or start a new task`;
-        task.end({ state: "failed", error: { code: "too_large", message } });
-        return;
-      }
-    }
+    if (!room.admit(change)) continue;
     // Progress renews `ttlMs`, as a change of the state does.
     if (change.type !== "suspend") draft.touch();
     apply(task, draft, change, runtime);

@@ -45,7 +45,8 @@ function containerBytes(value: Exclude<Value, boolean | number | string>): numbe
     for (const item of value as readonly Value[]) bytes += valueBytes(item);
     return bytes;
   }
-  for (const [key, item] of Object.entries(value)) bytes += key.length + 3 + valueBytes(item);
+  const fields = value as Readonly<Record<string, Value>>;
+  for (const key of Object.keys(fields)) bytes += key.length + 3 + valueBytes(fields[key]!);
   return bytes;
 }
 

@@ -1,26 +1,25 @@
-/** A replay shows a task's code the same outcomes, in the same order, as the run before it. */
+/** A replay shows a task's code the same outcomes, in the same order, as a run without replay. */
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe, it, type TestContext } from "node:test";
 import { crdt, defineFunction, type TaskContext, type TaskEnd } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 import { Run } from "../../../src/features/tasks/run.ts";
 import { seededRandom } from "../../../src/platform/seeded-random.ts";
 
-type Pause = (ms: number) => Promise<void>;
+type Time = Awaited<ReturnType<typeof createTestCluster>>["time"];
 
 /** Runs `work` on the keys "0", "1" and so on, and returns each result or error message. */
 async function endsOf(
-  work: (task: TaskContext, pause: Pause) => unknown,
+  work: (task: TaskContext, time: Time) => unknown,
   count = 1,
 ): Promise<unknown[]> {
   const ends: unknown[] = Array.from({ length: count }, () => "hangs");
-  const pause: Pause = (ms) => new Promise((resolve) => cluster.time.timers.after(ms, resolve));
   const job = defineFunction({
     state: { count: crdt.counter() },
-    tasks: { work: (task) => work(task, pause) },
+    tasks: { work: (task): unknown => work(task, cluster.time) },
     handlers: {
       start: (ctx) => ctx.start("work", null, { onEnd: "save" }),
-      add: (ctx) => ctx.state.count.add(1),
+      add: (ctx) => (ctx.state.count.add(1), ctx.state.count.value),
       save(ctx, { result, error }: TaskEnd) {
         ends[Number(ctx.key)] = result ?? error?.message;
       },
@@ -28,82 +27,106 @@ async function endsOf(
   });
   await using cluster = await createTestCluster({ functions: { job }, nodes: 1 });
   for (const key of ends.keys()) await cluster.client.get("job", String(key)).start();
-  for (let round = 0; round < 100 && ends.includes("hangs"); round++) await cluster.skip(10_000);
+  for (let round = 0; round < 100 && ends.includes("hangs"); round++) await cluster.skip(100_000);
   return ends;
 }
 
+/** Longer than it takes to replace a lost run. */
+const slotMs = 3_000;
+const slotCount = 83;
+
 /**
- * Runs the random program whose seed is the task's key, and appends what it observes to `seen`.
+ * Runs the random program whose seed is the task's key, and returns all that it has observed. Each
+ * leaf ends in a time slot of its own, so that the delay of a replay cannot decide a race.
  * Each `version` above 0 leaves out other parts of the program.
  */
 async function program(
   task: TaskContext,
-  pause: Pause,
-  seen: string[],
+  time: Time,
+  beganAt: number,
   version = 0,
-): Promise<unknown> {
+): Promise<string[]> {
+  const seen: string[] = [];
+  let slot = 0;
   const part = async (name: string): Promise<unknown> => {
     const random = seededRandom(Number(task.key), name);
     const below = (count: number): number => Math.floor(random() * count);
     if (version > 0 && name.length > 2 && seededRandom(version, name)() < 0.3) return name;
-    const ms = below(4) * 20;
-    const parts = (): Promise<unknown>[] => ["a", "b", "c"].map((next) => part(name + next));
+    let end = (parseInt(name, 3) * (Number(task.key) + 7)) % slotCount;
+    while (end <= slot) end += slotCount;
+    const ms = (): number => Math.max(0, beganAt + end * slotMs - time.clock.now());
+    const pause = () => new Promise<void>((resolve) => time.timers.after(ms(), resolve));
+    const parts = (): Promise<unknown>[] => ["0", "1", "2"].map((next) => part(name + next));
     const leaves = [
-      () => task.step(name, () => pause(ms), { attempts: 1_000 }),
-      () => task.step(name, () => task.fail("not_found", name), { attempts: 1_000 }),
-      () => task.sleep(name, ms),
-      () => task.waitFor(name, { timeoutMs: ms }),
-      () => task.call(name, "add"),
+      () => task.step(name, pause, { attempts: 1_000 }),
+      () =>
+        task.step(name, () => pause().then(() => task.fail("not_found", name)), {
+          attempts: 1_000,
+        }),
+      () => task.sleep(name, ms()),
+      () => task.waitFor(name, { timeoutMs: ms() }),
+      () => task.sleep(`before ${name}`, ms()).then(() => task.call(name, "add")),
     ];
     const branches = [
       () => Promise.all(parts()),
       () => Promise.race(parts()),
       () => Promise.any(parts()),
-      () => part(`${name}a`).then(() => part(`${name}b`)),
-      () => part(`${name}a`).catch(() => part(`${name}b`)),
+      () => part(`${name}0`).then(() => part(`${name}1`)),
+      () => part(`${name}0`).catch(() => part(`${name}1`)),
     ];
-    const result = await (name.length > 3 ? leaves : branches)[below(5)]!();
+    const result = await (name.length > 3
+      ? leaves[below(5)]!().finally(() => (slot = end))
+      : branches[below(5)]!());
     for (let count = below(3) ** 5; count > 0; count--) await Promise.resolve();
     seen.push(`${name}: ${JSON.stringify(result)}`);
     return name;
   };
-  for (const name of "pqr") await part(name).catch((error: unknown) => seen.push(String(error)));
-  return "ended";
+  for (const name of "012") await part(name).catch((error: unknown) => seen.push(String(error)));
+  return [...seen];
 }
 
-describe("random programs", () => {
-  const count = 40;
+/** Loses each run as a crash would, between the commit of an outcome and the answer. */
+function replayAfterEveryOutcome(t: TestContext): void {
+  const request = Reflect.get(Run.prototype, "request") as (...given: unknown[]) => unknown;
+  t.mock.method(Run.prototype, "request", async function (this: Run, ...given: unknown[]) {
+    const answer = await request.apply(this, given);
+    if (/"(handler|done|failed)"/.test(JSON.stringify(given[1]))) this.drop();
+    return answer;
+  });
+}
 
-  for (const isChanging of [false, true]) {
-    const claim = isChanging ? "never hang if steps come and go" : "observe the same in every run";
-    it(`${claim}, when replayed after every commit of an outcome`, async (t) => {
-      const latest = new Map<string, string[]>();
-      const committed = new Map<string, string[][]>();
-      const request = Reflect.get(Run.prototype, "request") as (...given: unknown[]) => unknown;
-      // Loses the run as a crash would, between the commit of an outcome and the answer.
-      t.mock.method(Run.prototype, "request", async function (this: Run, ...given: unknown[]) {
-        const sent = JSON.stringify(given[1]);
-        const [isCall, hasOutcome] = [sent.includes('"handler"'), /"(done|failed)"/.test(sent)];
-        const seen = [...latest.get(this.name.token)!];
-        const answer = await request.apply(this, given);
-        if (hasOutcome) committed.get(this.name.token)!.push(seen);
-        if (hasOutcome || isCall) this.drop();
-        return answer;
-      });
-      const ends = await endsOf((task, pause) => {
-        const [seen, before] = [[], committed.get(task.id) ?? []];
-        latest.set(task.id, seen);
-        committed.set(task.id, before);
-        return program(task, pause, seen, isChanging ? before.length + 1 : 0);
-      }, count);
-      assert.deepEqual(ends, Array(count).fill("ended"));
-      assert.ok([...committed.values()].flat().length > 2 * count);
-      if (isChanging) return;
-      for (const [seed, [id, runs]] of [...committed].entries())
-        for (const seen of runs)
-          assert.deepEqual(latest.get(id)!.slice(0, seen.length), seen, `seed ${seed}`);
-    });
+describe("random programs that are replayed after every outcome", () => {
+  const count = 25;
+
+  async function runAll({ isChanging = false } = {}) {
+    const begins = new Map<string, number>();
+    let runCount = 0;
+    const ends = await endsOf((task, time) => {
+      runCount += 1;
+      if (!begins.has(task.key)) begins.set(task.key, time.clock.now());
+      // A step that never ends keeps the run from being suspended.
+      if (!isChanging)
+        void task.step("stay", () => new Promise<void>(() => undefined), { attempts: 1_000 });
+      return program(task, time, begins.get(task.key)!, isChanging ? runCount : 0);
+    }, count);
+    for (const end of ends) assert.ok(Array.isArray(end), String(end));
+    return { ends, runCount };
   }
+
+  it("end as they do without replay", async (t) => {
+    const plain = await runAll();
+    assert.equal(plain.runCount, count);
+    replayAfterEveryOutcome(t);
+    const replayed = await runAll();
+    assert.ok(replayed.runCount > 10 * count);
+    assert.deepEqual(replayed.ends, plain.ends);
+  });
+
+  it("never hang if steps come and go", async (t) => {
+    replayAfterEveryOutcome(t);
+    const { runCount } = await runAll({ isChanging: true });
+    assert.ok(runCount > 2 * count);
+  });
 });
 
 describe("a task's steps and waits", () => {
@@ -117,6 +140,32 @@ describe("a task's steps and waits", () => {
       .filter((changes) => changes.length > 0);
     assert.equal(reports.length, 11);
     assert.deepEqual(reports[2]![0]!.record, { state: "done", result: new Uint8Array(), order: 1 });
+  });
+
+  it("need no report to store the order of consecutive calls", async (t) => {
+    const { mock } = t.mock.method(Run.prototype, "add");
+    await endsOf(async (task) => {
+      for (const name of "abc") await task.call(name, "add");
+    });
+    assert.deepEqual(
+      mock.calls.map((call) => call.arguments[0].type),
+      ["end"],
+    );
+  });
+
+  it("throw when the records are full, and leave room for an undo", async () => {
+    const ran: number[] = [];
+    const ends = await endsOf(async (task) => {
+      try {
+        for (let index = 0; ; index++)
+          await task.step(`s${index}`, () => (ran.push(index), new Uint8Array(50_000)));
+      } catch (error) {
+        await task.step("undo", () => new Uint8Array(60_000));
+        return [(error as { code: string }).code, await task.call("release", "add")];
+      }
+    });
+    assert.deepEqual(ends, [["too_large", 1]]);
+    assert.deepEqual(ran, [...ran.keys()]);
   });
 
   it("are due at once in the past, and are not checked again once recorded", async () => {
