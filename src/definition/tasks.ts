@@ -96,8 +96,7 @@ export interface Task<E = EventSchemas> {
   readonly sleep: (name: string, ms: number) => Promise<void>;
   /**
    * Resolves with the data of `ctx.notify(id, name, data)`, even if it was sent earlier, or with
-   * `undefined` after `timeoutMs`. Fails with `invalid_argument` for a name used twice, or a call
-   * inside a step.
+   * `undefined` after `timeoutMs`. Fails with `invalid_argument` for a name used twice.
    */
   readonly waitFor: <D = Value>(name: string, options?: WaitOptions) => Promise<D | undefined>;
   /**

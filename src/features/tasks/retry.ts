@@ -140,7 +140,7 @@ export function retry(
   const task = recordsOf(failed, taskRecords);
   const { steps, mustReach = null } = failureOf(task);
   resetSteps(task, new Set(steps));
-  for (const entry of ["end", "cancel", "wake", "obstacle", "superseded"] as const)
+  for (const entry of ["end", "cancel", "wake", "full", "obstacle", "superseded"] as const)
     task.set(entry, undefined);
   const start: RetriedStart = {
     ...task.start,
