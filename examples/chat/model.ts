@@ -92,7 +92,7 @@ function append(
 
 /** The first piece of a call has its id and name. Its arguments are spread over all pieces. */
 function appendCall({ calls }: Completion, piece: ChatCompletionChunk.Choice.Delta.ToolCall): void {
-  const { index = calls.length, id = "", function: part = {} }: Partial<typeof piece> = piece;
+  const { index = calls.length, id = "", function: part = {} } = piece as Partial<typeof piece>;
   const call = (calls[index] ??= { id, name: part.name ?? "", arguments: "" });
   call.arguments += part.arguments ?? "";
 }

@@ -80,6 +80,7 @@ export type StatelessQueries = Readonly<
 // eslint-disable-next-line @typescript-eslint/no-generated-empty-object-type -- no members, on purpose
 type Nothing = Record<never, never>;
 /** Infers the names of an object's members, which are known before their types are. */
+// eslint-disable-next-line @typescript-eslint/consistent-indexed-object-style -- `K` is inferred from this form
 type Named<K extends string> = { readonly [Name in K]?: unknown };
 type Reserved = (typeof reservedNames)[number];
 type Clash<H, Q> = (keyof H & (Reserved | keyof Q)) | (keyof Q & Reserved);
@@ -206,6 +207,7 @@ export function defineFunction<
       Record<N, unknown> &
       NoInfer<Tasks<E, TaskContext<E, HandlerName | QueryName>>>;
     readonly handlers: Handlers<S, E, KnownTasks<N, T>> & Named<HandlerName>;
+    // eslint-disable-next-line @typescript-eslint/no-generated-empty-object-type -- empty only without queries
     readonly queries?: Named<QueryName> | undefined;
   } & ({ readonly events: unknown } | { readonly tasks: unknown }),
 ): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> & PublishedBy<NoInfer<S>, NoInfer<E>, NoInfer<I>>;

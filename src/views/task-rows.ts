@@ -16,6 +16,7 @@ import { counted, durationText, printable } from "./wording.ts";
 
 /** How many kinds of tasks a remark names. */
 const namedMax = 3;
+const valueLengthMax = 500;
 
 /** The warning that an operator must confirm before a retry is forced. */
 export const forceWarning =
@@ -54,7 +55,7 @@ export function stepRow(step: StepView, timeText: TimeText): Row {
     took: tookText(step),
     attempts,
     until: until === undefined ? "" : timeText(until),
-    outcome: state === "done" ? printable(result) : errorText(error),
+    outcome: state === "done" ? valueText(result) : errorText(error),
   };
 }
 
@@ -108,6 +109,11 @@ export function tasksProgressText(verb: string, progress: TasksProgress): string
     `${verb} ${progress.count.toLocaleString("en-US")} of ${counted(progress.total, "task")}`,
     ...left.flatMap(([count, why]) => (count > 0 ? `${count.toLocaleString("en-US")} ${why}` : [])),
   ].join("; ");
+}
+
+/** Shortens an input or a result to fit a table. */
+export function valueText(text: string): string {
+  return printable(text.length > valueLengthMax ? `${text.slice(0, valueLengthMax)}…` : text);
 }
 
 function errorText(error: TaskErrorView | undefined, label = ""): string {

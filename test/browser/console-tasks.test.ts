@@ -172,6 +172,7 @@ test(
     await press("link", "job/ann book");
     await see(/Caused by.*socket closed/);
     await page.locator("summary", { hasText: "describe" }).press("Enter");
+    await see(/longlonglong/);
     await judge("8-undone-task");
     assert.equal(await page.locator("img").count(), 0);
 

@@ -25,9 +25,9 @@ interface Tree {
 }
 
 export async function wrongResults(task: Task) {
-  // @ts-expect-error -- a date
+  // @ts-expect-error -- a date as the result
   await task.step("a", () => new Date());
-  // @ts-expect-error -- a map
+  // @ts-expect-error -- a map as the result
   await task.step("a", ({ attempt }) => Promise.resolve(new Map([[attempt, 1]])));
   // @ts-expect-error -- an instance of a class
   await task.step("a", () => new Money());

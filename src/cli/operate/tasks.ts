@@ -6,6 +6,7 @@ import {
   listedTaskRow,
   stepRow,
   tasksNotes,
+  valueText,
 } from "../../views/task-rows.ts";
 import type { TaskDetailView } from "../../views/task-views.ts";
 import { counted, printable } from "../../views/wording.ts";
@@ -66,7 +67,7 @@ function factsOf(task: TaskDetailView) {
     warning: printable(task.warning ?? ""),
     retries: task.retryCount || "",
     onEnd: printable(task.onEnd),
-    input: printable(task.input ?? hidden),
+    input: valueText(task.input ?? hidden),
   };
 }
 

@@ -15,7 +15,7 @@ import type { OutboxEntry } from "../../state/envelope/outbox.ts";
 import type { RefusedSendView, SendView } from "../../views/views.ts";
 
 /**
- * Inputs above this size are not decoded for display. An input can be megabytes long, and would
+ * Inputs above this size are not decoded for a short display. An input can be megabytes long, and would
  * otherwise be decoded each time the console polls.
  */
 const inputBytesMax = 4_096;
@@ -56,7 +56,8 @@ export function refusedSendOf(
  */
 export function inputText(input: Uint8Array, lengthMax = inputLengthMax): string {
   if (input.length === 0) return "";
-  if (input.length > inputBytesMax) return `(${input.length.toLocaleString("en-US")} bytes)`;
+  if (input.length > Math.max(inputBytesMax, 4 * lengthMax))
+    return `(${input.length.toLocaleString("en-US")} bytes)`;
   const json = JSON.stringify(valueToJson(decodeValue(input)));
   return json.length > lengthMax ? `${json.slice(0, lengthMax)}…` : json;
 }

@@ -25,7 +25,9 @@ import { listedTaskOf } from "./task-list.ts";
 import { Visibility } from "./visibility.ts";
 
 const stepsMax = 1_000;
-const valueLengthMax = 1_000;
+const valueLengthMax = 64_000;
+/** How many characters the results of all shown steps share. */
+const resultsLengthMax = 1_000_000;
 
 export interface WantedTask {
   readonly principal: Principal;
@@ -56,6 +58,8 @@ export function taskDetailOf(parts: NodeParts, wanted: WantedTask): TaskDetailVi
   const { task, summary, warning } = found;
   const visibility = new Visibility(wanted.principal, registry);
   const steps = [...task.list("step")].sort(([, a], [, b]) => compareSteps(a, b));
+  const shown = steps.slice(-stepsMax);
+  const lengthMax = Math.min(valueLengthMax, resultsLengthMax / shown.length);
   return {
     ...listedTaskOf(summary, visibility),
     warning,
@@ -64,7 +68,7 @@ export function taskDetailOf(parts: NodeParts, wanted: WantedTask): TaskDetailVi
     onEnd: task.start.onEnd,
     now: Math.floor(parts.clusterNow()),
     stepCount: steps.length,
-    steps: steps.slice(-stepsMax).map((step) => stepOf(step, name, visibility)),
+    steps: shown.map((step) => stepOf(step, name, visibility, lengthMax)),
   };
 }
 
@@ -106,6 +110,7 @@ function stepOf(
   [name, record]: [string, StepRecord],
   entity: EntityName,
   visibility: Visibility,
+  lengthMax: number,
 ): StepView {
   const { kind, state, startedAt, endedAt, attempt: attempts } = record;
   const error = visibility.taskError(
@@ -116,7 +121,7 @@ function stepOf(
   if (record.state === "failed")
     return visibility.mayOperate ? { ...step, causes: causesOf(record.cause) } : step;
   if (!visibility.seesState(entity)) return step;
-  return { ...step, result: inputText(record.result, valueLengthMax) };
+  return { ...step, result: inputText(record.result, lengthMax) };
 }
 
 function causesOf(cause: Cause | undefined): string[] {

@@ -108,8 +108,8 @@ describe("the output of one task", () => {
     assert.deepEqual(after, ["a", "b", "end"]);
   });
 
-  for (const format of [9, 10]) {
-    it(`is ${format < 10 ? "refused" : "read"} on a node in format ${format}`, async () => {
+  for (const format of [9, undefined] as const) {
+    it(`is ${format === 9 ? "refused" : "read"} on a node in format ${format ?? 10}`, async () => {
       const cluster = await SimulatedCluster.create({ functions, seed: 1, buggify: { format } });
       cluster.start("a", { join: [] });
       await cluster.time.sleep(1_000);
@@ -118,7 +118,7 @@ describe("the output of one task", () => {
       const first = cluster.time.settled(
         key.events({ task: "one" })[Symbol.asyncIterator]().next(),
       );
-      if (format < 10) await assert.rejects(first, { code: "failed_precondition" });
+      if (format === 9) await assert.rejects(first, { code: "failed_precondition" });
       else assert.equal(((await first).value as { data: string }).data, "a");
     });
   }

@@ -30,7 +30,7 @@ const samples = {
   ".": { functionsThat, fill: fillKinds },
   "events-and-texts": { functionsThat: eventFunctionsThat, fill },
   tasks: { functionsThat: taskFunctionsThat, fill: fillTasks },
-  "task-outcomes": outcomes,
+  "task-outcomes": { functionsThat: outcomes.functionsThat, fill: outcomes.fill },
   transactions,
 };
 const sample = samples[path.dirname(format) as keyof typeof samples];

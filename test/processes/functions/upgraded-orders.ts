@@ -20,7 +20,7 @@ export const order = defineFunction({
     async work(task) {
       const outcomes = new Set<string>();
       for (let round = 0; await task.waitFor(`go ${round}`); round++)
-        outcomes.add((await runRound(task as Task, round)).join());
+        outcomes.add((await runRound(task, round)).join());
       return [...outcomes].join(" or ");
     },
     async doomed(task) {
