@@ -8,11 +8,14 @@
  */
 import type { Runtime } from "../../runtime/feature.ts";
 import { DueQueue, notQueued, type QueueItem } from "../../runtime/scheduler/due-queue.ts";
+import type { Change } from "./messages.ts";
 import type { Run } from "./run.ts";
 import { isOutcome, type Outcome, type StepRecord } from "./stored-task.ts";
 
 /** An outcome that waits to be handed over. Its `wakeAt` is the outcome's order. */
 interface Delivery extends QueueItem {
+  /** The change that records the outcome, unless it is recorded already. */
+  readonly change: Change | undefined;
   readonly resume: () => void;
 }
 
@@ -46,20 +49,20 @@ export class OutcomeOrder {
    * Resolves when the task's code may see `outcome`. A new outcome is recorded at that moment, so
    * that it shares a commit with whatever the code begins next.
    */
-  async admit(name: string, outcome: Outcome): Promise<void> {
+  admit(name: string, outcome: Outcome): Promise<void> {
     const isReplayed = outcome === this.#records.get(name);
     if (typeof outcome.order === "number" && (isReplayed || outcome.order === this.#lastOrder))
       return this.#waitInLine(outcome.order);
     if (outcome.order === undefined) {
-      if (isReplayed) return;
+      if (isReplayed) return Promise.resolve();
       if (this.#runtime.format.current < 10) {
         this.#run.add({ type: "step", name, record: outcome });
-        return;
+        return Promise.resolve();
       }
     }
     const order = ++this.#lastOrder;
-    await this.#waitInLine(order);
-    this.#run.add({ type: "step", name, record: Object.assign({}, outcome, { order }) });
+    const record = Object.assign({}, outcome, { order });
+    return this.#waitInLine(order, { type: "step", name, record });
   }
 
   /**
@@ -97,15 +100,19 @@ export class OutcomeOrder {
     }
   }
 
-  #waitInLine(order: number): Promise<void> {
-    const admitted = new Promise<void>((resume) => {
-      this.#queue.add({ wakeAt: order, queueIndex: notQueued, resume });
+  #waitInLine(order: number, change?: Change): Promise<void> {
+    this.#run.beginWork();
+    this.#runtime.scheduler.afterPoll(this.#deliverFirst);
+    return new Promise((resume) => {
+      this.#queue.add({ wakeAt: order, queueIndex: notQueued, change, resume });
     });
-    this.#runtime.scheduler.afterPoll(() => {
-      const first = this.#queue.first!;
-      this.#queue.remove(first);
-      first.resume();
-    });
-    return this.#run.active(() => admitted);
   }
+
+  readonly #deliverFirst = (): void => {
+    const first = this.#queue.first!;
+    this.#queue.remove(first);
+    if (first.change) this.#run.add(first.change);
+    this.#run.endWork();
+    first.resume();
+  };
 }

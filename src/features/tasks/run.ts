@@ -151,14 +151,23 @@ export class Run {
 
   /** Runs `work`, and keeps the task from being suspended meanwhile. */
   async active<T>(work: () => Promise<T>): Promise<T> {
-    this.#activeCount += 1;
-    this.#endIdling();
+    this.beginWork();
     try {
       return await work();
     } finally {
-      this.#activeCount -= 1;
-      this.#sendSoon();
+      this.endWork();
     }
+  }
+
+  /** Keeps the task from being suspended until the matching `endWork`. */
+  beginWork(): void {
+    this.#activeCount += 1;
+    this.#endIdling();
+  }
+
+  endWork(): void {
+    this.#activeCount -= 1;
+    if (this.#queue.length > 0 || this.#waits.size > 0 || this.#isLeaving) this.#sendSoon();
   }
 
   /**
@@ -294,7 +303,7 @@ export class Run {
       const batch = this.#takeBatch();
       this.#isUrged = this.#queue.length > 0;
       const changes = batch.filter((item) => typeof item !== "function");
-      const report = { ...this.name, number: ++this.#reportCount, changes, awaited: this.awaited };
+      const report = { number: ++this.#reportCount, changes, awaited: this.awaited, ...this.name };
       this.#addNotes(await this.request(reportOperation, report));
       if (!this.isOver) this.#resume(batch);
     }
@@ -309,6 +318,10 @@ export class Run {
   }
 
   #takeBatch(): (Change | (() => void))[] {
+    if (this.#queuedBytes <= reportBytes) {
+      this.#queuedBytes = 0;
+      return this.#queue.splice(0);
+    }
     let bytes = 0;
     let count = 0;
     for (const item of this.#queue) {

@@ -7,6 +7,7 @@ import { setProperty, type Value } from "../../model/value.ts";
 
 /** Returns the positions of the `Buffer`s in a valid result. */
 export function buffersIn(result: unknown): number[] {
+  if (typeof result !== "object") return [];
   const positions: number[] = [];
   let position = 0;
   visitBytes({ result }, (bytes) => {

@@ -30,7 +30,10 @@ const stepRules = {
 
 export type StepRules = Checked<typeof stepRules>;
 
+const defaultRules = checkStepOptions({});
+
 export function checkStepOptions(options: unknown): StepRules {
+  if (options === undefined) return defaultRules;
   return checkOptions("task.step", options, stepRules, "name, run, { attempts }");
 }
 

@@ -1,4 +1,5 @@
 /** The promise of a step, call or wait, which notices how the task's code uses it. */
+// eslint-disable-next-line no-restricted-syntax -- only a subclass can notice `await` and `then`
 export class StepPromise extends Promise<unknown> {
   /** Whether the code has awaited this promise, or attached a callback to it. */
   isUsed = false;
@@ -18,7 +19,6 @@ export class StepPromise extends Promise<unknown> {
   /** Keeps a rejection from ending the process, since the task may await it later, or never. */
   ignoreRejection(): void {
     this.catch(() => undefined);
-    this.isUsed = false;
   }
 
   override then<A = unknown, B = never>(

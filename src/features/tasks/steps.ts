@@ -169,7 +169,7 @@ class Execution {
     const log = (): Logger => this.#log;
     const members = {
       [portMember]: this.#port,
-      step: (name: string, body: Body, options: unknown = {}) =>
+      step: (name: string, body: Body, options?: unknown) =>
         this.#once(name, "work", (record) => this.#step(name, body, options, record)),
       sleep: (name: string, ms: number) =>
         this.#once(name, "wait", (record) =>
@@ -232,7 +232,6 @@ class Execution {
     let resolve: (result: unknown) => void;
     let reject: (error: unknown) => void;
     const promise = new StepPromise((...settlers) => ([resolve, reject] = settlers));
-    promise.ignoreRejection();
     if (this.#run.isOver || this.#isEnding) {
       this.#warnOfLateUse(name);
       return promise;
@@ -266,6 +265,7 @@ class Execution {
             return resolve(withBuffers(decoded(outcome.result), outcome.buffers));
           const error = stepError(outcome.error, outcome.cause);
           this.#trace.noteFailed(name, error);
+          promise.ignoreRejection();
           reject(error);
         });
       },
@@ -446,10 +446,7 @@ class Execution {
 
   async #waitFor(name: string, options: unknown, record?: OpenStep): Promise<Outcome> {
     const run = this.#run;
-    const recorded = record?.state === "waiting" ? (record.until ?? Infinity) : record?.until;
-    const until = recorded ?? endOfWait(this.#runtime.clusterNow(), options);
-    if (record?.state !== "waiting")
-      this.#record(name, { state: "waiting", ...(until < Infinity && { until }) });
+    const until = this.#beginWait(name, options, record);
     await run.wait(until, name);
     // A notification that was committed in time may not have reached this node yet. The wait is
     // committed first, so that the primary refuses any later one.
@@ -457,6 +454,14 @@ class Execution {
     await this.#order.waitForEarlier(Math.min(until, run.notes.get(name)?.at ?? until), fetched);
     const result = run.notes.get(name)?.data ?? encoded(undefined, name);
     return { state: "done", result };
+  }
+
+  /** Records a wait unless an earlier run has, and returns the cluster time of its timeout. */
+  #beginWait(name: string, options: unknown, record?: OpenStep): number {
+    if (record?.state === "waiting") return record.until ?? Infinity;
+    const until = record?.until ?? endOfWait(this.#runtime.clusterNow(), options);
+    this.#record(name, { state: "waiting", ...(until < Infinity && { until }) });
+    return until;
   }
 
   async #call(name: string, handler: string, given: unknown): Promise<Outcome> {
@@ -471,14 +476,14 @@ class Execution {
       throw misuse(`there is no handler or query ${quote(handler)}${similar}; ${callForms}`);
     }
     const { principal } = this.#replay.start;
-    const call = { ...run.name, name, handler, principal, input: encoded(given, "input") };
+    const call = { name, handler, principal, input: encoded(given, "input"), ...run.name };
     if (run.isLeaving) return never();
     return run.active(async () => {
       await run.flush();
       this.#steps.noteBegun(name);
       const timeoutMs = Math.min(limits.deadlineMsMax, settings.deadlineMs + requestTimeoutMs);
-      const placed = this.#steps.count === 1 && this.#order.reserve();
-      return run.request(callOperation, { ...call, ...placed }, timeoutMs);
+      const placed = this.#steps.count === 1 ? this.#order.reserve() : undefined;
+      return run.request(callOperation, Object.assign(call, placed), timeoutMs);
     });
   }
 

@@ -154,7 +154,8 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   /** Submits a call that the node itself makes. Only the function's own deadline applies. */
   submitOwn(call: Omit<OwnTurn, "arrivedAt" | "deadlineAt">): SubmittedTurn {
-    return this.submit(ownTurn({ ...call, arrivedAt: this.#now(), deadlineAt: Infinity }));
+    // V8 is many times slower at adding properties after a spread than before it.
+    return this.submit(ownTurn({ arrivedAt: this.#now(), deadlineAt: Infinity, ...call }));
   }
 
   #turnOf(request: TurnRequest, operation: RegisteredOperation): Turn {

@@ -41,6 +41,7 @@ export class TaskRecords {
 
   tokens(): string[] {
     const stored = asDict(this.#stored())?.children.keys() ?? [];
+    if (this.#changes.size === 0) return [...stored];
     return [...new Set([...stored, ...this.#changes.keys()])];
   }
 
