@@ -4,21 +4,11 @@
  */
 import type { Scheduler } from "../../runtime/scheduler/scheduler.ts";
 import { messageOf } from "../../runtime/turns/turn-failures.ts";
-import { errorsIn } from "./step-errors.ts";
+import { causeOf, errorsIn } from "./step-errors.ts";
 import { isOutcome, type Failure, type Start, type StepRecord } from "./stored-task.ts";
 
-export interface TracedFailure extends Failure {
-  /** The last step before the task's own code threw. It may be an undo if a retry skips it. */
-  readonly mustReach?: string;
-}
-
-/** The `start` record of a task that was retried. */
-export interface RetriedStart extends Start {
-  /** The step that a retry without force must replay before it does anything new. */
-  readonly mustReach?: string | null;
-  /** How many outcomes the task had when it was retried. With more, it has passed that check. */
-  readonly outcomeCount?: number;
-}
+/** The names of errors that show a bug, rather than a decision to give up. */
+const bugNames: readonly unknown[] = ["TypeError", "ReferenceError"];
 
 export function countOutcomes(records: ReadonlyMap<string, StepRecord>): number {
   return [...records.values()].filter(isOutcome).length;
@@ -44,7 +34,7 @@ export class FailureTrace {
   #skipped: string | undefined;
 
   constructor(
-    { mustReach, isForced, outcomeCount }: RetriedStart,
+    { mustReach, isForced, outcomeCount }: Start,
     records: ReadonlyMap<string, StepRecord>,
   ) {
     if (isForced === false && countOutcomes(records) === outcomeCount)
@@ -98,10 +88,19 @@ export class FailureTrace {
    */
   conclude(thrown: unknown, isRefusal: boolean): () => Failure {
     const source = this.#indexOfSource(thrown, isRefusal);
-    return () => this.#failureFrom(source);
+    const mayHaveGivenUp = source < 0 && !this.isBehind && !bugNames.includes(causeOf(thrown).name);
+    const caught = mayHaveGivenUp ? this.#lastCaught() : [];
+    return () => ({ ...this.#failureFrom(source), ...(caught.length > 0 && { caught }) });
   }
 
-  #failureFrom(blamed: number): TracedFailure {
+  /** Names the last steps that failed together before the task began another, with those inside. */
+  #lastCaught(): string[] {
+    const caught = this.#failed.filter(({ askedCount }) => askedCount < this.#asked.length);
+    const first = caught.find(({ askedCount }) => askedCount === caught.at(-1)!.askedCount);
+    return first ? caught.slice(this.#sources.get(first.error)).map(({ name }) => name) : [];
+  }
+
+  #failureFrom(blamed: number): Failure {
     if (this.#skipped !== undefined) return { steps: [], undo: this.#skipped };
     // Without a step to blame, only those failures count after which the task began nothing.
     const failed =

@@ -7,7 +7,7 @@ import { draftOperation, type TurnOperation } from "../../runtime/operations.ts"
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Draft } from "../../state/draft.ts";
 import { FailedTasks, packRecords, recordsOf, type FailedTask } from "./failed-tasks.ts";
-import { countOutcomes, type RetriedStart, type TracedFailure } from "./failure-trace.ts";
+import { countOutcomes } from "./failure-trace.ts";
 import { decoded, hasRoom, StoredTask, type Failure, type Outcome } from "./stored-task.ts";
 
 /** The operation that retries a failed task. It takes the token, and returns a `Resolution`. */
@@ -59,12 +59,8 @@ export function retire({ format, clusterNow }: Runtime, draft: Draft, task: Stor
   if (end?.state === "failed" && format.current >= 10 && !draft.isFork) {
     format.require(10, "keeping a failed task");
     const { token, start } = task;
-    const failure = failureOf(task);
-    const [step] = failure.steps;
-    const isUntraced = end.failure === undefined && step !== undefined;
-    const warning = isUntraced
-      ? "what followed its failure was not recorded, and may have been an undo"
-      : warningOf(task, failure);
+    const [step] = failureOf(task).steps;
+    const warning = warningOf(task, end.failure);
     const failed: FailedTask = {
       token,
       id: start.id,
@@ -88,7 +84,7 @@ export function retire({ format, clusterNow }: Runtime, draft: Draft, task: Stor
 }
 
 /** Says where a task has failed. A run in format 9 has not recorded that, so its error must tell. */
-function failureOf(task: StoredTask): TracedFailure {
+function failureOf(task: StoredTask): Failure {
   const { failure, error } = task.get("end") as Extract<Outcome, { state: "failed" }>;
   if (failure !== undefined) return failure;
   const sources = [...task.list("step")].filter(
@@ -98,7 +94,14 @@ function failureOf(task: StoredTask): TracedFailure {
 }
 
 /** Says why a retry could do harm, if it could. */
-function warningOf(task: StoredTask, { steps, undo }: Failure): string | undefined {
+function warningOf(task: StoredTask, failure: Failure | undefined): string | undefined {
+  if (failure === undefined) {
+    if (task.list("step").size === 0) return undefined;
+    return "what followed its failure was not recorded, and may have been an undo";
+  }
+  const { steps, undo, caught } = failure;
+  if (caught !== undefined && (isStalled(task) || task.start.outcomeCount === null))
+    return `it may have undone its work after the step ${caught[0]!} failed, which a forced retry may run again`;
   if (undo !== undefined)
     return `the step ${undo} may have undone earlier steps, which a retry does not repeat`;
   const unsure = steps.find((name) => {
@@ -138,19 +141,40 @@ export function retry(
   failedTasks.remove(failed);
   failedTasks.supersede(failed.id);
   const task = recordsOf(failed, taskRecords);
-  const { steps, mustReach = null } = failureOf(task);
+  // A retry that lost its nodes before it got anywhere has yet to make its check.
+  const unchecked = isStalled(task) ? task.start.mustReach : null;
+  const { steps, mustReach = unchecked ?? null } = failureOf(task);
   resetSteps(task, new Set(steps));
   for (const entry of ["end", "cancel", "wake", "full", "obstacle", "superseded"] as const)
     task.set(entry, undefined);
-  const start: RetriedStart = {
+  task.set("start", {
     ...task.start,
     retryCount: failed.retryCount + 1,
     isForced: force,
     mustReach,
     outcomeCount: countOutcomes(task.list("step")),
-  };
-  task.set("start", start);
+  });
   return "done";
+}
+
+/**
+ * Records the end of a run. If a forced retry fails without progress, the task's error stems from a
+ * recorded failure, so the task gets one more run without that record. Removing it any earlier would
+ * repeat a step whose failure the task has dealt with, for example by paying in another way.
+ */
+export function endOrRewind(task: StoredTask, outcome: Outcome): void {
+  const failure = outcome.state === "failed" ? outcome.failure : undefined;
+  const suspects = failure?.steps.length === 0 ? failure.caught : failure?.steps;
+  if (suspects === undefined || task.start.isForced !== true || !isStalled(task))
+    return task.end(outcome);
+  resetSteps(task, new Set(suspects));
+  task.set("start", { ...task.start, outcomeCount: null });
+  task.set("claim", undefined);
+}
+
+/** Whether a task was retried, and has recorded no outcome since. */
+function isStalled(task: StoredTask): boolean {
+  return countOutcomes(task.list("step")) === task.start.outcomeCount;
 }
 
 function resetSteps(task: StoredTask, failed: ReadonlySet<string>): void {

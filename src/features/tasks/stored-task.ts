@@ -2,8 +2,9 @@
  * One task in the task records of its entity. The entries are a stored format: only add to them.
  *
  *     start, cancel, note:<name>    requests, which handlers add, even without a majority
- *     superseded                    a request too, from format 10 on
+ *     superseded, noted:<name>      requests too, from format 10 on
  *     claim, wake, end, output      the task's status, written only by primaries
+ *     full                          whether it may use the reserve, written only by primaries
  *     obstacle                      why the task cannot go on, written only by primaries
  *     step:<name>                   a step, sleep, wait or call, written only by primaries
  *
@@ -35,6 +36,13 @@ export interface Start {
   readonly retryCount?: number;
   /** Whether the task's last retry was forced. */
   readonly isForced?: boolean;
+  /** The step that a retry without force must replay before it does anything new. */
+  readonly mustReach?: string | null;
+  /**
+   * How many outcomes the task had when it was retried. With more, the retry has made progress. It
+   * is `null` once a forced retry was rewound (`endOrRewind`).
+   */
+  readonly outcomeCount?: number | null;
 }
 
 /** One run's exclusive right to record a task's progress. */
@@ -75,6 +83,10 @@ export interface Failure {
   readonly steps: readonly string[];
   /** The first step, call or wait that began after the failure. */
   readonly undo?: string;
+  /** The last step before the task's own code threw. It may be an undo if a retry skips it. */
+  readonly mustReach?: string;
+  /** The last failed steps that the task caught and went on from, before it threw its own error. */
+  readonly caught?: readonly string[];
 }
 
 interface Ordered extends History {
@@ -202,7 +214,7 @@ export class StoredTask {
   /** The recorded obstacle, unless the task has got past it. */
   get obstacle(): Obstacle | undefined {
     const obstacle = this.get("obstacle");
-    if (obstacle === undefined || obstacle.isOfEnd !== this.isEnding) return undefined;
+    if (obstacle?.isOfEnd !== this.isEnding) return undefined;
     const isPast = obstacle.call !== undefined && isOutcome(this.get(`step:${obstacle.call}`));
     return isPast ? undefined : obstacle;
   }

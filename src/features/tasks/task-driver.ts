@@ -392,7 +392,8 @@ export class TaskDriver {
       const lostCount = before === undefined ? 0 : before.lostCount + 1;
       if (lostCount >= lostClaimsMax) {
         const message = `task ${task.start.name}: its node was lost ${lostCount} times in a row before it recorded anything`;
-        task.end({ state: "failed", error: { code: "aborted", message } });
+        const trace = this.#runtime.format.current >= 10 && { failure: { steps: [] } };
+        task.end({ state: "failed", error: { code: "aborted", message }, ...trace });
         return undefined;
       }
       const run = this.#runs.prepare({ entity, token, claim: id }, task);

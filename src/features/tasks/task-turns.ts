@@ -23,7 +23,7 @@ import { canCall } from "./context.ts";
 import type { Change, HandlerCall, Notes, Report } from "./messages.ts";
 import { RecordRoom } from "./record-room.ts";
 import { noteObstacle } from "./obstacles.ts";
-import { retire } from "./retry.ts";
+import { endOrRewind, retire } from "./retry.ts";
 import { withHistory } from "./step-history.ts";
 import { decoded, encoded, isOutcome, StoredTask, type Outcome } from "./stored-task.ts";
 
@@ -261,7 +261,7 @@ function apply(
       task.set("claim", undefined);
       return;
     case "end":
-      task.end(change.outcome);
+      endOrRewind(task, change.outcome);
   }
 }
 

@@ -10,30 +10,47 @@ import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 /** Starts `work` in format 9, on a node that replays it after every wait. */
 async function begin(work: (task: TaskContext) => unknown) {
   const ends: unknown[] = [];
-  const job = defineFunction({
-    state: {},
-    tasks: { work: (task) => work(task as TaskContext) },
-    handlers: {
-      start: (ctx) => ctx.start("work", null, { id: "one", onEnd: "save" }),
-      notify: (ctx, name: string) => ctx.notify("one", name),
-      retry: (ctx) => ctx.retryTask("one"),
-      refuse: (ctx) => ctx.fail("not_found", "sold out"),
-      save: (_ctx, { result, error }: TaskEnd) => void ends.push(result ?? error?.message),
-    },
-  });
+  const define = (hasOnEnd: boolean) =>
+    defineFunction({
+      state: {},
+      tasks: { work: (task) => work(task as TaskContext) },
+      handlers: {
+        start: (ctx) => ctx.start("work", null, { id: "one", onEnd: "save" }),
+        notify: (ctx, name: string) => ctx.notify("one", name),
+        retry: (ctx, force: boolean) => ctx.retryTask("one", { force }),
+        refuse: (ctx) => ctx.fail("not_found", "sold out"),
+        ...(hasOnEnd && {
+          save: (_ctx: unknown, { result, error }: TaskEnd) =>
+            void ends.push(result ?? error?.message),
+        }),
+      },
+    });
+  const job = define(true);
   const buggify = { format: 9, taskIdleMs: 0 } as const;
-  const cluster = await SimulatedCluster.create({ functions: { job }, seed: 1, buggify });
+  const cluster = await SimulatedCluster.create({
+    functions: { job },
+    seed: 1,
+    buggify,
+    hasDisks: true,
+  });
   const settle = (call: Promise<unknown>) =>
     cluster.time.settled(call).then(() => cluster.time.sleep(5_000));
   cluster.start("a", { join: [] });
   await cluster.time.sleep(1_000);
-  const node = cluster.running()[0]!;
-  const handle = node.get<typeof job>("job", "j");
+  let node = cluster.running()[0]!;
+  let handle = node.get<typeof job>("job", "j");
   await settle(handle.start());
   return {
     ends,
     notify: (name: string) => settle(handle.notify(name)),
-    retry: () => settle(handle.retry()),
+    retry: (force = false) => settle(handle.retry(force)),
+    async restart({ hasOnEnd = true } = {}) {
+      cluster.crash("a");
+      cluster.start("a", { join: [], functions: { job: define(hasOnEnd) } });
+      await cluster.time.sleep(30_000);
+      node = cluster.running()[0]!;
+      handle = node.get<typeof job>("job", "j");
+    },
     finish: () => settle(finishUpgrade(node.parts)),
     /** Returns the names of the fields of each stored entry. */
     storedFields() {
@@ -104,7 +121,7 @@ describe("a task that begins in format 9", () => {
     assert.deepEqual(job.ends, [{ before: [200, false, false], after: [100, true, true] }]);
   });
 
-  it("can be retried if it fails after the upgrade, and keeps its old steps", async () => {
+  it("can be retried if it fails after the upgrade, and keeps its old steps on disk", async () => {
     const ran: string[] = [];
     const job = await begin(async (task) => {
       await task.step("reserve", () => ran.push("reserve"));
@@ -115,10 +132,35 @@ describe("a task that begins in format 9", () => {
     });
     await job.finish();
     await job.notify("go");
+    await job.restart();
     await job.retry();
     assert.deepEqual(ran, ["reserve", "pay", "pay"]);
     assert.deepEqual(job.ends, ["no card", "paid"]);
   });
+
+  for (const culprit of ["a step", "its own code"]) {
+    it(`needs force if ${culprit} failed before the upgrade, and onEnd ran after it`, async () => {
+      let pay: () => Promise<string> = busy;
+      const work = async (task: TaskContext): Promise<string> => {
+        await task.waitFor("go");
+        try {
+          return await (culprit === "a step" ? task.step("pay", pay, { attempts: 1 }) : pay());
+        } catch {
+          await task.step("undo", () => null);
+          throw new Error("given up");
+        }
+      };
+      const job = await begin(work);
+      await job.restart({ hasOnEnd: false });
+      await job.notify("go");
+      await job.finish();
+      await job.restart();
+      pay = () => Promise.resolve("paid");
+      await assert.rejects(job.retry(), /was not recorded/);
+      await job.retry(true);
+      assert.deepEqual(job.ends, ["task work: given up", "paid"]);
+    });
+  }
 
   it("is retried only by force if it began to undo its work before the upgrade", async () => {
     const job = await begin(async (task) => {

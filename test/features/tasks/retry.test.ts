@@ -44,14 +44,16 @@ async function failed(work: Work, inOnEnd?: "retryTask" | "discardTask") {
     state: { note: crdt.register("") },
     whenSplit: "serve",
     tasks: {
-      pay: async (task) =>
-        void (await work({ ...state, bug, good: stepOf(task), bad: stepOf(task, bug) }, task)),
+      async pay(task) {
+        await work({ ...state, bug, good: stepOf(task), bad: stepOf(task, bug) }, task);
+      },
     },
     handlers: {
       start: (ctx) => ctx.start("pay", undefined, { id: "one", onEnd: "ended" }),
       approve: (ctx) => ctx.notify("one", "approval"),
       retry: (ctx, force: boolean) => ctx.retryTask("one", { force }),
       write: (ctx, length: number) => ctx.state.note.set("x".repeat(length)),
+      book: (ctx) => void (state.isBroken ? ctx.fail("not_found", "sold out") : ran.push("book")),
       erase: (ctx) => ctx.delete(),
       ended(ctx, end: TaskEnd) {
         ends.push({ ...end, callId: ctx.callId });
@@ -130,6 +132,7 @@ describe("a retry", () => {
           .then(bug),
       [],
     ],
+    "a failed call": [({ good }, task) => good("a").then(() => task.call("book")), ["book"]],
     "a replaced error": [({ bad }) => bad("a").catch(() => raise(new Error("no"))), ["a"]],
     "steps that finish beside the failure": [
       ({ good, bad }) => Promise.all([bad("a"), good("b"), good("c", 500).then(() => good("d"))]),
@@ -163,7 +166,7 @@ describe("a retry", () => {
   const undoing =
     (end: (error: Error, task: Task) => never): Work =>
     ({ good, bad }, task) =>
-      bad("charge").catch((error: Error) => good("undo").then(() => end(error, task)));
+      bad("charge").catch((error: unknown) => good("undo").then(() => end(error as Error, task)));
   const risky: Record<string, Work> = {
     "an undo": undoing(raise),
     "an undo and a wrapped error": undoing((cause) => raise(new Error("no", { cause }))),
@@ -179,6 +182,63 @@ describe("a retry", () => {
       assert.deepEqual([await run.retry(true), run.ran], ["done", ["charge"]]);
     });
   }
+
+  const givingUp = undoing(() => raise(new Error("no")));
+
+  it("by force runs the step again that led to an undo and an unrelated error", async () => {
+    await using run = await failed(async (world, task) => {
+      await world.bad("coupon").catch(() => null);
+      await givingUp(world, task);
+    });
+    assert.deepEqual([await run.retry(true), run.ran, run.ends.length], ["done", ["charge"], 2]);
+  });
+
+  it("asks for force when it gets no further, and then tries the caught step once", async () => {
+    await using run = await failed(givingUp);
+    assert.deepEqual([await run.retry(), run.ran], ["failed", []]);
+    await assert.rejects(run.key.retry(false), needsForce);
+    run.state.isBroken = true;
+    assert.deepEqual([await run.retry(true), run.ran], ["failed", ["charge"]]);
+    await assert.rejects(run.key.retry(false), needsForce);
+  });
+
+  for (const [bug, isBroken, status] of [
+    [new Error("a bug that is fixed"), false, "done"],
+    [new TypeError("a bug that remains"), true, "failed"],
+  ] as const) {
+    it(`by force keeps a failure that was dealt with before ${bug.message}`, async () => {
+      await using run = await failed(async (world) => {
+        await world.bad("card").catch(() => world.good("invoice"));
+        if (world.isBroken) throw bug;
+      });
+      run.state.isBroken = isBroken;
+      assert.deepEqual([await run.retry(true), run.ran], [status, []]);
+    });
+  }
+
+  it("needs no force after the task has lost too many nodes", async () => {
+    let isHanging = false;
+    await using run = await failed((world, task) =>
+      isHanging ? new Promise(() => undefined) : charge(world, task),
+    );
+    const { cluster, ends } = run;
+    isHanging = true;
+    await run.retry();
+    for (let round = 0; round < 30 && ends.length === 1; round += 1) {
+      const primary = cluster.primaryOf("order", "o");
+      cluster.crash(primary);
+      await cluster.advance(7_000);
+      const successor = cluster.primaryOf("order", "o");
+      await cluster.restart(primary);
+      await cluster.settled();
+      cluster.crash(successor);
+      await cluster.restart(successor);
+      await cluster.settled();
+    }
+    assert.equal(ends[1]?.error?.code, "aborted");
+    isHanging = false;
+    assert.deepEqual([await run.retry(), run.ran], ["done", ["charge"]]);
+  });
 
   it("stops before any effect when it finds that a bug was followed by an undo", async () => {
     await using run = await failed(({ good, bug }) =>
