@@ -11,11 +11,18 @@ export interface SeenTask extends Pick<StoredTask, "token" | "start" | "isEnding
   readonly expireAt: number | undefined;
 }
 
-/** Lists an entity's tasks. They count until an expiry is final, since `onExpire` may keep the key. */
-export function seenTasksOf(entity: Entity | undefined, now: number): SeenTask[] {
+/**
+ * Lists an entity's tasks. They count until an expiry is final, since `onExpire` may keep the key.
+ * @param live the tasks that the caller has read, which are none once the key's time is up
+ */
+export function seenTasksOf(
+  entity: Entity | undefined,
+  live: readonly StoredTask[],
+  now: number,
+): SeenTask[] {
   if (entity === undefined || (entity.lapsedAt > 0 && entity.hasExpired(now))) return [];
   const { contents, expireAt } = entity;
-  const tasks = StoredTask.all(TaskRecords.of(contents));
+  const tasks = live.length > 0 ? live : StoredTask.all(TaskRecords.of(contents));
   return tasks.map(({ token, start, isEnding }) => ({ token, start, isEnding, expireAt }));
 }
 
@@ -26,6 +33,7 @@ export function reportLostTasks(
   entity: EntityName,
   { before, after }: Readonly<Record<"before" | "after", readonly SeenTask[]>>,
 ): void {
+  if (before.every(({ token }, index) => token === after[index]?.token)) return;
   const kept = new Set(after.map(({ token }) => token));
   for (const { token, start, isEnding, expireAt = Infinity } of before) {
     if (kept.has(token)) continue;

@@ -181,7 +181,8 @@ export class StoredTask {
   }
 
   static all(taskRecords: TaskRecords): StoredTask[] {
-    return taskRecords.tokens().flatMap((token) => StoredTask.find(taskRecords, token) ?? []);
+    const found = taskRecords.tokens().map((token) => StoredTask.find(taskRecords, token));
+    return found.filter((task) => task !== undefined);
   }
 
   static add(taskRecords: TaskRecords, token: string, start: Start): void {
@@ -214,7 +215,8 @@ export class StoredTask {
   /** The recorded obstacle, unless the task has got past it. */
   get obstacle(): Obstacle | undefined {
     const obstacle = this.get("obstacle");
-    if (obstacle?.isOfEnd !== this.isEnding) return undefined;
+    if (obstacle === undefined) return undefined;
+    if (obstacle.isOfEnd !== this.isEnding) return undefined;
     const isPast = obstacle.call !== undefined && isOutcome(this.get(`step:${obstacle.call}`));
     return isPast ? undefined : obstacle;
   }

@@ -257,12 +257,16 @@ export class TaskDriver {
   };
 
   #reconcile(led: EntityWithTasks): void {
-    const { scheduler, partitions } = this.#runtime;
-    const taskRecords = this.#taskRecordsOf(led.name);
+    const { scheduler, partitions, clusterNow } = this.#runtime;
+    const entity = this.#entityOf(led.name);
+    const taskRecords = taskRecordsOf(entity, clusterNow());
     const tokens = taskRecords.tokens();
     const tasks = StoredTask.all(taskRecords);
     this.#watch(led, tasks);
-    this.#reportTroubles(led, tasks);
+    this.#reportStuck(led, tasks);
+    const after = seenTasksOf(entity, tasks, clusterNow());
+    reportLostTasks(this.#runtime, this.#troubles, led.name, { before: led.seen, after });
+    led.seen = after;
     let nextAt = Infinity;
     for (const token of tokens) {
       if (this.#busy.has(`${led.name} ${token}`)) continue;
@@ -278,17 +282,17 @@ export class TaskDriver {
     this.#actions.run();
   }
 
-  #reportTroubles(led: EntityWithTasks, tasks: readonly StoredTask[]): void {
-    const missing = tasks.flatMap((task) => this.#missingCode(led, task) ?? []);
-    const failing = tasks.filter((task) => stuckReason(task) && !this.#missingCode(led, task));
+  #reportStuck(led: EntityWithTasks, tasks: readonly StoredTask[]): void {
+    const missing: string[] = [];
+    const failing: string[] = [];
+    for (const task of tasks) {
+      const lacks = this.#missingCode(led, task);
+      const reason = stuckReason(task);
+      if (lacks !== undefined) missing.push(lacks);
+      else if (reason) failing.push(reason);
+    }
     this.#troubles.setMissing(led.name, missing);
-    this.#troubles.setFailing(
-      led.name,
-      failing.map((task) => stuckReason(task)!),
-    );
-    const after = seenTasksOf(this.#entityOf(led.name), this.#runtime.clusterNow());
-    reportLostTasks(this.#runtime, this.#troubles, led.name, { before: led.seen, after });
-    led.seen = after;
+    this.#troubles.setFailing(led.name, failing);
   }
 
   /**

@@ -7,7 +7,7 @@ import type { TaskError } from "../../definition/task-view.ts";
 import type { TaskEnd } from "../../definition/tasks.ts";
 import { noBytes } from "../../model/empty.ts";
 import type { Acks } from "../../model/acks.ts";
-import { plainMetadata } from "../../model/call-metadata.ts";
+import { plainMetadata, type CallMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
@@ -68,6 +68,7 @@ interface TaskTurn {
 
 export class TaskTurns {
   readonly #runtime: Runtime;
+  #lastMetadata = plainMetadata;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -190,7 +191,7 @@ export class TaskTurns {
     const { turns, addresses } = this.#runtime;
     return new Promise((resolve, reject) => {
       const address = addresses.ofName(entity);
-      const metadata = { ...plainMetadata, principal, acks: this.#acksOf(address) };
+      const metadata = this.#metadataOf(principal, this.#acksOf(address));
       turns.submitOwn({
         operation,
         input,
@@ -203,6 +204,13 @@ export class TaskTurns {
         },
       });
     });
+  }
+
+  /** Reuses the metadata of the last turn if it fits, as it does for nearly every report. */
+  #metadataOf(principal: string, acks: Acks): CallMetadata {
+    if (this.#lastMetadata.principal !== principal || this.#lastMetadata.acks !== acks)
+      this.#lastMetadata = { ...plainMetadata, principal, acks };
+    return this.#lastMetadata;
   }
 
   /**
@@ -225,7 +233,8 @@ function record(
   { number, changes }: Report,
   runtime: Runtime,
 ): void {
-  task.set("claim", { ...task.get("claim")!, reportCount: number, lostCount: 0 });
+  const { id, node, boot } = task.get("claim")!;
+  task.set("claim", { id, node, boot, reportCount: number, lostCount: 0 });
   const room = new RecordRoom(task, draft.entity, runtime);
   for (const change of changes) {
     if (!room.admit(change)) continue;
