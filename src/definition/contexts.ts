@@ -12,7 +12,7 @@ import type { EventOf } from "./events.ts";
 import type { AnyFunction } from "./function-definition.ts";
 import type { Live, Shape, View } from "./kinds.ts";
 import type { Sender } from "./calling/sender.ts";
-import type { FailedTaskView, TaskView } from "./task-view.ts";
+import type { TaskView } from "./task-view.ts";
 import type { PresenceOptions, ScheduleOptions, TimerView } from "./timers.ts";
 
 export interface QueryContext<S> {
@@ -75,8 +75,6 @@ export interface QueryContext<S> {
   readonly timers: () => readonly TimerView[];
   /** Returns this entity's unfinished tasks, the oldest first. */
   readonly tasks: () => readonly TaskView[];
-  /** Returns this entity's tasks that have failed within the last week, the oldest failure first. */
-  readonly failedTasks: () => readonly FailedTaskView[];
   /**
    * Runs the default export of a module in a worker thread, and resolves with its result. Use it
    * for work that would block the node for more than a few milliseconds. Input and result are

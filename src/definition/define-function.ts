@@ -53,6 +53,8 @@ import {
   type TaskContext,
   type Tasks,
   type TaskStarter,
+  type FailedTaskControls,
+  type FailedTaskReader,
 } from "./tasks.ts";
 
 /** The `ctx` of handlers with the state `S`, the events `E` and the tasks `T`. */
@@ -60,7 +62,7 @@ export type ContextOf<S, E, T = Nothing> = HandlerContext<S> &
   ([keyof E] extends [never]
     ? unknown
     : Emitter<E> & ([keyof T] extends [never] ? unknown : TaskOutput<E>)) &
-  ([keyof T] extends [never] ? unknown : TaskStarter<T>);
+  ([keyof T] extends [never] ? unknown : TaskStarter<T> & FailedTaskControls);
 
 /**
  * A function's handlers by name. The input is `never` rather than `any`, so that an untyped input
@@ -69,7 +71,9 @@ export type ContextOf<S, E, T = Nothing> = HandlerContext<S> &
 export type Handlers<S, E = Nothing, T = Nothing> = Readonly<
   Record<string, (ctx: ContextOf<S, E, T>, input: never) => unknown>
 >;
-export type Queries<S> = Readonly<Record<string, (ctx: QueryContext<S>, input: never) => unknown>>;
+export type Queries<S> = Readonly<
+  Record<string, (ctx: QueryContext<S> & FailedTaskReader, input: never) => unknown>
+>;
 export type StatelessHandlers = Readonly<
   Record<string, (ctx: StatelessContext, input: never) => unknown>
 >;

@@ -7,7 +7,7 @@ import { invalid } from "./checks/options.ts";
 import type { Fail, Log } from "./contexts.ts";
 import type { Emitter, EventSchemas } from "./events.ts";
 import type { Recordable } from "./step-result.ts";
-import type { TaskError } from "./task-view.ts";
+import type { FailedTaskView, TaskError } from "./task-view.ts";
 
 /**
  * A `Value`, or an object whose type is an interface. The symbols rule out dates, maps, sets,
@@ -205,6 +205,16 @@ export interface TaskStarter<T> {
    * task was in progress.
    */
   readonly cancelTask: (id: string) => boolean;
+}
+
+/** What the `ctx` of a query or handler knows of failed tasks. */
+export interface FailedTaskReader {
+  /** Returns this entity's tasks that have failed within the last week, the oldest failure first. */
+  readonly failedTasks: () => readonly FailedTaskView[];
+}
+
+/** What the `ctx` of a handler can do with failed tasks, if its function has tasks. */
+export interface FailedTaskControls extends FailedTaskReader {
   /**
    * Resumes the last failed task with this id from the step that failed. Its `onEnd` runs again
    * when it ends. Returns `false` if there is none, or if a task with this id has not ended.

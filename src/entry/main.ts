@@ -150,6 +150,8 @@ export type {
   TaskEnd,
   Tasks,
   TaskStarter,
+  FailedTaskControls,
+  FailedTaskReader,
   WaitOptions,
 } from "../definition/tasks.ts";
 export type {
