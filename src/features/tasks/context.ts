@@ -64,7 +64,7 @@ export function taskMembers(runtime: Runtime): Record<string, ContextMember> {
     retryTask:
       (turn) =>
       (id: string, options: unknown = {}) =>
-        retryTask(writing(turn, "retryTask"), id, options),
+        retryTask(runtime, writing(turn, "retryTask"), id, options),
     discardTask: (turn) => (id: string) => {
       checkName(id, "the id of a task");
       const failed = changeableFailedTasks(writing(turn, "discardTask"));
@@ -169,7 +169,7 @@ function checkStart(registered: RegisteredFunction, { name, options }: StartRequ
   throw new LatticeError("not_found", `ctx.start: ${what}${didYouMean(options.onEnd, handlers)}`);
 }
 
-function retryTask(turn: Turn, id: string, options: unknown): boolean {
+function retryTask({ clusterNow }: Runtime, turn: Turn, id: string, options: unknown): boolean {
   checkName(id, "the id of a task");
   if (!isRecord(options)) throw tooManyArguments("ctx.retryTask", "pass id, { force }");
   checkKnownNames("ctx.retryTask", "option", Object.keys(options), ["force"]);
@@ -177,7 +177,11 @@ function retryTask(turn: Turn, id: string, options: unknown): boolean {
   const task = failed.withId(id);
   if (task === undefined) return false;
   const reservedBytes = addedBytes.get(turn) ?? 0;
-  const resolution = retry(turn.draft!, task, { force: options["force"] === true, reservedBytes });
+  const resolution = retry(turn.draft!, task, {
+    force: options["force"] === true,
+    now: clusterNow(),
+    reservedBytes,
+  });
   if (resolution === "full") throw overloaded(turn, "the key has no room for another task");
   if (resolution === "needs-force") {
     const message = `the task ${quote(id)} is retried only by force: ${failed.viewOf(task).warning!}`;

@@ -9,6 +9,8 @@ import { isOutcome, type Failure, type Start, type StepRecord } from "./stored-t
 
 /** The names of errors that show a bug, rather than a decision to give up. */
 const bugNames: readonly unknown[] = ["TypeError", "ReferenceError"];
+/** How many of its last finished steps a failure lists for the retry to replay. */
+const mustReachMax = 256;
 
 export function countOutcomes(records: ReadonlyMap<string, StepRecord>): number {
   return [...records.values()].filter(isOutcome).length;
@@ -30,29 +32,39 @@ export class FailureTrace {
   readonly #innerFailures = new Map<string, number>();
   /** The last step or call whose result the code has received. */
   #lastWork: string | undefined;
-  #unreached: string | undefined;
+  /** The steps that may be inside others, in which case a replay does not ask for them. */
+  readonly #maybeNested = new Set<string>();
+  /** The other steps and calls whose results the code has received. */
+  readonly #finished: string[] = [];
+  readonly #unreached: Set<string>;
+  readonly #failedStep: string | null | undefined;
   #skipped: string | undefined;
 
   constructor(
-    { mustReach, isForced, outcomeCount }: Start,
+    { mustReach, failedStep, isForced, outcomeCount }: Start,
     records: ReadonlyMap<string, StepRecord>,
   ) {
-    if (isForced === false && countOutcomes(records) === outcomeCount)
-      this.#unreached = mustReach ?? undefined;
+    const isUnchecked = isForced === false && countOutcomes(records) === outcomeCount;
+    this.#unreached = new Set(isUnchecked ? mustReach : []);
+    this.#failedStep = failedStep;
   }
 
-  /** Whether a retried task has yet to replay the last step of the run that failed. */
+  /** Whether a retried task has yet to replay finished steps of the run that failed. */
   get isBehind(): boolean {
-    return this.#unreached !== undefined;
+    return this.#unreached.size > 0;
   }
 
-  noteAsked(name: string): void {
+  noteAsked(name: string, mayBeNested: boolean): void {
     this.#asked.push(name);
-    if (name === this.#unreached) this.#unreached = undefined;
+    if (mayBeNested) this.#maybeNested.add(name);
+    // A retry that is back at its failed step has taken the same path, even if new code has removed steps.
+    if (name === this.#failedStep) this.#unreached.clear();
+    else this.#unreached.delete(name);
   }
 
   noteWorkEnded(name: string): void {
     this.#lastWork = name;
+    if (!this.#maybeNested.has(name)) this.#finished.push(name);
   }
 
   /** Notes what an attempt of a step has thrown. */
@@ -77,7 +89,7 @@ export class FailureTrace {
       askedCount = this.#asked.length;
       await new Promise<void>((resolve) => scheduler.afterPoll(resolve));
     }
-    this.#skipped = this.#unreached;
+    [this.#skipped] = this.#unreached;
     return this.#skipped;
   }
 
@@ -108,11 +120,12 @@ export class FailureTrace {
         ? this.#failed.slice(blamed)
         : this.#failed.filter(({ askedCount }) => askedCount === this.#asked.length);
     const undo = failed[0] && this.#asked[failed[0].askedCount];
-    const mustReach = this.#unreached ?? (blamed < 0 ? this.#lastWork : undefined);
+    const last = blamed < 0 && this.#lastWork !== undefined ? [this.#lastWork] : [];
+    const mustReach = [...new Set([...this.#finished, ...last, ...this.#unreached])];
     return {
       steps: [...new Set(failed.map(({ name }) => name))],
       ...(undo !== undefined && { undo }),
-      ...(mustReach !== undefined && { mustReach }),
+      mustReach: mustReach.slice(-mustReachMax),
     };
   }
 

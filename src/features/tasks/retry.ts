@@ -8,7 +8,14 @@ import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Draft } from "../../state/draft.ts";
 import { FailedTasks, packRecords, recordsOf, type FailedTask } from "./failed-tasks.ts";
 import { countOutcomes } from "./failure-trace.ts";
-import { decoded, hasRoom, StoredTask, type Failure, type Outcome } from "./stored-task.ts";
+import {
+  decoded,
+  hasRoom,
+  isOutcome,
+  StoredTask,
+  type Failure,
+  type Outcome,
+} from "./stored-task.ts";
 
 /** The operation that retries a failed task. It takes the token, and returns a `Resolution`. */
 export const retryTaskOperation = "(retry-task)";
@@ -33,8 +40,12 @@ export function failedTaskOperations(runtime: Runtime): Record<string, TurnOpera
       }),
     );
   return {
-    [retryTaskOperation]: operation((draft, task) => retry(draft, task, { force: false })),
-    [forceRetryTaskOperation]: operation((draft, task) => retry(draft, task, { force: true })),
+    [retryTaskOperation]: operation((draft, task) =>
+      retry(draft, task, { force: false, now: runtime.clusterNow() }),
+    ),
+    [forceRetryTaskOperation]: operation((draft, task) =>
+      retry(draft, task, { force: true, now: runtime.clusterNow() }),
+    ),
     [discardTaskOperation]: operation((draft, task) => {
       new FailedTasks(draft.failedTaskRecords).remove(task);
       return "done";
@@ -119,14 +130,19 @@ export function supersede(draft: Draft, id: string): void {
     if (task.get("end")?.state === "failed") task.set("superseded", true);
 }
 
-/**
- * Makes a failed task pending again. It keeps its token, and so its idempotency keys.
- * `reservedBytes` is what the same turn has already added to the task records.
- */
+interface RetryOptions {
+  readonly force: boolean;
+  /** The cluster's time. */
+  readonly now: number;
+  /** What the same turn has already added to the task records. */
+  readonly reservedBytes?: number;
+}
+
+/** Makes a failed task pending again. It keeps its token, and so its idempotency keys. */
 export function retry(
   draft: Draft,
   failed: FailedTask,
-  { force, reservedBytes = 0 }: { readonly force: boolean; readonly reservedBytes?: number },
+  { force, now, reservedBytes = 0 }: RetryOptions,
 ): Resolution {
   const { taskRecords, entity } = draft;
   const failedTasks = new FailedTasks(draft.failedTaskRecords);
@@ -145,6 +161,7 @@ export function retry(
   const unchecked = isStalled(task) ? task.start.mustReach : null;
   const { steps, mustReach = unchecked ?? null } = failureOf(task);
   resetSteps(task, new Set(steps));
+  postponeWaits(task, Math.max(0, Math.floor(now) - failed.failedAt));
   for (const entry of ["end", "cancel", "wake", "full", "obstacle", "superseded"] as const)
     task.set(entry, undefined);
   task.set("start", {
@@ -152,6 +169,7 @@ export function retry(
     retryCount: failed.retryCount + 1,
     isForced: force,
     mustReach,
+    failedStep: steps[0] ?? null,
     outcomeCount: countOutcomes(task.list("step")),
   });
   return "done";
@@ -182,6 +200,14 @@ function resetSteps(task: StoredTask, failed: ReadonlySet<string>): void {
     if (failed.has(name) || record.state === "retrying") task.set(`step:${name}`, undefined);
     // An interrupted attempt counts, as after a crash, so that `attempts: 1` still means at most once.
     else if (record.state === "running") task.set(`step:${name}`, { ...record, attempt: 1 });
+  }
+}
+
+/** Gives sleeps and timeouts the time that they had left, or they would win every race at once. */
+function postponeWaits(task: StoredTask, ms: number): void {
+  for (const [name, record] of task.list("step")) {
+    if (isOutcome(record) || record.until === undefined || record.isDate) continue;
+    task.set(`step:${name}`, { ...record, until: record.until + ms });
   }
 }
 

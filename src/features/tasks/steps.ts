@@ -86,6 +86,8 @@ class Execution {
   #isEnding = false;
   #hasFailed = false;
   readonly #trace: FailureTrace;
+  /** Resolves when the code has reacted to the last failed step. It is unset from then on. */
+  #pause: Promise<void> | undefined;
   #hasCheckedRecords = false;
 
   constructor(runtime: Runtime, run: Run, replay: Replay, port: TaskPort) {
@@ -177,7 +179,7 @@ class Execution {
         ),
       sleepUntil: (name: string, time: unknown) =>
         this.#once(name, "wait", (record) =>
-          this.#sleep(name, (now) => endOfSleepUntil(now, time), record),
+          this.#sleep(name, (now) => endOfSleepUntil(now, time), record, true),
         ),
       waitFor: (name: string, options: unknown = {}) =>
         this.#once(name, "wait", (record) => this.#waitFor(name, options, record)),
@@ -239,7 +241,12 @@ class Execution {
     const begin = async (): Promise<Outcome> => {
       this.#steps.open(name, kind, promise);
       const record = this.#replay.records.get(name);
-      this.#trace.noteAsked(name);
+      const mayBeNested = this.#run.attempts.size > 0;
+      if (this.#pause && kind === "work" && record === undefined) {
+        await this.#pause;
+        if (this.#hasFailed) return never();
+      }
+      this.#trace.noteAsked(name, mayBeNested);
       if (this.#trace.isBehind && !isOutcome(record)) await this.#checkForUndo();
       const outcome = isOutcome(record) ? record : await perform(record);
       await this.#order.admit(name, outcome);
@@ -266,12 +273,26 @@ class Execution {
           const error = stepError(outcome.error, outcome.cause);
           this.#trace.noteFailed(name, error);
           promise.ignoreRejection();
+          this.#pauseNewWork();
           reject(error);
         });
       },
       (thrown: unknown) => this.#failWith(this.#named(thrown, name), thrown),
     );
     return promise;
+  }
+
+  /**
+   * Holds back new steps until it is clear whether an error fails the task. A pool of workers asks
+   * for its next step while the error is still on its way up, and that step would look like an undo.
+   */
+  #pauseNewWork(): void {
+    const rest = new Promise<void>((resolve) => this.#runtime.scheduler.afterPoll(resolve));
+    const pause = this.#run.active(() => rest);
+    this.#pause = pause;
+    void pause.then(() => {
+      if (this.#pause === pause) this.#pause = undefined;
+    });
   }
 
   /** Stops a retry without force that skips a step of the run that failed. */
@@ -436,9 +457,15 @@ class Execution {
     return { state: "failed", error: { code: "indeterminate", message } };
   }
 
-  async #sleep(name: string, endOf: (now: number) => number, record?: OpenStep): Promise<Outcome> {
+  async #sleep(
+    name: string,
+    endOf: (now: number) => number,
+    record?: OpenStep,
+    isDate = false,
+  ): Promise<Outcome> {
+    const mark = isDate && this.#runtime.format.current >= 10 && { isDate };
     const until = record?.until ?? endOf(this.#runtime.clusterNow());
-    if (record?.state !== "sleeping") this.#record(name, { state: "sleeping", until });
+    if (record?.state !== "sleeping") this.#record(name, { state: "sleeping", until, ...mark });
     await this.#run.wait(until);
     await this.#order.waitForEarlier(until);
     return this.#done(undefined, name);

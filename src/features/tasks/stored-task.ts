@@ -36,8 +36,10 @@ export interface Start {
   readonly retryCount?: number;
   /** Whether the task's last retry was forced. */
   readonly isForced?: boolean;
-  /** The step that a retry without force must replay before it does anything new. */
-  readonly mustReach?: string | null;
+  /** The steps that a retry without force must replay before it does anything new. */
+  readonly mustReach?: readonly string[] | null;
+  /** The step at which the task had failed. A retry that asks for it may skip `mustReach`. */
+  readonly failedStep?: string | null;
   /**
    * How many outcomes the task had when it was retried. With more, the retry has made progress. It
    * is `null` once a forced retry was rewound (`endOrRewind`).
@@ -83,8 +85,8 @@ export interface Failure {
   readonly steps: readonly string[];
   /** The first step, call or wait that began after the failure. */
   readonly undo?: string;
-  /** The last step before the task's own code threw. It may be an undo if a retry skips it. */
-  readonly mustReach?: string;
+  /** The last finished steps and calls. One that a retry skips may have been an undo. */
+  readonly mustReach?: readonly string[];
   /** The last failed steps that the task caught and went on from, before it threw its own error. */
   readonly caught?: readonly string[];
 }
@@ -120,6 +122,8 @@ export interface OpenStep extends History {
   readonly state: "running" | "retrying" | "sleeping" | "waiting";
   readonly error?: TaskError;
   readonly until?: number;
+  /** Marks a `sleepUntil`, which a retry does not postpone. Since format 10. */
+  readonly isDate?: true;
 }
 
 /** What a failed step threw, with fields such as `code` (`step-errors.ts`). Since format 10. */

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
-import { FailedTasks, failedTasksOf } from "../../../src/features/tasks/failed-tasks.ts";
+import { FailedTasks, failedTasksOf, recordsOf } from "../../../src/features/tasks/failed-tasks.ts";
 import { retry } from "../../../src/features/tasks/retry.ts";
 import { decoded, StoredTask } from "../../../src/features/tasks/stored-task.ts";
 import { entityName } from "../../../src/model/ids.ts";
@@ -56,11 +56,26 @@ test("a failed task that format 10 has stored can be read and retried", () => {
   const failed = kept.withId("one")!;
   assert.deepEqual([kept.count, failed.step, failed.retryCount], [1, "charge", 1]);
   const draft = new Draft({ entity, shape: {}, writer: 1, hybridTime: entity.hybridTime + 1 });
-  assert.equal(retry(draft, failed, { force: false }), "needs-force");
-  assert.equal(retry(draft, failed, { force: true }), "done");
+  assert.equal(retry(draft, failed, { force: false, now: 0 }), "needs-force");
+  assert.equal(retry(draft, failed, { force: true, now: 0 }), "done");
   const task = StoredTask.find(draft.taskRecords, failed.token)!;
   assert.deepEqual([...task.list("step").keys()].sort(), ["reserve", "undo"]);
   assert.deepEqual([decoded(task.start.input), task.hasNote(["approval"])], ["größer", true]);
   const { kind, attempt, startedAt, endedAt } = task.get("step:reserve")!;
   assert.deepEqual([kind, attempt, startedAt! <= endedAt!], ["step", 1, true]);
+});
+
+test("the marks that format 10 has stored for replays and retries can be read", () => {
+  const image = readFileSync(path.join(import.meta.dirname, "task-marks.format-10.bin"));
+  const kept = failedTasksOf(Entity.decode(entityName("order", "o"), new Uint8Array(image)), 0);
+  const full = recordsOf(kept.withId("full")!);
+  assert.deepEqual([full.get("full"), full.get("superseded")], [true, true]);
+  assert.ok(full.notes(["go"])[0]![2] > full.start.at);
+  const [large, due, end] = [full.get("step:large"), full.get("step:due"), full.get("end")];
+  assert.ok(large?.state === "failed" && large.hadEffect);
+  assert.ok(due?.state === "sleeping" && due.isDate);
+  assert.ok(end?.state === "failed");
+  assert.deepEqual({ ...end.failure }, { steps: [], mustReach: ["undo"], caught: ["large"] });
+  const { mustReach, failedStep, outcomeCount } = recordsOf(kept.withId("retried")!).start;
+  assert.deepEqual([mustReach, failedStep, outcomeCount], [["reserve"], "charge", 1]);
 });

@@ -133,6 +133,22 @@ describe("a retry", () => {
       [],
     ],
     "a failed call": [({ good }, task) => good("a").then(() => task.call("book")), ["book"]],
+    "a failure in a pool that then asks for its next step": [
+      ({ good, bad }) => {
+        const first = bad("a");
+        const next = () => good("b");
+        return Promise.all([first.then(next, next), first]);
+      },
+      ["a", "b"],
+    ],
+    "a fix that removes a finished step": [
+      (world, task) => (world.isBroken ? charge(world, task) : world.bad("charge")),
+      ["charge"],
+    ],
+    "a finished nested step and a bug": [
+      ({ good, bug }, task) => task.step("outer", () => good("a") as never).then(bug),
+      [],
+    ],
     "a replaced error": [({ bad }) => bad("a").catch(() => raise(new Error("no"))), ["a"]],
     "steps that finish beside the failure": [
       ({ good, bad }) => Promise.all([bad("a"), good("b"), good("c", 500).then(() => good("d"))]),
@@ -240,16 +256,54 @@ describe("a retry", () => {
     assert.deepEqual([await run.retry(), run.ran], ["done", ["charge"]]);
   });
 
-  it("stops before any effect when it finds that a bug was followed by an undo", async () => {
-    await using run = await failed(({ good, bug }) =>
-      good("reserve")
-        .then(bug)
-        .then(() => good("charge"))
-        .catch((error: unknown) => good("undo").then(() => raise(error))),
+  const undoneBug = ({ good, bug }: World, afterUndo?: () => unknown): Promise<unknown> =>
+    good("reserve")
+      .then(bug)
+      .then(() => good("charge"))
+      .catch((error: unknown) =>
+        good("undo")
+          .then(afterUndo)
+          .then(() => raise(error)),
+      );
+  const undoneBugs: Record<string, Work> = {
+    "an undo": (world) => undoneBug(world),
+    "an undo and a failed step": (world) => undoneBug(world, () => world.bad("mail")),
+    "an undo and a step that always runs": async (world) => {
+      try {
+        await undoneBug(world);
+      } finally {
+        await world.good("log");
+      }
+    },
+    "an undo and a step of another branch": (world, task) => {
+      const other = task.sleep("pause", 500).then(() => world.good("other"));
+      return undoneBug(world, () => other);
+    },
+  };
+  for (const [name, work] of Object.entries(undoneBugs)) {
+    it(`stops before any effect when it finds that a bug was followed by ${name}`, async () => {
+      await using run = await failed(work);
+      assert.deepEqual([await run.retry(), run.ran], ["failed", []]);
+      await assert.rejects(run.key.retry(false), needsForce);
+      assert.deepEqual([await run.retry(true), run.ran], ["done", ["charge"]]);
+    });
+  }
+
+  it("gives sleeps and timeouts the time that they had left, and keeps dates", async () => {
+    const date = new Date("2026-01-02");
+    await using run = await failed(({ good, bad }, task) =>
+      Promise.all([
+        bad("charge"),
+        task.sleepUntil("date", date).then(() => good("due")),
+        task.sleep("pause", 60_000).then(() => good("slept")),
+        task.waitFor("answer", { timeoutMs: 70_000 }).then(() => good("timed out")),
+      ]),
     );
-    assert.deepEqual([await run.retry(), run.ran], ["failed", []]);
-    await assert.rejects(run.key.retry(false), needsForce);
-    assert.deepEqual([await run.retry(true), run.ran], ["done", ["charge"]]);
+    await run.cluster.skip(2 * dayMs);
+    await run.retry();
+    assert.deepEqual(run.ran.splice(0).sort(), ["charge", "due"]);
+    await run.cluster.skip(70_000);
+    assert.deepEqual(run.ran, ["slept", "timed out"]);
   });
 
   it("does not repeat an aborted step that has one attempt", async () => {
