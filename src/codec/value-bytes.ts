@@ -21,6 +21,8 @@ const probablyAscii = 64;
 
 const keys = new KeyCache();
 const writer = new ByteWriter();
+/** Floats are copied here to be read, which is much faster than making a view for each. */
+const floatBytes = new DataView(new ArrayBuffer(8));
 
 /**
  * Integers below this limit, such as most counters and indexes, have their encodings cached. The
@@ -280,9 +282,8 @@ function bigEndian(bytes: ByteReader, size: number): number {
 }
 
 function readFloat(bytes: ByteReader, size: 4 | 8): number {
-  const raw = bytes.raw(size);
-  const view = new DataView(raw.buffer, raw.byteOffset, size);
-  const value = size === 4 ? view.getFloat32(0) : view.getFloat64(0);
+  for (let at = 0; at < size; at += 1) floatBytes.setUint8(at, bytes.u8());
+  const value = size === 4 ? floatBytes.getFloat32(0) : floatBytes.getFloat64(0);
   if (!Number.isFinite(value)) throw new MalformedBytes(`holds ${value}`);
   return value === 0 ? 0 : value;
 }

@@ -58,7 +58,8 @@ export const tasksFeature = (runtime: Runtime) => {
     beforeCommit: (turn, result) => triggerOf(turn)?.after?.(turn.draft!, result),
     onCommit: (partition, entity, cause) => {
       if (cause === "fork") return;
-      driver.entityChanged(partition, entity);
+      if (cause !== "commit" || !driver.hasOnlyProgressed(entity))
+        driver.entityChanged(partition, entity);
       failedKeys.entityChanged(partition, entity);
       index.entityChanged(partition, entity);
       runs.entityChanged(entity.name);

@@ -133,6 +133,26 @@ export class TaskDriver {
     );
   }
 
+  /**
+   * Whether an entity's only task still runs as it did at the last check, so that a commit needs no
+   * new one. Several tasks are always checked, since their commits share a check.
+   */
+  hasOnlyProgressed(entity: Entity): boolean {
+    const led = entity.hasTasks ? this.#led.get(entity.name) : undefined;
+    if (led?.seen.length !== 1 || led.dueAt < Infinity) return false;
+    const { token, expireAt } = led.seen[0]!;
+    const taskRecords = taskRecordsOf(entity, this.#runtime.clusterNow());
+    const task = StoredTask.find(taskRecords, token);
+    if (task === undefined || taskRecords.tokens().length > 1) return false;
+    return expireAt === entity.expireAt && this.#runsUnhindered(led, task);
+  }
+
+  #runsUnhindered(led: EntityWithTasks, task: StoredTask): boolean {
+    const claim = task.get("claim");
+    if (claim === undefined || task.isEnding || task.get("obstacle") !== undefined) return false;
+    return this.#watched.get(led)?.has(claim.id) === true;
+  }
+
   /** Schedules a check of an entity's tasks after a commit. */
   entityChanged(partition: PartitionId, entity: Entity): void {
     const { name, hasTasks } = entity;

@@ -25,7 +25,14 @@ import { RecordRoom } from "./record-room.ts";
 import { noteObstacle } from "./obstacles.ts";
 import { endOrRewind, retire } from "./retry.ts";
 import { withHistory } from "./step-history.ts";
-import { decoded, encoded, isOutcome, StoredTask, type Outcome } from "./stored-task.ts";
+import {
+  decoded,
+  encoded,
+  isOutcome,
+  StoredTask,
+  type Outcome,
+  type StepRecord,
+} from "./stored-task.ts";
 
 export const taskRecordsOperation = "(journal)";
 
@@ -101,8 +108,7 @@ export class TaskTurns {
   report(report: Report): Promise<Notes | null> {
     return this.change(report.entity, report.token, (task, draft) => {
       if (task?.isClaimedBy(report.claim) !== true) return null;
-      const isNew = report.changes.length > 0 && report.number > task.get("claim")!.reportCount;
-      if (isNew) record(task, draft, report, this.#runtime);
+      if (acceptOnce(task, report)) record(task, draft, report, this.#runtime);
       if (!task.isClaimedBy(report.claim)) return null;
       return task.notes(report.awaited);
     });
@@ -227,14 +233,24 @@ export class TaskTurns {
   }
 }
 
-function record(
-  task: StoredTask,
-  draft: Draft,
-  { number, changes }: Report,
-  runtime: Runtime,
-): void {
-  const { id, node, boot } = task.get("claim")!;
+/**
+ * Returns whether a report is new, and sees to it that a repeat will not be. The usual report begins
+ * with a numbered outcome, whose record gives a repeat away. Others leave their number in the claim.
+ */
+function acceptOnce(task: StoredTask, { number, changes: [first] }: Report): boolean {
+  const { id, node, boot, reportCount, lostCount } = task.get("claim")!;
+  if (first === undefined || number <= reportCount) return false;
+  if (lostCount === 0 && first.type === "step" && orderOf(first.record) !== undefined)
+    return orderOf(first.record) !== orderOf(task.get(`step:${first.name}`));
   task.set("claim", { id, node, boot, reportCount: number, lostCount: 0 });
+  return true;
+}
+
+function orderOf(step: StepRecord | undefined): number | undefined {
+  return isOutcome(step) ? (step.order ?? undefined) : undefined;
+}
+
+function record(task: StoredTask, draft: Draft, { changes }: Report, runtime: Runtime): void {
   const room = new RecordRoom(task, draft.entity, runtime);
   for (const change of changes) {
     if (!room.admit(change)) continue;

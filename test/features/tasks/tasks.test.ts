@@ -14,6 +14,8 @@ import {
 } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 import { cancelTaskOperation } from "../../../src/features/tasks/context.ts";
+import type { Report } from "../../../src/features/tasks/messages.ts";
+import { TaskTurns } from "../../../src/features/tasks/task-turns.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { collect } from "../../support/collect.ts";
 
@@ -166,7 +168,26 @@ describe("a task", () => {
     }
     assert.equal(await s.job.notify({ id: "early", data: "again" }), false);
     assert.equal(await s.job.notify({ id: "unknown", data: "" }), false);
-    assert.deepEqual(await s.endsAfter(5_000), ["during", "beside", "early"]);
+    assert.deepEqual((await s.endsAfter(5_000)).sort(), ["beside", "during", "early"]);
+  });
+
+  it("does not reopen a step when a report arrives again after later ones", async (t) => {
+    const deliver = Reflect.get(TaskTurns.prototype, "report");
+    const sent: Report[] = [];
+    t.mock.method(TaskTurns.prototype, "report", async function (this: TaskTurns, report: Report) {
+      const answer = await deliver.call(this, report);
+      sent.unshift(report);
+      for (const repeat of [...sent]) await deliver.call(this, repeat);
+      return answer;
+    });
+    const ran: string[] = [];
+    await using s = await stage(async (task) => {
+      for (const name of ["a", "b", "c"]) await task.step(name, () => ran.push(name));
+      await task.sleep("until a replay", 65_000);
+      return ran;
+    }, 1);
+    await s.job.start();
+    assert.deepEqual(await s.endsAfter(70_000), [["a", "b", "c"]]);
   });
 
   it("calls handlers and queries of its key once, and gets their refusals", async () => {
