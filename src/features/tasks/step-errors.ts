@@ -13,6 +13,10 @@ const causeFields = ["name", "code", "status", "statusCode", "type"];
 const causesMax = 8;
 /** The most errors that are looked at in a tree of causes and `AggregateError`s. */
 const errorsMax = 10_000;
+/** The most members of an `AggregateError` that its message quotes. */
+const quotedMax = 3;
+/** The most levels of nested `AggregateError`s that are quoted. They may be circular. */
+const quotedDepthMax = 2;
 
 /** Converts an exception to a task error whose message begins with `label`. */
 export function labeledError(label: string, thrown: unknown): TaskError {
@@ -52,7 +56,19 @@ function revived({ message, cause, ...fields }: Cause): Error {
   return Object.assign(new Error(message, cause && { cause: revived(cause) }), fields);
 }
 
-function describe(thrown: unknown): string {
+/** Adds the first members of an `AggregateError` to its message, which seldom says what failed. */
+function describe(thrown: unknown, depth = 1): string {
+  const own = ownMessage(thrown);
+  const errors = propertyOf(thrown, "errors");
+  if (depth > quotedDepthMax || propertyOf(thrown, "name") !== "AggregateError") return own;
+  const members = Array.from({ length: quotedMax }, (_, index) => propertyOf(errors, `${index}`))
+    .filter((member) => member !== undefined)
+    .map((member) => describe(member, depth + 1));
+  if (propertyOf(errors, `${quotedMax}`) !== undefined) members.push("…");
+  return storable([own, members.join("; ")].filter((part) => part !== "").join(": "));
+}
+
+function ownMessage(thrown: unknown): string {
   const message = propertyOf(thrown, "message") ?? propertyOf(thrown, "error");
   if (typeof message === "string") return storable(message);
   const fields = fieldsOf(thrown);
@@ -79,6 +95,6 @@ function propertyOf(thrown: unknown, name: string): unknown {
 }
 
 /** Returns a text of bounded length without unpaired surrogates, which have no encoding. */
-function storable(value: unknown): string {
+export function storable(value: unknown): string {
   return messageOf(value).replace(/\p{Cs}/gu, "\uFFFD");
 }

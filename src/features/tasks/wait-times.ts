@@ -6,6 +6,9 @@ import { checkOptions, milliseconds } from "../../definition/checks/options.ts";
 import { timerDelayMsMax } from "../../definition/timers.ts";
 import { LatticeError } from "../../model/error.ts";
 
+/** As seconds, these times span the years 2001 to 2286. As milliseconds, they are in early 1970. */
+const likelySeconds = { min: 1e9, max: 1e10 };
+
 const waitRules = {
   timeoutMs: {
     ...milliseconds(timerDelayMsMax),
@@ -23,6 +26,14 @@ export function endOfSleep(now: number, ms: unknown): number {
 export function endOfSleepUntil(now: number, time: unknown): number {
   // eslint-disable-next-line no-restricted-globals -- a check of the type, which reads no clock
   const at = time instanceof Date ? time.getTime() : time;
+  if (Number.isNaN(at)) {
+    const given = typeof time === "number" ? "NaN" : "an Invalid Date";
+    throw new LatticeError("invalid_argument", `task.sleepUntil was given ${given}`);
+  }
+  if (typeof at === "number" && at >= likelySeconds.min && at < likelySeconds.max) {
+    const message = `task.sleepUntil counts in milliseconds, so ${at} is a time in 1970`;
+    throw new LatticeError("invalid_argument", `${message}; if it is seconds, multiply it by 1000`);
+  }
   if (typeof at === "number" && isDelay(at - now)) return after(now, at - now);
   const message = "task.sleepUntil takes a name and a Date or milliseconds since 1970";
   throw new LatticeError("invalid_argument", `${message}, at most ten years ahead`);

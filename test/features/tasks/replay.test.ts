@@ -185,6 +185,16 @@ describe("a task's steps and waits", () => {
     const [unnamed] = await endsOf((task) => task.sleep(100 as never, undefined as never));
     assert.match(String(unnamed), /task\.sleep\("pause", 100\)/);
     const [invalid] = await endsOf((task) => task.sleepUntil("a", new Date(NaN)));
-    assert.match(String(invalid), /takes a name and a Date/);
+    assert.match(String(invalid), /was given an Invalid Date/);
+  });
+
+  it("refuse seconds since 1970, but not a date in the past", async () => {
+    for (const time of [1_830_000_000, new Date(1_830_000_000)]) {
+      const [end] = await endsOf(async (task) => {
+        for (const past of [0, Date.UTC(1971, 0)]) await task.sleepUntil(`past ${past}`, past);
+        await task.sleepUntil("due", time);
+      });
+      assert.match(String(end), /1830000000 is a time in 1970.*multiply it by 1000/);
+    }
   });
 });
