@@ -10,6 +10,14 @@ import type { Searcher } from "../definition/search.ts";
 import { checkKey } from "../model/names.ts";
 import { asyncDisposable } from "../platform/async-disposable.ts";
 import type { VirtualTime } from "../platform/virtual/virtual-time.ts";
+import { pacedNext } from "./real-pace.ts";
+
+/** The clock that a client advances, and what limits its pace. */
+export interface Driver {
+  readonly time: VirtualTime;
+  /** Whether a task's step is running. Streams then wait in real time, as it may do real I/O. */
+  readonly isInStep: () => boolean;
+}
 
 /** An untyped entity handle, whose operations are known only at run time. */
 interface AnyHandle {
@@ -28,7 +36,7 @@ export interface HandleMaker {
  * virtual time.
  */
 export function drivenHandle(
-  time: VirtualTime,
+  driver: Driver,
   handles: HandleMaker,
   functionName: string,
   key: string,
@@ -41,76 +49,76 @@ export function drivenHandle(
     call: (call) => {
       const run = inner.with(call.options)[call.operation] as (input: unknown) => Promise<unknown>;
       const stage = call.laterStages === undefined ? undefined : stageOf(run);
-      return time.settled(stage === undefined ? run(call.input) : stage.source.call(call));
+      return driver.time.settled(stage === undefined ? run(call.input) : stage.source.call(call));
     },
     lacks: (_, operation) => stageOf(inner[operation] as () => unknown) === undefined,
     watch: ({ query, input, options }) =>
-      drivenIterable(time, inner.with(options).watch(query, input)),
+      drivenIterable(driver, inner.with(options).watch(query, input)),
   });
 }
 
 /** Wraps a client so that virtual time passes while its operations are awaited. */
-export function drivenClient<F>(time: VirtualTime, client: Client<F>): Client<F> {
+export function drivenClient<F>(driver: Driver, client: Client<F>): Client<F> {
   const handles = client as unknown as HandleMaker;
-  const close = (): Promise<void> => time.settled(client.close());
+  const close = (): Promise<void> => driver.time.settled(client.close());
   const driven = {
-    ...drivenSearcher(time, () => client),
+    ...drivenSearcher(driver, () => client),
     get: <N extends keyof F & string>(name: N, key: string) =>
-      drivenHandle(time, handles, name, key) as HandleOf<F, N>,
+      drivenHandle(driver, handles, name, key) as HandleOf<F, N>,
     open: async <N extends keyof F & string>(name: N, key: string) => {
-      await time.standStill(loadDocuments());
-      const document = await time.settled(client.open(name, key));
+      await driver.time.standStill(loadDocuments());
+      const document = await driver.time.settled(client.open(name, key));
       const [saved, close] = [document.saved.bind(document), document.close.bind(document)];
       return Object.assign(document, {
-        saved: () => time.settled(saved()),
-        close: () => time.settled(close()),
+        saved: () => driver.time.settled(saved()),
+        close: () => driver.time.settled(close()),
       });
     },
     token: () => client.token(),
     status: () => client.status(),
-    events: () => drivenIterator(time, client.events()),
+    events: () => drivenIterator(driver, client.events()),
     close,
   };
   return asyncDisposable(driven, close);
 }
 
 /** Wraps a searcher so that virtual time passes while its results are awaited. */
-export function drivenSearcher<F>(time: VirtualTime, inner: () => Searcher<F>): Searcher<F> {
+export function drivenSearcher<F>(driver: Driver, inner: () => Searcher<F>): Searcher<F> {
   return {
-    keys: (name, options) => drivenIterable(time, inner().keys(name, options)),
+    keys: (name, options) => drivenIterable(driver, inner().keys(name, options)),
     find: (name, where, options) => {
       const matches = inner().find(name, where, options);
       return {
-        ...drivenIterable(time, matches),
-        watch: () => drivenIterable(time, matches.watch()),
+        ...drivenIterable(driver, matches),
+        watch: () => drivenIterable(driver, matches.watch()),
       };
     },
     total: (name, options) => {
       const total = inner().total(name, options);
-      const watch = (): ReturnType<typeof total.watch> => drivenIterable(time, total.watch());
+      const watch = (): ReturnType<typeof total.watch> => drivenIterable(driver, total.watch());
       return Object.assign(
-        lazily(() => time.settled(total.then())),
+        lazily(() => driver.time.settled(total.then())),
         { watch },
       );
     },
   };
 }
 
-function drivenIterable<T>(time: VirtualTime, inner: AsyncIterable<T>): AsyncIterable<T> {
-  return { [Symbol.asyncIterator]: () => drivenIterator(time, inner[Symbol.asyncIterator]()) };
+function drivenIterable<T>(driver: Driver, inner: AsyncIterable<T>): AsyncIterable<T> {
+  return { [Symbol.asyncIterator]: () => drivenIterator(driver, inner[Symbol.asyncIterator]()) };
 }
 
 /** Wraps an iterator so that virtual time passes while its next value is awaited. */
 export function drivenIterator<T>(
-  time: VirtualTime,
+  driver: Driver,
   inner: AsyncIterator<T>,
 ): AsyncIterableIterator<T> {
   return {
-    next: () => time.settled(inner.next()),
+    next: () => pacedNext(driver.time, inner.next(), driver.isInStep),
     return: () =>
       inner.return === undefined
         ? Promise.resolve({ done: true as const, value: undefined })
-        : time.settled(inner.return()),
+        : driver.time.settled(inner.return()),
     [Symbol.asyncIterator]() {
       return this;
     },

@@ -26,12 +26,18 @@ import { isPartitionCount, partitionOf } from "../ring/partition.ts";
 import { loadYjs } from "../state/yjs.ts";
 import { asyncDisposable } from "../platform/async-disposable.ts";
 import type { VirtualTime } from "../platform/virtual/virtual-time.ts";
-import { drivenClient, drivenHandle, drivenIterator, drivenSearcher } from "./driven-client.ts";
+import {
+  drivenClient,
+  drivenHandle,
+  drivenIterator,
+  drivenSearcher,
+  type Driver,
+} from "./driven-client.ts";
 import { runAtRealPace } from "./real-pace.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulatedNetwork } from "./simulated-network.ts";
 import { fetchFrom } from "./test-gateway.ts";
-import { TestTasks, type StepReplacement } from "./test-tasks.ts";
+import { TestTasks, whyUnfinished, type StepReplacement } from "./test-tasks.ts";
 import { idleMs, whyBusy } from "./why-busy.ts";
 
 export interface TestClusterOptions<F extends Functions> {
@@ -126,7 +132,7 @@ export interface TestCluster<F extends Functions> extends AsyncDisposable {
   readonly client: Client<F>;
   /** Every node that was ever started, in order. */
   readonly nodes: readonly TestNode<F>[];
-  /** The clock of the whole cluster. */
+  /** The clock of the whole cluster. Its date, `wallNow`, starts at 2026-01-01T00:00:00Z. */
   readonly time: VirtualTime;
   readonly network: SimulatedNetwork;
   /** Connects another client, for tests with several callers. Fails as `connect` does. */
@@ -273,7 +279,7 @@ export async function createTestCluster<F extends Functions>(
     cluster.start(id, { join: ids.slice(0, 1).filter((first) => first !== id) });
   await untilRest(cluster, startLimitMs);
   const client = await cluster.time.settled(cluster.connect<F>(ids));
-  const running = new RunningCluster<F>(cluster, drivenClient(cluster.time, client), tasks);
+  const running = new RunningCluster<F>(cluster, client, tasks);
   return asyncDisposable(running, () => running.close());
 }
 
@@ -281,12 +287,14 @@ class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof 
   readonly client: Client<F>;
   readonly #cluster: SimulatedCluster;
   readonly #tasks: TestTasks;
+  readonly #driver: Driver;
   #isClosed = false;
 
   constructor(cluster: SimulatedCluster, client: Client<F>, tasks: TestTasks) {
     this.#tasks = tasks;
     this.#cluster = cluster;
-    this.client = client;
+    this.#driver = { time: cluster.time, isInStep: () => tasks.isInStep };
+    this.client = drivenClient(this.#driver, client);
   }
 
   get time(): VirtualTime {
@@ -303,26 +311,26 @@ class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof 
 
   async connect(options: Partial<Omit<ConnectOptions, "nodes">> = {}): Promise<Client<F>> {
     const client = this.#cluster.connect<F>([...this.#cluster.lives.keys()], options);
-    return drivenClient(this.time, await this.time.settled(client));
+    return drivenClient(this.#driver, await this.time.settled(client));
   }
 
   node(id: string): TestNode<F> {
     const cluster = this.#cluster;
     cluster.life(id);
     return {
-      ...drivenSearcher(cluster.time, () => searcherOf<F>(runningNode(cluster, id).reader)),
+      ...drivenSearcher(this.#driver, () => searcherOf<F>(runningNode(cluster, id).reader)),
       id,
       address: cluster.addressOf(id),
       get isRunning() {
         return cluster.life(id).state === "up";
       },
       get: <N extends keyof F & string>(name: N, key: string) =>
-        drivenHandle(cluster.time, runningNode(cluster, id), name, key) as HandleOf<F, N, true>,
+        drivenHandle(this.#driver, runningNode(cluster, id), name, key) as HandleOf<F, N, true>,
       session: (options) => {
         const session = runningNode(cluster, id).session(options?.token ?? "");
         return {
           get: <N extends keyof F & string>(name: N, key: string) =>
-            drivenHandle(cluster.time, session, name, key) as HandleOf<F, N, true>,
+            drivenHandle(this.#driver, session, name, key) as HandleOf<F, N, true>,
           token: () => session.token(),
         };
       },
@@ -332,7 +340,7 @@ class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof 
       },
       status: () => runningNode(cluster, id).status(),
       stats: (options) => runningNode(cluster, id).stats(options),
-      events: () => drivenIterator(cluster.time, runningNode(cluster, id).events()),
+      events: () => drivenIterator(this.#driver, runningNode(cluster, id).events()),
       forget: (gone) => {
         runningNode(cluster, id).forget(gone);
       },
@@ -427,14 +435,15 @@ class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof 
   async taskEnd<R>(name: string, key: string, id: string): Promise<TaskEnd<R>> {
     const { time } = this;
     const tasks = this.#tasks;
-    const isOver = (): boolean => tasks.of(name, key)?.unfinished.includes(id) !== true;
+    const isOver = (): boolean => tasks.of(name, key)?.unfinished.has(id) !== true;
     const untilAt = time.now + taskLimitMs;
     // A send that starts the task may still be on its way.
     if (isOver() && tasks.of(name, key)?.ends.has(id) !== true) await this.settled();
     while (!isOver()) {
       if (time.now >= untilAt) {
         const what = `the task ${id} of ${name}/${key} has not ended in a virtual year`;
-        throw new LatticeError("deadline_exceeded", `${what}: does it wait for ctx.notify?`);
+        const why = whyUnfinished(tasks.of(name, key)!.unfinished.get(id)!, time);
+        throw new LatticeError("deadline_exceeded", `${what}: ${why}`);
       }
       this.#jumpIfIdle(untilAt);
       await time.run({

@@ -1,9 +1,10 @@
 /** Tracks the tasks of a test cluster, and replaces the bodies of their steps. */
 import type { Step, TaskEnd } from "../definition/tasks.ts";
-import { StoredTask, taskRecordsOf } from "../features/tasks/stored-task.ts";
+import { StoredTask, taskRecordsOf, viewOf } from "../features/tasks/stored-task.ts";
 import { endOf } from "../features/tasks/task-turns.ts";
 import { splitEntityName } from "../model/ids.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
+import type { VirtualTime } from "../platform/virtual/virtual-time.ts";
 import type { StepSite } from "../runtime/buggify.ts";
 
 /** Runs in place of one attempt of a step. `original` runs the step's own body. */
@@ -19,8 +20,8 @@ interface Replaced {
 }
 
 interface KeyTasks {
-  /** The ids of the tasks that are under way, or whose `onEnd` has yet to run. */
-  unfinished: readonly string[];
+  /** The tasks that are under way, or whose `onEnd` has yet to run, by id. */
+  readonly unfinished: ReadonlyMap<string, StoredTask>;
   readonly ends: Map<string, TaskEnd>;
 }
 
@@ -54,7 +55,7 @@ export class TestTasks {
         if (task.isEnding) ends.set(task.start.id, endOf(task));
         else ends.delete(task.start.id);
       }
-      const unfinished = tasks.map(({ start }) => start.id);
+      const unfinished = new Map(tasks.map((task) => [task.start.id, task]));
       this.#keys.set(`${functionName}/${key}`, { unfinished, ends });
     });
   };
@@ -73,6 +74,24 @@ export class TestTasks {
       if (this.#attempts.get(idempotencyKey) === step) this.#attempts.delete(idempotencyKey);
     }
   };
+}
+
+/** Says what a task is waiting for, and how a test gets past that. */
+export function whyUnfinished(task: StoredTask, time: VirtualTime): string {
+  const { status, step, wakeAt, lastError } = viewOf(task);
+  const doing = step === undefined ? `it is ${status}` : `it is ${status} at "${step}"`;
+  if (lastError !== undefined) return `${doing}: ${lastError.message}`;
+  if (status === "waiting") return `${doing} for ctx.notify`;
+  if (wakeAt === undefined) return doing;
+  return (
+    `${doing} until ${dateOf(wakeAt)}, and the test clock, which began at ` +
+    `${dateOf(time.wallNow - time.now)}, shows ${dateOf(time.wallNow)}; ` +
+    "take dates from cluster.time.wallNow instead of Date.now(), or call cluster.skip first"
+  );
+}
+
+function dateOf(ms: number): string {
+  return new Date(Math.round(ms)).toISOString();
 }
 
 function matches(name: string, pattern: string | RegExp): boolean {

@@ -2,20 +2,25 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { setTimeout } from "node:timers/promises";
-import { crdt, defineFunction, defineWebhook } from "../../src/entry/main.ts";
+import { crdt, defineFunction, defineWebhook, event } from "../../src/entry/main.ts";
 import { createTestCluster } from "../../src/entry/testing.ts";
 
 const order = defineFunction({
   state: { ends: crdt.counter() },
+  events: { shipped: event() },
   tasks: {
     async pay(task) {
       await task.sleep("cool off", 86_400_000);
       return task.step("charge 1", () => setTimeout(100, "real"), { timeoutMs: 1_000 });
     },
+    due: (task, at: number) => task.sleepUntil("due", at),
+    ship: (task) => task.step("ship", () => setTimeout(300), { timeoutMs: 2_000, attempts: 1 }),
     wait: (task) => task.waitFor("approval"),
   },
   handlers: {
     pay: (ctx) => ctx.start("pay", null, { id: "p", onEnd: "count" }),
+    due: (ctx, at: number) => ctx.start("due", at),
+    ship: (ctx) => ctx.start("ship", null, { onEnd: "count" }),
     wait: (ctx) => ctx.start("wait"),
     stop: (ctx, id: string) => ctx.cancelTask(id),
     count: (ctx) => ctx.state.ends.add(1),
@@ -43,6 +48,27 @@ it("takes a webhook, and awaits its task through a crash, a day and real work", 
   assert.equal(await cluster.client.get("order", "a").ends(), 1);
 });
 
+it("gives a step real time while many readers follow its task", async () => {
+  await using cluster = await createTestCluster({ functions });
+  const handle = cluster.client.get("order", "a");
+  const task = await handle.ship();
+  const follow = () => handle.events({ task })[Symbol.asyncIterator]().next();
+  await Promise.all(Array.from({ length: 20 }, follow));
+  assert.equal((await cluster.taskEnd("order", "a", task)).status, "done");
+});
+
+it("names a sleep that outlasts the wait for its task, and can skip to its date", async () => {
+  await using cluster = await createTestCluster({ functions });
+  const at = Date.UTC(2030, 0, 1);
+  const id = await cluster.client.get("order", "a").due(at);
+  await assert.rejects(
+    cluster.taskEnd("order", "a", id),
+    /"due" until 2030-01-01.*began at 2026-01-01.*shows 2027-01-02/,
+  );
+  await cluster.skip(Math.ceil(at - cluster.time.wallNow));
+  assert.equal((await cluster.taskEnd("order", "a", id)).status, "done");
+});
+
 it("replaces steps, and reports the latest task with an id", async () => {
   await using cluster = await createTestCluster({ functions });
   const pay = async () =>
@@ -59,7 +85,10 @@ it("reports tasks that are unknown, never end, or were cancelled earlier", async
   await using cluster = await createTestCluster({ functions });
   const id = await cluster.client.get("order", "a").wait();
   await assert.rejects(cluster.taskEnd("order", "b", id), { code: "not_found" });
-  await assert.rejects(cluster.taskEnd("order", "a", id), { code: "deadline_exceeded" });
+  await assert.rejects(cluster.taskEnd("order", "a", id), {
+    code: "deadline_exceeded",
+    message: /"approval" for ctx.notify/,
+  });
   await cluster.client.get("order", "a").stop(id);
   await cluster.settled();
   assert.equal((await cluster.taskEnd("order", "a", id)).status, "cancelled");
