@@ -37,7 +37,8 @@ export type Tasks<E = EventSchemas, C = Task<E>> = Readonly<
 export interface TaskContext<E = EventSchemas, K extends string = string> extends Task<E> {
   /**
    * Resolves at `time`, a `Date` or milliseconds since 1970, or at once if that has passed. Fails
-   * with `invalid_argument` for a time more than ten years ahead, or a name used twice.
+   * with `invalid_argument` for a time more than ten years ahead, one that looks like seconds
+   * (1e9 up to 1e10), or a name used twice.
    */
   readonly sleepUntil: (name: string, time: Date | number) => Promise<void>;
   /**
