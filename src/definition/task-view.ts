@@ -33,6 +33,8 @@ export type FailedTaskView = {
   readonly error: Pick<TaskError, "code" | "message">;
   /** The step or call that failed. It is absent if the task failed between steps. */
   readonly step?: string;
+  /** How the task ended, if only its `onEnd` has failed. A retry then runs only `onEnd`. */
+  readonly endedAs?: "done" | "cancelled";
   /** How often the task has been retried. */
   readonly retryCount: number;
   /** Why a retry could do harm. A task with a warning is retried only by force. */

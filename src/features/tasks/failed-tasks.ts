@@ -20,6 +20,8 @@ import { StoredTask } from "./stored-task.ts";
 
 export type FailedTask = FailedTaskView & {
   readonly token: string;
+  /** The error's message with what a handler threw, which only operators may see. */
+  readonly operatorMessage?: string;
   /** The task's records, packed by `packRecords`. */
   readonly records: Uint8Array;
 };
@@ -74,7 +76,7 @@ export class FailedTasks {
   }
 
   viewOf(task: FailedTask): FailedTaskView {
-    const { id, name, startedAt, failedAt, step, retryCount } = task;
+    const { id, name, startedAt, failedAt, step, endedAs, retryCount } = task;
     const latest = this.#latest(id);
     const warnings = task.warning === undefined ? [] : [task.warning];
     if (latest?.token !== task.token || latest.isSuperseded)
@@ -87,6 +89,7 @@ export class FailedTasks {
       retryCount,
       error: { ...task.error },
       ...(step !== undefined && { step }),
+      ...(endedAs !== undefined && { endedAs }),
       ...(warnings.length > 0 && { warning: warnings.join("; ") }),
     };
   }

@@ -8,6 +8,7 @@ import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Draft } from "../../state/draft.ts";
 import { FailedTasks, packRecords, recordsOf, type FailedTask } from "./failed-tasks.ts";
 import { countOutcomes } from "./failure-trace.ts";
+import { keptError, type KeptError } from "./handler-errors.ts";
 import {
   decoded,
   hasRoom,
@@ -64,25 +65,29 @@ export function changeableFailedTasks(turn: Turn): FailedTasks {
   throw turn.passOnRefusedWrite(new LatticeError("unavailable", message));
 }
 
-/** Removes a task's records. From format 10 on, a task that has failed is kept for a retry. */
-export function retire({ format, clusterNow }: Runtime, draft: Draft, task: StoredTask): void {
-  const end = task.get("end");
-  if (end?.state === "failed" && format.current >= 10 && !draft.isFork) {
+/**
+ * Removes a task's records. From format 10 on, the task is kept for a retry if it has failed.
+ * @param ofOnEnd the error of its `onEnd`, which makes any task a failed one
+ */
+export function retire(
+  { format, clusterNow }: Runtime,
+  draft: Draft,
+  task: StoredTask,
+  ofOnEnd?: KeptError,
+): void {
+  const reason = reasonToKeep(task, ofOnEnd);
+  if (reason !== undefined && format.current >= 10 && !draft.isFork) {
     format.require(10, "keeping a failed task");
     const { token, start } = task;
-    const [step] = failureOf(task).steps;
-    const warning = warningOf(task, end.failure);
     const failed: FailedTask = {
       token,
       id: start.id,
       name: start.name,
       startedAt: start.at,
       failedAt: Math.floor(clusterNow()),
-      error: { code: end.error.code, message: end.error.message },
       retryCount: start.retryCount ?? 0,
       records: packRecords(draft.taskRecords, token),
-      ...(step !== undefined && { step }),
-      ...(warning !== undefined && { warning }),
+      ...reason,
     };
     // Both sides of a network split may have started a task with this id.
     const hasTwin = withId(draft, start.id).some(
@@ -92,6 +97,21 @@ export function retire({ format, clusterNow }: Runtime, draft: Draft, task: Stor
     new FailedTasks(draft.failedTaskRecords).add(failed, isSuperseded, clusterNow());
   }
   task.remove();
+}
+
+function reasonToKeep(
+  task: StoredTask,
+  ofOnEnd: KeptError | undefined,
+): (KeptError & Pick<FailedTask, "step" | "warning" | "endedAs">) | undefined {
+  const end = task.get("end");
+  if (end?.state !== "failed") return ofOnEnd && { ...ofOnEnd, endedAs: end?.state ?? "cancelled" };
+  const [step] = failureOf(task).steps;
+  const warning = warningOf(task, end.failure);
+  return {
+    ...keptError(end.error, step === undefined ? undefined : task.get(`step:${step}`), ofOnEnd),
+    ...(step !== undefined && { step }),
+    ...(warning !== undefined && { warning }),
+  };
 }
 
 /** Says where a task has failed. A run in format 9 has not recorded that, so its error must tell. */
@@ -155,8 +175,20 @@ export function retry(
   )
     return "full";
   failedTasks.remove(failed);
-  failedTasks.supersede(failed.id);
   const task = recordsOf(failed, taskRecords);
+  if (failed.endedAs === undefined) {
+    failedTasks.supersede(failed.id);
+    resume(task, failed, { force, now });
+  } else {
+    // The task still has its end, so the driver runs only `onEnd`.
+    task.set("obstacle", undefined);
+    task.set("start", { ...task.start, retryCount: failed.retryCount + 1 });
+  }
+  return "done";
+}
+
+/** Removes a task's failure from its records, so that its next run goes on from there. */
+function resume(task: StoredTask, failed: FailedTask, { force, now }: RetryOptions): void {
   // A retry that lost its nodes before it got anywhere has yet to make its check.
   const unchecked = isStalled(task) ? task.start.mustReach : null;
   const { steps, mustReach = unchecked ?? null } = failureOf(task);
@@ -172,7 +204,6 @@ export function retry(
     failedStep: steps[0] ?? null,
     outcomeCount: countOutcomes(task.list("step")),
   });
-  return "done";
 }
 
 /**

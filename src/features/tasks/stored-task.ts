@@ -111,6 +111,8 @@ export type Outcome = Ordered &
         readonly state: "failed";
         readonly error: TaskError;
         readonly cause?: Cause;
+        /** What the handler of a call threw, which only operators may see. Since format 10. */
+        readonly operatorMessage?: string;
         /** Set if a step's body succeeded, but its result could not be recorded. */
         readonly hadEffect?: true;
         /** Where the task has failed. Only the outcome of a whole task has this. */

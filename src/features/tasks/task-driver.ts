@@ -17,6 +17,7 @@ import type { Entity } from "../../state/entity.ts";
 import type { TaskRecords } from "../../state/envelope/task-records.ts";
 import { LedEntities } from "../timers/led-entities.ts";
 import { canCall, codeOf } from "./context.ts";
+import { onEndFailure, type KeptError } from "./handler-errors.ts";
 import { reportLostTasks, seenTasksOf, type SeenTask } from "./lost-tasks.ts";
 import {
   heartbeatMs,
@@ -431,18 +432,20 @@ export class TaskDriver {
 
   async #end(led: EntityWithTasks, task: StoredTask): Promise<void> {
     const end = task.get("end");
-    await this.#runOnEndAndRemove(led, task);
+    const failure = await this.#runOnEndAndRemove(led, task);
     this.#missingCalls.get(led)?.delete(task.token);
-    if (end?.state === "failed") this.#troubles.failed(led.name, task.start.name, end.error);
+    const error = end?.state === "failed" ? end.error : failure?.error;
+    if (error !== undefined) this.#troubles.failed(led.name, task.start.name, error);
   }
 
-  async #runOnEndAndRemove(led: EntityWithTasks, task: StoredTask): Promise<void> {
+  /** Resolves with the failure of `onEnd`, if the task is kept because of it. */
+  async #runOnEndAndRemove(led: EntityWithTasks, task: StoredTask): Promise<KeptError | undefined> {
     const { id, name, onEnd } = task.start;
     const end = task.get("end");
     try {
       if (onEnd !== "") {
         await this.#turns.runOnEnd(led.name, task);
-        return;
+        return undefined;
       }
     } catch (error) {
       // A deploy may have removed the handler while its turn was queued.
@@ -451,18 +454,23 @@ export class TaskDriver {
         throw error;
       }
       const fields = { entity: led.name, task: name, id, onEnd, error };
-      this.#runtime.platform.logger.error("onEnd has failed: the task ends without it", fields);
+      const failure = onEndFailure(this.#runtime, led.name, onEnd, error as LatticeError);
+      const fate = failure === undefined ? "ends without it" : "is kept for a retry";
+      this.#runtime.platform.logger.error(`onEnd has failed: the task ${fate}`, fields);
+      await this.#remove(led, task.token, failure);
+      return failure;
     }
     await this.#remove(led, task.token);
-    if (onEnd !== "" || end?.state !== "failed") return;
+    if (end?.state !== "failed") return undefined;
     const fields = { entity: led.name, task: name, id, error: end.error };
     this.#runtime.platform.logger.warn("a task without onEnd has failed", fields);
+    return undefined;
   }
 
-  #remove({ name }: EntityWithTasks, token: string): Promise<void> {
+  #remove({ name }: EntityWithTasks, token: string, ofOnEnd?: KeptError): Promise<void> {
     return this.#turns.change(name, token, (task, draft) => {
       if (task === undefined) draft.taskRecords.remove(token);
-      else if (task.isEnding) retire(this.#runtime, draft, task);
+      else if (task.isEnding) retire(this.#runtime, draft, task, ofOnEnd);
     });
   }
 

@@ -3,6 +3,7 @@ import type { TaskError } from "../../definition/task-view.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { readableText } from "../../platform/readable-fields.ts";
 import type { FailedTask, FailedTasks } from "./failed-tasks.ts";
+import { operatorError } from "./handler-errors.ts";
 import { viewOf, type StoredTask } from "./stored-task.ts";
 
 const messageLengthMax = 500;
@@ -47,7 +48,7 @@ export function failedSummaryOf(
   let summary = failedSummaries.get(task);
   if (summary?.needsForce === needsForce) return summary;
   const { token, id, name, startedAt, step, failedAt } = task;
-  const [status, error] = ["failed", shownError(task.error)] as const;
+  const [status, error] = ["failed", shownError(operatorError(task))] as const;
   summary = { entity, token, id, name, status, startedAt, step, error, failedAt, needsForce };
   failedSummaries.set(task, summary);
   return summary;

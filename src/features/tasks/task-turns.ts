@@ -20,6 +20,7 @@ import type { Trigger } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Draft } from "../../state/draft.ts";
 import { canCall } from "./context.ts";
+import { thrownBy } from "./handler-errors.ts";
 import type { Change, HandlerCall, Notes, Report } from "./messages.ts";
 import { RecordRoom } from "./record-room.ts";
 import { noteObstacle } from "./obstacles.ts";
@@ -150,7 +151,11 @@ export class TaskTurns {
     } catch (error) {
       // A deploy may have removed the handler while its turn was queued.
       if (isFinal(error as LatticeError) && canCall(this.#runtime, entity, handler))
-        outcome = { state: "failed", error: errorOf(error as LatticeError) };
+        outcome = {
+          state: "failed",
+          error: errorOf(error as LatticeError),
+          ...thrownBy(this.#runtime, handler, error as LatticeError),
+        };
       else failure = errorOf(error as LatticeError);
     }
     // Queries and refusals commit nothing, and an earlier attempt may have succeeded.

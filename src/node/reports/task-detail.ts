@@ -1,6 +1,8 @@
 /** Reports one task with its input and steps, as seen by its key's primary. */
+import type { TaskError } from "../../definition/task-view.ts";
 import { failedTasksOf, recordsOf } from "../../features/tasks/failed-tasks.ts";
 import { tasksFeature } from "../../features/tasks/feature.ts";
+import { operatorError } from "../../features/tasks/handler-errors.ts";
 import {
   isOutcome,
   StoredTask,
@@ -113,15 +115,18 @@ function stepOf(
   lengthMax: number,
 ): StepView {
   const { kind, state, startedAt, endedAt, attempt: attempts } = record;
-  const error = visibility.taskError(
-    shownError(state === "done" ? record.lastError : record.error),
-  );
+  const error = visibility.taskError(shownError(latestError(record)));
   const step = { name, kind, state, startedAt, endedAt, attempts, error };
   if (!isOutcome(record)) return { ...step, until: record.until };
   if (record.state === "failed")
     return visibility.mayOperate ? { ...step, causes: causesOf(record.cause) } : step;
   if (!visibility.seesState(entity)) return step;
   return { ...step, result: inputText(record.result, lengthMax) };
+}
+
+function latestError(record: StepRecord): TaskError | undefined {
+  if (record.state === "failed") return operatorError(record);
+  return record.state === "done" ? record.lastError : record.error;
 }
 
 function causesOf(cause: Cause | undefined): string[] {

@@ -67,10 +67,15 @@ export class HandlerFailures {
     this.#thrown.set(error, shortened(readableText(textOf(thrown))));
   }
 
+  /** Returns the redacted text of the exception behind an error. Only operators may see it. */
+  thrownFor(error: LatticeError): string | undefined {
+    // An error that passes through a handler reaches the caller as the cause of a new one.
+    return this.#thrown.get(error) ?? this.#thrown.get(error.cause as LatticeError);
+  }
+
   /** Records that a call failed with this error. */
   note(turn: Turn, error: LatticeError): void {
-    // An error that passes through a handler reaches the caller as the cause of a new one.
-    const thrown = this.#thrown.get(error) ?? this.#thrown.get(error.cause as LatticeError);
+    const thrown = this.thrownFor(error);
     const handler = this.#handlerOf(turn.operation.function.name, turn.operation.name);
     const tally =
       thrown === undefined && isRefusal(turn, error) ? handler.refusals : handler.errors;

@@ -25,3 +25,8 @@ export function markIfDeliberate({ request }: Turn, error: LatticeError): Lattic
 export function isDeliberate({ data }: LatticeError): boolean {
   return data === mark;
 }
+
+/** Whether `ctx.fail` made an error that has not left this node, and so needs no mark. */
+export function isLocalRefusal(error: LatticeError): boolean {
+  return chosen.has(error);
+}
