@@ -42,6 +42,8 @@ export interface SimulatedClusterOptions {
   /** The normal delay and bandwidth between any two hosts. @default a local network */
   readonly link?: LinkModel;
   readonly buggify?: Buggify;
+  /** Whether callers see what handlers throw. @default true */
+  readonly exposeErrors?: boolean;
   /** Called each time a node has started. */
   readonly onStart?: (node: LatticeNode) => void;
   /** Gives each node a virtual disk that survives its restarts. @default false */
@@ -281,7 +283,7 @@ export class SimulatedCluster {
       listen: { host: id, port },
       join: join.map((other) => this.addressOf(other)),
       // Its logs are silent, and all callers are tests.
-      exposeErrors: true,
+      exposeErrors: this.#options.exposeErrors ?? true,
       ...(replicas === undefined ? {} : { replicas }),
       ...(acks === undefined ? {} : { acks }),
       ...(createWith === undefined ? {} : { minNodes: createWith }),

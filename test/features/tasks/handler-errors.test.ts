@@ -40,13 +40,13 @@ async function ended(status: TaskEnd["status"], { isUpgrading = false, refuses =
   const cluster = await SimulatedCluster.create({
     functions: { order },
     seed: 1,
+    exposeErrors: false,
     buggify: isUpgrading ? { format: 9 } : {},
   });
   const { time } = cluster;
   cluster.start("a", { join: [] });
   await time.sleep(1_000);
   const node = cluster.running()[0]!;
-  Object.assign(node.parts.settings, { exposeErrors: false });
   const key = node.get<typeof order>("order", "o");
   async function run<T>(call: Promise<T>): Promise<T> {
     const result = await time.settled(call);
