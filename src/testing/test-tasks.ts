@@ -4,6 +4,7 @@ import { StoredTask, taskRecordsOf, viewOf } from "../features/tasks/stored-task
 import { endOf } from "../features/tasks/task-turns.ts";
 import { splitEntityName } from "../model/ids.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
+import { isoTime } from "../platform/iso-time.ts";
 import type { VirtualTime } from "../platform/virtual/virtual-time.ts";
 import type { StepSite } from "../runtime/buggify.ts";
 
@@ -84,14 +85,10 @@ export function whyUnfinished(task: StoredTask, time: VirtualTime): string {
   if (status === "waiting") return `${doing} for ctx.notify`;
   if (wakeAt === undefined) return doing;
   return (
-    `${doing} until ${dateOf(wakeAt)}, and the test clock, which began at ` +
-    `${dateOf(time.wallNow - time.now)}, shows ${dateOf(time.wallNow)}; ` +
+    `${doing} until ${isoTime(wakeAt)}, and the test clock, which began at ` +
+    `${isoTime(time.wallNow - time.now)}, shows ${isoTime(time.wallNow)}; ` +
     "take dates from cluster.time.wallNow instead of Date.now(), or call cluster.skip first"
   );
-}
-
-function dateOf(ms: number): string {
-  return new Date(Math.round(ms)).toISOString();
 }
 
 function matches(name: string, pattern: string | RegExp): boolean {
