@@ -1,9 +1,14 @@
 /** Tasks whose `onEnd` or called handler throws. */
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import path from "node:path";
 import { describe, it } from "node:test";
 import { crdt, defineFunction, type TaskEnd } from "../../../src/entry/main.ts";
+import { failedTasksOf, recordsOf } from "../../../src/features/tasks/failed-tasks.ts";
+import { endOf } from "../../../src/features/tasks/task-turns.ts";
 import { entityName } from "../../../src/model/ids.ts";
 import { taskDetailOf } from "../../../src/node/reports/task-detail.ts";
+import { Entity } from "../../../src/state/entity.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 const principal = { id: "operator", grants: [{ may: "operate" }] } as const;
@@ -99,5 +104,13 @@ describe("a task whose onEnd throws", () => {
       const { world, detail } = await ended("done", options);
       assert.deepEqual([world.ends.length, detail()], [1, null]);
     }
+  });
+
+  it("can be read as format 10 has stored it", () => {
+    const image = readFileSync(path.join(import.meta.dirname, "failed-on-end.format-10.bin"));
+    const entity = Entity.decode(entityName("order", "o"), new Uint8Array(image));
+    const kept = failedTasksOf(entity, 0).withId("one")!;
+    assert.deepEqual([kept.endedAs, kept.operatorMessage], ["done", ofOnEnd]);
+    assert.equal(endOf(recordsOf(kept)).result, "receipt");
   });
 });
