@@ -9,11 +9,15 @@ import { isOutcome, type Failure, type Start, type StepRecord } from "./stored-t
 
 /** The names of errors that show a bug, rather than a decision to give up. */
 const bugNames: readonly unknown[] = ["TypeError", "ReferenceError"];
-/** How many of its last finished steps a failure lists for the retry to replay. */
+/** How many of its last steps a failure lists for the retry to replay. */
 const mustReachMax = 256;
 
 export function countOutcomes(records: ReadonlyMap<string, StepRecord>): number {
   return [...records.values()].filter(isOutcome).length;
+}
+
+export function skipWarning(step: string): string {
+  return `the retry skips the step ${step}, which may have been an undo, or was renamed and would run twice`;
 }
 
 interface FailedStep {
@@ -30,41 +34,35 @@ export class FailureTrace {
   readonly #sources = new Map<unknown, number>();
   /** For a step whose body threw the error of a step inside it, that one's index in `#failed`. */
   readonly #innerFailures = new Map<string, number>();
-  /** The last step or call whose result the code has received. */
+  /** The last step or call whose outcome the code has received. */
   #lastWork: string | undefined;
-  /** The steps that may be inside others, in which case a replay does not ask for them. */
-  readonly #maybeNested = new Set<string>();
-  /** The other steps and calls whose results the code has received. */
-  readonly #finished: string[] = [];
+  /** The steps and calls that every replay of this run asks for. */
+  readonly #outerWork: string[] = [];
   readonly #unreached: Set<string>;
-  readonly #failedStep: string | null | undefined;
   #skipped: string | undefined;
 
   constructor(
-    { mustReach, failedStep, isForced, outcomeCount }: Start,
+    { mustReach, isForced, outcomeCount }: Start,
     records: ReadonlyMap<string, StepRecord>,
   ) {
     const isUnchecked = isForced === false && countOutcomes(records) === outcomeCount;
     this.#unreached = new Set(isUnchecked ? mustReach : []);
-    this.#failedStep = failedStep;
   }
 
-  /** Whether a retried task has yet to replay finished steps of the run that failed. */
+  /** Whether a retried task has yet to ask for steps of the run that failed. */
   get isBehind(): boolean {
     return this.#unreached.size > 0;
   }
 
-  noteAsked(name: string, mayBeNested: boolean): void {
+  /** @param isOuterWork whether it is a step or call that cannot be inside another step */
+  noteAsked(name: string, isOuterWork: boolean): void {
     this.#asked.push(name);
-    if (mayBeNested) this.#maybeNested.add(name);
-    // A retry that is back at its failed step has taken the same path, even if new code has removed steps.
-    if (name === this.#failedStep) this.#unreached.clear();
-    else this.#unreached.delete(name);
+    if (isOuterWork) this.#outerWork.push(name);
+    this.#unreached.delete(name);
   }
 
   noteWorkEnded(name: string): void {
     this.#lastWork = name;
-    if (!this.#maybeNested.has(name)) this.#finished.push(name);
   }
 
   /** Notes what an attempt of a step has thrown. */
@@ -113,15 +111,15 @@ export class FailureTrace {
   }
 
   #failureFrom(blamed: number): Failure {
-    if (this.#skipped !== undefined) return { steps: [], undo: this.#skipped };
+    if (this.#skipped !== undefined) return { steps: [], skipped: this.#skipped };
     // Without a step to blame, only those failures count after which the task began nothing.
     const failed =
       blamed >= 0
         ? this.#failed.slice(blamed)
         : this.#failed.filter(({ askedCount }) => askedCount === this.#asked.length);
     const undo = failed[0] && this.#asked[failed[0].askedCount];
-    const last = blamed < 0 && this.#lastWork !== undefined ? [this.#lastWork] : [];
-    const mustReach = [...new Set([...this.#finished, ...last, ...this.#unreached])];
+    const last = this.#lastWork === undefined ? [] : [this.#lastWork];
+    const mustReach = [...new Set([...this.#outerWork, ...last, ...this.#unreached])];
     return {
       steps: [...new Set(failed.map(({ name }) => name))],
       ...(undo !== undefined && { undo }),

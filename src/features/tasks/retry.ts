@@ -7,7 +7,7 @@ import { draftOperation, type TurnOperation } from "../../runtime/operations.ts"
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Draft } from "../../state/draft.ts";
 import { FailedTasks, packRecords, recordsOf, type FailedTask } from "./failed-tasks.ts";
-import { countOutcomes } from "./failure-trace.ts";
+import { countOutcomes, skipWarning } from "./failure-trace.ts";
 import { keptError, type KeptError } from "./handler-errors.ts";
 import {
   decoded,
@@ -130,7 +130,8 @@ function warningOf(task: StoredTask, failure: Failure | undefined): string | und
     if (task.list("step").size === 0) return undefined;
     return "what followed its failure was not recorded, and may have been an undo";
   }
-  const { steps, undo, caught } = failure;
+  const { steps, undo, caught, skipped } = failure;
+  if (skipped !== undefined) return skipWarning(skipped);
   if (caught !== undefined && (isStalled(task) || task.start.outcomeCount === null))
     return `it may have undone its work after the step ${caught[0]!} failed, which a forced retry may run again`;
   if (undo !== undefined)
@@ -201,7 +202,6 @@ function resume(task: StoredTask, failed: FailedTask, { force, now }: RetryOptio
     retryCount: failed.retryCount + 1,
     isForced: force,
     mustReach,
-    failedStep: steps[0] ?? null,
     outcomeCount: countOutcomes(task.list("step")),
   });
 }

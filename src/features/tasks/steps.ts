@@ -21,7 +21,7 @@ import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { logThrown, messageOf } from "../../runtime/turns/turn-failures.ts";
 import { encodeEvent } from "../events/context.ts";
 import { callOperation, requestTimeoutMs } from "./messages.ts";
-import { FailureTrace } from "./failure-trace.ts";
+import { FailureTrace, skipWarning } from "./failure-trace.ts";
 import { OpenSteps } from "./open-steps.ts";
 import { OutcomeOrder } from "./outcome-order.ts";
 import { abandonedNames } from "./renamed-steps.ts";
@@ -88,6 +88,8 @@ class Execution {
   readonly #trace: FailureTrace;
   /** Resolves when the code has reacted to the last failed step. It is unset from then on. */
   #pause: Promise<void> | undefined;
+  /** The check of a retry, which all new steps share so that they begin in order. */
+  #skipCheck: Promise<void> | undefined;
   #hasCheckedRecords = false;
 
   constructor(runtime: Runtime, run: Run, replay: Replay, port: TaskPort) {
@@ -111,7 +113,7 @@ class Execution {
         this.#warnOfLateUse(undefined);
         return;
       }
-      if (this.#trace.isBehind) await this.#checkForUndo();
+      if (this.#trace.isBehind) await this.#checkForSkips();
       this.#steps.noteReturn();
       if (this.#steps.count > 0) await this.#finishLeftovers();
       this.#warnOfUnusedRecords();
@@ -241,13 +243,14 @@ class Execution {
     const begin = async (): Promise<Outcome> => {
       this.#steps.open(name, kind, promise);
       const record = this.#replay.records.get(name);
-      const mayBeNested = this.#run.attempts.size > 0;
+      const isOuterWork = kind === "work" && this.#run.attempts.size === 0;
       if (this.#pause && kind === "work" && record === undefined) {
         await this.#pause;
         if (this.#hasFailed) return never();
       }
-      this.#trace.noteAsked(name, mayBeNested);
-      if (this.#trace.isBehind && !isOutcome(record)) await this.#checkForUndo();
+      this.#trace.noteAsked(name, isOuterWork);
+      if (!isOutcome(record) && (this.#trace.isBehind || this.#skipCheck))
+        await (this.#skipCheck ??= this.#checkForSkips());
       const outcome = isOutcome(record) ? record : await perform(record);
       await this.#order.admit(name, outcome);
       return outcome;
@@ -259,7 +262,7 @@ class Execution {
           if (outcome.state === "failed") this.#trace.noteFailed(name, stepError(outcome.error));
           return;
         }
-        if (kind === "work" && outcome.state === "done") this.#trace.noteWorkEnded(name);
+        if (kind === "work") this.#trace.noteWorkEnded(name);
         // A rejection in code that nobody awaits would end the process.
         if (this.#steps.hasReturned && outcome.state === "failed") {
           if (this.#steps.withhold(name) !== "forgotten") return;
@@ -296,10 +299,10 @@ class Execution {
   }
 
   /** Stops a retry without force that skips a step of the run that failed. */
-  async #checkForUndo(): Promise<void> {
+  async #checkForSkips(): Promise<void> {
     const skipped = await this.#run.active(() => this.#trace.findSkipped(this.#runtime.scheduler));
     if (skipped === undefined) return;
-    const message = `the retry skips the step ${skipped}, which may have been an undo, so it needs force`;
+    const message = `${skipWarning(skipped)}, so it needs force`;
     throw new LatticeError("failed_precondition", message);
   }
 

@@ -38,8 +38,6 @@ export interface Start {
   readonly isForced?: boolean;
   /** The steps that a retry without force must replay before it does anything new. */
   readonly mustReach?: readonly string[] | null;
-  /** The step at which the task had failed. A retry that asks for it may skip `mustReach`. */
-  readonly failedStep?: string | null;
   /**
    * How many outcomes the task had when it was retried. With more, the retry has made progress. It
    * is `null` once a forced retry was rewound (`endOrRewind`).
@@ -85,7 +83,9 @@ export interface Failure {
   readonly steps: readonly string[];
   /** The first step, call or wait that began after the failure. */
   readonly undo?: string;
-  /** The last finished steps and calls. One that a retry skips may have been an undo. */
+  /** The step of `mustReach` that a retry has skipped, if that is why it failed. */
+  readonly skipped?: string;
+  /** The last steps and calls of the run. One that a retry skips may be renamed, or an undo. */
   readonly mustReach?: readonly string[];
   /** The last failed steps that the task caught and went on from, before it threw its own error. */
   readonly caught?: readonly string[];

@@ -75,7 +75,12 @@ test("the marks that format 10 has stored for replays and retries can be read", 
   assert.ok(large?.state === "failed" && large.hadEffect);
   assert.ok(due?.state === "sleeping" && due.isDate);
   assert.ok(end?.state === "failed");
-  assert.deepEqual({ ...end.failure }, { steps: [], mustReach: ["undo"], caught: ["large"] });
-  const { mustReach, failedStep, outcomeCount } = recordsOf(kept.withId("retried")!).start;
-  assert.deepEqual([mustReach, failedStep, outcomeCount], [["reserve"], "charge", 1]);
+  assert.deepEqual(
+    { ...end.failure },
+    { steps: [], mustReach: ["large", "undo"], caught: ["large"] },
+  );
+  const stopped = recordsOf(kept.withId("retried")!).get("end");
+  assert.equal(stopped?.state === "failed" && stopped.failure?.skipped, "charge");
+  const { mustReach, outcomeCount } = recordsOf(kept.withId("retried")!).start;
+  assert.deepEqual([mustReach, outcomeCount], [["reserve", "charge"], 1]);
 });

@@ -141,10 +141,6 @@ describe("a retry", () => {
       },
       ["a", "b"],
     ],
-    "a fix that removes a finished step": [
-      (world, task) => (world.isBroken ? charge(world, task) : world.bad("charge")),
-      ["charge"],
-    ],
     "a finished nested step and a bug": [
       ({ good, bug }, task) => task.step("outer", () => good("a") as never).then(bug),
       [],
@@ -286,6 +282,21 @@ describe("a retry", () => {
       assert.deepEqual([await run.retry(), run.ran], ["failed", []]);
       await assert.rejects(run.key.retry(false), needsForce);
       assert.deepEqual([await run.retry(true), run.ran], ["done", ["charge"]]);
+    });
+  }
+
+  const nameIn = ({ isBroken }: World): string => (isBroken ? "charge card" : "charge");
+  const renamed: Record<string, Work> = {
+    "the failed step": (world) => world.bad(nameIn(world)),
+    "an earlier step": (world) => world.good(nameIn(world)).then(() => world.bad("mail")),
+    "a parallel step": (world) => Promise.all([world.bad("mail"), world.good(nameIn(world), 500)]),
+  };
+  for (const [name, work] of Object.entries(renamed)) {
+    it(`stops before any effect when new code has renamed ${name}`, async () => {
+      await using run = await failed(work);
+      assert.deepEqual([await run.retry(), run.ran], ["failed", []]);
+      await assert.rejects(run.key.retry(false), /step charge card, .* renamed/);
+      assert.equal(await run.retry(true), "done");
     });
   }
 
