@@ -52,7 +52,8 @@ export interface Claim {
   readonly node: NodeId;
   readonly boot: BootId;
   /**
-   * The sequence number of the last progress report recorded from the run that holds this claim.
+   * The sequence number of the last progress report from the run that holds this claim, not
+   * counting those whose records show that they were recorded (`acceptOnce`).
    */
   readonly reportCount: number;
   /** How many consecutive earlier runs of the task were lost before they recorded any progress. */
