@@ -3,6 +3,7 @@
  * clients can import them without any CRDT code. `state/` implements them.
  */
 import type { Value } from "../model/value.ts";
+import type { RowKey, Table, TableView } from "./table.ts";
 
 /**
  * Describes a state field. `Live` is the type in handlers, `View` in queries, `Plain` in watches.
@@ -23,6 +24,7 @@ export const kindNames = [
   "set",
   "map",
   "value-map",
+  "table",
   "text",
   "list",
   "document",
@@ -178,6 +180,12 @@ export type MapKind<L, P> = Kind<MapOf<L, P>, MapView<P>, Readonly<Record<string
   readonly of: Kind<L, unknown, P>;
 };
 export type ValueMapKind<V> = Kind<ValueMap<V>, MapView<V>, Readonly<Record<string, V>>>;
+/** The descriptor that `crdt.table()` returns. A watch of the whole state sees only its size. */
+export type TableKind<V, K = RowKey> = Kind<
+  Table<V, K>,
+  TableView<V, K>,
+  { readonly size: number }
+> & { readonly kind: "table" };
 /**
  * The descriptor that `crdt.text()` returns. Texts, lists and documents cannot be nested in
  * `crdt.map`.
@@ -226,10 +234,20 @@ function map(of: TextKind): {
 function map(of: { readonly kind: "list" | "document" }): {
   readonly error: "a map cannot hold lists or documents: use crdt.document()";
 };
+function map(of: { readonly kind: "table" }): {
+  readonly error: "a map cannot hold tables: use one table with row keys such as [group, id]";
+};
 /** Declares a map whose entries have the kind `of`, as in `crdt.map(crdt.counter())`. */
 function map<L, V, P>(of: Kind<L, V, P>): MapKind<L, P>;
 function map(of?: Kind<unknown, unknown, unknown>): unknown {
   return of === undefined ? { kind: "value-map" } : { kind: "map", of };
+}
+/**
+ * Declares rows with values of type `V`, sorted by keys of type `K`. A table merges like a map, but
+ * is read by ranges, and the tables of one key hold up to 64 MiB.
+ */
+function table<V = Value, K extends RowKey = RowKey>(): TableKind<V, K> {
+  return { kind: "table" };
 }
 /** Declares a text whose concurrent edits merge character by character. */
 function text(): TextKind {
@@ -253,6 +271,7 @@ export const crdt = {
   flag,
   set,
   map,
+  table,
   text,
   list,
   document,

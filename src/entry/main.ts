@@ -102,6 +102,7 @@ export type {
   SetOf,
   SetView,
   Shape,
+  TableKind,
   Text,
   TextKind,
   TextView,
@@ -109,6 +110,14 @@ export type {
   ValueMapKind,
   View,
 } from "../definition/kinds.ts";
+export type {
+  RowBound,
+  RowConditions,
+  RowKey,
+  RowRange,
+  Table,
+  TableView,
+} from "../definition/table.ts";
 export type { DocumentOptions, DocumentRule, Edit, OnEdit } from "../definition/documents.ts";
 export type { AnyMigrate, Migrate } from "../definition/migration.ts";
 export type { Arguments, Result } from "../definition/calling/operation-types.ts";

@@ -79,6 +79,8 @@ function fromPlain(kind: AnyKind, value: Value, path: string): Value {
       );
       return record(entries.filter(([, item]) => !isNothing(of, item)));
     }
+    case "table":
+      throw refusal(path, "a table's rows are not part of the plain state");
     case "register":
       return checkValue(value, path);
   }

@@ -40,6 +40,10 @@ function checkKind(path: string, value: unknown, depth: number): void {
   if (!(kindNames as readonly string[]).includes(kind)) {
     throw invalid(`state.${path}: unknown kind ${quote(kind)}${didYouMean(kind, kindNames)}`);
   }
+  if (kind === "table" && depth > 1) {
+    const advice = "use one table with row keys such as [group, id]";
+    throw invalid(`state.${path}: a map cannot hold tables; ${advice}`);
+  }
   checkParts(path, value, kind, depth);
 }
 

@@ -58,12 +58,15 @@ const letters: Readonly<Record<KindName, string>> = {
   set: "s",
   map: "m",
   "value-map": "v",
+  table: "o",
   text: "t",
   list: "l",
   document: "d",
 };
 
-const innermost = kindNames.filter((kind) => kind !== "map" && !isSharedKind(kind));
+const innermost = kindNames.filter(
+  (kind) => kind !== "map" && kind !== "table" && !isSharedKind(kind),
+);
 const tagPattern = new RegExp(
   `^m{0,${kindDepthMax}}[${innermost.map((kind) => letters[kind]).join("")}]$`,
 );
@@ -117,10 +120,16 @@ export function sharedFieldKey(name: string, plain: Value): string {
  * itself. Returns 0 for fields without such leaves, such as Yjs documents.
  */
 export function pathLengthOf(field: string): number {
+  if (isTableField(field)) return 2;
   const tag = field.slice(0, Math.max(0, field.indexOf("/")));
   if (!tagPattern.test(tag)) return 0;
   const leaf = tag.charCodeAt(tag.length - 1);
   return tag.length + (leaf === 0x73 || leaf === 0x76 ? 1 : 0);
+}
+
+/** Whether the field with this key is a table, whose tag is `o` for "ordered". */
+export function isTableField(field: string): boolean {
+  return field.charCodeAt(0) === 0x6f && field.charCodeAt(1) === 0x2f;
 }
 
 /** The type of the leaves in the field with this key. */

@@ -116,6 +116,7 @@ function makeDraft(place: Place): DraftNode {
       return new MapDraft(place, makeDraft);
     case "set":
     case "value-map":
+    case "table":
       return new ElementsDraft(place);
     case "text":
     case "list":

@@ -1,0 +1,71 @@
+/** The types through which handlers and queries use a `crdt.table()`. */
+
+/**
+ * The key of a row: a string, a finite number, or an array of up to eight of these, in at most 512
+ * bytes. Numbers sort before strings, and strings before arrays. Strings sort by their UTF-8 bytes.
+ * Arrays compare item by item, and `["a"]` comes before `["a", 1]`.
+ */
+export type RowKey = string | number | readonly (string | number)[];
+
+/** What row keys of type `K` are compared with: a whole key, or the first items of an array key. */
+export type RowBound<K> = K extends readonly [...infer First, unknown]
+  ? Readonly<K> | RowBound<First>
+  : K extends string
+    ? string
+    : K extends number
+      ? number
+      : Readonly<K>;
+
+/** Selects the rows whose keys meet all conditions. A condition that is `undefined` is ignored. */
+export interface RowConditions<K = RowKey> {
+  readonly gt?: RowBound<K> | undefined;
+  readonly gte?: RowBound<K> | undefined;
+  readonly lt?: RowBound<K> | undefined;
+  readonly lte?: RowBound<K> | undefined;
+  /**
+   * The beginning of string keys, or the first items of array keys: `["a"]` matches `["a"]` and
+   * `["a", 1]`, but not `["ab"]`.
+   */
+  readonly prefix?: Exclude<RowBound<K>, number> | undefined;
+}
+
+/** Selects one page of a table's rows. */
+export interface RowRange<K = RowKey> extends RowConditions<K> {
+  /**
+   * Whether to start from the highest key.
+   * @default false
+   */
+  readonly descending?: boolean | undefined;
+  /**
+   * The most rows to return, up to 10,000.
+   * @default 100
+   */
+  readonly limit?: number | undefined;
+}
+
+/** A table as queries see it. Its methods throw `invalid_argument` for an invalid row key. */
+export interface TableView<V, K = RowKey> {
+  get(key: Readonly<K>): V | undefined;
+  has(key: Readonly<K>): boolean;
+  /**
+   * Returns rows in the order of their keys. For the next page, pass the last key as `gt`, or as
+   * `lt` when descending.
+   * @throws LatticeError `too_large` if the rows take more than 8 MiB
+   */
+  range(range?: RowRange<K>): [key: K, value: V][];
+  /** Counts the rows that meet the conditions, without reading them. */
+  count(conditions?: RowConditions<K>): number;
+  /** The number of rows. */
+  readonly size: number;
+}
+
+/** Rows that are sorted by key. The last write to each row wins. */
+export interface Table<V, K = RowKey> extends TableView<V, K> {
+  /**
+   * Adds or replaces a row.
+   * @throws LatticeError `too_large` if the call writes more than 1 MiB of rows
+   */
+  set(key: Readonly<K>, value: V): void;
+  delete(key: Readonly<K>): void;
+  clear(): void;
+}
