@@ -59,7 +59,7 @@ function checkOptions(options: unknown, known: readonly string[], place: string)
 }
 
 function boundsOf(options: Options, place: string): Bounds {
-  if (typeof options.prefix === "number")
+  if (typeof options["prefix"] === "number")
     throw refusal(place, "prefix must be a string, or an array such as [number]");
   let from = "";
   let to = highest;
