@@ -188,7 +188,7 @@ function kindFor(field: string, known: readonly FieldShape[]): AnyKind {
 }
 
 function valueOf(node: StateNode, kind: AnyKind): Value | undefined {
-  if (!isPresent(node)) return undefined;
+  if (!isPresent(node) || node.type === "table") return undefined;
   if (node.type === "counter") return counterValue(node);
   if (node.type === "cell") return plainOfCell(kind, node);
   const inner = kind.kind === "map" ? (kind as MapKind<unknown, unknown>).of : kind;

@@ -100,6 +100,12 @@ export function seenInCell(cell: CellEntry | undefined, writer: WriterId): Seen 
   return seen;
 }
 
+/** The (writer, sequence) pairs of all of a cell's entries. */
+export function dotsOf(cell: CellEntry | undefined): Seen {
+  // No writer has the id 0.
+  return seenInCell(cell, 0);
+}
+
 export function cellBytes(cell: CellEntry | undefined): number {
   let bytes = 0;
   for (let entry = cell; entry !== undefined; entry = entry.next) bytes += entryBytes + entry.bytes;

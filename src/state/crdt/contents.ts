@@ -9,18 +9,21 @@ import {
   asCell,
   asCounter,
   asDict,
+  asTable,
   DictNode,
   keyBytes,
   mergeNodes,
   nodeBytes,
   removeFromNode,
+  unlessEmpty,
   type StateNode,
 } from "./dict-node.ts";
-import { leafOf } from "./field-tag.ts";
+import { isTableField, leafOf } from "./field-tag.ts";
 import type { AddOperation, Path } from "../operation.ts";
 import { newToken, noToken, type CopyOnWriteToken } from "./copy-on-write.ts";
 import { foldNode } from "./retirement.ts";
 import type { Removal } from "./seen.ts";
+import { TableNode } from "../tables/table-node.ts";
 
 export class Contents {
   /**
@@ -40,6 +43,16 @@ export class Contents {
   /** The estimated encoded size of all fields. */
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** The part of `bytes` that the rows of tables take up. */
+  get tableBytes(): number {
+    let bytes = this.#node?.type === "table" ? this.#node.bytes : 0;
+    if (this.#more === undefined) return bytes;
+    for (const item of this.#more) {
+      if (item instanceof TableNode) bytes += item.bytes;
+    }
+    return bytes;
   }
 
   /** Loads the first field into the CPU cache. The returned number has no meaning. */
@@ -68,7 +81,8 @@ export class Contents {
   at(path: Path): StateNode | undefined {
     let node = this.get(path[0]!);
     for (let index = 1; index < path.length && node !== undefined; index += 1) {
-      node = asDict(node)?.children.get(path[index]!);
+      const key = path[index]!;
+      node = node.type === "table" ? node.get(key) : asDict(node)?.children.get(key);
     }
     return node;
   }
@@ -117,6 +131,10 @@ export class Contents {
   }
 
   write(path: Path, removal: Removal, entry: EntryFields): void {
+    if (path.length === 2 && isTableField(path[0]!)) {
+      this.#writeRow(path, removal, entry);
+      return;
+    }
     const parent = this.#open(path);
     const last = path[path.length - 1]!;
     const old = asCell(parent === undefined ? this.get(last) : parent.children.get(last));
@@ -131,6 +149,10 @@ export class Contents {
   remove(path: Path, removal: Removal): void {
     const field = path[0]!;
     const node = this.get(field);
+    if (node?.type === "table" && path.length === 2) {
+      this.#replace(field, node, unlessEmpty(node.remove(path[1]!, removal)));
+      return;
+    }
     if (node === undefined || this.at(path) === undefined) return;
     const kept =
       path.length === 1 ? this.#strip(node, removal, path) : this.#removeBelow(node, removal, path);
@@ -178,6 +200,14 @@ export class Contents {
     this.#bytes = merged.#bytes;
     // Nodes taken from `other` keep its token, so `other` must give that token up.
     other.#token = noToken;
+  }
+
+  #writeRow(path: Path, removal: Removal, entry: EntryFields): void {
+    const field = path[0]!;
+    const old = asTable(this.get(field));
+    const table = (old ?? TableNode.empty).write(path[1]!, removal, entry);
+    if (old === undefined) this.put(field, table);
+    else this.#replace(field, old, table);
   }
 
   #replace(field: string, node: StateNode, kept: StateNode | undefined): void {

@@ -19,8 +19,10 @@ import {
 import { LayeredMap } from "./layered-map.ts";
 import type { CopyOnWriteToken } from "./copy-on-write.ts";
 import type { Removal } from "./seen.ts";
+import { mergeTables } from "../tables/table-merge.ts";
+import { TableNode } from "../tables/table-node.ts";
 
-export type StateNode = CounterRun | CellEntry | DictNode;
+export type StateNode = CounterRun | CellEntry | DictNode | TableNode;
 
 export class DictNode {
   readonly type = "dict";
@@ -50,6 +52,8 @@ export function nodeBytes(node: StateNode | undefined): number {
       return counterBytes(node);
     case "cell":
       return cellBytes(node);
+    case "table":
+      return node.bytes;
     case "dict": {
       let bytes = 0;
       for (const [key, child] of node.children) bytes += keyBytes(key) + nodeBytes(child);
@@ -61,7 +65,7 @@ export function nodeBytes(node: StateNode | undefined): number {
 /** Whether a node holds anything visible to readers. The tombstones of counters are invisible. */
 export function isPresent(node: StateNode | undefined): boolean {
   if (node === undefined) return false;
-  if (node.type === "cell") return true;
+  if (node.type === "cell" || node.type === "table") return true;
   if (node.type === "counter") return isCounterPresent(node);
   for (const child of node.children.values()) {
     if (isPresent(child)) return true;
@@ -85,6 +89,11 @@ export function asDict(node: StateNode | undefined): DictNode | undefined {
   return node;
 }
 
+export function asTable(node: StateNode | undefined): TableNode | undefined {
+  if (node !== undefined && node.type !== "table") throw mixed("a table", node);
+  return node;
+}
+
 /**
  * Applies a removal to the state node at `path`. It removes the writes that causally precede it, so
  * concurrent writes survive. Returns `undefined` if nothing is left.
@@ -100,6 +109,8 @@ export function removeFromNode(
       return removeFromCounter(node, removal, path);
     case "cell":
       return removeFromCell(node, removal);
+    case "table":
+      return unlessEmpty(node.clear(removal));
     case "dict": {
       const children = new Map<string, StateNode>();
       for (const [key, child] of node.children) {
@@ -137,6 +148,13 @@ export function mergeNodes(
         { cell: asCell(a.node), vector: a.vector },
         { cell: asCell(b.node), vector: b.vector },
       );
+    case "table":
+      return unlessEmpty(
+        mergeTables(
+          { table: asTable(a.node) ?? TableNode.empty, vector: a.vector },
+          { table: asTable(b.node) ?? TableNode.empty, vector: b.vector },
+        ),
+      );
     case "dict":
       return mergeDicts(a, b, token);
   }
@@ -156,6 +174,11 @@ function mergeDicts(a: NodeCopy, b: NodeCopy, token: CopyOnWriteToken): DictNode
     if (node !== undefined) children.set(key, node);
   }
   return children.size === 0 ? undefined : new DictNode(token, new LayeredMap(children));
+}
+
+/** Returns `undefined` for a table without rows, which entities do not store. */
+export function unlessEmpty(table: TableNode): TableNode | undefined {
+  return table.size === 0 ? undefined : table;
 }
 
 function mixed(expected: string, node: StateNode): LatticeError {

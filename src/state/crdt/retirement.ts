@@ -49,7 +49,7 @@ export function foldNode(
   folding: Folding,
   token: CopyOnWriteToken,
 ): StateNode | undefined {
-  if (node.type === "cell") return node;
+  if (node.type === "cell" || node.type === "table") return node;
   if (node.type === "counter") return foldRuns(node, folding);
   const children = new Map<string, StateNode>();
   let isSame = true;

@@ -22,6 +22,19 @@ export function seenUpTo(seen: Seen, writer: WriterId): number {
   return 0;
 }
 
+/** The writers of `a` and `b`, each with the higher of its sequence numbers. */
+export function joinSeen(a: Seen, b: Seen): Seen {
+  let joined = a.slice();
+  for (let index = 0; index < b.length; index += 2) {
+    let at = 0;
+    while (at < joined.length && joined[at] !== b[index]) at += 2;
+    // Unlike `push`, `concat` reserves no spare room in a list that may be kept for long.
+    if (at === joined.length) joined = joined.concat(b[index]!, b[index + 1]!);
+    else joined[at + 1] = Math.max(joined[at + 1]!, b[index + 1]!);
+  }
+  return joined;
+}
+
 /** The part of `seen` that `vector` includes (or, with `covered` false, the part that it does not). */
 export function seenPart(seen: Seen, vector: CausalVector, covered: boolean): Seen {
   if (seen.length === 0) return seen;

@@ -2,7 +2,7 @@
  * Builds the operation that removes the state at a path. It covers only the writes that the turn
  * has seen.
  */
-import { entriesOf } from "../crdt/cell-entry.ts";
+import { dotsOf } from "../crdt/cell-entry.ts";
 import { runsOf } from "../crdt/counter-run.ts";
 import type { CausalVector } from "../crdt/causal-vector.ts";
 import { isPresent, type StateNode } from "../crdt/dict-node.ts";
@@ -49,14 +49,16 @@ function collectRetired(
     for (const child of node.children.values()) collectRetired(context, child, latest);
     return;
   }
-  for (const { writer, sequence } of entriesOf(node)) {
+  const dots = node.type === "cell" ? dotsOf(node) : node.pages().flatMap((page) => page.writers);
+  for (let index = 0; index < dots.length; index += 2) {
+    const writer = dots[index]!;
     if (context.get(writer) > 0) continue;
-    latest.set(writer, Math.max(sequence, latest.get(writer) ?? 0));
+    latest.set(writer, Math.max(dots[index + 1]!, latest.get(writer) ?? 0));
   }
 }
 
 function collectFloors(scope: Scope, path: Path, node: StateNode, floors: Floor[]): void {
-  if (node.type === "cell") return;
+  if (node.type === "cell" || node.type === "table") return;
   if (node.type === "dict") {
     for (const [key, child] of node.children) collectFloors(scope, [...path, key], child, floors);
     return;

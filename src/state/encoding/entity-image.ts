@@ -10,6 +10,7 @@
  */
 import { ByteReader } from "../../codec/byte-reader.ts";
 import { ByteWriter } from "../../codec/byte-writer.ts";
+import { concatBytes } from "../../codec/concat-bytes.ts";
 import { isTermWriter } from "../../model/writer.ts";
 import { CausalVector } from "../crdt/causal-vector.ts";
 import { entriesOf, linkedCell, type EntryFields } from "../crdt/cell-entry.ts";
@@ -19,11 +20,12 @@ import { decoding, malformed } from "./damage.ts";
 import { DictNode, type StateNode } from "../crdt/dict-node.ts";
 import { readEnvelope, writeEnvelope } from "./envelope-bytes.ts";
 import type { StoredParts } from "../entity-parts.ts";
-import { feedField, leafOf, pathLengthOf, type LeafType } from "../crdt/field-tag.ts";
+import { feedField, isTableField, leafOf, pathLengthOf, type LeafType } from "../crdt/field-tag.ts";
 import { LayeredMap } from "../crdt/layered-map.ts";
 import { noToken } from "../crdt/copy-on-write.ts";
 import { noPast, type PastWriters } from "../crdt/past-writers.ts";
 import * as scalars from "./scalar-bytes.ts";
+import { readTable, writeTable, writeTableHash } from "./table-bytes.ts";
 import { valueBytes } from "../crdt/stored-value.ts";
 
 const imageVersion = 5;
@@ -40,11 +42,17 @@ const pastBits = { stays: 1, left: 2 } as const;
  *   before this time
  */
 export function writeImage(parts: StoredParts, hashAt?: number): Uint8Array {
+  const pieces = imageParts(parts, hashAt);
+  return pieces.length === 1 ? pieces[0]! : concatBytes(pieces);
+}
+
+/** The result of `writeImage` in consecutive pieces, which share the pages of tables. */
+export function imageParts(parts: StoredParts, hashAt?: number): Uint8Array[] {
   const canonical = hashAt !== undefined;
   const writer = output;
   // Discard what an earlier failure may have left.
   writer.truncate(0);
-  const writing: Writing = { writer, pairs: parts.context.pairs, canonical };
+  const writing: Writing = { writer, pairs: parts.context.pairs, canonical, pieces: [] };
   writer.u8(imageVersion);
   writer.varint(parts.incarnation);
   writer.varint(parts.hybridTime);
@@ -58,7 +66,7 @@ export function writeImage(parts: StoredParts, hashAt?: number): Uint8Array {
     writeNode(writing, node);
   }
   writeEnvelope(writer, parts, hashAt);
-  return writer.take();
+  return [...writing.pieces, writer.take()];
 }
 
 /** Decodes a whole entity. @throws LatticeError `incompatible` if the image is malformed */
@@ -81,6 +89,8 @@ interface Writing {
   readonly writer: ByteWriter;
   readonly pairs: readonly number[];
   readonly canonical: boolean;
+  /** The pieces of the image that precede what `writer` holds. */
+  readonly pieces: Uint8Array[];
 }
 
 interface Reading {
@@ -125,7 +135,8 @@ function readFields(reading: Reading): Pick<StoredParts, "contents" | "feedIfAny
     const steps = pathLengthOf(field);
     const part = field === feedField ? (feedIfAny ??= new Contents()) : contents;
     if (steps === 0 || part.get(field) !== undefined) malformed("has a field of no kind");
-    part.put(field, readNode(reading, steps - 1, leafOf(field)));
+    if (isTableField(field)) part.put(field, readTable(reader));
+    else part.put(field, readNode(reading, steps - 1, leafOf(field)));
   }
   return { contents, feedIfAny };
 }
@@ -150,6 +161,10 @@ function writeNode(writing: Writing, node: StateNode): void {
       }
       return;
     }
+    case "table":
+      if (writing.canonical) writeTableHash(writer, node);
+      else writeTable(writer, node, writing.pieces);
+      return;
     case "dict": {
       writer.varint(node.children.size);
       const children = [...node.children];

@@ -1,0 +1,121 @@
+/**
+ * An immutable B+ tree of pages. A change copies the path from the root to one page and shares the
+ * rest. Branches count their rows, so the rank of a key and the row at a rank take one descent.
+ */
+import { treeLimits, type Page, type RowChange } from "./page.ts";
+
+export type Tree = Page | Branch;
+
+/** An inner node. Its children have equal heights, and its totals are those of a `Page`. */
+interface Branch extends Pick<Page, "first" | "size" | "bytes"> {
+  readonly type: "branch";
+  readonly children: readonly Tree[];
+}
+
+/** A page, with the number of rows that precede it in its tree. */
+interface PlacedPage {
+  readonly page: Page;
+  readonly before: number;
+}
+
+/** Neighbours are joined only up to this share of the limit, so that they do not split again soon. */
+const joinedShareMax = 0.75;
+
+/** Builds one tree from consecutive trees of equal height, or `undefined` from none. */
+export function treeOf(trees: readonly Tree[]): Tree | undefined {
+  if (trees.length > 1) return treeOf(branchesOf(joinSmall(trees)));
+  const [root] = trees;
+  return root?.type === "branch" && root.children.length === 1 ? treeOf(root.children) : root;
+}
+
+/** Returns the trees, of the same height, that replace `tree` after a change of the row `key`. */
+export function updateTree(tree: Tree, key: string, change: RowChange): Tree[] {
+  if (tree.type === "page") return tree.update(key, change);
+  const children = tree.children.slice();
+  const index = childIndex(tree, key);
+  const child = children[index]!;
+  const updated = updateTree(child, key, change);
+  children.splice(index, 1, ...updated);
+  const hasOnlyGrown = updated.length === 1 && fillOf(updated[0]!) >= fillOf(child);
+  return branchesOf(hasOnlyGrown ? children : joinSmall(children));
+}
+
+/** The page that holds the row `key`, or would hold it. */
+export function pageForKey(root: Tree, key: string): PlacedPage {
+  let tree = root;
+  let before = 0;
+  while (tree.type === "branch") {
+    const index = childIndex(tree, key);
+    for (let earlier = 0; earlier < index; earlier += 1) before += tree.children[earlier]!.size;
+    tree = tree.children[index]!;
+  }
+  return { page: tree, before };
+}
+
+/** The page that holds the row at `rank`, which must be below the tree's size. */
+export function pageAtRank(root: Tree, rank: number): PlacedPage {
+  let tree = root;
+  let before = 0;
+  while (tree.type === "branch") {
+    const { children } = tree;
+    let index = 0;
+    for (; before + children[index]!.size <= rank; index += 1) before += children[index]!.size;
+    tree = children[index]!;
+  }
+  return { page: tree, before };
+}
+
+export function pagesIn(tree: Tree): Page[] {
+  return tree.type === "page" ? [tree] : tree.children.flatMap(pagesIn);
+}
+
+/** The index of the last child that starts at or before `key`, or 0 if none does. */
+function childIndex({ children }: Branch, key: string): number {
+  let low = 0;
+  let high = children.length - 1;
+  while (low < high) {
+    const middle = (low + high + 1) >>> 1;
+    if (children[middle]!.first <= key) low = middle;
+    else high = middle - 1;
+  }
+  return low;
+}
+
+function branchesOf(children: readonly Tree[]): Branch[] {
+  if (children.length === 0) return [];
+  if (children.length <= treeLimits.children) return [branchOf(children)];
+  const middle = children.length >>> 1;
+  return [...branchesOf(children.slice(0, middle)), ...branchesOf(children.slice(middle))];
+}
+
+function branchOf(children: readonly Tree[]): Branch {
+  let size = 0;
+  let bytes = 0;
+  for (const child of children) {
+    size += child.size;
+    bytes += child.bytes;
+  }
+  return { type: "branch", first: children[0]!.first, size, bytes, children };
+}
+
+/** Joins the neighbours that are small enough, among trees of equal height. */
+function joinSmall(trees: readonly Tree[]): Tree[] {
+  const joined: Tree[] = [];
+  for (const tree of trees) {
+    const previous = joined.at(-1);
+    const fits = previous !== undefined && fillOf(previous) + fillOf(tree) <= joinedShareMax;
+    joined.push(fits ? concat(joined.pop()!, tree) : tree);
+  }
+  return joined;
+}
+
+function concat(left: Tree, right: Tree): Tree {
+  if (left.type === "page") return left.concat(right as Page);
+  return branchOf(joinSmall([...left.children, ...(right as Branch).children]));
+}
+
+/** How full a page or branch is, as a share of its limit. */
+function fillOf(tree: Tree): number {
+  if (tree.type === "page") return tree.bytes / treeLimits.pageBytes;
+  return tree.children.length / treeLimits.children;
+}

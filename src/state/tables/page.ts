@@ -1,0 +1,121 @@
+/**
+ * A page: a few KiB of a table's encoded rows, in the order of their keys, with a summary. Pages are
+ * immutable and never empty. A change copies the page's bytes, which is cheaper than decoding them.
+ */
+import { concatBytes } from "../../codec/concat-bytes.ts";
+import { dotsOf, entriesOf } from "../crdt/cell-entry.ts";
+import { joinSeen, nothingSeen, seenUpTo, type Seen } from "../crdt/seen.ts";
+import { cellAt, encodeRow, hashRows, keyAt, rowOffsets, type RawCell } from "./row-bytes.ts";
+
+/**
+ * The sizes above which the pages and branches of a table split. Larger pages make writes slower,
+ * and smaller ones take more memory. Copies need not agree on these, so tests may lower them.
+ */
+export const treeLimits = { pageBytes: 4096, children: 32 };
+
+/** Computes a row's new cell from its old one. `undefined` stands for an absent row. */
+export type RowChange = (cell: RawCell | undefined) => RawCell | undefined;
+
+export class Page {
+  readonly type = "page";
+  /** The encoded rows, in a buffer of their own, so that a page keeps no other memory alive. */
+  readonly rows: Uint8Array;
+  /** The lowest key. */
+  readonly first: string;
+  /** The number of rows. */
+  readonly size: number;
+  readonly bytes: number;
+  /** Each writer of the rows, with the highest sequence number among its entries. */
+  readonly writers: Seen;
+  /** The result of `hashRows`. */
+  readonly hash: number;
+
+  constructor(rows: Uint8Array, summary: Pick<Page, "size" | "writers" | "hash">) {
+    this.rows = rows;
+    this.first = keyAt(rows, 0);
+    this.size = summary.size;
+    this.bytes = rows.length;
+    this.writers = summary.writers;
+    this.hash = summary.hash;
+  }
+
+  /** The highest key. */
+  get last(): string {
+    return keyAt(this.rows, rowOffsets(this.rows).at(-1)!);
+  }
+
+  /** Finds the bytes of the row `key` and its index. If it is absent, `start` equals `end`. */
+  find(key: string): { readonly index: number; readonly start: number; readonly end: number } {
+    const { rows, bytes } = this;
+    const offsets = rowOffsets(rows);
+    let low = 0;
+    let high = offsets.length;
+    while (low < high) {
+      const index = (low + high) >>> 1;
+      const start = offsets[index]!;
+      const found = keyAt(rows, start);
+      if (found === key) return { index, start, end: offsets[index + 1] ?? bytes };
+      if (found < key) low = index + 1;
+      else high = index;
+    }
+    const start = offsets[low] ?? bytes;
+    return { index: low, start, end: start };
+  }
+
+  /** Returns the pages that replace this one after a change of the row `key`. */
+  update(key: string, change: RowChange): Page[] {
+    const { start, end } = this.find(key);
+    const old = start < end ? cellAt(this.rows, start) : undefined;
+    const cell = change(old);
+    if (cell === old) return [this];
+    const row = encodeRow(key, cell);
+    const bytes = this.bytes + row.length - (end - start);
+    const isFull = bytes > treeLimits.pageBytes;
+    // Rows that are added in order leave full pages behind.
+    if (isFull && start === this.bytes) return [this, ...pagesOf(row)];
+    if (isFull && end === 0) return [...pagesOf(row), this];
+    const rows = concatBytes([this.rows.subarray(0, start), row, this.rows.subarray(end)]);
+    if (isFull || bytes === 0) return pagesOf(rows);
+    const size = this.size + Number(cell !== undefined) - Number(old !== undefined);
+    const hash = (this.hash + hashRows(row) - hashRows(this.rows.subarray(start, end))) | 0;
+    const raised = joinSeen(this.writers, dotsOf(cell));
+    const heldLatest = entriesOf(old).some((e) => e.sequence === seenUpTo(raised, e.writer));
+    return [new Page(rows, { size, hash, writers: heldLatest ? writersOf(rows) : raised })];
+  }
+
+  /** Returns a page with the rows of this one followed by those of `next`. */
+  concat(next: Page): Page {
+    return new Page(concatBytes([this.rows, next.rows]), {
+      size: this.size + next.size,
+      writers: joinSeen(this.writers, next.writers),
+      hash: (this.hash + next.hash) | 0,
+    });
+  }
+}
+
+/** Copies consecutive encoded rows into pages. A row that exceeds the page size gets its own. */
+export function pagesOf(rows: Uint8Array): Page[] {
+  const offsets = rowOffsets(rows);
+  const size = offsets.length;
+  if (size === 0) return [];
+  if (size > 1 && rows.length > treeLimits.pageBytes) {
+    const middle = offsets.find((offset) => offset >= rows.length / 2) ?? offsets.at(-1)!;
+    return [...pagesOf(rows.subarray(0, middle)), ...pagesOf(rows.subarray(middle))];
+  }
+  const summary = { size, writers: writersOf(rows), hash: hashRows(rows, offsets) };
+  return [new Page(rows.slice(), summary)];
+}
+
+/** Whether `test` holds for the latest commit of every writer in a page. */
+export function everyWriter(
+  { writers }: Page,
+  test: (writer: number, sequence: number) => boolean,
+): boolean {
+  return writers.every((writer, index) => index % 2 === 1 || test(writer, writers[index + 1]!));
+}
+
+function writersOf(rows: Uint8Array): Seen {
+  let writers = nothingSeen;
+  for (const offset of rowOffsets(rows)) writers = joinSeen(writers, dotsOf(cellAt(rows, offset)));
+  return writers;
+}

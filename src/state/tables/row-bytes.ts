@@ -1,0 +1,103 @@
+/**
+ * A table's row as bytes:
+ *
+ *     length · key · for each entry of its cell: writer · sequence · hybrid time · value
+ *
+ * A row names its writers by id, so its bytes are the same in any page and on any copy. Rows can
+ * therefore be moved, compared and hashed without being decoded.
+ */
+import { ByteReader, emptyBytes } from "../../codec/byte-reader.ts";
+import { ByteWriter } from "../../codec/byte-writer.ts";
+import { finish, mix } from "../../codec/murmur3.ts";
+import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
+import { CellEntry, entriesOf, linkedCell, type EntryFields } from "../crdt/cell-entry.ts";
+import { valueBytes } from "../crdt/stored-value.ts";
+import { malformed } from "../encoding/damage.ts";
+import { readPositive, readString } from "../encoding/scalar-bytes.ts";
+
+/** A cell whose values are still encoded. Writing, removing and merging never look into values. */
+export type RawCell = CellEntry;
+
+const output = new ByteWriter(8 * 1024);
+
+/** Encodes a row. A row without a cell takes no bytes. */
+export function encodeRow(key: string, cell: RawCell | undefined): Uint8Array {
+  if (cell === undefined) return emptyBytes;
+  output.truncate(0);
+  const opened = output.openBlock();
+  output.string(key);
+  for (const { writer, sequence, hybridTime, value } of entriesOf(cell)) {
+    output.varint(writer);
+    output.varint(sequence);
+    output.varint(hybridTime);
+    output.bytes(value as Uint8Array);
+  }
+  output.closeBlock(opened);
+  return output.take();
+}
+
+/** The offset of each of the consecutive rows in `rows`. */
+export function rowOffsets(rows: Uint8Array): number[] {
+  const reader = new ByteReader(rows);
+  const offsets: number[] = [];
+  while (reader.remaining > 0) {
+    offsets.push(reader.position);
+    reader.skip(reader.varint());
+  }
+  return offsets;
+}
+
+export function keyAt(rows: Uint8Array, offset: number): string {
+  return readString(rowReader(rows, offset));
+}
+
+export function cellAt(rows: Uint8Array, offset: number): RawCell {
+  const reader = rowReader(rows, offset);
+  reader.skip(reader.varint());
+  const entries: EntryFields[] = [];
+  while (reader.remaining > 0) {
+    const writer = readPositive(reader);
+    const sequence = readPositive(reader);
+    const hybridTime = reader.varint();
+    entries.push({ writer, sequence, hybridTime, value: reader.bytes(), bytes: 0 });
+  }
+  return linkedCell(entries) ?? malformed("has an empty row");
+}
+
+export function cellsIn(rows: Uint8Array): [string, RawCell][] {
+  return rowOffsets(rows).map((offset) => [keyAt(rows, offset), cellAt(rows, offset)]);
+}
+
+/** Encodes an entry's value, for use in a `RawCell`. */
+export function rawEntry({ writer, sequence, hybridTime, value }: EntryFields): EntryFields {
+  return { writer, sequence, hybridTime, value: encodeValue(value), bytes: 0 };
+}
+
+export function decodeCell(cell: RawCell): CellEntry {
+  const { writer, sequence, hybridTime, next } = cell;
+  const value = decodeValue(cell.value as Uint8Array);
+  const entry = { writer, sequence, hybridTime, value, bytes: valueBytes(value) };
+  return new CellEntry(entry, next && decodeCell(next));
+}
+
+/** The sum, modulo 2^32, of a hash of each row. It does not depend on how rows are grouped. */
+export function hashRows(rows: Uint8Array, offsets = rowOffsets(rows)): number {
+  const view = new DataView(rows.buffer, rows.byteOffset, rows.length);
+  let sum = 0;
+  for (let index = 0; index < offsets.length; index += 1) {
+    const end = offsets[index + 1] ?? rows.length;
+    let at = offsets[index]!;
+    let hash = 0;
+    for (; at + 4 <= end; at += 4) hash = mix(hash, view.getInt32(at, true));
+    for (; at < end; at += 1) hash = mix(hash, rows[at]!);
+    sum = (sum + finish(hash, 0)) | 0;
+  }
+  return sum;
+}
+
+function rowReader(rows: Uint8Array, offset: number): ByteReader {
+  const reader = new ByteReader(rows);
+  reader.skip(offset);
+  reader.narrow(reader.varint());
+  return reader;
+}

@@ -1,0 +1,114 @@
+/**
+ * The state node of a table: cells by encoded row key, in the order of `<`. It behaves like a dict
+ * of cells, but keeps them encoded in pages. It is immutable, and a change returns a new table that
+ * shares all other pages.
+ */
+import { concatBytes } from "../../codec/concat-bytes.ts";
+import {
+  removeFromCell,
+  writeToCell,
+  type CellEntry,
+  type EntryFields,
+} from "../crdt/cell-entry.ts";
+import { isSeen, type Removal } from "../crdt/seen.ts";
+import { pageAtRank, pageForKey, pagesIn, treeOf, updateTree, type Tree } from "./page-tree.ts";
+import { everyWriter, pagesOf, type Page, type RowChange } from "./page.ts";
+import { cellAt, cellsIn, decodeCell, encodeRow, keyAt, rawEntry, rowOffsets } from "./row-bytes.ts";
+
+/** The rows from the key `from` up to, but not including, the key `to`. */
+interface RowSpan {
+  readonly from?: string | undefined;
+  readonly to?: string | undefined;
+  readonly descending?: boolean | undefined;
+}
+
+export class TableNode {
+  /** The table without rows. Entities do not store it: they drop the field. */
+  static readonly empty = new TableNode([]);
+
+  readonly type = "table";
+  readonly #root: Tree | undefined;
+
+  /** @param trees consecutive pages, or consecutive trees of equal height */
+  constructor(trees: readonly Tree[]) {
+    this.#root = treeOf(trees);
+  }
+
+  /** The number of rows. */
+  get size(): number {
+    return this.#root?.size ?? 0;
+  }
+
+  /** The exact size of the encoded rows, which is the same on all copies. */
+  get bytes(): number {
+    return this.#root?.bytes ?? 0;
+  }
+
+  pages(): Page[] {
+    return this.#root === undefined ? [] : pagesIn(this.#root);
+  }
+
+  /** Decodes the cell of the row `key`. Its values are new, so the caller may give them away. */
+  get(key: string): CellEntry | undefined {
+    if (this.#root === undefined) return undefined;
+    const { page } = pageForKey(this.#root, key);
+    const { start, end } = page.find(key);
+    return start < end ? decodeCell(cellAt(page.rows, start)) : undefined;
+  }
+
+  has(key: string): boolean {
+    if (this.#root === undefined) return false;
+    const { start, end } = pageForKey(this.#root, key).page.find(key);
+    return start < end;
+  }
+
+  /** The number of rows whose keys are below `key`. */
+  rank(key: string): number {
+    if (this.#root === undefined) return 0;
+    const { page, before } = pageForKey(this.#root, key);
+    return before + page.find(key).index;
+  }
+
+  /** Decodes rows one by one, as `get` does. */
+  *rows({ from, to, descending }: RowSpan = {}): Generator<[string, CellEntry], void> {
+    let low = from === undefined ? 0 : this.rank(from);
+    let high = to === undefined ? this.size : this.rank(to);
+    while (low < high) {
+      const { page, before } = pageAtRank(this.#root!, descending ? high - 1 : low);
+      const offsets = rowOffsets(page.rows).slice(Math.max(0, low - before), high - before);
+      for (const offset of descending ? offsets.reverse() : offsets) {
+        yield [keyAt(page.rows, offset), decodeCell(cellAt(page.rows, offset))];
+      }
+      if (descending) high = before;
+      else low = before + page.size;
+    }
+  }
+
+  /** Returns the table with `entry` in the row `key`, in place of what its writer had seen. */
+  write(key: string, removal: Removal, entry: EntryFields): TableNode {
+    return this.#update(key, (cell) => writeToCell(cell, removal, rawEntry(entry)));
+  }
+
+  /** Returns the table without the writes to the row `key` that the removing commit had seen. */
+  remove(key: string, removal: Removal): TableNode {
+    return this.#update(key, (cell) => cell && removeFromCell(cell, removal));
+  }
+
+  /** Returns the table without any of the writes that the removing commit had seen. */
+  clear(removal: Removal): TableNode {
+    return new TableNode(this.pages().flatMap((page) => clearPage(page, removal)));
+  }
+
+  #update(key: string, change: RowChange): TableNode {
+    if (this.#root === undefined) return new TableNode(pagesOf(encodeRow(key, change(undefined))));
+    return new TableNode(updateTree(this.#root, key, change));
+  }
+}
+
+/** Applies a removal to a page. Its rows are read only if the summary does not settle the result. */
+function clearPage(page: Page, removal: Removal): Page[] {
+  if (everyWriter(page, (writer, latest) => isSeen(removal, writer, latest))) return [];
+  if (everyWriter(page, (writer) => !isSeen(removal, writer, 1))) return [page];
+  const rows = cellsIn(page.rows).map(([key, cell]) => encodeRow(key, removeFromCell(cell, removal)));
+  return pagesOf(concatBytes(rows));
+}
