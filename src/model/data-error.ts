@@ -10,10 +10,10 @@ export class DataError extends LatticeError {
 
   constructor(
     code: Extract<ErrorCode, "invalid_argument" | "too_large">,
-    place: string,
+    place: string | undefined,
     problem: string,
   ) {
-    super(code, `${place}: ${problem}`);
+    super(code, place === undefined ? problem : `${place}: ${problem}`);
     this.#problem = problem;
   }
 

@@ -163,7 +163,8 @@ function isOrdinary(walk: Walk, record: object): boolean {
   if (prototype === Object.prototype) return true;
   if (isPlainObject(record)) return false;
   if (liveState in record) {
-    const advice = "read its fields, as in ctx.state.count.value or [...ctx.state.tags.values()]";
+    const advice =
+      "read its fields, as in ctx.state.count.value, [...ctx.state.tags.values()] or ctx.state.table.range()";
     return refuse(walk, `the state itself is not a value; ${advice}`);
   }
   if (isThenable(record)) return refuse(walk, "a Promise is not a value; await it first");

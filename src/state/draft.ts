@@ -33,7 +33,7 @@ import {
   reservedField,
   versionField,
 } from "./crdt/field-tag.ts";
-import { bytesWithoutFailedTasks, failedTaskRecords } from "./envelope/failed-task-records.ts";
+import { failedTaskRecords, scalarBytesOf } from "./envelope/failed-task-records.ts";
 import { TaskRecords, taskRecordsBytes } from "./envelope/task-records.ts";
 import type { EndedCall } from "./envelope/call-record.ts";
 import type { EndOperation, Path } from "./operation.ts";
@@ -159,6 +159,11 @@ export class Draft<S extends Shape = Shape> {
     return this.#scope.isWritten || this.#scope.isDeleted || this.#envelope?.hasOutput === true;
   }
 
+  /** Whether this turn writes a row of a table, which requires cluster format 10. */
+  get writesRows(): boolean {
+    return (this.#scope.tableBudgetIfAny?.writtenBytes ?? 0) > 0;
+  }
+
   /** The underlying entity, without this turn's changes. */
   get entity(): Entity {
     return this.#scope.entity;
@@ -223,6 +228,7 @@ export class Draft<S extends Shape = Shape> {
     const { entity, writer } = this.#scope;
     // Stamp now, not at the end of the turn: a fork merged in between would bring unmigrated state.
     this.#broughtUpTo = versionStamp(this.#code?.version ?? 1, entity.context, writer);
+    this.#scope.tableBudget.allowMigration();
   }
 
   /** Sets the entity's expiry time, in milliseconds since the epoch. `Infinity` means never. */
@@ -518,6 +524,7 @@ export class Draft<S extends Shape = Shape> {
     const body = { incarnation, hybridTime: this.#hybridTime, operations, begins };
     const commit = new StateCommit(id, body, this.#scope.document?.working);
     this.#checkSize(commit);
+    this.#checkTables();
     return commit;
   }
 
@@ -694,10 +701,16 @@ export class Draft<S extends Shape = Shape> {
     const isTyped = this.#whole?.about !== undefined;
     const isSmall = growth === 0 || entity.contents.bytes + growth <= scalarBytesMax;
     if (isSmall && !isTyped) return;
-    if (!isTyped && bytesWithoutFailedTasks(entity.contents) + growth <= scalarBytesMax) return;
+    if (!isTyped && scalarBytesOf(entity.contents) + growth <= scalarBytesMax) return;
     const trial = entity.clone();
     trial.apply(commit);
-    const bytes = bytesWithoutFailedTasks(trial.contents) - taskRecordsBytes(trial.contents);
+    const bytes = scalarBytesOf(trial.contents) - taskRecordsBytes(trial.contents);
     if (bytes > scalarBytesMax) throw tooLarge(entity.name, bytes);
+  }
+
+  #checkTables(): void {
+    const { entity, isBlank, tableBudgetIfAny } = this.#scope;
+    if (isBlank) return;
+    tableBudgetIfAny?.checkStored(entity.contents.tableBytes, () => this.#open().tableGrowth());
   }
 }

@@ -21,7 +21,7 @@ import { checkOptionalValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { Entity } from "../../state/entity.ts";
-import { bytesWithoutFailedTasks } from "../../state/envelope/failed-task-records.ts";
+import { scalarBytesOf } from "../../state/envelope/failed-task-records.ts";
 import { TaskRecords, taskRecordsBytes } from "../../state/envelope/task-records.ts";
 
 export interface Start {
@@ -325,7 +325,7 @@ function isCurrent(task: StoredTask, step: string, { state, until = 0 }: OpenSte
 /** Whether an entity's task records have room for this many more bytes. */
 export function hasRoom({ contents }: Entity, bytes: number): boolean {
   const left = limits.taskRecordsBytesMax - bytes;
-  return bytesWithoutFailedTasks(contents) <= left || taskRecordsBytes(contents) <= left;
+  return scalarBytesOf(contents) <= left || taskRecordsBytes(contents) <= left;
 }
 
 export const taskRecordsAreFull = `the tasks of one key may record ${limits.taskRecordsBytesMax} bytes`;

@@ -30,6 +30,7 @@ import {
 export const unlockedBy = {
   9: ["consistent backups", "tasks", "transactions", "deploys"],
   10: [
+    "tables",
     "very large keys and partitions",
     "delivering sends in batches",
     "events that pass a stuck follower",

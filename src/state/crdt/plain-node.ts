@@ -4,7 +4,7 @@ import { setProperty, type Value } from "../../model/value.ts";
 import { compareKeys } from "./canonical-key.ts";
 import { winner, type CellEntry } from "./cell-entry.ts";
 import { counterValue } from "./counter-run.ts";
-import { asCell, asCounter, asDict, isPresent, type StateNode } from "./dict-node.ts";
+import { asCell, asCounter, asDict, asTable, isPresent, type StateNode } from "./dict-node.ts";
 import type { AnyKind } from "../drafts/draft-node.ts";
 import { showValue, storeValue } from "./stored-value.ts";
 
@@ -19,6 +19,8 @@ export function plainOfNode(kind: AnyKind, node: StateNode | undefined): Value |
       return setOf(cells(node).map(([key, cell]) => [key, showValue(winner(cell).value)]));
     case "value-map":
       return recordOf(cells(node).map(([key, cell]) => [key, showValue(winner(cell).value)]));
+    case "table":
+      return { size: asTable(node)?.size ?? 0 };
     case "map":
       return plainOfMap((kind as MapKind<unknown, unknown>).of, node);
     default:

@@ -241,7 +241,7 @@ export class DocumentDraft {
     const problem = `${what} would take ${size!} of ${limit!} bytes`;
     return new LatticeError(
       "too_large",
-      `${this.#name}: ${problem}; spread the text over more keys`,
+      `${this.#name}: ${problem}; spread the text over more keys, or keep the items of a long list in a crdt.table()`,
     );
   }
 }

@@ -9,8 +9,9 @@ import type { Copies } from "./copies.ts";
 import type { StateNode } from "../crdt/dict-node.ts";
 import type { DocumentDraft } from "./document-draft.ts";
 import type { Entity } from "../entity.ts";
+import { TableBudget } from "./table-budget.ts";
 
-/** The limit on the encoded size of an entity's state, excluding texts, lists and documents. */
+/** The limit on an entity's encoded state, excluding tables, texts, lists and documents. */
 export const scalarBytesMax = 1024 * 1024;
 
 export class Scope {
@@ -23,6 +24,8 @@ export class Scope {
    * first reads an object, array or bytes.
    */
   copies: Copies | undefined;
+  /** The size of this turn's changes to tables; made when first needed. */
+  tableBudgetIfAny: TableBudget | undefined;
   /** Whether the committed state is hidden, because it has expired or this turn has deleted it. */
   isBlank: boolean;
   /** Whether this turn has deleted the entity. */
@@ -44,6 +47,10 @@ export class Scope {
    */
   get growth(): number {
     return this.#growth;
+  }
+
+  get tableBudget(): TableBudget {
+    return (this.tableBudgetIfAny ??= new TableBudget(this.entity.name));
   }
 
   /**
@@ -95,5 +102,6 @@ export class Scope {
 export function tooLarge(name: string, bytes: number): DataError {
   const most = scalarBytesMax.toLocaleString("en-US");
   const what = `its state would take ${bytes.toLocaleString("en-US")} of ${most} bytes`;
-  return new DataError("too_large", name, `${what}; spread it over more keys`);
+  const advice = "spread it over more keys, or keep the entries of a large map in a crdt.table()";
+  return new DataError("too_large", name, `${what}; ${advice}`);
 }

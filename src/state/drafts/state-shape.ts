@@ -18,6 +18,7 @@ import type { OperationList } from "./operation-list.ts";
 import { recordOf } from "../crdt/plain-node.ts";
 import type { Scope } from "./scope.ts";
 import { SharedDraft } from "./shared-draft.ts";
+import { TableDraft } from "./table-draft.ts";
 
 export interface FieldShape {
   readonly name: string;
@@ -90,6 +91,13 @@ export class FieldDrafts {
     );
   }
 
+  /** How many bytes this turn adds to the entity's tables. */
+  tableGrowth(): number {
+    let bytes = 0;
+    for (const [, node] of this.used()) if (node instanceof TableDraft) bytes += node.growth;
+    return bytes;
+  }
+
   /** Discards this turn's changes to all fields. */
   reset(): void {
     if (this.#nodes === undefined) this.#only?.reset();
@@ -116,8 +124,9 @@ function makeDraft(place: Place): DraftNode {
       return new MapDraft(place, makeDraft);
     case "set":
     case "value-map":
-    case "table":
       return new ElementsDraft(place);
+    case "table":
+      return new TableDraft(place);
     case "text":
     case "list":
     case "document":

@@ -15,9 +15,9 @@ export function failedTaskRecords(field: () => StateNode | undefined): TaskRecor
   return new TaskRecords(() => asDict(field())?.children.get(root[1]), root);
 }
 
-/** Estimates the size of an entity's fields without its failed tasks, in constant time. */
-export function bytesWithoutFailedTasks(contents: Contents): number {
+/** Estimates the size of an entity's fields without its tables and failed tasks, in constant time. */
+export function scalarBytesOf(contents: Contents): number {
   const field = contents.get(failedTasksField);
   const failedBytes = field && failedTaskRecords(() => field).get("total", "bytes");
-  return contents.bytes - ((failedBytes as number | undefined) ?? 0);
+  return contents.bytes - contents.tableBytes - ((failedBytes as number | undefined) ?? 0);
 }

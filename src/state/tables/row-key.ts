@@ -27,7 +27,7 @@ const bits = new DataView(new ArrayBuffer(8));
 export function encodeRowKey(key: unknown, place: string): string {
   const items: readonly unknown[] = Array.isArray(key) ? key : [key];
   const problem = problemOfKey(items);
-  if (problem !== undefined) throw new DataError("invalid_argument", place, problem);
+  if (problem !== undefined) throw tableRefusal(place, problem);
   if (typeof key === "number") return encodeNumber(key);
   if (typeof key === "string") return `S${escapeText(key)}`;
   const parts = ["["];
@@ -47,6 +47,11 @@ export function decodeRowKey(encoded: string): RowKey {
     at = end < 0 ? at + numberLength : end + 1;
   }
   return items;
+}
+
+/** The error for a misuse of a table. A field's name is no stored data, so every caller sees it. */
+export function tableRefusal(place: string, problem: string): DataError {
+  return new DataError("invalid_argument", undefined, `${place}: ${problem}`);
 }
 
 function problemOfKey(items: readonly unknown[]): string | undefined {

@@ -10,7 +10,7 @@ import { entityName } from "../../../src/model/ids.ts";
 import { limits } from "../../../src/model/limits.ts";
 import { Draft } from "../../../src/state/draft.ts";
 import { Entity } from "../../../src/state/entity.ts";
-import { bytesWithoutFailedTasks } from "../../../src/state/envelope/failed-task-records.ts";
+import { scalarBytesOf } from "../../../src/state/envelope/failed-task-records.ts";
 
 for (const [limit, count, bytes] of [
   ["number", limits.failedTasksMax + 1, 0],
@@ -43,7 +43,7 @@ for (const [limit, count, bytes] of [
       [failed.count, count - failed.count],
     );
     assert.ok(failed.all().every(({ failedAt }) => failedAt > failed.droppedCount));
-    assert.ok(Math.abs(bytesWithoutFailedTasks(entity.contents)) < 512);
+    assert.ok(Math.abs(scalarBytesOf(entity.contents)) < 512);
     commit((kept) => kept.trim(failed.trimAt));
     assert.ok(entity.isBlank);
   });
