@@ -86,23 +86,23 @@ export class TableNode {
 
   /** Returns the table with `entry` in the row `key`, in place of what its writer had seen. */
   write(key: string, removal: Removal, entry: EntryFields): TableNode {
-    return this.#update(key, (cell) => writeToCell(cell, removal, rawEntry(entry)));
+    return withChange(this.#root, key, (cell) => writeToCell(cell, removal, rawEntry(entry)));
   }
 
   /** Returns the table without the writes to the row `key` that the removing commit had seen. */
   remove(key: string, removal: Removal): TableNode {
-    return this.#update(key, (cell) => cell && removeFromCell(cell, removal));
+    return withChange(this.#root, key, (cell) => cell && removeFromCell(cell, removal));
   }
 
   /** Returns the table without any of the writes that the removing commit had seen. */
   clear(removal: Removal): TableNode {
     return new TableNode(this.pages().flatMap((page) => clearPage(page, removal)));
   }
+}
 
-  #update(key: string, change: RowChange): TableNode {
-    if (this.#root === undefined) return new TableNode(pagesOf(encodeRow(key, change(undefined))));
-    return new TableNode(updateTree(this.#root, key, change));
-  }
+function withChange(root: Tree | undefined, key: string, change: RowChange): TableNode {
+  if (root === undefined) return new TableNode(pagesOf(encodeRow(key, change(undefined))));
+  return new TableNode(updateTree(root, key, change));
 }
 
 /** Applies a removal to a page. Its rows are read only if the summary does not settle the result. */
