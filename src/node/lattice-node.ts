@@ -45,7 +45,18 @@ import {
   type Reading,
   type ReadOptions,
 } from "../features/backup/read-partition.ts";
-import type { AnyEntry, StateEntry } from "../features/backup/state-entry.ts";
+import {
+  restoreKey,
+  type Restoration,
+  type RestoreOptions,
+} from "../features/backup/restore-key.ts";
+import type {
+  AnyEntry,
+  ImageEntry,
+  LazyEntry,
+  StateEntry,
+} from "../features/backup/state-entry.ts";
+import { withRowsRead } from "../features/backup/table-rows.ts";
 import { writeState, type WriteOptions, type Writing } from "../features/backup/write-state.ts";
 import { whereIs, type KeyPlace } from "./where-is.ts";
 import { SessionPositions } from "../routing/session-positions.ts";
@@ -335,7 +346,8 @@ export class LatticeNode {
     for (let partition = 0; partition < this.#parts.settings.partitionCount; partition += 1) {
       if (!this.#parts.partitions.isPrimary(partition)) continue;
       for await (const slice of this.readPartition(partition, options))
-        yield* slice as readonly StateEntry[];
+        for (const entry of slice)
+          yield await withRowsRead(entry as LazyEntry, this.#parts.foundation.platform);
     }
   }
 
@@ -347,6 +359,14 @@ export class LatticeNode {
     return writeState(this.#transfer, entry, options);
   }
 
+  /**
+   * Performs one step of restoring a key, on whichever node is its primary.
+   * @throws LatticeError as the standalone function `restoreKey` does
+   */
+  restoreKey(entry: ImageEntry, options: RestoreOptions): Promise<Restoration> {
+    return restoreKey(this.#transfer, entry, options);
+  }
+
   /** The backup feature, which takes and holds the snapshots that backups are read from. */
   get backups(): Backups {
     const backups = this.#parts.feature(backupFeature);
@@ -355,10 +375,10 @@ export class LatticeNode {
   }
 
   get #transfer(): Reading & Writing {
-    const { partitions, registry, caller, clusterClock, foundation } = this.#parts;
+    const { partitions, registry, caller, format, clusterClock, foundation } = this.#parts;
     const { platform } = foundation;
     const now = (): number => clusterClock.read(platform.clock.now());
-    return { partitions, registry, caller, platform, now, cuts: this.backups.cuts };
+    return { partitions, registry, caller, format, platform, now, cuts: this.backups.cuts };
   }
 
   /**

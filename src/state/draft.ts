@@ -144,6 +144,8 @@ export class Draft<S extends Shape = Shape> {
   #followed: ElementsDraft | undefined;
   #authors: ElementsDraft | undefined;
   #whole: WholeState | undefined;
+  /** Set if this turn continues a load (`whole-tables.ts`). */
+  #loadStep: "more" | "last" | undefined;
 
   constructor(options: DraftOptions<S>) {
     this.#scope = new Scope(options.entity, options.writer, options.hasExpired ?? false);
@@ -491,6 +493,16 @@ export class Draft<S extends Shape = Shape> {
   }
 
   /**
+   * Adds rows or fields to the state that an earlier `adopt` began to load, under that state's
+   * timestamp. The last step removes the placeholder's mark.
+   */
+  continueLoad(fields: WholeState["fields"], step: "more" | "last"): void {
+    this.#hybridTime = this.#scope.entity.hybridTime;
+    this.#whole = { fields, changedAt: this.#hybridTime };
+    this.#loadStep = step;
+  }
+
+  /**
    * Imports the dedupe records, outbox and event feed of an entity from another cluster. This
    * entity must have none of its own.
    */
@@ -610,12 +622,16 @@ export class Draft<S extends Shape = Shape> {
   #renewExpiry(): void {
     // Compaction does not count as using the entity.
     if (this.#scope.document?.compacts === "if it pays") return;
-    // An import or restore brings its own expiry, which may have passed.
-    if (this.#whole?.fields[expiryField] !== undefined) return;
-    if (this.#whole?.fields[reservedField] !== undefined) return;
+    if (this.#whole !== undefined && this.#bringsExpiry(this.#whole)) return;
     const { entity, isBlank } = this.#scope;
     const present = isBlank ? 0 : (entity.expireAt ?? 0);
     if (this.#expiry === undefined && present < this.#keptUntil) this.#expiry = this.#keptUntil;
+  }
+
+  /** Whether an import or restore has its own expiry, which may have passed, or may yet bring one. */
+  #bringsExpiry({ fields }: WholeState): boolean {
+    if (expiryField in fields || reservedField in fields || this.#loadStep === "more") return true;
+    return this.#loadStep === "last" && this.#scope.entity.expireAt !== undefined;
   }
 
   /**
@@ -644,6 +660,8 @@ export class Draft<S extends Shape = Shape> {
     if (this.#whole === undefined) return;
     const { fields, document = [] } = this.#whole;
     collectFields(fields, gathered, sequence);
+    if (this.#loadStep === "last")
+      gathered.push(removalAt(this.#scope, [reservedField], this.#internal(reservedField))!);
     // Give the document a new identity, or editors would merge their old content back in.
     const hasDocument = document.length > 0 || this.#scope.document !== undefined;
     if (hasDocument && !this.isFork) this.#write(documentPath, true);

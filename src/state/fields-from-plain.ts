@@ -19,7 +19,8 @@ import { fieldKey, tagOf } from "./crdt/field-tag.ts";
 import type { Fields } from "./whole-state.ts";
 
 /**
- * Validates plain values against a state definition, and converts them to stored fields.
+ * Validates plain values against a state definition, and converts them to stored fields. Tables
+ * are left to the caller, because their rows may be too many to convert at once.
  * @param state the values by field name; omitted fields get no value
  * @throws LatticeError `invalid_argument` that names the field
  */
@@ -28,6 +29,7 @@ export function fieldsFromPlain(shape: Shape, state: Readonly<Record<string, Val
   const fields: Record<string, Value> = {};
   for (const [name, value] of Object.entries(state)) {
     const kind = shape[name]!;
+    if (kind.kind === "table") continue;
     const field = fromPlain(kind, value, `state.${name}`);
     if (!isNothing(kind, field)) fields[keyOf(kind, name)] = field;
   }

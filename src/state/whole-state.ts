@@ -26,10 +26,14 @@ import { storedExpiryIn } from "./envelope/expiry.ts";
 import {
   documentField,
   expiryField,
+  failedTasksField,
   kindOf,
   leafOf,
   pathLengthOf,
+  reservedField,
   sharedFieldKey,
+  taskRecordsField,
+  timersField,
   versionField,
 } from "./crdt/field-tag.ts";
 import type { OperationList } from "./drafts/operation-list.ts";
@@ -37,11 +41,13 @@ import type { Path } from "./operation.ts";
 import { plainOfCell, recordOf } from "./crdt/plain-node.ts";
 import { nothingSeen } from "./crdt/seen.ts";
 import type { FieldShape } from "./drafts/state-shape.ts";
+import { loadMarkIn, rowsOf, tablesOf, type Load, type LoadMark } from "./whole-tables.ts";
 import { loadedYjs } from "./yjs.ts";
 
 /**
  * An entity's values by field key, which joins a type tag and the field's name, as in `mc/lines`. A
- * set is an object keyed by the canonical form of each element.
+ * set is an object keyed by the canonical form of each element, and a table one keyed by its
+ * encoded row keys.
  */
 export type Fields = Readonly<Record<string, Value>>;
 
@@ -64,6 +70,8 @@ export interface WholeState {
    * @default false
    */
   readonly isAlive?: boolean;
+  /** Set if the tables are not among the fields, but follow in later commits. */
+  readonly load?: Load;
 }
 
 /**
@@ -109,18 +117,60 @@ export function adoptionOf(
   state: WholeState,
   { known, before }: { readonly known: readonly FieldShape[]; readonly before: HybridTime },
 ): WholeState | Exclude<Adoption, "written"> {
-  const { about, changedAt, document = [] } = state;
+  const { about, changedAt, document = [], load } = state;
+  const fields = firstFieldsOf(state);
   if (entity.hybridTime === 0)
-    return Object.keys(state.fields).length + document.length === 0 ? "same" : state;
-  const all = { ...fieldsOf(entity, known), ...sharedOf(entity.documents) };
+    return Object.keys(fields).length + document.length === 0 ? "same" : { ...state, fields };
+  const all = { ...comparedFields(entity, state, known), ...sharedOf(entity.documents) };
   // The code version of plain values is unknown, so drop the stamp and let `migrate` run again.
   const present = about === undefined ? all : without(all, [versionField]);
   const others = about === undefined ? {} : without(present, about);
-  const wanted = { ...others, ...state.fields, ...sharedOf(documentOf(state)) };
-  if (!entity.dead && canonicalKey(present) === canonicalKey(wanted)) return "same";
+  const wanted = { ...others, ...state.fields, ...sizesOf(load), ...sharedOf(documentOf(state)) };
+  const mark = loadMarkIn(entity.contents);
+  const isWhole = !entity.dead && mark === undefined;
+  if (isWhole && canonicalKey(present) === canonicalKey(wanted)) return "same";
   const until = hybridTimeToMs(Math.max(changedAt, before));
-  if (hybridTimeToMs(entity.hybridTime) > until) return "later";
-  return { ...state, fields: { ...others, ...state.fields } };
+  if (hybridTimeToMs(mark?.changedAt ?? entity.hybridTime) > until) return "later";
+  return { ...state, fields: { ...others, ...fields } };
+}
+
+/** The fields that make an entity act by itself. A load writes them last. */
+const scheduledFields = [timersField, expiryField, taskRecordsField, failedTasksField];
+
+export function scheduledIn(fields: Fields): Fields {
+  return Object.fromEntries(
+    Object.entries(fields).filter(([field]) => scheduledFields.includes(field)),
+  );
+}
+
+/** The fields that a state's first commit writes. Without a load, that is its only commit. */
+function firstFieldsOf({ fields, changedAt, load }: WholeState): Fields {
+  if (load === undefined) return fields;
+  const mark = { id: load.id, changedAt } satisfies LoadMark;
+  return { ...without(fields, scheduledFields), [reservedField]: mark };
+}
+
+/**
+ * An entity's fields, for comparison with `state`. A table that the state replaces is represented by
+ * its size, unless the state has as many rows for it, so that a large table is not read.
+ */
+function comparedFields(entity: Entity, state: WholeState, known: readonly FieldShape[]): Fields {
+  const contents = entity.contents.clone();
+  if (loadMarkIn(contents) !== undefined) contents.forget(reservedField);
+  const sizes: Record<string, number> = {};
+  for (const [field, { size }] of tablesOf(contents)) {
+    const isKept = state.about?.includes(field) === false;
+    if (isKept || size === Object.keys(state.fields[field] ?? {}).length) continue;
+    sizes[field] = size;
+    contents.forget(field);
+  }
+  return { ...fieldsOf({ contents, context: entity.context }, known), ...sizes };
+}
+
+/** The tables of a load, for comparison. They match only if the entity holds their rows. */
+function sizesOf(load: Load | undefined): Fields {
+  if (load === undefined) return {};
+  return load.hasRows ? load.sizes : { [reservedField]: load.id };
 }
 
 /** Appends the operations that write `fields` into an empty entity, except for its document. */
@@ -188,7 +238,8 @@ function kindFor(field: string, known: readonly FieldShape[]): AnyKind {
 }
 
 function valueOf(node: StateNode, kind: AnyKind): Value | undefined {
-  if (!isPresent(node) || node.type === "table") return undefined;
+  if (!isPresent(node)) return undefined;
+  if (node.type === "table") return Object.fromEntries(rowsOf(node));
   if (node.type === "counter") return counterValue(node);
   if (node.type === "cell") return plainOfCell(kind, node);
   const inner = kind.kind === "map" ? (kind as MapKind<unknown, unknown>).of : kind;

@@ -3,7 +3,7 @@
  * judges the busy pairs of keys.
  */
 import { isActive, RestorePlan } from "../../../src/cli/state/restore-plan.ts";
-import { restoreKey, type RestoreOptions } from "../../../src/features/backup/restore-key.ts";
+import type { RestoreOptions } from "../../../src/features/backup/restore-key.ts";
 import type { ImageEntry } from "../../../src/features/backup/state-entry.ts";
 import { entryOf } from "../../../src/gateway/admin/state-lines.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
@@ -37,7 +37,7 @@ export async function judgeBackup(
   const pass = async (step: RestoreOptions["step"], some: readonly string[]): Promise<void> => {
     for (const line of some) {
       const entry = entryOf(plan.trimmed(line)) as ImageEntry;
-      await time.settled(restoreKey(node.parts.caller, entry, { step, backup: "simulated" }));
+      await time.settled(node.restoreKey(entry, { step, backup: "simulated" }));
       await time.sleep(20);
     }
   };

@@ -18,9 +18,11 @@ import { lastLineIn } from "./last-line.ts";
 
 /**
  * The format number of backups that are a consistent snapshot (a cut) of the cluster, including its
- * pending work. It is the newest format that this version reads.
+ * pending work.
  */
 export const cutFormat = 2;
+/** The format number of a cut that holds tables. It is the newest that this version reads. */
+export const tablesFormat = 3;
 /**
  * The older backup format, used while a cluster's upgrade is unfinished. Its keys are read at
  * different moments, and it omits events and undelivered `ctx.send` calls.
@@ -55,10 +57,12 @@ export class Tally {
   readonly #hash = createHash("sha256");
   bytes = 0;
   pendingSends = 0;
+  hasTables = false;
 
   add(lines: Buffer): void {
     this.#hash.update(lines);
     this.bytes += lines.length;
+    this.hasTables ||= lines.includes('"tables":true');
     const mark = '"pendingSends":';
     for (let at = lines.indexOf(mark); at >= 0; at = lines.indexOf(mark, at + 1)) {
       const from = at + mark.length;
@@ -155,7 +159,7 @@ function manifestIn(text: string, from: string): Manifest {
     throw new UsageError(
       `${from} does not end with a manifest: it is not a backup, or it was truncated`,
     );
-  if (format > cutFormat)
+  if (format > tablesFormat)
     throw new UsageError(
       `${from} was written by a later version of latticework: restore it with that version`,
     );

@@ -12,6 +12,7 @@ import {
   keysFormat,
   linesName,
   manifestName,
+  tablesFormat,
   Tally,
   type Manifest,
 } from "./backup-file.ts";
@@ -79,8 +80,9 @@ async function copy({ cluster, terminal, write }: Omit<Copying, "wanted">): Prom
   const keys = await (cut === undefined ? read() : holding(cluster, cut, read));
   const { absent = [] } = cut ?? {};
   const { bytes, pendingSends } = tally;
+  const format = tally.hasTables ? tablesFormat : cutFormat;
   return {
-    ...(cut === undefined ? { format: keysFormat } : { format: cutFormat, at: cut.at }),
+    ...(cut === undefined ? { format: keysFormat } : { format, at: cut.at }),
     ...(absent.length > 0 && { absent }),
     cluster: cluster.name,
     begunAt,
@@ -97,7 +99,7 @@ function tellWhatLacks({ format, absent, pendingSends }: Manifest, terminal: Ter
     const lacking = "any calls that were served there without a majority are not included";
     warn(terminal, `no answer from ${absent.join(", ")}: ${lacking}`);
   }
-  if (format === cutFormat) return;
+  if (format >= cutFormat) return;
   warn(
     terminal,
     "this backup has each key at another moment, and no sends or events. For one consistent state, " +

@@ -1,11 +1,11 @@
 /**
- * Restores a consistent backup (format 2) in two passes, as described in
+ * Restores a consistent backup (format 2 or 3) in two passes, as described in
  * `features/backup/README.md`.
  */
 import { pasteable } from "../pasteable.ts";
 import type { Terminal } from "../terminal.ts";
 import { UsageError } from "../usage-error.ts";
-import type { Backup } from "./backup-file.ts";
+import { tablesFormat, type Backup } from "./backup-file.ts";
 import { Patience, type Cluster } from "./cluster.ts";
 import { copyIn } from "./copy-in.ts";
 import { needsUpgrade } from "./cut.ts";
@@ -139,7 +139,8 @@ class Passes {
 
 async function checkCluster(restoring: Restoring): Promise<void> {
   const { cluster, importing } = restoring;
-  const page = pageOf(restoring.backup, "ask");
+  const hasTables = restoring.backup.manifest.format === tablesFormat;
+  const page = pageOf(restoring.backup, "ask") + (hasTables ? "&tables" : "");
   const patience = new Patience(cluster);
   for (;;) {
     try {
@@ -150,9 +151,12 @@ async function checkCluster(restoring: Restoring): Promise<void> {
       await patience.after(error);
     }
   }
+  const way = "upgrade every node and run latticework upgrade finish";
+  if (hasTables)
+    throw new UsageError(`this cluster cannot restore the tables of this backup: ${way}`);
   throw new UsageError(
-    "this cluster cannot restore the sends and events of this backup: upgrade every node and run " +
-      `latticework upgrade finish, or write only its keys: ${pasteable(importing)}`,
+    `this cluster cannot restore the sends and events of this backup: ${way}, ` +
+      `or write only its keys: ${pasteable(importing)}`,
   );
 }
 

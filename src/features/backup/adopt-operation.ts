@@ -7,15 +7,22 @@ import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
+import type { Runtime } from "../../runtime/feature.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
-import { expiryField, followedField, timersField } from "../../state/crdt/field-tag.ts";
+import {
+  expiryField,
+  followedField,
+  isTableField,
+  timersField,
+} from "../../state/crdt/field-tag.ts";
 import type { Adoption, WholeState } from "../../state/whole-state.ts";
 import { followAgain } from "../events/pump.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { clusterMs, type TurnServices } from "../../runtime/turns/turn-services.ts";
 import { stateBounds } from "./key-size.ts";
+import { adoptState, type LoadStep } from "./load-rows.ts";
 
 export const adoptOperation = "(adopt)";
 
@@ -33,6 +40,7 @@ export interface AdoptInput {
    * call keys that are still missing.
    */
   readonly isOneOfMany: boolean;
+  readonly load?: LoadStep;
 }
 
 /**
@@ -41,24 +49,28 @@ export interface AdoptInput {
  *   fire before the remaining keys are imported
  */
 export function adoptionOperation(
-  services: TurnServices,
+  services: Runtime,
   holdTimers: (name: EntityName) => void,
 ): TurnOperation {
   const { depthMax, nodesMax } = stateBounds;
+  const finish = (turn: Turn, { state: { fields }, isOneOfMany }: AdoptInput): void => {
+    if (Object.keys(fields).some(isTableField)) services.format.require(10, "a table");
+    if (isOneOfMany && (timersField in fields || expiryField in fields)) holdTimers(turn.name);
+    followAgain(turn, services, (fields[followedField] ?? {}) as Readonly<Record<string, string>>);
+  };
   const adopt = (draft: Draft, turn: Turn): Adoption => {
     // As with a handler, a refusal depends on the state that the turn has read.
     turn.hasRun = true;
     // Only nodes send this operation, so its input is trusted.
     const input = decodeValue(turn.request.input, depthMax, nodesMax) as Value & AdoptInput;
     try {
-      const adoption = draft.adopt(replacingExpired(input.state, draft.entity, services), input);
-      const { state, isOneOfMany } = input;
-      const hasTimers = timersField in state.fields || expiryField in state.fields;
-      if (isOneOfMany && hasTimers && adoption === "written") holdTimers(turn.name);
-      if (adoption === "written" && !input.isDryRun) {
-        const followed = (state.fields[followedField] ?? {}) as Readonly<Record<string, string>>;
-        followAgain(turn, services, followed);
-      }
+      const adoption = adoptState(
+        draft,
+        replacingExpired(input.state, draft.entity, services),
+        input,
+      );
+      if (adoption === "written" && !input.isDryRun && input.load?.isLast !== false)
+        finish(turn, input);
       return adoption;
     } catch (error) {
       throw error instanceof LatticeError ? turn.refuse(error) : error;

@@ -19,10 +19,7 @@ import type { ImageEntry } from "./state-entry.ts";
  */
 export function cutEntryOf(entity: Entity, watermark: number): ImageEntry | undefined {
   const { name, outbox } = entity;
-  if (isReserved(entity)) {
-    const way = "finish it with latticework state restore --resume";
-    throw new LatticeError("failed_precondition", `${name} is still being restored: ${way}`);
-  }
+  checkWhole(entity);
   const records = entity.dedupe.records(watermark);
   const receipts = [...new Set(records.map(({ caller }) => caller))].filter(isSend);
   // Only sends and calls with an idempotency key are still retried after a restore.
@@ -37,6 +34,7 @@ export function cutEntryOf(entity: Entity, watermark: number): ImageEntry | unde
     ...(sends.length > 0 && { pendingSends: outbox.entries.length, sends }),
     ...(receipts.length > 0 && { receipts }),
     ...(isActive(entity) && { active: true }),
+    ...(entity.contents.tableBytes > 0 && { tables: true }),
   };
 }
 
@@ -57,7 +55,18 @@ export function isActive(entity: Entity): boolean {
   return contents.get(timersField) !== undefined || new Feed(feedIfAny).isNeeded;
 }
 
-/** Whether the entity is a placeholder for a key that a restore has yet to fill. */
+/** Why a placeholder cannot be used, and what to do about it. */
+export const stillReserved =
+  "is still being restored or imported; if that was interrupted, finish it with " +
+  "latticework state restore --resume, or repeat the import";
+
+/** @throws LatticeError `failed_precondition` for a placeholder, which may hold part of a key */
+export function checkWhole(entity: Entity): void {
+  if (isReserved(entity))
+    throw new LatticeError("failed_precondition", `${entity.name} ${stillReserved}`);
+}
+
+/** Whether the entity is a placeholder for a key that a restore or an import has yet to fill. */
 export function isReserved({ contents }: Entity): boolean {
   return contents.get(reservedField) !== undefined;
 }

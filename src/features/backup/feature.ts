@@ -6,8 +6,9 @@ import { turnError } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { timersFeature } from "../timers/feature.ts";
 import { adoptionOperation, adoptOperation } from "./adopt-operation.ts";
-import { isReserved } from "./cut-entry.ts";
+import { isReserved, stillReserved } from "./cut-entry.ts";
 import { cutOperation, HeldCuts } from "./held-cuts.ts";
+import { batchOperation, rowsOperation } from "./load-rows.ts";
 import { restorationOperation, restoreOperation } from "./restore-key.ts";
 import { endCut, keepCut, takeCut, type Cut } from "./take-cut.ts";
 
@@ -30,6 +31,7 @@ export const backupFeature: Feature<Backups> = (runtime) => {
     operations: {
       [adoptOperation]: adoptionOperation(runtime, (name) => timers.hold(name)),
       [restoreOperation]: restorationOperation(runtime),
+      [rowsOperation]: batchOperation(runtime),
       ...answering(cutOperation, ({ input }) => cuts.answer(input)),
     },
     admit: (turn, entity) => (isReserved(entity) ? admitToReserved(turn, runtime) : undefined),
@@ -42,9 +44,8 @@ export const backupFeature: Feature<Backups> = (runtime) => {
  */
 function admitToReserved(turn: Turn, { memory }: Runtime): Admission | undefined {
   const { name } = turn.operation;
-  if (name !== restoreOperation && name !== adoptOperation) {
-    const way = "if the restore was interrupted, finish it with latticework state restore --resume";
-    const error = turnError(turn, "unavailable", `it is still being restored; ${way}`);
+  if (name !== restoreOperation && name !== adoptOperation && name !== rowsOperation) {
+    const error = turnError(turn, "unavailable", `it ${stillReserved}`);
     return { type: "refused", error };
   }
   const full = memory.fullOwner(turn.request.address.partition, false);

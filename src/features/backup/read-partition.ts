@@ -5,6 +5,7 @@
  * answered before the read began.
  */
 import { decodeValue } from "../../codec/value-bytes.ts";
+import type { Shape } from "../../definition/kinds.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
@@ -12,14 +13,16 @@ import type { Platform } from "../../platform/platform.ts";
 import type { Entity } from "../../state/entity.ts";
 import { writtenOf } from "../../state/plain.ts";
 import type { EntityTimer } from "../../state/envelope/timers.ts";
+import { tablesOf } from "../../state/whole-tables.ts";
 import { loadedYjs, loadYjs } from "../../state/yjs.ts";
 import type { Registry } from "../../runtime/registry/registry.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { codeFunction } from "../deploy/code-store.ts";
-import { cutEntryOf } from "./cut-entry.ts";
+import { checkWhole, cutEntryOf } from "./cut-entry.ts";
 import type { HeldCuts } from "./held-cuts.ts";
 import { restorableImageOf } from "./key-size.ts";
-import type { AnyEntry, ImageEntry, StateEntry, StateTimer } from "./state-entry.ts";
+import type { AnyEntry, ImageEntry, LazyEntry, StateTimer } from "./state-entry.ts";
+import { exportedRows, letOthersRun } from "./table-rows.ts";
 
 export interface ReadOptions {
   /** The functions whose keys are read, or `undefined` for all. */
@@ -79,9 +82,7 @@ export async function* readPartition(
     yield slice;
     slice = [];
     bytes = 0;
-    await new Promise<void>((resolve) => {
-      reading.platform.timers.afterPoll(resolve);
-    });
+    await letOthersRun(reading.platform);
   }
   yield slice;
   if (cut !== undefined) reading.cuts.release(cut, partition);
@@ -163,7 +164,8 @@ function holdsNothing({ stateBytes, outbox }: Entity): boolean {
   return stateBytes === 0 && outbox.entries.length === 0;
 }
 
-function entryOf(entity: Entity, { registry, now }: Reading): StateEntry | undefined {
+function entryOf(entity: Entity, { registry, now }: Reading): LazyEntry | undefined {
+  checkWhole(entity);
   const { functionName, key } = splitEntityName(entity.name);
   const shape = registry.has(functionName) ? registry.find(functionName).shape : undefined;
   if (shape === undefined && functionName === codeFunction) return undefined;
@@ -175,10 +177,19 @@ function entryOf(entity: Entity, { registry, now }: Reading): StateEntry | undef
     function: functionName,
     key,
     state,
+    ...tablesIn(entity, shape),
     ...(timers.length === 0 ? {} : { timers: timers.map(timerOf) }),
     ...(expireAt === undefined ? {} : { expiresAt: expireAt }),
     changedAt: hybridTimeToMs(entity.hybridTime),
   };
+}
+
+/** The rows of the tables that `shape` declares, or of all tables if the function is not defined. */
+function tablesIn({ contents }: Entity, shape: Shape | undefined): Pick<LazyEntry, "rows"> {
+  const tables = tablesOf(contents)
+    .map(([field, table]) => [field.slice(field.indexOf("/") + 1), exportedRows(table)] as const)
+    .filter(([name]) => shape === undefined || shape[name]?.kind === "table");
+  return tables.length === 0 ? {} : { rows: Object.fromEntries(tables) };
 }
 
 function timerOf({ id, operation, at, every, input, principal, lease }: EntityTimer): StateTimer {

@@ -7,7 +7,6 @@ import { LatticeError } from "../../model/error.ts";
 import { entityName } from "../../model/ids.ts";
 import { checkFunctionName, checkKey } from "../../model/names.ts";
 import type { Value } from "../../model/value.ts";
-import type { NodeCaller } from "../../runtime/calls/node-caller.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
@@ -20,7 +19,15 @@ import { okOutcome } from "../../state/envelope/outcome.ts";
 import { wholeEnvelopeOf, wholeStateOf, type Adoption } from "../../state/whole-state.ts";
 import { isActive, isReserved, isSend } from "./cut-entry.ts";
 import { format9ImageBytesMax, writeTimeoutMs } from "./key-size.ts";
+import {
+  adoptState,
+  loadKey,
+  oneCommitBytesMax,
+  type Loading,
+  type LoadStep,
+} from "./load-rows.ts";
 import type { ImageEntry } from "./state-entry.ts";
+import { takeTables } from "./table-rows.ts";
 
 export const restoreOperation = "(restore)";
 
@@ -50,6 +57,8 @@ interface RestoreInput extends RestoreOptions {
    * other sends are dropped.
    */
   readonly receipts: readonly string[];
+  /** Set if the tables were taken out of the image, to be written in batches. */
+  readonly load?: LoadStep | undefined;
 }
 
 /**
@@ -63,20 +72,26 @@ const resumableMs = 30 * 24 * 3_600_000;
  *   written; other errors are worth a retry
  */
 export async function restoreKey(
-  caller: Pick<NodeCaller, "change">,
-  { function: functionName, key, image, receipts = [] }: ImageEntry,
+  loading: Loading,
+  { function: functionName, key, image, receipts = [], tables: hasTables }: ImageEntry,
   options: RestoreOptions,
 ): Promise<Restoration> {
   checkFunctionName(functionName);
   checkKey(key);
   const given: unknown = receipts;
   if (!Array.isArray(given)) throw new LatticeError("invalid_argument", "receipts must be a list");
-  const input = { ...options, image, receipts } satisfies RestoreInput as unknown as Value;
   const name = entityName(functionName, key);
-  return (await caller.change(name, restoreOperation, input, {
-    isProtected: false,
-    timeoutMs: writeTimeoutMs(image),
-  })) as Restoration;
+  const send = (part: Pick<RestoreInput, "image" | "load">): Promise<Restoration> => {
+    const input = { ...options, ...part, receipts } satisfies RestoreInput as unknown as Value;
+    const how = { isProtected: false, timeoutMs: writeTimeoutMs(part.image) };
+    return loading.caller.change(name, restoreOperation, input, how) as Promise<Restoration>;
+  };
+  if (hasTables !== true || image.length <= oneCommitBytesMax) return send({ image });
+  loading.format.require(10, "a table");
+  const saved = Entity.decode(name, image);
+  const tables = takeTables(saved);
+  const rest = saved.encode().slice();
+  return loadKey(loading, { name, tables }, (load) => send({ image: rest, load }));
 }
 
 /** Creates the operation that serves `restoreKey` at the primary. */
@@ -87,16 +102,18 @@ export function restorationOperation(runtime: Runtime): TurnOperation {
     // Only nodes send this operation, so its input is trusted.
     const input = values.decode(request.input) as Value & RestoreInput;
     const { fields } = stateShape(operation.function.shape);
-    const { step, backup, image, receipts } = input;
+    const { step, backup, image, receipts, load } = input;
     try {
       if (image.length > format9ImageBytesMax) runtime.format.require(10, "so large a key");
       const saved = Entity.decode(draft.entity.name, image);
       if (hasFailedSends(saved.outbox)) runtime.format.require(10, "a key with failed sends");
+      if (saved.contents.tableBytes > 0) runtime.format.require(10, "a table");
       return restoreInto(draft, saved, {
         step,
         backup,
         image,
         receipts,
+        load,
         fields,
         now: clusterNow(),
       });
@@ -144,23 +161,29 @@ const always = { before: 0, isDryRun: false } as const;
  * the backed-up state, so that this state can overwrite it.
  */
 function reserve(draft: Draft, { hybridTime }: Entity): Restoration {
+  if (isReserved(draft.entity)) return "reserved";
   const placeholder = { fields: { [reservedField]: 1 }, changedAt: hybridTime - 1 };
   return draft.adopt(placeholder, always) === "later" ? "later" : "reserved";
 }
 
 function write(draft: Draft, saved: Entity, restoring: Restoring): Adoption {
   const { entity } = draft;
-  if (saved.stateBytes > 0 || isReserved(entity)) {
+  const { load } = restoring;
+  if (saved.stateBytes > 0 || load !== undefined || isReserved(entity)) {
     const state = { ...wholeStateOf(saved, restoring.fields), isAlive: !saved.dead };
-    const adoption = draft.adopt(state, always);
-    if (adoption !== "written") return adoption;
+    const adoption = adoptState(draft, state, { ...always, load });
+    if (adoption !== "written" || load?.isLast === false) return adoption;
   } else if (entity.hybridTime > 0) return entity.stateBytes > 0 ? "later" : "same";
   else if (saved.dead) draft.delete();
+  writeEnvelope(draft, saved, restoring);
+  return "written";
+}
+
+function writeEnvelope(draft: Draft, saved: Entity, restoring: Restoring): void {
   const envelope = wholeEnvelopeOf(saved);
   const records = envelope.records.flatMap((record) => keptOf(record, restoring));
   if (restoring.step === "begin") records.push(noteOf(restoring));
   draft.adoptEnvelope({ ...envelope, records });
-  return "written";
 }
 
 /**

@@ -2,6 +2,7 @@
  * One key of an export or import, as plain data. These types are public, so they mention no
  * internal type but `Value`.
  */
+import type { RowKey } from "../../definition/table.ts";
 import type { Value } from "../../model/value.ts";
 
 export interface StateEntry {
@@ -9,6 +10,8 @@ export interface StateEntry {
   readonly key: string;
   /** The state by field, as `watch` shows it. Fields that were never written are omitted. */
   readonly state: Readonly<Record<string, Value>>;
+  /** The rows of each table, as `[key, value]` pairs. In `state`, a table shows only its size. */
+  readonly rows?: Readonly<Record<string, readonly (readonly [RowKey, Value])[]>>;
   readonly timers?: readonly StateTimer[];
   /**
    * When the key expires, in milliseconds since the epoch. `Infinity` means never, regardless of
@@ -20,6 +23,13 @@ export interface StateEntry {
    * later change. Without this time, the key is imported only if it does not exist.
    */
   readonly changedAt?: number;
+}
+
+export type StateRow = readonly [RowKey, Value];
+
+/** An entry whose rows may be decoded or parsed only as they are iterated. */
+export interface LazyEntry extends Omit<StateEntry, "rows"> {
+  readonly rows?: Readonly<Record<string, Iterable<StateRow>>>;
 }
 
 /** A pending timer. */
@@ -59,6 +69,8 @@ export interface ImageEntry {
    * backup format 2.
    */
   readonly active?: true;
+  /** Set if the image holds a table. Added in backup format 3. */
+  readonly tables?: true;
 }
 
-export type AnyEntry = StateEntry | ImageEntry;
+export type AnyEntry = LazyEntry | ImageEntry;

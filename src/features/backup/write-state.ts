@@ -12,7 +12,7 @@ import type { RegisteredFunction, Registry } from "../../runtime/registry/regist
 import { noBytes } from "../../model/empty.ts";
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
-import { entityName } from "../../model/ids.ts";
+import { entityName, type EntityName } from "../../model/ids.ts";
 import { checkFunctionName, checkKey } from "../../model/names.ts";
 import { shownForNumber } from "../../model/shown.ts";
 import { hybridTicksPerMs } from "../../model/time.ts";
@@ -31,10 +31,12 @@ import {
   type TimerSetting,
 } from "../../state/envelope/timers.ts";
 import { wholeStateOf, type Adoption, type WholeState } from "../../state/whole-state.ts";
-import type { NodeCaller } from "../../runtime/calls/node-caller.ts";
 import { codeFunction } from "../deploy/code-store.ts";
+import { bytesOf, importedTables } from "./imported-rows.ts";
 import { stateBounds } from "./key-size.ts";
-import type { AnyEntry, StateEntry, StateTimer } from "./state-entry.ts";
+import { loadKey, oneCommitBytesMax, type Loading } from "./load-rows.ts";
+import type { AnyEntry, LazyEntry, StateTimer } from "./state-entry.ts";
+import { takeTables, type TableRows } from "./table-rows.ts";
 
 export interface WriteOptions {
   /**
@@ -60,9 +62,8 @@ export interface WriteOptions {
 }
 
 /** The parts of a node that `writeState` needs. */
-export interface Writing {
+export interface Writing extends Loading {
   readonly registry: Registry;
-  readonly caller: Pick<NodeCaller, "change">;
   /** The cluster's time, in milliseconds since the epoch. */
   readonly now: () => number;
 }
@@ -73,7 +74,7 @@ export interface Writing {
  */
 const aheadMsMax = 24 * 3_600_000;
 
-const entryNames = ["function", "key", "state", "timers", "expiresAt", "changedAt"];
+const entryNames = ["function", "key", "state", "rows", "timers", "expiresAt", "changedAt"];
 const timerNames = ["id", "handler", "at", "every", "input", "principal", "whileConnected"];
 
 /**
@@ -88,25 +89,58 @@ export async function writeState(
 ): Promise<Adoption> {
   const given: unknown = entry;
   if (!isRecord(given)) throw refusal("an entry", "it must be an object");
-  const { registry, caller } = writing;
   const { replaceBefore = 0, leavesTimers = false } = options;
   const { isOneOfMany = false, isDryRun = false } = options;
-  const { function: functionName, key } = entry;
-  checkTarget(registry, entry, options);
-  const name = entityName(functionName, key);
-  const state =
-    "image" in entry
-      ? wholeStateOf(Entity.decode(name, entry.image), fieldsOf(registry, functionName))
-      : stateOf(registry.find(functionName), entry, { now: writing.now(), leavesTimers });
+  checkTarget(writing.registry, entry, options);
+  const name = entityName(entry.function, entry.key);
+  const key = await checkedKey(writing, entry, leavesTimers);
   // An expired key would come back to life if it were written without its expiry.
   if (leavesTimers && "state" in entry && (entry.expiresAt ?? Infinity) <= writing.now())
     return "same";
   const before = replaceBefore * hybridTicksPerMs;
-  const input = { state, before, isOneOfMany, isDryRun } satisfies AdoptInput;
-  const adoption = caller.change(name, adoptOperation, input as unknown as Value, {
-    isProtected: false,
-  });
-  return (await adoption) as Adoption;
+  return adopt(writing, name, key, { before, isOneOfMany, isDryRun });
+}
+
+/** An imported key: its tables, and the rest of its state. */
+interface CheckedKey {
+  readonly state: WholeState;
+  readonly tables: readonly TableRows[];
+}
+
+async function checkedKey(
+  { registry, platform, now }: Writing,
+  entry: AnyEntry,
+  leavesTimers: boolean,
+): Promise<CheckedKey> {
+  if ("image" in entry) {
+    const saved = Entity.decode(entityName(entry.function, entry.key), entry.image);
+    const tables = takeTables(saved);
+    return { state: wholeStateOf(saved, fieldsOf(registry, entry.function)), tables };
+  }
+  const definition = registry.find(entry.function);
+  const state = stateOf(definition, entry, { now: now(), leavesTimers });
+  return { state, tables: await importedTables(definition.shape, entry, platform) };
+}
+
+function adopt(
+  writing: Writing,
+  name: EntityName,
+  { state, tables }: CheckedKey,
+  how: Omit<AdoptInput, "state">,
+): Promise<Adoption> {
+  const { caller, format } = writing;
+  const { isDryRun } = how;
+  const send = (input: AdoptInput): Promise<Adoption> =>
+    caller.change(name, adoptOperation, input as unknown as Value, {
+      isProtected: false,
+    }) as Promise<Adoption>;
+  // A dry run reports an unfinished upgrade, but must not settle the format of a new cluster.
+  if (tables.length > 0 && (!isDryRun || format.current < 10)) format.require(10, "a table");
+  if (bytesOf(tables) > oneCommitBytesMax)
+    return loadKey(writing, { name, tables, isDryRun }, (load) => send({ ...how, state, load }));
+  const fields = { ...state.fields };
+  for (const { field, rows } of tables) fields[field] = Object.fromEntries(rows());
+  return send({ ...how, state: { ...state, fields } });
 }
 
 function checkTarget(registry: Registry, entry: AnyEntry, { mayBeCode }: WriteOptions): void {
@@ -126,7 +160,7 @@ function fieldsOf(registry: Registry, functionName: string): StateShape["fields"
 
 function stateOf(
   definition: RegisteredFunction,
-  entry: StateEntry,
+  entry: LazyEntry,
   { now, leavesTimers }: { readonly now: number; readonly leavesTimers: boolean },
 ): WholeState {
   checkKnownNames("an entry", "property", Object.keys(entry), entryNames);

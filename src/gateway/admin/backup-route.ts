@@ -6,15 +6,16 @@
  *   POST /admin/cut/ID                keeps it for another minute
  *   POST /admin/cut/ID?end            frees it
  *   POST /admin/restore?step=&backup= one step of a restore for the keys in the body, at any node
+ *          &tables                    is refused as a whole if the cluster cannot store tables yet
  */
-import { restoreKey, restoreSteps } from "../../features/backup/restore-key.ts";
+import { restoreSteps } from "../../features/backup/restore-key.ts";
 import type { Cut } from "../../features/backup/take-cut.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { isoTime } from "../../platform/iso-time.ts";
 import type { AdmittedRequest } from "../authorization.ts";
 import { demandForKey } from "./deploy-route.ts";
-import { entryOf } from "./state-lines.ts";
+import { readEntry } from "./long-lines.ts";
 import { writeLines, type WrittenLines } from "./transfer-route.ts";
 
 type TakenCut = Omit<Cut, "at"> & { readonly at: string };
@@ -45,7 +46,7 @@ export async function answerCut(
  * @throws LatticeError `invalid_argument`; `failed_precondition` until an upgrade is finished
  */
 export function restoreLines(node: LatticeNode, request: AdmittedRequest): Promise<WrittenLines> {
-  const { caller, format } = node.parts;
+  const { foundation, format } = node.parts;
   const options = new URLSearchParams(request.query);
   const step = restoreSteps.find((known) => known === options.get("step"));
   const backup = options.get("backup") ?? "";
@@ -54,14 +55,15 @@ export function restoreLines(node: LatticeNode, request: AdmittedRequest): Promi
     throw new LatticeError("invalid_argument", `add ${wanted}`);
   }
   format.require(9, "restoring a consistent backup");
+  if (options.has("tables")) format.require(10, "restoring a backup with tables");
   node.parts.fence.begin();
   return writeLines(node, request, async (text) => {
-    const entry = entryOf(text);
+    const entry = await readEntry(text, foundation.platform);
     if (!("image" in entry)) throw new LatticeError("invalid_argument", "it has no image");
     demandForKey(node, request, entry.function);
     // From this step on, keys call each other, so the nodes must run the restored code.
     if (step === "begin") await node.deploys?.spread(0);
-    const restoration = await restoreKey(caller, entry, { step, backup });
+    const restoration = await node.restoreKey(entry, { step, backup });
     return restoration === "reserved" ? undefined : restoration;
   });
 }

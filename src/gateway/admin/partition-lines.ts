@@ -2,10 +2,11 @@
 import type { PartitionId } from "../../model/ids.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import type { ReadOptions } from "../../features/backup/read-partition.ts";
+import { isLong, slicesOf } from "./long-lines.ts";
 import { lineOf } from "./state-lines.ts";
 
 /**
- * Yields a partition's keys as chunks of complete JSON lines.
+ * Yields a partition's keys as JSON lines, in chunks that may end in the middle of a line.
  * @throws LatticeError as `readPartition` does
  */
 export async function* partitionLines(
@@ -14,6 +15,14 @@ export async function* partitionLines(
   options: ReadOptions,
 ): AsyncGenerator<string, void> {
   for await (const entries of node.readPartition(partition, options)) {
-    yield entries.map((entry) => `${lineOf(entry)}\n`).join("");
+    let text = "";
+    for (const entry of entries) {
+      if (isLong(entry)) {
+        if (text !== "") yield text;
+        yield* slicesOf(entry, node.parts.foundation.platform);
+        text = "\n";
+      } else text += `${lineOf(entry)}\n`;
+    }
+    yield text;
   }
 }

@@ -10,7 +10,12 @@ import { LatticeError } from "../../model/error.ts";
 import { shown } from "../../model/shown.ts";
 import type { Value } from "../../model/value.ts";
 import { stateBounds } from "../../features/backup/key-size.ts";
-import type { AnyEntry, ImageEntry, StateEntry } from "../../features/backup/state-entry.ts";
+import type {
+  AnyEntry,
+  ImageEntry,
+  LazyEntry,
+  StateEntry,
+} from "../../features/backup/state-entry.ts";
 import { isoTime, parseIsoTime } from "../../platform/iso-time.ts";
 
 /** The `expiresAt` of a key that never expires, regardless of its function's `ttlMs`. */
@@ -18,7 +23,7 @@ const never = "never";
 
 export function lineOf(entry: AnyEntry): string {
   if ("image" in entry) return JSON.stringify(valueToJson(entry as unknown as Value));
-  const { state, timers, expiresAt, changedAt = 0 } = entry;
+  const { state, rows, timers, expiresAt, changedAt = 0 } = entry;
   return JSON.stringify({
     function: entry.function,
     key: entry.key,
@@ -32,7 +37,14 @@ export function lineOf(entry: AnyEntry): string {
       ? {}
       : { expiresAt: expiresAt === Infinity ? never : isoTime(expiresAt) }),
     changedAt: isoTime(changedAt),
+    rows: rows && rowsToJson(rows),
   });
+}
+
+function rowsToJson(rows: NonNullable<LazyEntry["rows"]>): object {
+  return Object.fromEntries(
+    Object.entries(rows).map(([name, table]) => [name, valueToJson([...table])]),
+  );
 }
 
 /**
@@ -40,17 +52,28 @@ export function lineOf(entry: AnyEntry): string {
  * @throws LatticeError `invalid_argument` that says what is wrong
  */
 export function entryOf(line: string): AnyEntry {
-  let json: unknown;
+  const json = parsedJson(line);
+  if (Array.isArray(json)) throw invalid("it is a list: write each key on a line of its own");
+  if (!isRecord(json)) throw invalid(`it must be an object, got ${shown(json)}`);
+  if (json["image"] !== undefined) return imageFrom(json);
+  checkJsonNumbers(line);
+  const { rows = null, ...rest } = json;
+  if (rows === null) return stateFrom(rest);
+  const tables = valueFromJson(rows, "rows", stateBounds) as NonNullable<StateEntry["rows"]>;
+  return { ...stateFrom({ state: {}, ...rest }), rows: tables };
+}
+
+/** @throws LatticeError `invalid_argument` if the text is not JSON */
+export function parsedJson(text: string): unknown {
   try {
-    json = JSON.parse(line);
+    return JSON.parse(text);
   } catch (cause) {
     throw invalid(`it is no JSON: ${(cause as Error).message}`, cause);
   }
-  if (Array.isArray(json)) throw invalid("it is a list: write each key on a line of its own");
-  if (!isRecord(json)) throw invalid(`it must be an object, got ${shown(json)}`);
-  const { state, image } = json;
-  if (image !== undefined) return imageFrom(json);
-  checkJsonNumbers(line);
+}
+
+function stateFrom(json: Readonly<Record<string, unknown>>): StateEntry {
+  const { state } = json;
   if (!isRecord(state)) throw invalid(`state must be an object, got ${shown(state)}`);
   // Some programs write null for a missing field.
   const { timers = null, expiresAt = null, changedAt = null, ...entry } = json;

@@ -26,8 +26,8 @@ import { demand, type AdmittedRequest } from "../authorization.ts";
 import { deleteKey } from "./delete-key.ts";
 import { demandForKey } from "./deploy-route.ts";
 import { forwardedLines } from "./forwarded-export.ts";
+import { readEntry } from "./long-lines.ts";
 import { partitionLines } from "./partition-lines.ts";
-import { entryOf } from "./state-lines.ts";
 
 /** The outcome of importing the lines of one request. */
 export interface WrittenLines {
@@ -121,9 +121,12 @@ export function importLines(node: LatticeNode, request: AdmittedRequest): Promis
     leavesTimers: options.has("no-timers"),
     isOneOfMany: true,
   };
-  return writeLines(node, request, (text) => {
+  const { registry, foundation } = node.parts;
+  const isTable = (functionName: string, field: string): boolean =>
+    registry.has(functionName) && registry.find(functionName).shape[field]?.kind === "table";
+  return writeLines(node, request, async (text) => {
     if (options.has("delete")) return deleteKey(node, request, text, how);
-    const entry = entryOf(text);
+    const entry = await readEntry(text, foundation.platform, isTable);
     return node.writeState(entry, {
       ...how,
       mayBeCode: demandForKey(node, request, entry.function),

@@ -5,7 +5,7 @@ import { isActive, RestorePlan } from "../../../src/cli/state/restore-plan.ts";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import { event, on } from "../../../src/definition/events.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
-import { restoreKey, type RestoreOptions } from "../../../src/features/backup/restore-key.ts";
+import type { RestoreOptions } from "../../../src/features/backup/restore-key.ts";
 import type { ImageEntry } from "../../../src/features/backup/state-entry.ts";
 import type { Cut } from "../../../src/features/backup/take-cut.ts";
 import { entryOf, lineOf } from "../../../src/gateway/admin/state-lines.ts";
@@ -170,9 +170,7 @@ class Bank {
     const ends: string[] = [];
     for (const line of step === "reserve" ? lines : lines.filter(isActive)) {
       const entry = entryOf(plan.trimmed(line)) as ImageEntry;
-      ends.push(
-        await this.done(restoreKey(this.node().parts.caller, entry, { step, backup: "b" })),
-      );
+      ends.push(await this.done(this.node().restoreKey(entry, { step, backup: "b" })));
     }
     return ends;
   }

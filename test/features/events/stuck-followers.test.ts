@@ -4,7 +4,6 @@ import { describe, it } from "node:test";
 import { defineSink } from "../../../src/entry/connectors.ts";
 import { crdt, defineFunction, event, on } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
-import { restoreKey } from "../../../src/features/backup/restore-key.ts";
 import type { ImageEntry } from "../../../src/features/backup/state-entry.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { collect } from "../../support/collect.ts";
@@ -178,7 +177,7 @@ describe("stuck keys", () => {
     const entry = (await time.settled(collect(backup))).flat()[0] as ImageEntry;
     outage.isOn = false;
     for (const step of ["reserve", "fill"] as const)
-      await time.settled(restoreKey(fresh.parts.caller, entry, { step, backup: "b" }));
+      await time.settled(fresh.restoreKey(entry, { step, backup: "b" }));
     await time.sleep(30_000);
     const got = fresh.get<typeof functions.customer>("customer", "stuck").got();
     assert.deepEqual(await time.settled(got), range(50));

@@ -324,7 +324,7 @@ function provedNothing(wasKilled: boolean, called: number): string | undefined {
 
 function forgetfulPlant(): Plant {
   const plant = Plant.create();
-  const rule = 'if (hybridTimeToMs(entity.hybridTime) > until) return "later";';
+  const rule = 'if (hybridTimeToMs(mark?.changedAt ?? entity.hybridTime) > until) return "later";';
   plant.change("src/state/whole-state.ts", rule, "void until;");
   return plant;
 }

@@ -1,0 +1,76 @@
+/** Reads the rows of tables in batches, so that no step takes long, however large a table is. */
+import type { Value } from "../../model/value.ts";
+import type { Platform } from "../../platform/platform.ts";
+import { valueBytes } from "../../state/crdt/stored-value.ts";
+import type { Entity } from "../../state/entity.ts";
+import { decodeRowKey } from "../../state/tables/row-key.ts";
+import type { TableNode } from "../../state/tables/table-node.ts";
+import { rowsOf, tablesOf, type StoredRow } from "../../state/whole-tables.ts";
+import type { LazyEntry, StateEntry, StateRow } from "./state-entry.ts";
+
+/** All rows of one table, in order. They can be iterated more than once. */
+export interface TableRows {
+  readonly field: string;
+  readonly size: number;
+  readonly bytes: number;
+  readonly rows: () => Iterable<StoredRow>;
+}
+
+const batchRowsMax = 1_000;
+const batchBytes = 128 * 1024;
+
+/** Groups rows into batches, and lets the event loop run between them. */
+export async function* batchesOf<R extends readonly [Value, Value]>(
+  rows: Iterable<R>,
+  platform: Pick<Platform, "timers">,
+): AsyncGenerator<R[]> {
+  let batch: R[] = [];
+  let bytes = 0;
+  for (const row of rows) {
+    batch.push(row);
+    bytes += valueBytes(row);
+    if (batch.length < batchRowsMax && bytes < batchBytes) continue;
+    yield batch;
+    batch = [];
+    bytes = 0;
+    await letOthersRun(platform);
+  }
+  if (batch.length > 0) yield batch;
+}
+
+export function letOthersRun({ timers }: Pick<Platform, "timers">): Promise<void> {
+  return new Promise((resolve) => {
+    timers.afterPoll(resolve);
+  });
+}
+
+/** Removes the tables from an entity that was decoded from a backup, and returns their rows. */
+export function takeTables(entity: Entity): readonly TableRows[] {
+  return tablesOf(entity.contents).map(([field, table]) => {
+    entity.contents.forget(field);
+    return { field, size: table.size, bytes: table.bytes, rows: () => rowsOf(table) };
+  });
+}
+
+/** A table's rows as an export shows them. Tables are immutable, so later writes do not show. */
+export function exportedRows(table: TableNode): Iterable<StateRow> {
+  return {
+    *[Symbol.iterator]() {
+      for (const [key, value] of rowsOf(table)) yield [decodeRowKey(key), value];
+    },
+  };
+}
+
+/** Reads the rows of an exported key into arrays. */
+export async function withRowsRead(
+  { rows, ...entry }: LazyEntry,
+  platform: Pick<Platform, "timers">,
+): Promise<StateEntry> {
+  if (rows === undefined) return entry;
+  const read: Record<string, StateRow[]> = {};
+  for (const [name, table] of Object.entries(rows)) {
+    const all: StateRow[] = (read[name] = []);
+    for await (const batch of batchesOf(table, platform)) all.push(...batch);
+  }
+  return { ...entry, rows: read };
+}
