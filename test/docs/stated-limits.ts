@@ -26,6 +26,9 @@ import { eventCallsMax } from "../../src/state/envelope/feed.ts";
 import { queuedRunsMax } from "../../src/features/events/queues.ts";
 import { outboxBytesMax, sendsMax } from "../../src/state/envelope/outbox.ts";
 import { scalarBytesMax } from "../../src/state/drafts/scope.ts";
+import { tableLimits } from "../../src/state/drafts/table-budget.ts";
+import { rowKeyBytesMax, rowKeyItemsMax } from "../../src/state/tables/row-key.ts";
+import { rangeRowsMax } from "../../src/state/tables/row-range.ts";
 import { leasesMax, timerInputBytesMax, timersMax } from "../../src/state/envelope/timers.ts";
 import { editorLimits } from "../../src/model/documents.ts";
 import { historyBytesMax } from "../../src/state/drafts/document-draft.ts";
@@ -55,7 +58,7 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "partitions that one reply adds to a session": count(limits.seenPositionsMax),
   "timer id": `${count(timerIdLengthMax)} characters`,
   "time until a timer fires or a key expires": `${count(timerDelayMsMax / 86_400_000)} days`,
-  "encoded state, excluding texts, lists and documents": bytes(scalarBytesMax),
+  "encoded state, excluding tables, texts, lists and documents": bytes(scalarBytesMax),
   "texts, lists and documents": bytes(documentBytesMax),
   "queued calls": count(limits.entityQueueMax),
   "undelivered sent calls": count(sendsMax),
@@ -69,6 +72,14 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "sends kept after an error (512 bytes each, plus data)": bytes(parkedBytesMax),
   "refused sends kept": count(failedSendsMax),
   "`afterCommit` callbacks per handler run": count(afterCommitMax),
+  "all [tables](tables.md) of a key": bytes(tableLimits.storedBytesMax),
+  "rows written by one handler run": bytes(tableLimits.writtenBytesMax),
+  "rows written by a call that runs `migrate`": bytes(tableLimits.migratedBytesMax),
+  "rows written and row keys deleted by one handler run": bytes(tableLimits.changedBytesMax),
+  "row key (a number counts as 8 bytes)": bytes(rowKeyBytesMax),
+  "items in a row key": count(rowKeyItemsMax),
+  "`limit` of a `range`": count(rangeRowsMax),
+  "rows returned by one `range`": bytes(tableLimits.rangeBytesMax),
   "values in an index": count(limits.indexValuesMax),
   "a string in an index": `${count(limits.indexTextLengthMax)} characters`,
   "groups in a total": count(limits.groupsMax),

@@ -41,7 +41,10 @@ test("a turn sees its own rows, and the entity sees none before the commit", () 
   assert.equal(keysOf(rows.range({ lt: undefined })), "bcde");
   rows.delete("e");
   assert.equal(keysOf(rows.range({ descending: true, limit: 2 })), "dc");
-  assert.deepEqual([rows.size, rows.count({ gt: "b" }), rows.count({ gt: "c", lt: "b" })], [3, 2, 0]);
+  assert.deepEqual(
+    [rows.size, rows.count({ gt: "b" }), rows.count({ gt: "c", lt: "b" })],
+    [3, 2, 0],
+  );
   assert.deepEqual([rows.has("a"), rows.get("b"), rows.range({ limit: 0 })], [false, null, []]);
   assert.equal(keysOf(draftOf(entity).view.rows.range()), "abc");
   rows.clear();

@@ -64,7 +64,9 @@ export class TableBudget {
     const bytes = storedBytes + growth();
     if (bytes <= Math.max(most, storedBytes)) return;
     const sizes = `${bytes.toLocaleString("en-US")} of ${most.toLocaleString("en-US")} bytes`;
-    throw this.#tooLarge(`its tables would take ${sizes}; delete rows, or spread them over more keys`);
+    throw this.#tooLarge(
+      `its tables would take ${sizes}; delete rows, or spread them over more keys`,
+    );
   }
 
   #tooLarge(problem: string): DataError {

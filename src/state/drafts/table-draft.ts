@@ -110,7 +110,8 @@ export class TableDraft implements DraftNode {
   /** Writes a row, or deletes it if `value` is `undefined`. The state takes ownership of `value`. */
   change(key: string, value: Value | undefined): void {
     const cell = this.#committed().get(key);
-    const change = value === undefined && cell === undefined ? none : this.#changeOf(key, value, cell);
+    const change =
+      value === undefined && cell === undefined ? none : this.#changeOf(key, value, cell);
     const earlier = this.#changes.get(key) ?? none;
     if (change === earlier) return;
     this.#spend(change, earlier);

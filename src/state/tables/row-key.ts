@@ -41,7 +41,7 @@ export function decodeRowKey(encoded: string): RowKey {
   if (encoded.startsWith("S")) return unescapeText(encoded.slice(1));
   if (!encoded.startsWith("[")) return decodeNumber(encoded, 0);
   const items: (string | number)[] = [];
-  for (let at = 1; at < encoded.length; ) {
+  for (let at = 1; at < encoded.length;) {
     const end = encoded[at] === "S" ? encoded.indexOf("\0", at) : -1;
     items.push(end < 0 ? decodeNumber(encoded, at) : unescapeText(encoded.slice(at + 1, end)));
     at = end < 0 ? at + numberLength : end + 1;

@@ -45,7 +45,8 @@ export function parseConditions(conditions: unknown, place: string): Bounds {
 export function parseRange(range: unknown, place: string): Range {
   const options = checkOptions(range, rangeNames, place);
   const { descending = false, limit = rangeRowsDefault } = options;
-  if (typeof descending !== "boolean") throw tableRefusal(place, "descending must be true or false");
+  if (typeof descending !== "boolean")
+    throw tableRefusal(place, "descending must be true or false");
   if (typeof limit !== "number" || !Number.isInteger(limit) || limit < 0 || limit > rangeRowsMax) {
     const rule = `limit must be a whole number from 0 to ${rangeRowsMax.toLocaleString("en-US")}`;
     throw tableRefusal(place, `${rule}; to read on, pass the last row's key as gt or lt`);
@@ -79,7 +80,10 @@ export function checkBoundTypes(
 function checkOptions(options: unknown, known: readonly string[], place: string): Options {
   if (options === undefined) return {};
   if (Object.prototype.toString.call(options) !== "[object Object]")
-    throw tableRefusal(place, `conditions are an object such as { gte: key }, not ${typeOf(options)}`);
+    throw tableRefusal(
+      place,
+      `conditions are an object such as { gte: key }, not ${typeOf(options)}`,
+    );
   const unknown = Object.keys(options as Options).find((name) => !known.includes(name));
   if (unknown === undefined) return options as Options;
   const problem = `unknown option ${quote(unknown)}${didYouMean(unknown, known)}`;
