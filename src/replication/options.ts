@@ -45,6 +45,8 @@ export interface Flow {
    * failure, and another snapshot would only queue behind the first.
    */
   isSending(to: ProcessId): boolean;
+  /** When a piece of an image of this partition last left or reached this process. */
+  lastPieceAt(): number;
   /**
    * Whether a future owner may be sent its copy now. If not, the driver calls `peersChanged` later.
    * @param isWhole whether it needs a full copy, as it is not known to have an older one

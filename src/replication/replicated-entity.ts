@@ -2,6 +2,7 @@
  * The interface that replication requires of an entity: applying commits and producing images. The
  * contents are opaque to replication; tests use sets of commit ids.
  */
+import type { Chunked } from "../model/chunked.ts";
 import type { EntityName, WriterId } from "../model/ids.ts";
 import type { HybridTime } from "../model/time.ts";
 import type { Commit } from "../wire/replication-messages.ts";
@@ -34,18 +35,20 @@ export interface ReplicatedEntity<Self> {
   /** Applies one commit. Returns false if the entity already contained it. */
   apply(commit: Commit): boolean;
   /** Merges a whole encoded entity into this one (rule 20). Returns false if that added nothing. */
-  join(image: Uint8Array): boolean;
+  join(image: Chunked): boolean;
   /**
    * Adapts a commit that was made without a majority, if the data that it changed has since been
    * replaced. Returns the rewritten delta, or `undefined` if the commit applies as it is. Only
    * primaries and replicas serving without a majority call this, never followers.
    */
-  refit(commit: Commit): Uint8Array | undefined;
+  refit(commit: Commit): Chunked | undefined;
   includes(writer: WriterId, sequence: number): boolean;
   /** The highest sequence number of `writer` that the entity contains; 0 for none. */
   sequenceOf(writer: WriterId): number;
   /** The estimated size of the user's state in the entity. */
   readonly stateBytes: number;
+  /** The part of `stateBytes` that is in tables, which can be far larger than other state. */
+  readonly tableBytes: number;
   /**
    * Whether the entity is small and has no pending work, so that it may be kept as bytes until it
    * is needed.
@@ -65,6 +68,8 @@ export interface ReplicatedEntity<Self> {
   readonly isCheapToClone: boolean;
   clone(): Self;
   encode(): Uint8Array;
+  /** The same bytes as `encode`, without copying the pages of tables. */
+  encodeChunked(): Chunked;
 }
 
 /** An entity of any type, for protocol code that never returns entities to its caller. */
@@ -79,5 +84,5 @@ export interface EntityFactory<E> {
    * applied to it.
    */
   create(name: EntityName, incarnation?: number): E;
-  decode(name: EntityName, image: Uint8Array): E;
+  decode(name: EntityName, image: Chunked): E;
 }

@@ -12,6 +12,7 @@
  */
 import { hash53 } from "../codec/hash53.ts";
 import { assert } from "../model/assert.ts";
+import type { Chunked } from "../model/chunked.ts";
 import type { EntityName, WriterId } from "../model/ids.ts";
 import type { HybridTime } from "../model/time.ts";
 import type { VersionVector } from "../model/version-vector.ts";
@@ -23,7 +24,7 @@ import { DedupeTable } from "./envelope/dedupe.ts";
 import { asCell } from "./crdt/dict-node.ts";
 import { entityDigest } from "./encoding/digest.ts";
 import { DocumentSection } from "./documents/document-section.ts";
-import { readImage, writeImage } from "./encoding/entity-image.ts";
+import { readImage, writeChunks, writeImage } from "./encoding/entity-image.ts";
 import { mergeParts, applyPostponed } from "./entity-merge.ts";
 import type { EntityParts, StoredParts } from "./entity-parts.ts";
 import { expireAtIn, expiryTimerIn, lapsedAtIn } from "./envelope/expiry.ts";
@@ -103,7 +104,7 @@ export class Entity implements EntityParts {
   }
 
   /** Decodes an entity. @throws LatticeError `incompatible` if `image` was not made by `encode` */
-  static decode(name: EntityName, image: Uint8Array): Entity {
+  static decode(name: EntityName, image: Chunked): Entity {
     return new Entity(name, readImage(name, image));
   }
 
@@ -113,6 +114,11 @@ export class Entity implements EntityParts {
    */
   encode(): Uint8Array {
     return writeImage(this);
+  }
+
+  /** The same bytes as `encode`, without copying the pages of tables. */
+  encodeChunked(): Chunked {
+    return writeChunks(this);
   }
 
   /** Loads the parts that a call usually needs into the CPU cache. The result has no meaning. */
@@ -175,8 +181,11 @@ export class Entity implements EntityParts {
    * replaced, so that it edits the current document. Returns the new delta, or `undefined` if the
    * commit is to be applied unchanged.
    */
-  refit(commit: CommitLike & { readonly kind?: string }): Uint8Array | undefined {
-    if (commit.kind === "whole") return refittedCopy(this, commit);
+  refit(
+    commit: CommitLike & { readonly kind?: string; readonly chunks?: Chunked },
+  ): Chunked | undefined {
+    if (commit.kind === "whole")
+      return refittedCopy(this, commit.writer, commit.chunks ?? commit.delta);
     return refitted(this, commit);
   }
 
@@ -192,7 +201,7 @@ export class Entity implements EntityParts {
    * further copies from that cluster may refer to them.
    * @throws LatticeError `incompatible` if `image` was not made by `encode`
    */
-  join(image: Uint8Array): boolean {
+  join(image: Chunked): boolean {
     const before = this.digest;
     this.merge(Entity.decode(this.name, image));
     this.context.keepAll();
@@ -283,6 +292,11 @@ export class Entity implements EntityParts {
    */
   get stateBytes(): number {
     return this.contents.bytes + (this.documentsIfAny?.bytes ?? 0);
+  }
+
+  /** The part of `stateBytes` that is in tables. */
+  get tableBytes(): number {
+    return this.contents.tableBytes;
   }
 
   /** Whether the entity holds no state. */

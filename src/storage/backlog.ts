@@ -3,6 +3,7 @@
  * records appended meanwhile form the next group.
  */
 import { ByteWriter } from "../codec/byte-writer.ts";
+import { lengthOf, type Chunked } from "../model/chunked.ts";
 import { recordKinds, type RecordKind } from "./records.ts";
 
 /** A batch of log records that is written and synced as a whole. */
@@ -64,17 +65,12 @@ export class Backlog {
   /**
    * Copies a log record into the backlog of pending writes, and returns its encoded size in bytes.
    */
-  add(
-    partition: number,
-    bytes: Uint8Array | readonly Uint8Array[],
-    kind: RecordKind,
-    mark: number,
-  ): number {
+  add(partition: number, bytes: Chunked, kind: RecordKind, mark: number): number {
     if (this.#openBytes >= this.#groupBytes) this.#close();
     if (this.bytes === 0) this.largestRecordBytes = 0;
     const before = this.#openBytes;
     const writer = this.#writer;
-    writer.varint(bytes instanceof Uint8Array ? bytes.length : lengthOf(bytes));
+    writer.varint(lengthOf(bytes));
     writer.varint((partition + 1) * recordKinds.length + codes[kind]);
     if (bytes instanceof Uint8Array) this.#add(bytes);
     else for (const piece of bytes) this.#add(piece);
@@ -127,10 +123,4 @@ export class Backlog {
     this.#pieces = [];
     this.#piecesBytes = 0;
   }
-}
-
-function lengthOf(pieces: readonly Uint8Array[]): number {
-  let length = 0;
-  for (const piece of pieces) length += piece.length;
-  return length;
 }

@@ -2,6 +2,7 @@
  * The messages between processes that hold a partition. `src/replication/README.md` specifies the
  * protocol.
  */
+import type { Chunked } from "../model/chunked.ts";
 import type { EntityName, PartitionId, ProcessId, WriterId } from "../model/ids.ts";
 import type { Term } from "../model/term.ts";
 
@@ -75,6 +76,8 @@ export interface Commit {
    * `reap`, which purges a deleted entity, it is empty.
    */
   readonly delta: Uint8Array;
+  /** The entity of a `whole` commit, if it is encoded in chunks. `delta` is then empty. */
+  readonly chunks?: readonly Uint8Array[];
   /** The kind of a special commit; absent for an ordinary change by a handler. */
   readonly kind?: CommitKind;
   /**
@@ -90,9 +93,13 @@ export interface Commit {
  * - `whole`: a whole entity to merge, from a separately created cluster (rule 20);
  * - `reap`: an entity that was deleted long ago is removed permanently;
  * - `transaction`: an atomic group of commits to several entities (rule 32). A log stores the
- *   individual commits rather than the group. It needs cluster format 9.
+ *   individual commits rather than the group. It needs cluster format 9;
+ * - `missed`: in the log of a partial image, a committed change that is sent in place of its entity;
+ * - `continued`: in a piece, more bytes of the preceding `whole` commit.
+ *
+ * The last two occur only for entities with tables, and so only in cluster format 10.
  */
-export type CommitKind = "begin" | "whole" | "reap" | "transaction";
+export type CommitKind = "begin" | "whole" | "reap" | "transaction" | "missed" | "continued";
 
 /** A change in a partition's replication log that is not yet known to be committed. */
 export interface LogEntry {
@@ -256,7 +263,7 @@ export interface CopyImage {
   readonly newIncarnation: number;
   readonly watermark: WatermarkEntry;
   /** The known-committed state of the entities, each encoded whole. */
-  readonly entities: readonly { readonly name: EntityName; readonly image: Uint8Array }[];
+  readonly entities: readonly { readonly name: EntityName; readonly image: Chunked }[];
   /** The uncommitted log, in stream order. */
   readonly log: readonly LogEntry[];
   /**
@@ -269,7 +276,11 @@ export interface CopyImage {
 /** A message that carries a copy of a partition. */
 export type ImageMessage = Extract<PartitionMessage, { readonly type: "snapshot" | "copy" }>;
 
-/** One chunk of a partition snapshot that is too large for a single message. */
+/** A message that may be sent in pieces, because it can carry whole entities. */
+export type LongMessage =
+  ImageMessage | Extract<PartitionMessage, { readonly type: "delta" | "forked" }>;
+
+/** One piece of a long message, which is usually a partition snapshot. */
 export interface ImagePiece {
   readonly type: "piece";
   /** The id of the snapshot (image) that this piece belongs to, unique for its sender. */
@@ -278,8 +289,8 @@ export interface ImagePiece {
   readonly index: number;
   readonly entities: CopyImage["entities"];
   readonly log: CopyImage["log"];
-  /** The original message without its entities and log. Only the last piece carries it. */
-  readonly rest: ImageMessage | undefined;
+  /** The original message without its entities and commits. Only the last piece carries it. */
+  readonly rest: LongMessage | undefined;
 }
 
 /** A batch of replication messages, for any of the partitions that two nodes share. */

@@ -16,6 +16,7 @@ class Named implements ReplicatedEntity<Named> {
   readonly mayBePacked = true;
   readonly isCheapToClone = true;
   readonly stateBytes = 0;
+  readonly tableBytes = 0;
   expireCalls(): void {
     return;
   }
@@ -46,6 +47,10 @@ class Named implements ReplicatedEntity<Named> {
   clone(): this {
     return this;
   }
+  encodeChunked(): Uint8Array {
+    return this.encode();
+  }
+
   encode(): Uint8Array {
     return new Uint8Array(0);
   }

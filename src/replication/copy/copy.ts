@@ -19,6 +19,7 @@ import type {
   StreamPosition,
   LogEntry,
 } from "../../wire/replication-messages.ts";
+import { withDelta } from "../../wire/transaction.ts";
 import { addModulo, digestPart } from "./copy-digest.ts";
 import { FrozenCopy } from "./frozen-copy.ts";
 import { Lineage } from "./lineage.ts";
@@ -26,6 +27,7 @@ import type { Journal, JournalEntry, LazyImage } from "./journal.ts";
 import { withoutCommittedSets, withoutSetsUpTo } from "../owner-sets.ts";
 import { CallMemory } from "../primary/call-memory.ts";
 import type { AnyEntity, EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
+import { RecentCommits } from "./recent-commits.ts";
 import { Slot, touchedAfter, type Touched } from "./slot.ts";
 import { Slots, type PackedDigest } from "./slots.ts";
 import { limits } from "../timing.ts";
@@ -68,6 +70,10 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   #digested: { readonly committed: number; readonly sum: number } | undefined = undefined;
   /** The point-in-time views of this copy that backups or the journal are reading; usually none. */
   #frozen: readonly FrozenCopy<E>[] | undefined = undefined;
+  /** The recent commits of each entity with tables. Any change of such an entity must be noted. */
+  #recent: Map<EntityName, RecentCommits> | undefined = undefined;
+  /** The largest size that the tables of one entity have had in this copy. */
+  tableBytesMax = 0;
 
   /** Creates an empty copy at the start of a partition's first term (rule 19). */
   constructor(factory: EntityFactory<E>, genesis: string, term: Term, owner: ProcessId) {
@@ -387,6 +393,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.#applyTo(slot, commit);
     this.#position++;
     this.#touch(slot);
+    this.#noteChange(commit.entity, slot, commit);
     this.#committed = this.#position + 1;
     this.#note(commit, undefined, undefined);
   }
@@ -511,7 +518,42 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     const latest = this.#latest;
     // Usually nothing was touched since, and then this costs no pass.
     const hasNews = from === undefined || (latest !== undefined && touchedAfter(latest, from));
-    return this.#imageWith(hasNews ? this.#slots.images(from) : [], from);
+    if (!hasNews) return this.#imageWith([], from);
+    const missed = this.#missedAfter(from);
+    const image = this.#imageWith(this.#slots.images(from, missed), from);
+    const entries = [...missed.values()].flat().map((commit) => ({ position: 0, commit }));
+    return { ...image, log: [...entries, ...image.log] };
+  }
+
+  /** The commits that a copy at `from` may lack, for each entity of which all those are kept. */
+  #missedAfter(from: StreamPosition | undefined): ReadonlyMap<EntityName, readonly Commit[]> {
+    const missed = new Map<EntityName, readonly Commit[]>();
+    if (from === undefined) return missed;
+    let room = limits.recentBytes;
+    for (const [name, recent] of this.#recent ?? []) {
+      const commits = recent.after(from);
+      if (commits === undefined) continue;
+      missed.set(name, commits);
+      for (const { delta } of commits) room -= delta.length;
+      if (room < 0) break;
+    }
+    return missed;
+  }
+
+  /**
+   * Updates an entity's recent commits after its committed state has changed.
+   * @param commit the commit that was applied; none if the state was replaced
+   */
+  #noteChange(name: EntityName, slot: Slot<E>, commit?: Commit): void {
+    const tableBytes = slot.committed?.tableBytes ?? 0;
+    if (tableBytes < limits.recentTableBytesMin) {
+      this.#recent?.delete(name);
+      return;
+    }
+    this.tableBytesMax = Math.max(this.tableBytesMax, tableBytes);
+    const recent = (this.#recent ??= new Map<EntityName, RecentCommits>()).get(name);
+    if (recent && commit && commit.kind !== "whole") recent.add(commit, slot, tableBytes);
+    else this.#recent.set(name, new RecentCommits(slot));
   }
 
   /**
@@ -586,6 +628,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
       // Frozen views keep the old slots, which no longer change.
       this.#frozen = undefined;
       this.#idleSince = undefined;
+      this.#recent = undefined;
       this.calls.clear();
       this.#lineage.restart(image.synced, image.position);
     } else {
@@ -607,20 +650,32 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
       this.#preserve(name);
       slot.committed = entity;
       this.calls.note(name, slot);
+      this.#noteChange(name, slot);
       touched.push(name);
     }
-    this.#log = image.log.map(({ position, commit }) => {
-      const slot = this.place(commit.entity);
-      this.#touch(slot);
-      slot.pending++;
-      return { position, commit, slot };
-    });
-    this.#logHead = 0;
+    this.#installLog(image.log, touched);
     if (mayHaveEmpty) this.#dropEmptySlots();
     this.#journal?.write({ type: "image", image, promised });
     this.#advanceCalls(image.committed);
     this.advance(known, touched);
     return from === undefined;
+  }
+
+  /** Applies the missed commits in an image's log, and adopts the rest as the uncommitted log. */
+  #installLog(log: readonly LogEntry[], touched: EntityName[]): void {
+    this.#log = [];
+    this.#logHead = 0;
+    for (const { position, commit } of log) {
+      const slot = this.place(commit.entity);
+      this.#touch(slot);
+      if (commit.kind === "missed") {
+        this.#applyLogged(slot, commit);
+        if (touched.at(-1) !== commit.entity) touched.push(commit.entity);
+      } else {
+        slot.pending++;
+        this.#log.push({ position, commit, slot });
+      }
+    }
   }
 
   /**
@@ -634,10 +689,15 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     const decoded = [];
     const touched = { touchedIn: synced, touchedAt: position };
     for (const { name, image } of entities) {
-      const bytes = { writer: 0, sequence: 0, delta: image };
-      if (from === undefined && this.#isReplaying && slots.stack(name, bytes, touched)) continue;
+      const mayPack = from === undefined && image instanceof Uint8Array;
+      if (
+        mayPack &&
+        this.#isReplaying &&
+        slots.stack(name, { writer: 0, sequence: 0, delta: image }, touched)
+      )
+        continue;
       const entity = this.#factory.decode(name, image);
-      if (from !== undefined || !entity.mayBePacked) decoded.push({ name, entity });
+      if (!mayPack || !entity.mayBePacked) decoded.push({ name, entity });
       else slots.pack(name, entity, image, touched);
     }
     if (from === undefined) slots.tidy();
@@ -668,7 +728,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
       if (position >= count) break;
       const isInTip = slot.isTipBrief && slot.pending === 1;
       if (commit.kind === "reap") this.#reap(commit.entity, slot, position);
-      else if (!isInTip && !this.#stacks(commit, slot)) this.#applyTo(slot, commit);
+      else if (!isInTip && !this.#stacks(commit, slot)) this.#applyLogged(slot, commit);
       touched.push(commit.entity);
     }
     for (; this.#logHead < end; this.#logHead++) {
@@ -682,6 +742,12 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
       log.splice(0, end);
       this.#logHead = 0;
     }
+  }
+
+  /** Applies a commit for which the slot has already been touched. */
+  #applyLogged(slot: Slot<E>, commit: Commit): void {
+    this.#applyTo(slot, commit);
+    this.#noteChange(commit.entity, slot, commit);
   }
 
   #applyTo(slot: Slot<E>, commit: Commit): void {
@@ -702,6 +768,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     slot.committed = slot.tip;
     slot.tip = undefined;
     slot.isTipBrief = false;
+    this.#noteChange(name, slot);
     this.calls.note(name, slot);
   }
 
@@ -714,6 +781,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.#preserve(name);
     this.#newIncarnation = Math.max(this.#newIncarnation, (slot.committed?.incarnation ?? 0) + 1);
     slot.committed = undefined;
+    this.#noteChange(name, slot);
     this.calls.note(name, slot);
     slot.endService();
     this.#lineage.restart(this.#synced, position);
@@ -722,7 +790,9 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
 
 /** Applies a commit of any kind to an entity. Returns false if it added nothing new. */
 export function addCommit<E extends ReplicatedEntity<E>>(entity: E, commit: Commit): boolean {
-  return commit.kind === "whole" ? entity.join(commit.delta) : entity.apply(commit);
+  return commit.kind === "whole"
+    ? entity.join(commit.chunks ?? commit.delta)
+    : entity.apply(commit);
 }
 
 /**
@@ -734,10 +804,7 @@ export function refitCommit<E extends ReplicatedEntity<E>>(
   commit: Commit,
 ): Commit {
   const delta = entity?.refit(commit);
-  if (delta === undefined) return commit;
-  const { entity: name, writer, sequence, kind } = commit;
-  const refitted = { entity: name, writer, sequence, delta };
-  return kind === undefined ? refitted : { ...refitted, kind };
+  return delta === undefined ? commit : withDelta(commit, delta);
 }
 
 /** Whether the slot holds neither committed state nor pending commits. */

@@ -5,6 +5,7 @@
  */
 import type { EntityName, WriterId } from "../../model/ids.ts";
 import type { Commit } from "../../wire/replication-messages.ts";
+import { deltaBytesOf, withDelta } from "../../wire/transaction.ts";
 import { addCommit, refitCommit, type Copy } from "./copy.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import { limits } from "../timing.ts";
@@ -85,7 +86,9 @@ export class Fork<E extends ReplicatedEntity<E>> {
       const entity = copy.entity(name)?.clone() ?? this.#factory.create(name);
       for (const commit of logs.get(name) ?? []) addCommit(entity, commit);
       sequence++;
-      this.#push({ entity: name, writer, sequence, delta: entity.encode(), kind: "whole" });
+      this.#push(
+        withDelta({ entity: name, writer, sequence, kind: "whole" }, entity.encodeChunked()),
+      );
     }
     for (const commit of later) this.#push(commit);
     this.dropTips();
@@ -101,7 +104,7 @@ export class Fork<E extends ReplicatedEntity<E>> {
     const chunk: Commit[] = [];
     let bytes = 0;
     for (const commit of this.#commits) {
-      bytes += commit.delta.byteLength;
+      bytes += deltaBytesOf(commit);
       if (chunk.length > 0 && bytes > limits.forkChunkBytes) break;
       chunk.push(commit);
       if (chunk.length === limits.forkChunkCommits) break;
@@ -132,7 +135,7 @@ export class Fork<E extends ReplicatedEntity<E>> {
 
   #push(commit: Commit): void {
     this.#commits.push(commit);
-    this.#bytes += commit.delta.byteLength;
+    this.#bytes += deltaBytesOf(commit);
     const own = this.#byEntity.get(commit.entity);
     if (own === undefined) this.#byEntity.set(commit.entity, [commit]);
     else own.push(commit);

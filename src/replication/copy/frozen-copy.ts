@@ -3,6 +3,7 @@
  * copy-on-write: an entity's image is saved just before the entity changes. It takes no part in the
  * protocol, and stays readable whatever happens to the copy.
  */
+import type { Chunked } from "../../model/chunked.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import type { Slots } from "./slots.ts";
@@ -24,9 +25,10 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
   readonly #options: FrozenCopyOptions<E>;
   /**
    * The encoded state at the time of the snapshot, for each entity that has changed since. A value
-   * is `undefined` if the entity did not exist then, or `takeImages` has already returned it.
+   * is `undefined` if the entity did not exist then, or `takeImages` has already returned it. An
+   * entity with tables is kept as a clone, which shares its pages with the original.
    */
-  readonly #images = new Map<EntityName, Uint8Array | undefined>();
+  readonly #images = new Map<EntityName, Uint8Array | E | undefined>();
 
   constructor(options: FrozenCopyOptions<E>) {
     this.#options = options;
@@ -50,20 +52,25 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
     const { slots, factory } = this.#options;
     if (!this.#images.has(name)) return slots.glance(name);
     const image = this.#images.get(name);
-    return image && factory.decode(name, image);
+    return image instanceof Uint8Array ? factory.decode(name, image) : image;
   }
 
   /**
    * Encodes the named entities one by one, as they were at the freeze. Each can be read only once.
    */
-  *takeImages(names: readonly EntityName[]): Generator<{ name: EntityName; image: Uint8Array }> {
+  *takeImages(names: readonly EntityName[]): Generator<{ name: EntityName; image: Chunked }> {
     for (const name of names) {
       const image = this.#images.has(name)
-        ? this.#images.get(name)
+        ? this.#savedImage(name)
         : this.#options.slots.image(name);
       this.#images.set(name, undefined);
       if (image !== undefined) yield { name, image };
     }
+  }
+
+  #savedImage(name: EntityName): Chunked | undefined {
+    const saved = this.#images.get(name);
+    return saved instanceof Uint8Array ? saved : saved?.encodeChunked();
   }
 
   /**
@@ -76,6 +83,11 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
 
   /** Records `entity` as this snapshot's version of the entity `name`. */
   set(name: EntityName, entity: E | undefined): void {
+    if (entity !== undefined && entity.tableBytes > 0) {
+      this.#images.set(name, entity.clone());
+      this.#options.grew(imageOverheadBytes + name.length + entity.stateBytes - entity.tableBytes);
+      return;
+    }
     // A view would keep the whole buffer of the encoder alive.
     const image = entity?.encode().slice();
     this.#images.set(name, image);

@@ -6,6 +6,7 @@
  * bytes without decoding them, and the store is *unread* until they are checked. This lets a
  * follower start sooner, as it needs few entities at first.
  */
+import type { Chunked } from "../../model/chunked.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { Commit, CopyImage, StreamPosition } from "../../wire/replication-messages.ts";
 import type { CallMemory } from "../primary/call-memory.ts";
@@ -103,21 +104,28 @@ export class Slots<E extends ReplicatedEntity<E>> {
   }
 
   /** The entity's committed state, encoded. An entity stored as bytes stays in that form. */
-  image(name: EntityName): Uint8Array | undefined {
+  image(name: EntityName): Chunked | undefined {
     const place = this.#places.get(name);
-    return typeof place === "number" ? this.#store!.image(name, place) : place?.committed?.encode();
+    return typeof place === "number"
+      ? this.#store!.image(name, place)
+      : place?.committed?.encodeChunked();
   }
 
   /**
    * Encodes the known-committed entities that changed after `from`, or all if `from` is
    * `undefined`.
+   * @param except entities to leave out
    */
-  images(from: StreamPosition | undefined): CopyImage["entities"] {
+  images(
+    from: StreamPosition | undefined,
+    except: ReadonlyMap<EntityName, unknown>,
+  ): CopyImage["entities"] {
     const images = [];
     for (const [name, place] of this.#places) {
       const isPacked = typeof place === "number";
       if (from && !touchedAfter(isPacked ? this.#store!.touched(place) : place, from)) continue;
-      const image = isPacked ? this.#store!.image(name, place) : place.committed?.encode();
+      if (except.has(name)) continue;
+      const image = isPacked ? this.#store!.image(name, place) : place.committed?.encodeChunked();
       if (image !== undefined) images.push({ name, image });
     }
     return images;

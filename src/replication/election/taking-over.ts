@@ -318,6 +318,7 @@ export function awaitedNodes(s: PartitionState): readonly NodeId[] {
 
 function tryToLead(s: PartitionState, now: number): void {
   const { election } = s;
+  waitForImage(s);
   if (election === undefined) {
     waitForTurn(s, now);
     if (now >= s.attemptAt) startElection(s, false, now);
@@ -326,6 +327,17 @@ function tryToLead(s: PartitionState, now: number): void {
   const waited = now >= election.startedAt + timing.takeoverWaitMs;
   if (waited && !election.refused && !election.handover && !election.leap) s.beginDegraded();
   if (now >= election.endsAt) startElection(s, false, now);
+}
+
+/**
+ * Extends an election, or the wait for the candidate that this process promised, while an image is
+ * moving. A new election would start the transfer again, so a large image might never arrive.
+ */
+function waitForImage(s: PartitionState): void {
+  const stalledAt = (s.options.flow?.lastPieceAt() ?? -Infinity) + timing.resyncMs;
+  const { election } = s;
+  if (election?.fetching !== undefined) election.endsAt = Math.max(election.endsAt, stalledAt);
+  else if (s.primary === "") s.attemptAt = Math.max(s.attemptAt, stalledAt);
 }
 
 function waitForTurn(s: PartitionState, now: number): void {

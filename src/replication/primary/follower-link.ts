@@ -5,7 +5,7 @@
  */
 import type { ProcessId } from "../../model/ids.ts";
 import type { StreamPosition } from "../../wire/replication-messages.ts";
-import { limits, timing } from "../timing.ts";
+import { timing } from "../timing.ts";
 
 export class FollowerLink {
   readonly process: ProcessId;
@@ -52,11 +52,11 @@ export class FollowerLink {
     return this.sent === position - 1 && !this.#lagging;
   }
 
-  sentDelta(position: number, bytes: number, now: number): void {
+  sentDelta(position: number, bytes: number, windowBytes: number, now: number): void {
     if (this.acked === this.sent) this.progressAt = now;
     this.sent = position;
     this.#unackedBytes += bytes;
-    if (this.#unackedBytes > limits.windowBytes) this.#lagging = true;
+    if (this.#unackedBytes > windowBytes) this.#lagging = true;
   }
 
   sentSnapshot(position: number, now: number): void {

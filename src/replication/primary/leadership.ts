@@ -329,7 +329,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     const slot = this.#copy.place(commit.entity);
     this.tips.apply(commit, slot);
     this.#copy.append(commit, slot);
-    this.#stream({ commit, sync }, commit.delta.byteLength, now);
+    this.#stream({ commit, sync }, deltaBytesOf(commit), now);
   }
 
   /** Appends a transaction. All its commits share one position, which makes it atomic (rule 32). */
@@ -610,7 +610,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     for (const link of this.#links) {
       if (!link.takes(position)) continue;
       this.#outlet.send(link.process, message satisfies PartitionMessage);
-      link.sentDelta(position, bytes, now);
+      link.sentDelta(position, bytes, limits.windowBytes + this.#copy.tableBytesMax, now);
     }
     this.#told = committed;
     this.tellAt = Infinity;

@@ -7,6 +7,7 @@ import type { ProcessId } from "../../model/ids.ts";
 import { sameTerm } from "../../model/term.ts";
 import type { Owners, PartitionMessage, Standing } from "../../wire/replication-messages.ts";
 import { flushFork, onMerged } from "../forking.ts";
+import type { FollowerLink } from "./follower-link.ts";
 import { Handover } from "./handover.ts";
 import { planOwners } from "./owner-changes.ts";
 import { everyOwner, voiceOf } from "../owner-sets.ts";
@@ -331,9 +332,18 @@ export function welcome(
     lead(s, now);
     return;
   }
-  // A full snapshot that is in flight is not sent twice; `tick` repeats it if no acknowledgement
-  // comes.
+  // A snapshot that is in flight is not sent twice; `tick` repeats it if no acknowledgement comes.
+  if (!isInFlight(s, link, now)) leadership.sendSnapshotByAck(link, now);
+}
+
+/** Whether a full snapshot has just left for the follower, or pieces of any snapshot are leaving. */
+function isInFlight(
+  { options: { flow } }: PartitionState,
+  link: FollowerLink,
+  now: number,
+): boolean {
   const isWhole = link.acked < 0 && link.before === undefined;
-  if (isWhole && link.sent >= 0 && now - link.progressAt < timing.resyncMs) return;
-  leadership.sendSnapshotByAck(link, now);
+  if (isWhole && link.sent >= 0 && now - link.progressAt < timing.resyncMs) return true;
+  if (link.acked === link.sent || flow?.isSending(link.process) !== true) return false;
+  return now - flow.lastPieceAt() < timing.resyncMs;
 }

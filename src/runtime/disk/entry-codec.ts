@@ -6,7 +6,7 @@
 import { ByteReader } from "../../codec/byte-reader.ts";
 import { ByteWriter } from "../../codec/byte-writer.ts";
 import { MalformedBytes } from "../../codec/malformed.ts";
-import type { ImageEntry, JournalEntry } from "../../replication/copy/journal.ts";
+import type { JournalEntry } from "../../replication/copy/journal.ts";
 import { optional, union, varint, type Field } from "../../wire/codecs/field.ts";
 import { ReceiverNames, SenderNames } from "../../wire/codecs/link-names.ts";
 import {
@@ -29,10 +29,13 @@ const format = 1;
  */
 const partFormat = 2;
 
-/** One part of a partition image (a snapshot) that is too large for a single log record. */
+/** An entry that may be too large for one log record: an image, or the position of a `whole` commit. */
+export type LongEntry = Extract<JournalEntry, { readonly type: "image" | "position" }>;
+
+/** One part of an entry that is too large for a single log record. */
 export type ImagePart =
-  /** The first part of a partition image: everything but its entities and its log. */
-  | { readonly type: "first"; readonly head: ImageEntry }
+  /** The first part of an entry: everything but its entities and commits. */
+  | { readonly type: "first"; readonly head: LongEntry }
   | ({ readonly type: "middle" } & Pick<CopyImage, "entities" | "log">)
   | { readonly type: "last" };
 
@@ -69,7 +72,10 @@ const entry = union<JournalEntry>({
 });
 
 const part = union<ImagePart>({
-  first: { code: 1, fields: { head: union<ImageEntry>({ image }) } },
+  first: {
+    code: 1,
+    fields: { head: union<LongEntry>({ position: { code: 1, field: position }, image }) },
+  },
   middle: { code: 2, fields: { entities, log } },
   last: { code: 3, fields: {} },
 });

@@ -1,22 +1,19 @@
 /**
- * Splits a partition image into several records of the disk log, and reassembles them. Requires
+ * Splits a partition image, or a `whole` commit, into several records of the disk log. Requires
  * format version 10.
  */
-import type { ImageEntry } from "../../replication/copy/journal.ts";
 import type { RecordKind } from "../../storage/records.ts";
 import {
-  bytesOfCommit,
-  bytesOfEntity,
-  cutEntity,
-  cutList,
-  joinEntities,
+  contentsOfCommits,
+  cutContents,
+  type ImageContents,
   type ImageEntity,
-} from "../partitions/image-pieces.ts";
-import { encodePart, type ImagePart } from "./entry-codec.ts";
+} from "../partitions/image-contents.ts";
+import { encodePart, type LongEntry } from "./entry-codec.ts";
 
 /**
- * The target size of the parts in which a partition image (snapshot) is written to disk. Commits
- * are never split, so a part with a large commit can exceed this size.
+ * The target size of the parts in which a partition image (snapshot) is written to disk. A part
+ * with a large commit or page can exceed this size.
  */
 export const partBytes = 256 * 1024;
 
@@ -26,32 +23,28 @@ export interface LogRecord {
 }
 
 /**
- * Cuts a partition image into two or more log records, each encoded on demand.
+ * Cuts an entry into two or more log records, each encoded on demand.
  * @param entities the entities of the image, in place of those in `entry`
  */
 export function* cutIntoParts(
-  entry: ImageEntry,
-  entities: Iterable<ImageEntity>,
+  entry: LongEntry,
+  entities: Iterable<ImageEntity> = contentsOf(entry).entities,
 ): Generator<LogRecord, void> {
-  // An image of differences replaces no earlier records.
-  const isWhole = entry.image.from === undefined;
-  const head = { ...entry, image: { ...entry.image, entities: [], log: [] } };
+  // Only a full image replaces earlier records.
+  const isWhole = entry.type === "image" && entry.image.from === undefined;
+  const head = withContents(entry, { entities: [], log: [] });
   yield { bytes: encodePart({ type: "first", head }), kind: isWhole ? "image-begin" : "plain" };
-  for (const run of cutList(slicesOf(entities), bytesOfEntity, partBytes))
-    yield { bytes: encodePart({ type: "middle", entities: run, log: [] }), kind: "plain" };
-  for (const run of cutList(entry.image.log, bytesOfCommit, partBytes))
-    yield { bytes: encodePart({ type: "middle", entities: [], log: run }), kind: "plain" };
+  for (const run of cutContents(entities, contentsOf(entry).log, partBytes))
+    yield { bytes: encodePart({ type: "middle", ...run }), kind: "plain" };
   yield { bytes: encodePart({ type: "last" }), kind: isWhole ? "image-end" : "plain" };
 }
 
-/** Reassembles the image entry that `cutIntoParts` split. */
-export function joinParts(parts: readonly ImagePart[]): ImageEntry {
-  const { head } = parts.find((part) => part.type === "first")!;
-  const middle = parts.filter((part) => part.type === "middle");
-  const entities = joinEntities(middle.flatMap((part) => part.entities));
-  return { ...head, image: { ...head.image, entities, log: middle.flatMap((part) => part.log) } };
+export function contentsOf(entry: LongEntry): ImageContents {
+  return entry.type === "image" ? entry.image : contentsOfCommits([entry.commit!]);
 }
 
-function* slicesOf(entities: Iterable<ImageEntity>): Generator<ImageEntity> {
-  for (const entity of entities) yield* cutEntity(entity, partBytes);
+/** Replaces the entities and commits of an entry. */
+export function withContents(entry: LongEntry, { entities, log }: ImageContents): LongEntry {
+  if (entry.type === "position") return { ...entry, commit: log[0]?.commit };
+  return { ...entry, image: { ...entry.image, entities, log } };
 }

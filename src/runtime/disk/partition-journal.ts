@@ -8,14 +8,15 @@
  *
  * - One that only compacts the log repeats existing data. Later entries are valid with or without
  *   it, so they go between its parts, and durable calls do not wait for it.
- * - One from another node holds new data, on which later entries depend. They queue behind it.
+ * - One from another node holds new data, on which later entries depend. They queue behind it. The
+ *   same holds for a large `whole` commit.
  */
 import type { PartitionId } from "../../model/ids.ts";
 import type { Journal, JournalEntry, LazyImage } from "../../replication/copy/journal.ts";
 import { logSizes, type DiskLog } from "../../storage/disk-log.ts";
-import { bytesOfEntity, imageBytes, type ImageEntity } from "../partitions/image-pieces.ts";
-import { encodeEntry } from "./entry-codec.ts";
-import { cutIntoParts, partBytes, type LogRecord } from "./image-parts.ts";
+import { bytesOfEntity, imageBytes, type ImageEntity } from "../partitions/image-contents.ts";
+import { encodeEntry, type LongEntry } from "./entry-codec.ts";
+import { contentsOf, cutIntoParts, partBytes, type LogRecord } from "./image-parts.ts";
 
 /**
  * Partition images of up to this many bytes are written as a single log record, which every release
@@ -91,10 +92,10 @@ export class PartitionJournal implements Journal {
   write(entry: JournalEntry): void {
     const { log } = this.#host;
     if (isWhole(entry)) this.#dropQueue();
-    if (entry.type === "image" && this.#needsParts(imageBytes(entry.image))) {
+    if (mayBeLong(entry) && this.#needsParts(imageBytes(contentsOf(entry)))) {
       // One huge image says nothing about the speed of the disk.
-      const bytes = Math.min(imageBytes(entry.image), logSizes.behindBytes);
-      this.#enqueue({ records: cutIntoParts(entry, entry.image.entities), bytes }, true);
+      const bytes = Math.min(imageBytes(contentsOf(entry)), logSizes.behindBytes);
+      this.#enqueue({ records: cutIntoParts(entry), bytes }, true);
     } else if (isWhole(entry)) {
       this.#written = log.append(this.partition, encodeEntry(entry), "image");
       this.#barrier ??= this.#written;
@@ -173,6 +174,10 @@ export class PartitionJournal implements Journal {
       release?.();
     }
   }
+}
+
+function mayBeLong(entry: JournalEntry): entry is LongEntry {
+  return entry.type === "position" ? entry.commit?.chunks !== undefined : entry.type === "image";
 }
 
 /** Whether a journal entry supersedes all earlier entries of its partition. */

@@ -5,13 +5,13 @@
  * bytes (`replication/copy/slots.ts`).
  */
 import { ByteWriter } from "../../codec/byte-writer.ts";
-import type { ImageEntry } from "../../replication/copy/journal.ts";
 import { Replay } from "../../replication/copy/replay.ts";
 import { Entity } from "../../state/entity.ts";
 import { packedDigestOf } from "../../state/encoding/first-commit.ts";
 import type { RecordKind } from "../../storage/records.ts";
-import { decodeEntries, decodePart, type ImagePart } from "./entry-codec.ts";
-import { joinParts } from "./image-parts.ts";
+import { JoinedContents } from "../partitions/image-contents.ts";
+import { decodeEntries, decodePart, type ImagePart, type LongEntry } from "./entry-codec.ts";
+import { withContents } from "./image-parts.ts";
 
 /**
  * Records are buffered in pieces of about this size, because growing one large buffer would copy it
@@ -26,9 +26,11 @@ export class PartitionRecords {
    * The partition's data read from the log so far: encoded entries, and images reassembled from
    * their parts.
    */
-  #pieces: (Uint8Array | ImageEntry)[] = [];
-  /** The multi-part image being reassembled: the parts read so far, and its index in `#pieces`. */
-  #begun: { readonly parts: ImagePart[]; readonly at: number } | undefined;
+  #pieces: (Uint8Array | LongEntry)[] = [];
+  /** The multi-part image being reassembled: what was read so far, and its index in `#pieces`. */
+  #begun:
+    | { readonly head: LongEntry; readonly contents: JoinedContents; readonly at: number }
+    | undefined;
 
   add(bytes: Uint8Array, kind: RecordKind): void {
     const part = decodePart(bytes);
@@ -52,16 +54,16 @@ export class PartitionRecords {
   #addPart(part: ImagePart): void {
     if (part.type === "first") {
       this.#pieces.push(this.#writer.take());
-      this.#begun = { parts: [], at: this.#pieces.length };
+      this.#begun = { head: part.head, contents: new JoinedContents(), at: this.#pieces.length };
     }
     // The first part is not in this log, so a later image replaces this one.
     if (this.#begun === undefined) return;
-    const { parts, at } = this.#begun;
-    parts.push(part);
+    const { head, contents, at } = this.#begun;
+    if (part.type === "middle") contents.add(part);
     if (part.type !== "last") return;
     this.#begun = undefined;
-    const entry = joinParts(parts);
-    if (entry.image.from === undefined) this.#pieces.splice(0, at, entry);
+    const entry = withContents(head, contents);
+    if (entry.type === "image" && entry.image.from === undefined) this.#pieces.splice(0, at, entry);
     else this.#pieces.splice(at, 0, entry);
   }
 

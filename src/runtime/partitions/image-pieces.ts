@@ -6,25 +6,29 @@
  *
  * The pieces of an image arrive in order or not at all. If one is missing, because a link broke or
  * a newer image replaced this one, the whole image counts as lost, which replication tolerates like
- * the loss of any message. An entity that is longer than a piece is cut into several consecutive
- * ones with the same name.
+ * the loss of any message. A `delta` or `forked` that carries a whole entity with tables (rule 20)
+ * is cut in the same way.
  */
-import { concatBytes } from "../../codec/concat-bytes.ts";
 import type { PartitionId, ProcessId } from "../../model/ids.ts";
 import type {
-  CopyImage,
   ImageMessage,
   ImagePiece,
+  LongMessage,
   PartitionMessage,
   ReplicationMessage,
 } from "../../wire/replication-messages.ts";
+import {
+  contentsOfCommits,
+  cutContents,
+  imageBytes,
+  JoinedContents,
+  type ImageContents,
+} from "./image-contents.ts";
 
 /** The approximate size of the pieces in which a partition image is sent. */
 export const imagePieceBytes = 64 * 1024;
 /** The maximum number of pieces in one image. More would mean a faulty sender. */
 const imagePiecesMax = 65_536;
-/** The estimated encoding overhead of one entity or commit. */
-const itemBytes = 32;
 
 /**
  * The first protocol version in which one entity may be split across several messages of a
@@ -33,41 +37,34 @@ const itemBytes = 32;
 export const cutEntitiesSince = 8;
 
 /** Whether a message carries the image of a partition. */
-export function isImage(message: PartitionMessage): message is ImageMessage {
+function isImage(message: PartitionMessage): message is ImageMessage {
   return message.type === "snapshot" || message.type === "copy";
 }
 
-/** Estimates the encoded size of a partition image. */
-export function imageBytes({ entities, log }: Pick<CopyImage, "entities" | "log">): number {
-  let bytes = 0;
-  for (const entity of entities) bytes += bytesOfEntity(entity);
-  for (const commit of log) bytes += bytesOfCommit(commit);
-  return bytes;
+/** Whether a message may be too large to be sent in one piece. */
+export function mayBeLong(message: PartitionMessage): message is LongMessage {
+  if (message.type === "delta") return message.commit?.chunks !== undefined;
+  if (message.type === "forked") return message.commits.some(({ chunks }) => chunks !== undefined);
+  return isImage(message);
 }
 
 /**
- * Cuts an image message into pieces, unless it fits into `pieceBytes`.
+ * Cuts a message into pieces, unless it fits into `pieceBytes`.
  * @param image a number that identifies this image among the sender's
  * @param cutsEntities whether the receiver supports entities that are split across pieces
  */
 export function cutImage(
-  message: ImageMessage,
+  message: LongMessage,
   image: number,
   pieceBytes: number,
   cutsEntities = true,
-): readonly (ImageMessage | ImagePiece)[] {
-  const { entities, log } = message.copy;
-  if (imageBytes(message.copy) <= pieceBytes) return [message];
-  const parts = cutsEntities
-    ? entities.flatMap((entity) => cutEntity(entity, pieceBytes))
-    : entities;
-  const entityRuns = [...cutList(parts, bytesOfEntity, pieceBytes)];
-  const logRuns = [...cutList(log, bytesOfCommit, pieceBytes)];
+): readonly (LongMessage | ImagePiece)[] {
+  const { entities, log } = contentsOf(message);
+  if (imageBytes({ entities, log }) <= pieceBytes) return [message];
   const contents = [
-    ...entityRuns.map((run) => ({ entities: run, log: [] })),
-    ...logRuns.map((run) => ({ entities: [], log: run })),
+    ...cutContents(entities, log, pieceBytes, cutsEntities ? pieceBytes : Infinity),
   ];
-  const rest: ImageMessage = { ...message, copy: { ...message.copy, entities: [], log: [] } };
+  const rest = withContents(message, { entities: [], log: [] });
   return contents.map((content, index) => ({
     type: "piece",
     image,
@@ -78,11 +75,17 @@ export function cutImage(
 }
 
 type Entry = ReplicationMessage["entries"][number];
-export type ImageEntity = CopyImage["entities"][number];
+
+/** An image of which some pieces have arrived. */
+interface Begun {
+  readonly image: number;
+  readonly contents: JoinedContents;
+  pieceCount: number;
+}
 
 /** Reassembles images that other processes send in pieces. */
 export class ImageAssembly {
-  readonly #begun = new Map<ProcessId, Map<PartitionId, ImagePiece[]>>();
+  readonly #begun = new Map<ProcessId, Map<PartitionId, Begun>>();
 
   /**
    * Collects the pieces of an image, and returns the whole image with the last piece. Other
@@ -100,30 +103,26 @@ export class ImageAssembly {
     this.#begun.delete(from);
   }
 
-  #add(from: ProcessId, partition: PartitionId, piece: ImagePiece): ImageMessage | undefined {
-    const known = this.#begun.get(from)?.get(partition) ?? [];
-    const goesOn = known.length === piece.index && (known[0]?.image ?? piece.image) === piece.image;
-    const pieces = goesOn ? known : [];
-    if (pieces.length !== piece.index || piece.index >= imagePiecesMax) {
+  #add(from: ProcessId, partition: PartitionId, piece: ImagePiece): LongMessage | undefined {
+    const { image, index, rest } = piece;
+    if (index === 0)
+      this.#keep(from, partition, { image, contents: new JoinedContents(), pieceCount: 0 });
+    const begun = this.#begun.get(from)?.get(partition);
+    if (begun?.image !== image || begun.pieceCount !== index || index >= imagePiecesMax) {
       this.#forget(from, partition);
       return undefined;
     }
-    pieces.push(piece);
-    if (piece.rest === undefined) {
-      this.#keep(from, partition, pieces);
-      return undefined;
-    }
+    begun.contents.add(piece);
+    begun.pieceCount += 1;
+    if (rest === undefined) return undefined;
     this.#forget(from, partition);
-    const { copy } = piece.rest;
-    const entities = joinEntities(pieces.flatMap((one) => one.entities));
-    const log = pieces.flatMap((one) => one.log);
-    return { ...piece.rest, copy: { ...copy, entities, log } };
+    return withContents(rest, begun.contents);
   }
 
-  #keep(from: ProcessId, partition: PartitionId, pieces: ImagePiece[]): void {
+  #keep(from: ProcessId, partition: PartitionId, begun: Begun): void {
     const ofProcess = this.#begun.get(from);
-    if (ofProcess === undefined) this.#begun.set(from, new Map([[partition, pieces]]));
-    else ofProcess.set(partition, pieces);
+    if (ofProcess === undefined) this.#begun.set(from, new Map([[partition, begun]]));
+    else ofProcess.set(partition, begun);
   }
 
   #forget(from: ProcessId, partition: PartitionId): void {
@@ -133,61 +132,13 @@ export class ImageAssembly {
   }
 }
 
-/** Cuts an entity into parts of the same name, each of at most `most` bytes. */
-export function cutEntity({ name, image }: ImageEntity, most: number): readonly ImageEntity[] {
-  const parts: ImageEntity[] = [];
-  for (let from = 0; from === 0 || from < image.byteLength; from += most) {
-    parts.push({ name, image: image.subarray(from, from + most) });
-  }
-  return parts;
+function contentsOf(message: LongMessage): ImageContents {
+  if (isImage(message)) return message.copy;
+  return contentsOfCommits(message.type === "forked" ? message.commits : [message.commit!]);
 }
 
-/**
- * Rejoins entities that were cut into parts. An image contains each entity once, so consecutive
- * parts with the same name belong together.
- */
-export function joinEntities(parts: readonly ImageEntity[]): readonly ImageEntity[] {
-  const entities: ImageEntity[] = [];
-  for (let from = 0, to = 0; from < parts.length; from = to) {
-    const first = parts[from]!;
-    while (to < parts.length && parts[to]!.name === first.name) to += 1;
-    entities.push(to - from === 1 ? first : joinParts(first.name, parts.slice(from, to)));
-  }
-  return entities;
-}
-
-function joinParts(name: string, parts: readonly ImageEntity[]): ImageEntity {
-  return { name, image: concatBytes(parts.map(({ image }) => image)) };
-}
-
-/**
- * Groups consecutive items into batches of at most `most` bytes. A larger item gets a batch of its
- * own.
- */
-export function* cutList<T>(
-  items: Iterable<T>,
-  bytesOf: (item: T) => number,
-  most: number,
-): Generator<T[]> {
-  let run: T[] = [];
-  let bytes = 0;
-  for (const item of items) {
-    const own = bytesOf(item);
-    if (run.length > 0 && bytes + own > most) {
-      yield run;
-      run = [];
-      bytes = 0;
-    }
-    run.push(item);
-    bytes += own;
-  }
-  if (run.length > 0) yield run;
-}
-
-export function bytesOfEntity({ name, image }: ImageEntity): number {
-  return itemBytes + name.length + image.byteLength;
-}
-
-export function bytesOfCommit({ commit }: CopyImage["log"][number]): number {
-  return itemBytes + commit.entity.length + commit.delta.byteLength;
+function withContents(message: LongMessage, { entities, log }: ImageContents): LongMessage {
+  if (isImage(message)) return { ...message, copy: { ...message.copy, entities, log } };
+  const commits = log.map(({ commit }) => commit);
+  return message.type === "forked" ? { ...message, commits } : { ...message, commit: commits[0] };
 }

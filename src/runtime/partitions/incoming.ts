@@ -39,6 +39,8 @@ export interface IncomingOptions {
   perform(partition: PartitionId, effects: readonly ReplicationEffect[]): void;
   /** Called when this node, as a follower, has accepted a delta for the partition. */
   followed(partition: PartitionId): void;
+  /** Called when a piece of a long message has arrived, and more are to come. */
+  receivedPiece?(partition: PartitionId): void;
   failed(partition: PartitionId, error: unknown): void;
   send(to: ProcessId, message: ReplicationMessage): void;
   /** Called with the newest timestamp among the commits of a received message. */
@@ -71,9 +73,7 @@ export class Incoming {
         if (batch !== undefined && this.#follow(from, partition, message)) continue;
         except.push(index);
       }
-      if (partition >= this.#options.replicas.length) continue;
-      const whole = this.#images.take(from, entry);
-      if (whole !== undefined) this.#options.deliver(from, partition, whole, now);
+      if (partition < this.#options.replicas.length) this.#take(from, entry, now);
     }
     if (batch !== undefined) this.#options.send(from, { entries: [], receipt: { batch, except } });
     if (latest > 0) this.#options.stamped(from, latest);
@@ -82,6 +82,12 @@ export class Incoming {
   /** Discards the partly received partition snapshots from a process whose link has broken. */
   drop(process: ProcessId): void {
     this.#images.drop(process);
+  }
+
+  #take(from: ProcessId, entry: Entries[number], now: number): void {
+    const whole = this.#images.take(from, entry);
+    if (whole === undefined) this.#options.receivedPiece?.(entry.partition);
+    else this.#options.deliver(from, entry.partition, whole, now);
   }
 
   #follow(from: ProcessId, partition: PartitionId, delta: Delta): boolean {

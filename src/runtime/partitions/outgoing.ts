@@ -16,17 +16,12 @@ import type { PartitionId, ProcessId } from "../../model/ids.ts";
 import type { Timers } from "../../platform/platform.ts";
 import type {
   Commit,
-  ImageMessage,
+  LongMessage,
   PartitionMessage,
   ReplicationMessage,
 } from "../../wire/replication-messages.ts";
-import {
-  cutEntitiesSince,
-  cutImage,
-  imageBytes,
-  imagePieceBytes,
-  isImage,
-} from "./image-pieces.ts";
+import { imageBytes } from "./image-contents.ts";
+import { cutEntitiesSince, cutImage, imagePieceBytes, mayBeLong } from "./image-pieces.ts";
 
 /** The approximate size of one batch of replication messages. */
 export const messageBytes = 64 * 1024;
@@ -35,6 +30,11 @@ export const messageBytes = 64 * 1024;
  * may overtake it.
  */
 const bulkBytes = 16 * 1024;
+/**
+ * The event loop gets a turn after this many batches of large messages, because the link to a fast
+ * reader never fills.
+ */
+const bulkPerFlush = 32;
 /** The estimated overhead of one entry in a batch, in addition to the state that it carries. */
 const entryBytes = 128;
 
@@ -51,6 +51,8 @@ export interface OutgoingOptions {
   roomFor(to: ProcessId): LinkRoom;
   /** Sends a message to a process, or returns the error that prevents it. */
   send(to: ProcessId, message: ReplicationMessage): LatticeError | undefined;
+  /** Called when a piece of a long message is handed to a link. */
+  sentPiece?(partition: PartitionId): void;
   /** Called for an entry that is too large to be sent even by itself. */
   refused(to: ProcessId, entry: OutgoingEntry, error: LatticeError): void;
 }
@@ -62,7 +64,7 @@ export type OutgoingEntry = ReplicationMessage["entries"][number];
 
 interface ImageEntry {
   readonly partition: PartitionId;
-  readonly message: ImageMessage;
+  readonly message: LongMessage;
 }
 
 /** The queue of replication messages for one peer process. */
@@ -112,7 +114,7 @@ export class Outgoing {
     const line = this.#lineTo(to);
     // A fork is offered again every second, and a large one may take longer to send.
     if (message.type === "forked" && hasFork(line, partition)) return;
-    if (isImage(message)) this.#pushImage(to, line, { partition, message });
+    if (mayBeLong(message)) this.#pushImage(to, line, { partition, message });
     else pushOne(line, { partition, message }, bytesOf(message) > bulkBytes);
     if (this.#flushDue) return;
     this.#flushDue = true;
@@ -127,8 +129,11 @@ export class Outgoing {
     const line = this.#lines.get(to);
     if (line === undefined || this.#isClosed) return;
     let room = this.#options.roomFor(to);
+    let bulkCount = 0;
     while (room === "room" && line.urgent.length + line.bulk.length > 0) {
-      this.#send(to, line.urgent.length > 0 ? takeUrgent(line) : takeBulk(line));
+      if (line.urgent.length > 0) this.#send(to, takeUrgent(line));
+      else if (bulkCount++ < bulkPerFlush) this.#sendBulk(to, line);
+      else return this.#options.timers.afterPoll(() => this.flush(to));
       room = this.#options.roomFor(to);
     }
     line.isFull = room === "full";
@@ -165,6 +170,13 @@ export class Outgoing {
     for (const part of parts) pushOne(line, { partition, message: part }, isBulk);
   }
 
+  #sendBulk(to: ProcessId, line: Line): void {
+    const entries = takeBulk(line);
+    for (const { partition, message } of entries)
+      if (message.type === "piece") this.#options.sentPiece?.(partition);
+    this.#send(to, entries);
+  }
+
   #send(to: ProcessId, entries: readonly OutgoingEntry[]): void {
     const error = this.#options.send(to, { entries });
     if (error === undefined) return;
@@ -176,7 +188,11 @@ export class Outgoing {
 }
 
 function hasFork({ bulk }: Line, partition: PartitionId): boolean {
-  return bulk.some((entry) => entry.partition === partition && entry.message.type === "forked");
+  return bulk.some((entry) => entry.partition === partition && endsFork(entry));
+}
+
+function endsFork({ message }: OutgoingEntry): boolean {
+  return (message.type === "piece" ? message.rest : message)?.type === "forked";
 }
 
 function takeUrgent(line: Line): readonly OutgoingEntry[] {
@@ -263,6 +279,6 @@ function bytesOf(message: OutgoingEntry["message"]): number {
 
 function commitBytes(commits: readonly Commit[]): number {
   let bytes = 0;
-  for (const { entity, delta } of commits) bytes += entity.length + delta.byteLength;
+  for (const commit of commits) bytes += commit.entity.length + deltaBytesOf(commit);
   return bytes;
 }

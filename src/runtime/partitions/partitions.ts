@@ -108,6 +108,8 @@ export class Partitions implements Serving {
   /** The bytes that each partition keeps to answer retried calls. */
   readonly #retryBytes: Float64Array;
   #retryBytesSum = 0;
+  /** When each partition last sent or received a piece of a long message. */
+  readonly #pieceAt = new Map<PartitionId, number>();
   /** The placement last passed to each replica. */
   readonly #told: (Placement | undefined)[];
   #placement: Placement | undefined;
@@ -136,6 +138,7 @@ export class Partitions implements Serving {
         const hasReceipts = events.protocolOf(to) >= receiptsSince;
         return this.#send(to, hasReceipts ? this.#batches.open(to, entries) : { entries });
       },
+      sentPiece: (partition) => this.#pieceAt.set(partition, this.#now()),
       refused: (to, { partition, message }, error) => {
         const why = { partition, to, message: message.type, why: error.message };
         platform.logger.error("a copy cannot be sent: it is too large for one message", why);
@@ -547,6 +550,7 @@ export class Partitions implements Serving {
         this.#noteRetries(partition, this.#replicas[partition]!.retryBytes);
         events.committed(partition, noNames);
       },
+      receivedPiece: (partition) => this.#pieceAt.set(partition, this.#now()),
       failed: (partition, error) => this.#failed(partition, error),
       send: (to, message) => {
         if (!this.#stopped) this.#send(to, message);
@@ -571,6 +575,7 @@ export class Partitions implements Serving {
         isSending: (to) =>
           this.#outgoing.isSending(to, partition) || this.#snapshots.isMoving(to, partition),
         mayInvite: (to, isWhole) => this.#snapshots.mayInvite(to, partition, isWhole),
+        lastPieceAt: () => this.#pieceAt.get(partition) ?? -Infinity,
         mayStand: () => this.#mayStand(partition),
         mayHandOver: () => this.#options.mayHandOver(partition),
       },

@@ -5,6 +5,7 @@
  * Followers apply it like any other. A merge is never refused, so the text may exceed the size
  * limit that applies to calls.
  */
+import type { Chunked } from "../../model/chunked.ts";
 import type { Doc } from "yjs";
 import { editorIdsEnd } from "../../model/documents.ts";
 import { hashText } from "../../model/hash-text.ts";
@@ -23,7 +24,7 @@ import { applyPatches } from "./apply-patch.ts";
 import { insertText } from "./text.ts";
 import { appendPlain, plainOfRoot } from "./values.ts";
 import { patchesIn } from "../encoding/edits-bytes.ts";
-import { readImage, writeImage } from "../encoding/entity-image.ts";
+import { readImage, writeChunks } from "../encoding/entity-image.ts";
 import type { EntityParts } from "../entity-parts.ts";
 import { documentField } from "../crdt/field-tag.ts";
 import type { Operation } from "../operation.ts";
@@ -82,9 +83,10 @@ export function refitted(entity: EntityParts, commit: CommitLike): Uint8Array | 
  */
 export function refittedCopy(
   parts: EntityParts,
-  { writer, delta }: CommitLike,
-): Uint8Array | undefined {
-  const theirs = readImage(parts.name, delta);
+  writer: number,
+  image: Chunked,
+): Chunked | undefined {
+  const theirs = readImage(parts.name, image);
   const own = parts.contents.get(documentField);
   if (theirs.incarnation !== parts.incarnation || loadedYjs() === undefined) return;
   if (isSame(documentOf(own), documentOf(theirs.contents.get(documentField)))) return;
@@ -100,7 +102,7 @@ export function refittedCopy(
     if (field !== documentField) contents.put(field, node);
   }
   theirs.contents = contents;
-  return writeImage(theirs);
+  return writeChunks(theirs);
 }
 
 /**

@@ -7,10 +7,16 @@
  * Nodes carry no type: the field's tag determines what is at each depth. Writers are indexes into
  * the vector. The canonical form, for hashes only, is sorted, and omits the document and everything
  * obsolete.
+ *
+ * An entity with tables wraps these bytes, so that its pages can travel without being copied:
+ *
+ *     6 u8 · length u32 · the above · the rows of each page
  */
 import { ByteReader } from "../../codec/byte-reader.ts";
 import { ByteWriter } from "../../codec/byte-writer.ts";
+import { ChunkReader } from "../../codec/chunk-reader.ts";
 import { concatBytes } from "../../codec/concat-bytes.ts";
+import { chunksOf, type Chunked } from "../../model/chunked.ts";
 import { isTermWriter } from "../../model/writer.ts";
 import { CausalVector } from "../crdt/causal-vector.ts";
 import { entriesOf, linkedCell, type EntryFields } from "../crdt/cell-entry.ts";
@@ -29,6 +35,9 @@ import { readTable, writeTable, writeTableHash } from "./table-bytes.ts";
 import { valueBytes } from "../crdt/stored-value.ts";
 
 const imageVersion = 5;
+const pagedVersion = 6;
+const pagedHeaderBytes = 5;
+const noRows = new ChunkReader([]);
 const output = new ByteWriter(8 * 1024);
 /**
  * The flag bits of an encoded `PastWriters`. `stays` means that no writer may be pruned from the
@@ -42,17 +51,16 @@ const pastBits = { stays: 1, left: 2 } as const;
  *   before this time
  */
 export function writeImage(parts: StoredParts, hashAt?: number): Uint8Array {
-  const pieces = imageParts(parts, hashAt);
-  return pieces.length === 1 ? pieces[0]! : concatBytes(pieces);
+  return flatten(writeChunks(parts, hashAt));
 }
 
-/** The result of `writeImage` in consecutive pieces, which share the pages of tables. */
-export function imageParts(parts: StoredParts, hashAt?: number): Uint8Array[] {
+/** The result of `writeImage`, in chunks that share the pages of tables if there are any. */
+export function writeChunks(parts: StoredParts, hashAt?: number): Chunked {
   const canonical = hashAt !== undefined;
   const writer = output;
   // Discard what an earlier failure may have left.
   writer.truncate(0);
-  const writing: Writing = { writer, pairs: parts.context.pairs, canonical, pieces: [] };
+  const writing: Writing = { writer, pairs: parts.context.pairs, canonical, rows: [] };
   writer.u8(imageVersion);
   writer.varint(parts.incarnation);
   writer.varint(parts.hybridTime);
@@ -66,34 +74,64 @@ export function imageParts(parts: StoredParts, hashAt?: number): Uint8Array[] {
     writeNode(writing, node);
   }
   writeEnvelope(writer, parts, hashAt);
-  return [...writing.pieces, writer.take()];
+  const head = writer.take();
+  if (writing.rows.length === 0) return head;
+  writer.u8(pagedVersion);
+  writer.u32(head.length);
+  return [writer.take(), head, ...writing.rows];
 }
 
 /** Decodes a whole entity. @throws LatticeError `incompatible` if the image is malformed */
-export function readImage(name: string, image: Uint8Array): StoredParts {
+export function readImage(name: string, image: Chunked): StoredParts {
   return decoding(`a copy of ${name}`, () => {
-    const reader = new ByteReader(image);
+    const { head, rows } = unwrap(image);
+    const reader = new ByteReader(head);
     if (reader.u8() !== imageVersion) malformed("has an unknown version");
     const incarnation = reader.varint();
     const hybridTime = reader.varint();
     const context = readVector(reader);
-    const reading: Reading = { reader, pairs: context.pairs };
+    const reading: Reading = {
+      reader,
+      pairs: context.pairs,
+      rows,
+      checksRows: image instanceof Uint8Array,
+    };
     const { contents, feedIfAny } = readFields(reading);
     const envelope = readEnvelope(reader, name);
     reader.finish();
+    if (rows.remaining > 0) malformed("has bytes left over");
     return { incarnation, hybridTime, context, contents, feedIfAny, ...envelope };
   });
+}
+
+/** Separates the rows of an image's tables from the rest. */
+function unwrap(image: Chunked): { readonly head: Uint8Array; readonly rows: ChunkReader } {
+  const chunks = chunksOf(image);
+  if (chunks[0]?.[0] !== pagedVersion) return { head: flatten(image), rows: noRows };
+  const rows = new ChunkReader(chunks);
+  const length = new ByteReader(rows.take(pagedHeaderBytes).subarray(1)).u32();
+  return { head: rows.take(length), rows };
+}
+
+function flatten(bytes: Chunked): Uint8Array {
+  return bytes instanceof Uint8Array ? bytes : concatBytes(bytes);
 }
 
 interface Writing {
   readonly writer: ByteWriter;
   readonly pairs: readonly number[];
   readonly canonical: boolean;
-  /** The pieces of the image that precede what `writer` holds. */
-  readonly pieces: Uint8Array[];
+  /** The rows of the pages that have been written so far. */
+  readonly rows: Uint8Array[];
 }
 
 interface Reading {
+  readonly rows: ChunkReader;
+  /**
+   * Whether to verify every row. That is too slow for an image in chunks, which comes only from
+   * another node or from the log, and the log has checksums of its own.
+   */
+  readonly checksRows: boolean;
   readonly reader: ByteReader;
   readonly pairs: readonly number[];
 }
@@ -135,7 +173,7 @@ function readFields(reading: Reading): Pick<StoredParts, "contents" | "feedIfAny
     const steps = pathLengthOf(field);
     const part = field === feedField ? (feedIfAny ??= new Contents()) : contents;
     if (steps === 0 || part.get(field) !== undefined) malformed("has a field of no kind");
-    if (isTableField(field)) part.put(field, readTable(reader));
+    if (isTableField(field)) part.put(field, readTable(reader, reading.rows, reading.checksRows));
     else part.put(field, readNode(reading, steps - 1, leafOf(field)));
   }
   return { contents, feedIfAny };
@@ -163,7 +201,7 @@ function writeNode(writing: Writing, node: StateNode): void {
     }
     case "table":
       if (writing.canonical) writeTableHash(writer, node);
-      else writeTable(writer, node, writing.pieces);
+      else writeTable(writer, node, writing.rows);
       return;
     case "dict": {
       writer.varint(node.children.size);

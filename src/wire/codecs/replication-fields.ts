@@ -3,6 +3,7 @@
  * are not.
  */
 import { MalformedBytes } from "../../codec/malformed.ts";
+import { chunksOf, lengthOf, type Chunked } from "../../model/chunked.ts";
 import type { Term } from "../../model/term.ts";
 import { entityBytesMax } from "./call-codec.ts";
 import {
@@ -16,7 +17,6 @@ import {
   text,
   union,
   varint,
-  view,
   type Field,
 } from "./field.ts";
 import type {
@@ -26,7 +26,6 @@ import type {
   Watermark,
   WatermarkEntry,
   ImageBasis,
-  ImageMessage,
   ImagePiece,
   Owners,
   PartitionMessage,
@@ -36,6 +35,7 @@ import type {
   Standing,
   StreamPosition,
   LogEntry,
+  LongMessage,
 } from "../replication-messages.ts";
 
 const processesMax = 64;
@@ -67,7 +67,19 @@ const kinds: readonly (CommitKind | undefined)[] = [
   "whole",
   "reap",
   "transaction",
+  "missed",
+  "continued",
 ];
+
+/** The codec of bytes that may be in chunks. They are read as one view into the input. */
+const chunked: Field<Chunked> = {
+  bytesMin: 1,
+  write(to, value) {
+    to.bytes.varint(lengthOf(value));
+    for (const chunk of chunksOf(value)) to.bytes.raw(chunk);
+  },
+  read: (from) => from.bytes.bytes(),
+};
 
 const commit: Field<Commit> = {
   bytesMin: 5,
@@ -75,7 +87,8 @@ const commit: Field<Commit> = {
     entity.write(to, value.entity);
     to.bytes.varint(value.writer);
     to.bytes.varint(value.sequence);
-    to.bytes.bytes(value.delta);
+    if (value.chunks === undefined) to.bytes.bytes(value.delta);
+    else chunked.write(to, value.chunks);
     to.bytes.u8(value.kind === undefined ? 0 : kinds.indexOf(value.kind));
   },
   read(from) {
@@ -133,7 +146,7 @@ const standing = struct<Standing>({
 });
 
 export const entities = list(
-  struct<CopyImage["entities"][number]>({ name: entity, image: view }),
+  struct<CopyImage["entities"][number]>({ name: entity, image: chunked }),
   itemsMax,
 );
 export const log = list(struct<LogEntry>({ position: varint, commit }), itemsMax);
@@ -198,9 +211,11 @@ function progress<T extends string>(type: T): Field<{ type: T; term: Term; posit
   };
 }
 
-const imageCodes = {
+const longCodes = {
   copy: { code: 6, fields: { term, copy } },
   snapshot: { code: 7, fields: { term, copy } },
+  delta: { code: 8, field: delta },
+  forked: { code: 15, fields: { commits } },
 } as const;
 
 const partitionMessage = union<PartitionMessage | ImagePiece>({
@@ -212,8 +227,7 @@ const partitionMessage = union<PartitionMessage | ImagePiece>({
   refuse: { code: 3, fields: { term, standing } },
   stale: { code: 4, fields: { standing } },
   fetch: { code: 5, fields: { term, have: optional(streamPosition) } },
-  ...imageCodes,
-  delta: { code: 8, field: delta },
+  ...longCodes,
   committed: { code: 9, fields: { term, committed: varint } },
   ack: { code: 10, field: progress("ack") },
   need: { code: 11, fields: { term, have: optional(streamPosition) } },
@@ -223,7 +237,6 @@ const partitionMessage = union<PartitionMessage | ImagePiece>({
   },
   removed: { code: 13, fields: { term, owners } },
   handover: { code: 14, fields: { term } },
-  forked: { code: 15, fields: { commits } },
   merged: { code: 16, fields: { commits: list(mergedCommit, itemsMax) } },
   hello: { code: 17, fields: { standing } },
   synced: { code: 19, field: progress("synced") },
@@ -235,7 +248,7 @@ const partitionMessage = union<PartitionMessage | ImagePiece>({
       index: varint,
       entities,
       log,
-      rest: optional(union<ImageMessage>(imageCodes)),
+      rest: optional(union<LongMessage>(longCodes)),
     },
   },
 });

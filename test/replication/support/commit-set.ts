@@ -53,6 +53,7 @@ export class CommitSet implements ReplicatedEntity<CommitSet> {
 
   readonly mayBePacked = true;
   readonly stateBytes = 0;
+  readonly tableBytes = 0;
 
   /** Changes as it grows, so that both kinds of tips are tested. */
   get isCheapToClone(): boolean {
@@ -113,6 +114,10 @@ export class CommitSet implements ReplicatedEntity<CommitSet> {
     return new CommitSet(this.#image());
   }
 
+  encodeChunked(): Uint8Array {
+    return this.encode();
+  }
+
   encode(): Uint8Array {
     return encoder.encode(JSON.stringify(this.#image()));
   }
@@ -136,7 +141,7 @@ export class CommitSet implements ReplicatedEntity<CommitSet> {
 
 export const commitSets: EntityFactory<CommitSet> = {
   create: (_name, incarnation = 0) => new CommitSet({ incarnation, commits: [], known: [] }),
-  decode: (_name, image) => new CommitSet(decode(image)),
+  decode: (_name, image) => new CommitSet(decode(image as Uint8Array)),
 };
 
 export function commitThat(

@@ -2,15 +2,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import {
-  cutImage,
-  imageBytes,
-  ImageAssembly,
-} from "../../../src/runtime/partitions/image-pieces.ts";
+import { concatBytes } from "../../../src/codec/concat-bytes.ts";
+import { chunksOf } from "../../../src/model/chunked.ts";
+import { imageBytes } from "../../../src/runtime/partitions/image-contents.ts";
+import { cutImage, ImageAssembly } from "../../../src/runtime/partitions/image-pieces.ts";
 import type {
   CopyImage,
   ImageMessage,
   ImagePiece,
+  LongMessage,
 } from "../../../src/wire/replication-messages.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 
@@ -40,11 +40,19 @@ function snapshot(entities: readonly number[], log: readonly number[]): ImageMes
   return { type: "snapshot", term, copy };
 }
 
-/** Gives the parts to an assembly, and returns what comes out of it. */
-function join(assembly: ImageAssembly, parts: readonly (ImageMessage | ImagePiece)[]): unknown[] {
+/** Gives the parts to an assembly, and returns what comes out of it, each entity in one array. */
+function join(assembly: ImageAssembly, parts: readonly (LongMessage | ImagePiece)[]): unknown[] {
   return parts
     .map((message) => assembly.take(from, { partition: 1, message }))
-    .filter((whole) => whole !== undefined);
+    .filter((whole) => whole !== undefined)
+    .map((whole) => {
+      const { copy } = whole as ImageMessage;
+      const entities = copy.entities.map(({ name, image }) => ({
+        name,
+        image: concatBytes(chunksOf(image)),
+      }));
+      return { ...whole, copy: { ...copy, entities } };
+    });
 }
 
 test("an image that was cut comes out of its pieces as it was, whatever its parts", () => {
