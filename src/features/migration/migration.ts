@@ -17,7 +17,7 @@ import { canonicalKey } from "../../state/crdt/canonical-key.ts";
 import { Draft } from "../../state/draft.ts";
 import type { AnyKind } from "../../state/drafts/draft-node.ts";
 import type { Entity } from "../../state/entity.ts";
-import { describedTag, fieldKey, tagOf } from "../../state/crdt/field-tag.ts";
+import { describedTag, fieldKey, sharedFieldKey, tagOf } from "../../state/crdt/field-tag.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { CodeSite } from "../../runtime/registry/user-code.ts";
 
@@ -53,11 +53,11 @@ export function migrate(
   const [once, twice] = userCode.run(migrationSite(entity), () => [runOnce(), runOnce()] as const);
   for (const [field, value] of once) {
     if (!isAddedTo(shape[field]!, value, twice.get(field))) continue;
-    throw refused(
-      field,
-      "migrate adds the same again when it runs again: let it add only what is missing, such as " +
-        "state.total.add(wanted - state.total.value)",
-    );
+    const advice =
+      shape[field]!.kind === "table"
+        ? "give each row the same key in every run, such as its index in the list"
+        : "let it add only what is missing, such as state.total.add(wanted - state.total.value)";
+    throw refused(field, `migrate adds the same again when it runs again: ${advice}`);
   }
 }
 
@@ -86,12 +86,13 @@ export function plainBroughtUp(
  * Refuses a field whose kind differs from the stored one, because its data would be unreachable,
  * even for `migrate`.
  */
-function checkKinds({ contents }: Entity, shape: Shape): void {
-  const held = contents.entries(false).map(([field]) => field);
+function checkKinds(entity: Entity, shape: Shape): void {
+  const held = entity.contents.entries(false).map(([field]) => field);
   for (const [name, kind] of Object.entries(shape)) {
     const tag = tagOf(kind, name);
     if (isSharedKind(kind.kind) || held.includes(fieldKey(tag, name))) continue;
-    const other = held.find((field) => field.slice(field.indexOf("/") + 1) === name);
+    const candidates = kind.kind === "table" ? [...held, ...sharedFieldsOf(entity, name)] : held;
+    const other = candidates.find((field) => field.slice(field.indexOf("/") + 1) === name);
     if (other === undefined) continue;
     const before = describedTag(other.slice(0, other.indexOf("/")));
     throw refused(
@@ -100,6 +101,12 @@ function checkKinds({ contents }: Entity, shape: Shape): void {
         "one again, and let migrate fill a new field with another name from it",
     );
   }
+}
+
+/** The keys of an entity's texts, lists and documents, or none unless one of them is `wanted`. */
+function sharedFieldsOf({ documentsIfAny }: Entity, wanted: string): readonly string[] {
+  if (documentsIfAny?.read()?.share.has(wanted) !== true) return [];
+  return documentsIfAny.fields().map(([name, plain]) => sharedFieldKey(name, plain));
 }
 
 /**
@@ -118,7 +125,7 @@ function withoutDelete(state: object): object {
 
 /**
  * Whether a field that accumulates changes (a counter, text, list or document, also inside a map)
- * differs between two values.
+ * differs between two values, or a table has gained rows.
  */
 function isAddedTo(kind: AnyKind, before: Value | undefined, after: Value | undefined): boolean {
   switch (kind.kind) {
@@ -131,6 +138,8 @@ function isAddedTo(kind: AnyKind, before: Value | undefined, after: Value | unde
     case "list":
     case "document":
       return canonicalKey(before!) !== canonicalKey(after!);
+    case "table":
+      return (after as { size: number }).size > (before as { size: number }).size;
     case "map": {
       const { of } = kind as MapKind<unknown, unknown>;
       const [was, is] = [before, after] as readonly Readonly<Record<string, Value>>[];
