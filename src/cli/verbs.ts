@@ -573,6 +573,22 @@ export const verbs: readonly Verb[] = [
     load: () => import("./state/get.ts"),
   },
   {
+    usage: "state rows <function/key> <table> [conditions]",
+    group: "Operate",
+    summary: "Print the rows of a table",
+    details: "Write conditions on the row key as JSON, with gt, gte, lt, lte or prefix.",
+    options: [
+      anyNode,
+      { flags: "--descending", says: "start from the highest row key" },
+      { flags: "--limit <count>", says: "maximum number of rows (default: all)" },
+    ],
+    examples: [
+      ["state rows chat/lobby messages --descending --limit 50", "the last 50 rows"],
+      [`state rows board/main scores '{"gte":"ann"}'`, "the rows from ann on"],
+    ],
+    load: () => import("./state/rows.ts"),
+  },
+  {
     usage: "state diff <function/key>",
     group: "Operate",
     summary: "Compare the copies of a key",

@@ -22,6 +22,7 @@ import { answerHealth } from "./health.ts";
 import { MetricsPage } from "./metrics.ts";
 import { answerOpenApi } from "./openapi.ts";
 import { checkMethod, Router, type Route } from "./router.ts";
+import { answerRows, isOfRows } from "./rows-route.ts";
 import { answerSearch, isSearch } from "./search-route.ts";
 import { WatchRoute } from "./watch-route.ts";
 import { answerFetch, guardingCookies } from "./web-fetch.ts";
@@ -54,6 +55,7 @@ export class Gateway {
         const form = "/fn/{function}/{key}/{handler}, with / in a key written as %2F";
         throw new LatticeError("not_found", `the path has not the form ${form}`);
       }
+      if (isOfRows(request)) return answerRows(node, request);
       if (isOfEvents(node, request.path)) return events.answer(node, request);
       if (acceptsEvents(request.http)) return watches.follow(node, request);
       return length === 3 ? answerCall(node, request) : watches.state(node, request);

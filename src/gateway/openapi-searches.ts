@@ -1,5 +1,6 @@
-/** The paths of a function's keys, searches and events in the OpenAPI document. */
+/** The paths of a function's keys, searches, events and rows in the OpenAPI document. */
 import { eventNamesOf } from "../features/events/declared.ts";
+import { tableNamesOf } from "../features/rows/read-rows.ts";
 import type { RegisteredFunction } from "../runtime/registry/registry.ts";
 import type { Json } from "./openapi-schemas.ts";
 
@@ -100,6 +101,33 @@ export function eventPaths(registered: RegisteredFunction, problem: Json): Json 
     responses: { 200: { description: "The events", content }, default: problem },
   };
   return { [`/fn/${name}/{key}/events`]: { get } };
+}
+
+export function rowPaths(registered: RegisteredFunction, problem: Json): Json {
+  const { name } = registered;
+  const rowKey = { ...text, description: "A row key as JSON text" };
+  const bounds = { gt: rowKey, gte: rowKey, lt: rowKey, lte: rowKey, prefix: rowKey };
+  const last = { ...text, description: "The last row key of the previous page, as JSON text" };
+  const row = { ...listOf({}), minItems: 2, maxItems: 2, description: "A row's key and value" };
+  const schema = objectOf({ rows: listOf(row), hasMore: flag, offset: integer, size: integer });
+  const paths: Record<string, Json> = {};
+  for (const table of tableNamesOf(registered)) {
+    const get = {
+      operationId: `${name}.${table}:rows`,
+      tags: [name],
+      summary: "A page of the table's rows",
+      parameters: [
+        { $ref: "#/components/parameters/key" },
+        ...parametersOf({ ...bounds, descending: flag, after: last, limit }),
+      ],
+      responses: {
+        200: { description: "The rows", content: { "application/json": { schema } } },
+        default: problem,
+      },
+    };
+    paths[`/fn/${name}/{key}/${encodeURIComponent(table)}:rows`] = { get };
+  }
+  return paths;
 }
 
 function parametersOf(schemas: Readonly<Record<string, Json>>): readonly Json[] {

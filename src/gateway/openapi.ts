@@ -10,7 +10,7 @@ import { errorCodes } from "../model/error.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import type { HttpAnswer } from "../transport/http.ts";
 import { SharedSchemas, type Json } from "./openapi-schemas.ts";
-import { eventPaths, searchPaths } from "./openapi-searches.ts";
+import { eventPaths, rowPaths, searchPaths } from "./openapi-searches.ts";
 import { webhookPaths } from "./webhooks/webhook-paths.ts";
 
 /** The JSON Schema version that OpenAPI 3.1 uses. */
@@ -73,6 +73,7 @@ function pathsOf(of: RegisteredFunction, showsState: boolean, shared: SharedSche
   return {
     ...paths,
     ...(showsState && eventPaths(of, problem)),
+    ...(showsState && rowPaths(of, problem)),
     ...(!isStateless && searchPaths(of, problem)),
   };
 }

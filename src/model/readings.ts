@@ -10,6 +10,8 @@
 export const searchOperation = "(search)";
 /** The built-in query that reads a key's events. */
 export const eventsOperation = "(events)";
+/** The built-in query that reads a page of a table's rows. */
+export const rowsOperation = "(rows)";
 /**
  * The built-in operation for all requests of document editors (`documents.ts`). It is retried like
  * a query.
@@ -31,6 +33,7 @@ export function isReading(operation: unknown): boolean {
   return (
     operation === searchOperation ||
     operation === eventsOperation ||
+    operation === rowsOperation ||
     operation === documentOperation
   );
 }

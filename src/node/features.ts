@@ -15,6 +15,7 @@ import { idleFeature } from "../features/idle/feature.ts";
 import { memoryFeature } from "../features/memory/feature.ts";
 import { migrationFeature } from "../features/migration/feature.ts";
 import { quarantineFeature } from "../features/quarantine/feature.ts";
+import { rowsFeature } from "../features/rows/feature.ts";
 import { searchFeature } from "../features/search/feature.ts";
 import { tasksFeature } from "../features/tasks/feature.ts";
 import { timersFeature } from "../features/timers/feature.ts";
@@ -45,6 +46,7 @@ export const allFeatures: readonly Feature[] = [
   watchFeature,
   documentsFeature,
   searchFeature,
+  rowsFeature,
   timersFeature,
   expiryFeature,
   memoryFeature,

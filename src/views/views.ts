@@ -252,6 +252,17 @@ export interface MatchesView {
   readonly next?: string;
 }
 
+/** A page of a table, as returned by `/fn/{function}/{key}/{table}:rows`. */
+export interface RowsView {
+  readonly rows: readonly (readonly [key: unknown, value: unknown])[];
+  /** Whether more rows meet the conditions. To get them, pass the last row key as `after`. */
+  readonly hasMore: boolean;
+  /** How many rows of the table sort before every row of this page. */
+  readonly offset: number;
+  /** The number of rows in the whole table. */
+  readonly size: number;
+}
+
 export interface MatchView {
   readonly key: string;
   readonly values: Readonly<Record<string, IndexedValue>>;

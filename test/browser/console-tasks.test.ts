@@ -7,10 +7,9 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
-import { httpOf, Project, type ProjectNode } from "../processes/project.ts";
-import { Looks } from "../proof/interfaces/console/looks.ts";
-import { visitPage } from "../support/open-page.ts";
+import { httpOf, Project } from "../processes/project.ts";
 import { requires } from "../support/requires.ts";
+import { openConsole } from "./open-console.ts";
 
 /** The steps write their effects to a file, which shows every repetition. */
 const shop = (amount: string): string => `
@@ -60,25 +59,6 @@ const jobs = `
     },
     handlers: { begin: (ctx, name) => ctx.start(name, { note: "<img src=x>" }, { id: name + "&1" }) },
   });`;
-
-async function openConsole(project: Project, node: ProjectNode) {
-  const browser = await visitPage(httpOf(node, "console"));
-  project.atEnd(() => browser[Symbol.asyncDispose]());
-  const { page, complaints } = browser;
-  page.setDefaultTimeout(patienceMs);
-  const looks = new Looks(process.env["TEST_PICTURES"] ?? project.folder, [
-    { colorScheme: "dark", width: 360 },
-    { colorScheme: "light", width: 1280 },
-  ]);
-  return {
-    page,
-    see: (text: string | RegExp) => page.getByText(text).first().waitFor(),
-    press: (role: "link" | "button", name: string | RegExp) =>
-      page.getByRole(role, { name }).first().press("Enter"),
-    judge: (stage: string) => looks.judge(page, stage),
-    faults: () => [...complaints, ...looks.axeFaults, ...looks.tooWide],
-  };
-}
 
 test(
   "1,000 payments that a release has failed are retried after a rollback, and each pays once",

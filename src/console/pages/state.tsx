@@ -8,6 +8,7 @@ import { Elsewhere } from "../parts/elsewhere.tsx";
 import { LiveValue } from "../parts/live-value.tsx";
 import { PendingWorkCard } from "../parts/pending-work.tsx";
 import { Shown } from "../parts/shown.tsx";
+import { TableRows, tablesIn } from "../parts/table-rows.tsx";
 import { Table } from "../parts/table.tsx";
 import { linkTo, type Choices } from "../place.ts";
 import { pathOf } from "../requests.ts";
@@ -97,6 +98,9 @@ function State({ target, visitor }: { readonly target: Target } & Pick<PageProps
           <>
             <LiveValue title={name} live={live} />
             <Elsewhere words={["state", "get", name]} path={path} />
+            {tablesIn(live.state).map((table) => (
+              <TableRows key={`${path}/${table}`} target={target} table={table} />
+            ))}
           </>
         )}
       </Shown>

@@ -1,0 +1,48 @@
+/** Reads the rows of any table, for the HTTP API, the console and the command line. */
+import { denial, isGranted, type Principal } from "../../model/principal.ts";
+import { rowsOperation } from "../../model/readings.ts";
+import { ofNodes } from "../../runtime/clients/access.ts";
+import type { TurnContext } from "../../runtime/context/turn-context.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { Hooks } from "../../runtime/hooks.ts";
+import type { NamedCall } from "../../runtime/operations.ts";
+import type { Registry } from "../../runtime/registry/registry.ts";
+import { readRows } from "./read-rows.ts";
+
+export function rowsFeature({ registry }: Runtime): Hooks {
+  return {
+    operations: {
+      [rowsOperation]: {
+        runsOn: "turn",
+        // It counts as a query of the function, so expiry, migration and `whenSplit` apply.
+        resolve: ({ address }) => ({
+          function: registry.find(address.functionName),
+          name: "<rows>",
+          isQuery: true,
+          isInternal: false,
+          isForClients: false,
+          mayCreate: false,
+          run: (context, input) => readRows(context as TurnContext, input),
+          schema: undefined,
+          quickRuns: 0,
+        }),
+        authorize: (call, principal) => checkRowReader(registry, call, principal),
+      },
+    },
+  };
+}
+
+/**
+ * Checks that a principal may read a key's rows, which takes the same rights as its whole state.
+ * @throws LatticeError `permission_denied`
+ */
+export function checkRowReader(
+  registry: Registry,
+  { functionName, key }: Pick<NamedCall, "functionName" | "key">,
+  principal: Principal,
+): void {
+  if (!isGranted(principal, "watch", functionName, key)) {
+    throw denial(principal, "watch", functionName, key);
+  }
+  if (principal !== ofNodes) registry.checkStateForClients(functionName);
+}
