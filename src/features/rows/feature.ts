@@ -1,4 +1,7 @@
-/** Reads the rows of any table, for the HTTP API, the console and the command line. */
+/**
+ * Reads the rows of any table, for the HTTP API, the console and the command line, and checks that
+ * the cluster may store the rows that a turn writes.
+ */
 import { denial, isGranted, type Principal } from "../../model/principal.ts";
 import { rowsOperation } from "../../model/readings.ts";
 import { ofNodes } from "../../runtime/clients/access.ts";
@@ -8,9 +11,11 @@ import type { Hooks } from "../../runtime/hooks.ts";
 import type { NamedCall } from "../../runtime/operations.ts";
 import type { Registry } from "../../runtime/registry/registry.ts";
 import { readRows } from "./read-rows.ts";
+import { requireFormatForRows } from "./require-format.ts";
 
-export function rowsFeature({ registry }: Runtime): Hooks {
+export function rowsFeature({ registry, format }: Runtime): Hooks {
   return {
+    beforeCommit: (turn) => requireFormatForRows(turn, format),
     operations: {
       [rowsOperation]: {
         runsOn: "turn",
