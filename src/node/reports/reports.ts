@@ -9,12 +9,12 @@ import type { NodeId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import { answering, type NodeRequest, type RequestName } from "../../runtime/operations.ts";
 import type { FeatureReports } from "../../runtime/hooks.ts";
-import { writtenOf } from "../../state/plain.ts";
 import { isLoopbackHost } from "../../transport/loopback.ts";
 import type { NodeParts } from "../node-parts.ts";
 import { forgetOnceLeft } from "../retirement.ts";
 import type { NodeStatus } from "../status.ts";
 import { underReplicated } from "../under-replicated.ts";
+import { comparedStateOf } from "./compared-state.ts";
 import { DemandGauge } from "./demand-gauge.ts";
 import { LoadGauge } from "./load-gauge.ts";
 import { pendingWorkOf } from "./pending-work.ts";
@@ -200,7 +200,7 @@ function copyOf(parts: NodeParts, functionName: string, key: string) {
     return { state: {}, stateBytes: 0, otherBytes: 0, changedAt: 0 };
   }
   return {
-    state: valueToJson(writtenOf(entity, registry.find(functionName).shape)),
+    state: valueToJson(comparedStateOf(entity, registry.find(functionName).shape)),
     stateBytes: entity.stateBytes,
     otherBytes: entity.byteSize - entity.stateBytes,
     changedAt: hybridTimeToMs(entity.hybridTime),

@@ -34,7 +34,12 @@ export function writeTable(writer: ByteWriter, table: TableNode, rows: Uint8Arra
 export function writeTableHash(writer: ByteWriter, table: TableNode): void {
   writer.varint(table.size);
   writer.varint(table.bytes);
-  writer.u32(table.pages().reduce((sum, page) => (sum + page.hash) >>> 0, 0));
+  writer.u32(tableHash(table));
+}
+
+/** A hash of all rows, taken from the summaries of their pages. */
+export function tableHash(table: TableNode): number {
+  return table.pages().reduce((sum, page) => (sum + page.hash) >>> 0, 0);
 }
 
 /**

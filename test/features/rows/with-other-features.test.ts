@@ -3,7 +3,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction, event, type Functions, type Live } from "../../../src/entry/main.ts";
 import { createTestCluster, type TestCluster } from "../../../src/entry/testing.ts";
+import { comparedStateOf } from "../../../src/node/reports/compared-state.ts";
 import { Registry } from "../../../src/runtime/registry/registry.ts";
+import { Draft } from "../../../src/state/draft.ts";
+import { Entity } from "../../../src/state/entity.ts";
 
 const ttlMs = 3_600_000;
 const archive = defineFunction({
@@ -82,6 +85,18 @@ test("indexes, gap events and stored bytes follow a table", async () => {
   const stats = cluster.node(cluster.primaryOf("box", "ann")).stats();
   const { stateBytes } = stats.functions.find(({ name }) => name === "box")!;
   assert.equal(Math.round(stateBytes / 100_000), 21);
+});
+
+test("state diff tells apart tables of the same size", () => {
+  const copyWith = (text: string) => {
+    const entity = Entity.create("box/ann");
+    const draft = new Draft({ entity, shape: box.state, writer: 2, hybridTime: 1 });
+    draft.live.mail.set(1, text);
+    entity.apply(draft.finish()!);
+    return comparedStateOf(entity, box.state);
+  };
+  assert.deepEqual(copyWith("a"), copyWith("a"));
+  assert.notDeepEqual(copyWith("a"), copyWith("b"));
 });
 
 test("a transaction changes the tables of both keys or of neither", async () => {
