@@ -11,7 +11,7 @@ export const searchOperation = "(search)";
 /** The built-in query that reads a key's events. */
 export const eventsOperation = "(events)";
 /** The built-in query that reads a page of a table's rows. */
-export const rowsOperation = "(rows)";
+export const rowsOperation = "(range)";
 /**
  * The built-in operation for all requests of document editors (`documents.ts`). It is retried like
  * a query.
