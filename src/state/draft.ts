@@ -166,6 +166,11 @@ export class Draft<S extends Shape = Shape> {
     return (this.#scope.tableBudgetIfAny?.writtenBytes ?? 0) > 0;
   }
 
+  /** How many bytes this turn adds to the entity's tables. It costs as much as applying the rows. */
+  tableGrowth(): number {
+    return this.#open().tableGrowth();
+  }
+
   /** The underlying entity, without this turn's changes. */
   get entity(): Entity {
     return this.#scope.entity;

@@ -1,7 +1,9 @@
 /**
- * Handles memory pressure. When a node that owns a partition is low on memory, new keys are refused
- * and the keys of functions with `cache` are evicted.
+ * Handles memory pressure. When a node that owns a partition is low on memory, new keys are
+ * refused, tables stop growing, and the keys of functions with `cache` are evicted.
  */
+import type { LatticeError } from "../../model/error.ts";
+import type { NodeId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Admission, Hooks } from "../../runtime/hooks.ts";
 import { nothing, turnError } from "../../runtime/turns/turn-failures.ts";
@@ -20,6 +22,9 @@ export const memoryFeature = (runtime: Runtime) => {
   return {
     caches,
     admit: (turn, entity) => refusalOfNewKey(turn, entity, runtime),
+    beforeCommit: (turn) => {
+      if (turn.draft!.writesRows) checkRoomForRows(turn, runtime);
+    },
     afterTurn: ({ operation, request, heldBy }) => {
       if (!operation.function.settings.cache || operation.isInternal || heldBy > 0) return;
       caches.used(request.address);
@@ -47,8 +52,19 @@ function refusalOfNewKey(turn: Turn, entity: Entity, { memory }: Runtime): Admis
   if (!operation.mayCreate || entity.stateBytes > 0 || turn.isStateless) return undefined;
   const node = memory.fullOwner(request.address.partition, operation.function.settings.cache);
   if (node === undefined) return undefined;
-  const why = `${node} is short of memory, and takes no new keys`;
+  return { type: "refused", error: shortOfMemory(turn, node, "new keys") };
+}
+
+/** Refuses to grow a table on a full node, which a few existing keys could otherwise exhaust. */
+function checkRoomForRows(turn: Turn, { memory }: Runtime): void {
+  const { operation, request } = turn;
+  const node = memory.fullOwner(request.address.partition, operation.function.settings.cache);
+  if (node !== undefined && turn.draft!.tableGrowth() > 0)
+    throw shortOfMemory(turn, node, "more rows");
+}
+
+function shortOfMemory(turn: Turn, node: NodeId, refused: string): LatticeError {
+  const why = `${node} is short of memory, and takes no ${refused}`;
   const advice = "give the nodes more memory, or start more of them";
-  const error = turnError(turn, "overloaded", `${why}; ${nothing}: ${advice}`, { retryAfterMs });
-  return { type: "refused", error };
+  return turnError(turn, "overloaded", `${why}; ${nothing}: ${advice}`, { retryAfterMs });
 }

@@ -30,14 +30,21 @@ const harmlessSemiSpace = 16 * 1024 * 1024;
  */
 const reservedSemiSpaces = 1.5;
 const reserveShareMax = 0.5;
+/** The least room for buffers outside a container, because connections and the log need some too. */
+const externalBytesMin = 512 * 1024 * 1024;
 
-/** The used fraction of the heap limit or of the container's limit, whichever is larger. */
+/**
+ * The used fraction of the heap limit or of the container's limit, whichever is larger. Without a
+ * container, buffers such as the pages of tables may take as much again as the heap's limit.
+ */
 export function memoryShare(use: MemoryUse): number {
   const { heapUsed, heapMax, semiSpace, external, base, containerMax } = use;
   const wanted = semiSpace > harmlessSemiSpace ? reservedSemiSpaces * semiSpace : 0;
   const reserve = Math.min(wanted, reserveShareMax * heapMax);
   const all = heapUsed + 2 * semiSpace + external + base;
-  return Math.max(heapUsed / (heapMax - reserve), all / containerMax);
+  const outside =
+    containerMax < Infinity ? all / containerMax : external / Math.max(heapMax, externalBytesMin);
+  return Math.max(heapUsed / (heapMax - reserve), outside);
 }
 
 /** Creates the process's memory gauge. `heapMax` is the old generation's limit in bytes. */

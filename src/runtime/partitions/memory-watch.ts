@@ -27,7 +27,7 @@ export const ampleShare = 0.65;
 const brimShare = 0.9;
 /** If the fraction of memory in use falls by this much, a garbage collection is assumed. */
 const collectedShare = 0.03;
-/** Memory is measured again after this many new keys, because each may add a mebibyte. */
+/** Memory is measured again after this many new keys or writes of rows, because each may add a mebibyte. */
 const keysPerLook = 16;
 
 /** Shrinks caches when memory is tight, and lets them grow again afterwards. */
@@ -91,7 +91,7 @@ export class MemoryWatch {
 
   /**
    * Returns an owner of the partition that is too full for a new key, if any. Called before each
-   * new key.
+   * new key, and each commit that writes rows.
    * @param isCache whether the key can evict others, which raises the threshold
    */
   fullOwner(partition: PartitionId, isCache: boolean): NodeId | undefined {

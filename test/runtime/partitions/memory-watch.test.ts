@@ -103,6 +103,11 @@ test("the container counts where it has less room than the heap", () => {
   assert.equal(memoryShare({ ...use, containerMax: 500 }), 0.9);
 });
 
+test("without a container, the heap's limit also bounds the pages of tables", () => {
+  const use = { heapUsed: 1e8, heapMax: 2e9, semiSpace: 0, external: 1.8e9, base: 0 };
+  assert.equal(memoryShare({ ...use, containerMax: Infinity }), 0.9);
+});
+
 test("large young spaces need room in the old part of the heap, and all need it in the container", () => {
   const mebibyte = 1024 * 1024;
   const use = { heapUsed: 64 * mebibyte, heapMax: 256 * mebibyte, external: 0, base: 0 };
