@@ -90,13 +90,6 @@ export const limits = {
    * could cost more than the deltas.
    */
   windowBytes: 4 * 1024 * 1024,
-  /**
-   * The memory for the recent commits of one entity with tables. A copy that missed them applies
-   * them all in one step, which must not take long.
-   */
-  recentBytes: 512 * 1024,
-  /** An entity whose tables are smaller than this keeps no recent commits, and is sent whole. */
-  recentTableBytesMin: 64 * 1024,
   /** The maximum number of commits in a partition's uncommitted log. */
   logEntries: 65_536,
   forkCommits: 10_000,

@@ -108,3 +108,25 @@ test("an image names what was touched since, whatever that is", () => {
     }),
   );
 });
+
+test("missed commits take the place of a table, unless the receiver's copy does not fit them", () => {
+  const shape = { rows: crdt.table<string>() };
+  const create = () => new Copy<Entity>(Entity, "g", { number: 1, process: "a#1" }, "a#1");
+  const [primary, behind, diverged] = [create(), create(), create()];
+  for (const [row, copies] of [[behind, diverged], [behind], [], []].entries()) {
+    const entity = primary.entity("vault/k") ?? Entity.create("vault/k");
+    const draft = new Draft({ entity, shape, writer: 2, hybridTime: row + 1 });
+    draft.live.rows.set(row, "x".repeat(row === 0 ? 100_000 : 1));
+    const made = draft.finish(upkeepDefault)!;
+    for (const copy of [primary, ...copies]) copy.appendCommitted(made);
+  }
+  const image = primary.image(behind.at);
+  assert.deepEqual(
+    [image.entities.length, image.log.length, behind.canInstall(image)],
+    [0, 2, true],
+  );
+  behind.install(image);
+  assert.equal(behind.entity("vault/k")!.stateHash(), primary.entity("vault/k")!.stateHash());
+  diverged.appendBarrier();
+  assert.deepEqual([diverged.canInstall(image), diverged.basisFor(image)], [false, undefined]);
+});

@@ -143,7 +143,7 @@ const owners: fc.Arbitrary<Owners> = record<Owners>(
 );
 const commit: fc.Arbitrary<Commit> = record<Omit<Commit, "parts">>(
   { entity: text, writer: count, sequence: count, delta: bytes },
-  { kind: fc.constantFrom("begin" as const, "whole" as const, "reap" as const) },
+  { kind: fc.constantFrom(...(["begin", "whole", "reap", "missed", "continued"] as const)) },
 );
 const transaction = listOf(commit).map(transactionOf);
 const standing: fc.Arbitrary<Standing> = record<Standing>(

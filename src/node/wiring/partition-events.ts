@@ -44,6 +44,7 @@ export function partitionEvents(parts: NodeParts): PartitionEvents {
       parts.clockWatch.observe(nodeOf(from), time);
     },
     isAwaited: (partition) => parts.calls.isAwaited(partition),
+    mayHaveTables: () => parts.format.current >= 10,
     roomFor: (to) => parts.links.roomFor(nodeOf(to)),
     protocolOf: (to) => parts.links.link(nodeOf(to))?.data?.protocol ?? 0,
     send: (to, message) =>

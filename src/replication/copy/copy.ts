@@ -27,7 +27,7 @@ import type { Journal, JournalEntry, LazyImage } from "./journal.ts";
 import { withoutCommittedSets, withoutSetsUpTo } from "../owner-sets.ts";
 import { CallMemory } from "../primary/call-memory.ts";
 import type { AnyEntity, EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
-import { RecentCommits } from "./recent-commits.ts";
+import { RecentCommits, recentLimits } from "./recent-commits.ts";
 import { Slot, touchedAfter, type Touched } from "./slot.ts";
 import { Slots, type PackedDigest } from "./slots.ts";
 import { limits } from "../timing.ts";
@@ -525,11 +525,14 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     return { ...image, log: [...entries, ...image.log] };
   }
 
-  /** The commits that a copy at `from` may lack, for each entity of which all those are kept. */
+  /**
+   * The commits that a copy at `from` may lack, for entities of which all those are kept. The
+   * receiver applies them in one step, so their total size is limited.
+   */
   #missedAfter(from: StreamPosition | undefined): ReadonlyMap<EntityName, readonly Commit[]> {
     const missed = new Map<EntityName, readonly Commit[]>();
     if (from === undefined) return missed;
-    let room = limits.recentBytes;
+    let room = recentLimits.bytesMax;
     for (const [name, recent] of this.#recent ?? []) {
       const commits = recent.after(from);
       if (commits === undefined) continue;
@@ -546,7 +549,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    */
   #noteChange(name: EntityName, slot: Slot<E>, commit?: Commit): void {
     const tableBytes = slot.committed?.tableBytes ?? 0;
-    if (tableBytes < limits.recentTableBytesMin) {
+    if (tableBytes < recentLimits.tableBytesMin) {
       this.#recent?.delete(name);
       return;
     }
@@ -585,17 +588,29 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /** Whether the image can be applied on top of this copy. */
-  canInstall({ from, synced }: CopyImage): boolean {
+  canInstall({ from, synced, log }: CopyImage): boolean {
     if (from === undefined) return true;
     if (!sameTerm(this.#synced, from.synced) || this.#position < from.position) return false;
-    return sameTerm(synced, from.synced) || !this.#isPast(from);
+    return (sameTerm(synced, from.synced) || !this.#isPast(from)) && this.#fitsMissed(log);
+  }
+
+  /** Whether this copy holds the entities that an image's missed commits continue, without a gap. */
+  #fitsMissed(log: readonly LogEntry[]): boolean {
+    return log.every(({ commit: { kind, entity, writer, sequence } }, index) => {
+      if (kind !== "missed" || log[index - 1]?.commit.entity === entity) return true;
+      const slot = this.slot(entity);
+      if (slot === undefined) return false;
+      const known = slot.committed?.sequenceOf(writer) ?? 0;
+      return known === 0 || sequence <= known + slot.pending + 1;
+    });
   }
 
   /**
    * After an image could not be installed, returns the position from which to request a new
    * incremental image, or `undefined` if a full image is needed.
    */
-  basisFor({ from }: CopyImage): StreamPosition | undefined {
+  basisFor({ from, log }: CopyImage): StreamPosition | undefined {
+    if (!this.#fitsMissed(log)) return undefined;
     return from !== undefined && this.#isPast(from) ? undefined : this.at;
   }
 

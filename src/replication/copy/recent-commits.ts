@@ -3,13 +3,20 @@
  * sent them in place of the entity, which may take 64 MiB.
  */
 import type { Commit, StreamPosition } from "../../wire/replication-messages.ts";
-import { limits } from "../timing.ts";
 import { touchedAfter, type Touched } from "./slot.ts";
 
 /** The estimated memory that a kept commit takes in addition to its delta. */
 const overheadBytes = 256;
-/** The kept commits take at most this share of the size of the entity's tables. */
-const shareMax = 1 / 8;
+
+/** Copies need not agree on these limits, so simulations change them to suit small tables. */
+export const recentLimits = {
+  /** An entity whose tables are smaller keeps no commits, and is sent whole. */
+  tableBytesMin: 64 * 1024,
+  /** The kept commits take at most this share of the size of the entity's tables. */
+  shareMax: 1 / 8,
+  /** The most that they take in any case, because a copy that missed them applies all in one step. */
+  bytesMax: 256 * 1024,
+};
 
 export class RecentCommits {
   readonly #kept: (Touched & { readonly commit: Commit })[] = [];
@@ -33,7 +40,7 @@ export class RecentCommits {
     const commit = { entity, writer, sequence, delta, kind: "missed" } as const;
     this.#kept.push({ touchedIn, touchedAt, commit });
     this.#bytes += overheadBytes + delta.length;
-    const bytesMax = Math.min(limits.recentBytes, tableBytes * shareMax);
+    const bytesMax = Math.min(recentLimits.bytesMax, tableBytes * recentLimits.shareMax);
     while (this.#bytes > bytesMax) {
       const oldest = this.#kept.shift()!;
       this.#bytes -= overheadBytes + oldest.commit.delta.length;

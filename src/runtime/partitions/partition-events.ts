@@ -41,4 +41,6 @@ export interface PartitionEvents {
   protocolOf(to: ProcessId): number;
   /** Sends a message to a process, or returns the error that prevents it. */
   send(to: ProcessId, message: ReplicationMessage): LatticeError | undefined;
+  /** Whether the cluster's format allows tables, whose images may take seconds to send. */
+  mayHaveTables(): boolean;
 }

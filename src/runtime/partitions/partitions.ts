@@ -138,7 +138,7 @@ export class Partitions implements Serving {
         const hasReceipts = events.protocolOf(to) >= receiptsSince;
         return this.#send(to, hasReceipts ? this.#batches.open(to, entries) : { entries });
       },
-      sentPiece: (partition) => this.#pieceAt.set(partition, this.#now()),
+      sentPiece: (partition) => this.#notePiece(partition),
       refused: (to, { partition, message }, error) => {
         const why = { partition, to, message: message.type, why: error.message };
         platform.logger.error("a copy cannot be sent: it is too large for one message", why);
@@ -497,6 +497,10 @@ export class Partitions implements Serving {
     } else this.#act(partition, (replica, now) => replica.tick(now));
   }
 
+  #notePiece(partition: PartitionId): void {
+    if (this.#options.events.mayHaveTables()) this.#pieceAt.set(partition, this.#now());
+  }
+
   #mayStand(partition: PartitionId): boolean {
     const recovery = this.#options.recovery?.();
     if (recovery?.isGathering === true) {
@@ -550,7 +554,7 @@ export class Partitions implements Serving {
         this.#noteRetries(partition, this.#replicas[partition]!.retryBytes);
         events.committed(partition, noNames);
       },
-      receivedPiece: (partition) => this.#pieceAt.set(partition, this.#now()),
+      receivedPiece: (partition) => this.#notePiece(partition),
       failed: (partition, error) => this.#failed(partition, error),
       send: (to, message) => {
         if (!this.#stopped) this.#send(to, message);
