@@ -1,10 +1,10 @@
 /**
  * A table in an entity's image:
  *
- *     count · for each page: writers · row count · checksum u32 · length
+ *     count · for each page: writers · earliest · row count · checksum u32 · length
  *
  * The pages' rows (`../tables/row-bytes.ts`) follow at the end of the image, and are decoded only
- * when they are read. The checksum is the hash of a page's rows, XOR that of its writers.
+ * when they are read. The checksum is the hash of a page's rows, XOR that of its first two fields.
  */
 import type { ByteReader } from "../../codec/byte-reader.ts";
 import type { ByteWriter } from "../../codec/byte-writer.ts";
@@ -23,8 +23,9 @@ export function writeTable(writer: ByteWriter, table: TableNode, rows: Uint8Arra
   writer.varint(pages.length);
   for (const page of pages) {
     writePairs(writer, page.writers);
+    writer.varint(page.earliest);
     writer.varint(page.size);
-    writer.u32((page.hash ^ hashWriters(page.writers)) >>> 0);
+    writer.u32((page.hash ^ hashCommits(page.writers, page.earliest)) >>> 0);
     writer.varint(page.bytes);
     rows.push(page.rows);
   }
@@ -53,9 +54,10 @@ export function readTable(reader: ByteReader, rows: ChunkReader, checksRows: boo
   for (let index = 0; index < count; index += 1) {
     // An array that has grown by `push` has spare room, which `slice` drops.
     const writers = readPairs(reader).slice();
+    const earliest = reader.varint();
     const size = reader.varint();
-    const hash = reader.u32() ^ hashWriters(writers);
-    const page = new Page(rows.take(reader.varint()), { size, writers, hash });
+    const hash = reader.u32() ^ hashCommits(writers, earliest);
+    const page = new Page(rows.take(reader.varint()), { size, writers, earliest, hash });
     if (checksRows) check(page, pages.at(-1));
     pages.push(page);
   }
@@ -69,8 +71,8 @@ function check({ rows, size, hash, first }: Page, previous: Page | undefined): v
   if (previous !== undefined && first <= previous.last) malformed("has pages out of order");
 }
 
-function hashWriters(writers: Seen): number {
-  let hash = 0;
+function hashCommits(writers: Seen, earliest: number): number {
+  let hash = mix(Math.floor(earliest / 2 ** 32), earliest);
   for (const number of writers) hash = mix(mix(hash, number), Math.floor(number / 2 ** 32));
   return hash;
 }

@@ -27,15 +27,18 @@ export class Page {
   readonly bytes: number;
   /** Each writer of the rows, with the highest sequence number among its entries. */
   readonly writers: Seen;
+  /** No entry in the rows has a lower sequence number than this. */
+  readonly earliest: number;
   /** The result of `hashRows`. */
   readonly hash: number;
 
-  constructor(rows: Uint8Array, summary: Pick<Page, "size" | "writers" | "hash">) {
+  constructor(rows: Uint8Array, summary: Pick<Page, "size" | "writers" | "earliest" | "hash">) {
     this.rows = rows;
     this.first = keyAt(rows, 0);
     this.size = summary.size;
     this.bytes = rows.length;
     this.writers = summary.writers;
+    this.earliest = summary.earliest;
     this.hash = summary.hash;
   }
 
@@ -78,9 +81,10 @@ export class Page {
     if (isFull || bytes === 0) return pagesOf(rows);
     const size = this.size + Number(cell !== undefined) - Number(old !== undefined);
     const hash = (this.hash + hashRows(row) - hashRows(this.rows.subarray(start, end))) | 0;
-    const raised = joinSeen(this.writers, dotsOf(cell));
-    const heldLatest = entriesOf(old).some((e) => e.sequence === seenUpTo(raised, e.writer));
-    return [new Page(rows, { size, hash, writers: heldLatest ? writersOf(rows) : raised })];
+    const added = withCell(this, cell);
+    const lostLatest = entriesOf(old).some((e) => e.sequence === seenUpTo(added.writers, e.writer));
+    const { writers, earliest } = lostLatest ? commitsIn(rows) : added;
+    return [new Page(rows, { size, writers, earliest, hash })];
   }
 
   /** Returns a page with the rows of this one followed by those of `next`. */
@@ -88,6 +92,7 @@ export class Page {
     return new Page(concatBytes([this.rows, next.rows]), {
       size: this.size + next.size,
       writers: joinSeen(this.writers, next.writers),
+      earliest: Math.min(this.earliest, next.earliest),
       hash: (this.hash + next.hash) | 0,
     });
   }
@@ -102,20 +107,35 @@ export function pagesOf(rows: Uint8Array): Page[] {
     const middle = offsets.find((offset) => offset >= rows.length / 2) ?? offsets.at(-1)!;
     return [...pagesOf(rows.subarray(0, middle)), ...pagesOf(rows.subarray(middle))];
   }
-  const summary = { size, writers: writersOf(rows), hash: hashRows(rows, offsets) };
-  return [new Page(rows.slice(), summary)];
+  const { writers, earliest } = commitsIn(rows);
+  return [new Page(rows.slice(), { size, writers, earliest, hash: hashRows(rows, offsets) })];
 }
 
-/** Whether `test` holds for the latest commit of every writer in a page. */
-export function everyWriter(
-  { writers }: Page,
-  test: (writer: number, sequence: number) => boolean,
-): boolean {
-  return writers.every((writer, index) => index % 2 === 1 || test(writer, writers[index + 1]!));
+/**
+ * Tells from a page's summary whether all of its entries have been seen, or none, or possibly some.
+ * @param isSeen whether a commit has been seen, and with it all earlier ones of its writer
+ */
+export function seenShare(
+  { writers, earliest }: Page,
+  isSeen: (writer: number, sequence: number) => boolean,
+): "all" | "none" | "some" {
+  const ids = writers.filter((_, index) => index % 2 === 0);
+  if (ids.every((writer) => isSeen(writer, seenUpTo(writers, writer)))) return "all";
+  return ids.some((writer) => isSeen(writer, earliest)) ? "some" : "none";
 }
 
-function writersOf(rows: Uint8Array): Seen {
-  let writers = nothingSeen;
-  for (const offset of rowOffsets(rows)) writers = joinSeen(writers, dotsOf(cellAt(rows, offset)));
-  return writers;
+/** The part of a page's summary that describes the commits which wrote its rows. */
+type Commits = Pick<Page, "writers" | "earliest">;
+
+function commitsIn(rows: Uint8Array): Commits {
+  let commits: Commits = { writers: nothingSeen, earliest: Infinity };
+  for (const offset of rowOffsets(rows)) commits = withCell(commits, cellAt(rows, offset));
+  return commits;
+}
+
+function withCell({ writers, earliest }: Commits, cell: RawCell | undefined): Commits {
+  return {
+    writers: joinSeen(writers, dotsOf(cell)),
+    earliest: entriesOf(cell).reduce((low, entry) => Math.min(low, entry.sequence), earliest),
+  };
 }

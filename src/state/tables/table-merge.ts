@@ -2,11 +2,12 @@
  * Merges two copies of a table, with the result of merging each row's cells. Cells are compared only
  * where the copies differ, even if they have split their pages in different places.
  */
+import { emptyBytes } from "../../codec/byte-reader.ts";
 import { concatBytes } from "../../codec/concat-bytes.ts";
 import { sameBytes } from "../../codec/same-bytes.ts";
 import type { CausalVector } from "../crdt/causal-vector.ts";
 import { mergeCells } from "../crdt/cell-entry.ts";
-import { everyWriter, pagesOf, type Page } from "./page.ts";
+import { pagesOf, seenShare, type Page } from "./page.ts";
 import { cellsIn, encodeRow, keyAt } from "./row-bytes.ts";
 import { TableNode } from "./table-node.ts";
 
@@ -31,17 +32,18 @@ export function mergeTables(a: TableCopy, b: TableCopy): TableNode {
     const areTheirsFirst = mine.key === undefined || (theirs.key ?? mine.key) < mine.key;
     const [lead, other] = areTheirsFirst ? [theirs, mine] : [mine, theirs];
     const { page } = lead;
-    const { last } = page;
-    merged.push(mergeRange(page, lead.takeUpTo(last), other.takeUpTo(last)));
+    merged.push(mergeRange(page, lead.takeThrough(page), other.takeThrough(page)));
   }
   return new TableNode(merged.flat());
 }
 
 /** Merges the rows that two copies have in one range of keys. Those of `a` come from `page`. */
 function mergeRange(page: Page, a: RowsCopy, b: RowsCopy): Page[] {
+  if (b.rows === page.rows) return [page];
   const isAlone = b.rows.length === 0;
-  if (isAlone && everyWriter(page, (writer, latest) => b.vector.covers(writer, latest))) return [];
-  const isNew = isAlone && everyWriter(page, (writer) => !b.vector.covers(writer, 1));
+  const share = seenShare(page, (writer, sequence) => b.vector.covers(writer, sequence));
+  if (isAlone && share === "all") return [];
+  const isNew = isAlone && share === "none";
   const rows = isNew || sameBytes(a.rows, b.rows) ? a.rows : mergeRows(a, b);
   return sameBytes(rows, page.rows) ? [page] : pagesOf(rows);
 }
@@ -77,17 +79,32 @@ class Cursor {
     return this.#pages.at(-1)!;
   }
 
-  /** Takes the rows up to and including the key `last`. */
-  takeUpTo(last: string): RowsCopy {
+  /** Takes the rows up to and including the last key of `page`, which may be the other copy's. */
+  takeThrough(page: Page): RowsCopy {
+    const vector = this.#vector;
+    if (this.key === undefined) return { rows: emptyBytes, vector };
+    if (this.#offset === 0 && sameBytes(this.page.rows, page.rows)) {
+      this.#moveTo(page.bytes);
+      return { rows: page.rows, vector };
+    }
+    return { rows: concatBytes(this.#piecesThrough(page.last)), vector };
+  }
+
+  #piecesThrough(last: string): Uint8Array[] {
     const pieces: Uint8Array[] = [];
     while (this.key !== undefined && this.key <= last) {
-      const { rows } = this.page;
       const { end } = this.page.find(last);
-      pieces.push(end - this.#offset === rows.length ? rows : rows.subarray(this.#offset, end));
-      if (end === rows.length) this.#pages.pop();
-      this.#offset = end % rows.length;
-      this.key = this.#pages.length === 0 ? undefined : keyAt(this.page.rows, this.#offset);
+      pieces.push(this.page.rows.subarray(this.#offset, end));
+      this.#moveTo(end);
     }
-    return { rows: pieces.length === 1 ? pieces[0]! : concatBytes(pieces), vector: this.#vector };
+    return pieces;
+  }
+
+  /** Moves to an offset in the current page, or from its end to the next page. */
+  #moveTo(offset: number): void {
+    const isEnd = offset === this.page.bytes;
+    if (isEnd) this.#pages.pop();
+    this.#offset = isEnd ? 0 : offset;
+    this.key = isEnd ? this.#pages.at(-1)?.first : keyAt(this.page.rows, offset);
   }
 }

@@ -12,8 +12,16 @@ import {
 } from "../crdt/cell-entry.ts";
 import { isSeen, type Removal } from "../crdt/seen.ts";
 import { pageAtRank, pageForKey, pagesIn, treeOf, updateTree, type Tree } from "./page-tree.ts";
-import { everyWriter, pagesOf, type Page, type RowChange } from "./page.ts";
-import { cellAt, cellsIn, decodeCell, encodeRow, keyAt, rawEntry, rowOffsets } from "./row-bytes.ts";
+import { pagesOf, seenShare, type Page, type RowChange } from "./page.ts";
+import {
+  cellAt,
+  cellsIn,
+  decodeCell,
+  encodeRow,
+  keyAt,
+  rawEntry,
+  rowOffsets,
+} from "./row-bytes.ts";
 
 /** The rows from the key `from` up to, but not including, the key `to`. */
 interface RowSpan {
@@ -107,8 +115,10 @@ function withChange(root: Tree | undefined, key: string, change: RowChange): Tab
 
 /** Applies a removal to a page. Its rows are read only if the summary does not settle the result. */
 function clearPage(page: Page, removal: Removal): Page[] {
-  if (everyWriter(page, (writer, latest) => isSeen(removal, writer, latest))) return [];
-  if (everyWriter(page, (writer) => !isSeen(removal, writer, 1))) return [page];
-  const rows = cellsIn(page.rows).map(([key, cell]) => encodeRow(key, removeFromCell(cell, removal)));
+  const share = seenShare(page, (writer, sequence) => isSeen(removal, writer, sequence));
+  if (share !== "some") return share === "all" ? [] : [page];
+  const rows = cellsIn(page.rows).map(([key, cell]) =>
+    encodeRow(key, removeFromCell(cell, removal)),
+  );
   return pagesOf(concatBytes(rows));
 }
