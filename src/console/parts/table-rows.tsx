@@ -41,7 +41,7 @@ export function TableRows({ target, table }: TableRowsProps) {
   const { path, words } = requestOf({ target, table }, position);
   const { value, problem } = usePolled<RowsView>(path);
   // The previous page stays while the next one loads, so that the buttons keep their place.
-  const latest = useRef<RowsView>();
+  const latest = useRef<RowsView | undefined>(undefined);
   if (value) latest.current = position.descending ? reversed(value) : value;
   const page = latest.current;
   if (problem?.code === "not_found" || (page ?? problem) === undefined) return null;
