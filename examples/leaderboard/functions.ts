@@ -1,41 +1,60 @@
-/**
- * A leaderboard: the best score of each player. It only ever rises, so it is a `crdt.max` per player:
- * submitted twice, late or on both sides of a split network, the best one stands.
- */
-import { crdt, defineFunction } from "latticework";
+/** A leaderboard: the best score of each player, in one table by player and in one by score. */
+import { crdt, defineFunction, type QueryContext } from "latticework";
 
-export interface Place {
-  readonly rank: number;
+interface Score {
   readonly player: string;
   readonly score: number;
 }
 
-/** Places of one answer. */
+export interface Place extends Score {
+  readonly rank: number;
+}
+
+/** The most places that `top` returns. */
 const placesMax = 100;
+
+const state = {
+  scores: crdt.table<number, string>(),
+  /** The row key is `[-score, player]`, so the highest score comes first. */
+  ranking: crdt.table<Score>(),
+};
 
 export const leaderboard = defineFunction({
   description: "The best scores of one game. The key names the game.",
-  state: { best: crdt.map(crdt.max()) },
+  // Rows merge one by one, so a player who scored on both sides of a split would be ranked twice.
+  whenSplit: "refuse",
+  state,
   handlers: {
-    /** Answers whether it is the player's best. */
-    submit(ctx, { player, score }: { readonly player: string; readonly score: number }): boolean {
-      const before = ctx.state.best.get(player) ?? -Infinity;
-      ctx.state.best.at(player).observe(score);
-      return score > before;
+    /** Returns whether this is the player's new best score. */
+    submit(ctx, { player, score }: Score): boolean {
+      if (typeof score !== "number") ctx.fail("invalid_argument", "the score must be a number");
+      const { scores, ranking } = ctx.state;
+      const before = scores.get(player);
+      if (before !== undefined) {
+        if (score <= before) return false;
+        ranking.delete([-before, player]);
+      }
+      scores.set(player, score);
+      ranking.set([-score, player], { player, score });
+      return true;
     },
   },
   queries: {
-    /** The first places; equal scores share a rank. */
-    top({ state }, count: number): Place[] {
-      const sorted = [...state.best.entries()]
-        .map(([player, score = -Infinity]) => ({ player, score }))
-        .sort((a, b) => b.score - a.score || (a.player < b.player ? -1 : 1));
-      return sorted.slice(0, Math.min(count, placesMax)).map((one) => {
-        return { rank: 1 + sorted.findIndex(({ score }) => score === one.score), ...one };
-      });
+    top(ctx, count: number): Place[] {
+      const rows = ctx.state.ranking.range({ limit: Math.min(count, placesMax) });
+      return rows.map(([, score]) => ranked(ctx, score));
+    },
+    placeOf(ctx, player: string): Place | null {
+      const score = ctx.state.scores.get(player);
+      return score === undefined ? null : ranked(ctx, { player, score });
     },
   },
 });
+
+/** Only higher scores are counted, so equal scores share a rank. */
+function ranked(ctx: QueryContext<typeof state>, { player, score }: Score): Place {
+  return { rank: 1 + ctx.state.ranking.count({ lt: [-score] }), player, score };
+}
 
 export const functions = { leaderboard };
 export type Functions = typeof functions;

@@ -29,6 +29,8 @@ test("equal scores share a rank, and the next one is behind both", async () => {
     places.map(({ rank, player }) => `${rank} ${player}`),
     ["1 ann", "1 bob", "3 cid"],
   );
+  for (const place of places) assert.deepEqual(await board.placeOf(place.player), place);
+  assert.equal(await board.placeOf("dee"), null);
 });
 
 test("who watches sees the first places change", async () => {
@@ -45,7 +47,7 @@ test("who watches sees the first places change", async () => {
   assert.deepEqual(seen, ["ann", "bob"]);
 });
 
-test("where both sides of a split took a score, the higher one stands", async () => {
+test("a player who submits on both sides of a split is ranked once", async () => {
   await using cluster = await createTestCluster({ functions, nodes: 3, seed: 53 });
   const alone = cluster.primaryOf("leaderboard", "pinball");
   const others = cluster.nodes.map(({ id }) => id).filter((id) => id !== alone);
@@ -54,13 +56,13 @@ test("where both sides of a split took a score, the higher one stands", async ()
     cluster.node(id).get("leaderboard", "pinball"),
   );
   await Promise.all([
-    here!.submit({ player: "ann", score: 70 }),
+    assert.rejects(here!.submit({ player: "ann", score: 70 })),
     there!.submit({ player: "ann", score: 60 }),
   ]);
   cluster.heal();
   await cluster.settled();
-  const top = await cluster.client.get("leaderboard", "pinball").top(1);
-  assert.deepEqual(top, [{ rank: 1, player: "ann", score: 70 }]);
+  const top = await cluster.client.get("leaderboard", "pinball").top(10);
+  assert.deepEqual(top, [{ rank: 1, player: "ann", score: 60 }]);
 });
 
 test("the program of the leaderboard ends with zoe first", async () => {
