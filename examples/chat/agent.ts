@@ -17,9 +17,17 @@ const approvalTimeoutMs = 24 * 3_600_000;
 
 export const events = { begun: event<{ round: number; pid: number }>(), part: event<string>() };
 
+interface Question {
+  readonly prompt: string;
+  /** The newest part of the conversation. */
+  readonly earlier: readonly Exchange[];
+  /** The number of exchanges before that part, which the model does not see. */
+  readonly olderCount: number;
+}
+
 export async function answer(
   task: TaskContext<typeof events>,
-  { earlier, prompt }: { earlier: readonly Exchange[]; prompt: string },
+  { earlier, olderCount, prompt }: Question,
 ): Promise<Ending> {
   const replies: Reply[] = [];
   for (let round = 0; round < roundsMax; round++) {
@@ -37,7 +45,7 @@ export async function answer(
     const calls = reply.calls.map((call, index) => ({ ...call, step: `tool ${round}.${index}` }));
     await task.call(`save model ${round}`, "saveReply", {
       id: task.id,
-      reply: { ...reply, calls },
+      reply: { ...reply, calls, omittedCount: olderCount + reply.omittedCount },
     });
     if (calls.length === 0) return ending;
 

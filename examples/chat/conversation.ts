@@ -1,6 +1,8 @@
 /** The stored form of a conversation, and its translation into messages for a model. */
 import type { ChatCompletionMessageParam as Message } from "openai/resources";
 
+export const promptLengthMax = 100_000;
+
 export interface Exchange {
   /** The number of earlier questions. It is also the id of the task that answers. */
   readonly id: string;
@@ -28,19 +30,6 @@ export interface ToolCall {
   readonly arguments: string;
   readonly needsApproval?: boolean;
   readonly result?: string;
-}
-
-/** The state and a task's input may take 1 MiB each. This leaves room for the next answer. */
-const historyBytesMax = 256 * 1024;
-
-/** Returns the newest exchanges that fit into the history. */
-export function newest(exchanges: readonly Exchange[]): Exchange[] {
-  let bytes = 0;
-  const lastDropped = exchanges.findLastIndex((exchange) => {
-    bytes += new TextEncoder().encode(JSON.stringify(exchange)).length;
-    return bytes > historyBytesMax;
-  });
-  return exchanges.slice(lastDropped + 1);
 }
 
 export function messagesOf({ prompt, replies }: Pick<Exchange, "prompt" | "replies">): Message[] {

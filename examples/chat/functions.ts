@@ -1,18 +1,38 @@
 /** A conversation with an agent. Each answer is a task, so the key serves calls meanwhile. */
-import { crdt, defineFunction, internal, type Register, type TaskEnd } from "latticework";
+import {
+  crdt,
+  defineFunction,
+  internal,
+  type QueryContext,
+  type Register,
+  type TaskEnd,
+} from "latticework";
 import { answer, events } from "./agent.ts";
-import { newest, type Ending, type Exchange, type Reply, type ToolCall } from "./conversation.ts";
+import {
+  promptLengthMax,
+  type Ending,
+  type Exchange,
+  type Reply,
+  type ToolCall,
+} from "./conversation.ts";
 import { extendDraft, noDraft } from "./draft.ts";
 
-const promptLengthMax = 100_000;
+/** How much of the history is read at once. A task's input and a query's result may take 1 MiB. */
+const readBytesMax = 256 * 1024;
+const modelExchangesMax = 200;
+const pageExchangesMax = 20;
+
+const state = {
+  /** All exchanges but the latest, numbered from 0. */
+  history: crdt.table<Exchange, number>(),
+  /** This exchange is outside the table, so that a full table never cuts an answer short. */
+  latest: crdt.register<Exchange | null>(null),
+};
 
 export const chat = defineFunction({
   // Both sides of a split could ask the model.
   whenSplit: "refuse",
-  state: {
-    earlier: crdt.register<readonly Exchange[]>([]),
-    latest: crdt.register<Exchange | null>(null),
-  },
+  state,
   events,
   tasks: { answer },
   handlers: {
@@ -21,12 +41,15 @@ export const chat = defineFunction({
         ctx.fail("failed_precondition", "wait for the answer, or stop it");
       if (prompt.length > promptLengthMax)
         ctx.fail("invalid_argument", `shorten the question to ${promptLengthMax} characters`);
-      const { earlier, latest } = ctx.state;
-      if (latest.value) earlier.set(newest([...earlier.value, latest.value]));
-      const id = String(Number(latest.value?.id ?? -1) + 1);
+      const { history, latest } = ctx.state;
+      // If the table is full, the call fails with `too_large` and nothing changes.
+      if (latest.value) history.set(history.size, latest.value);
+      const id = String(history.size);
       latest.set({ id, prompt, replies: [], status: "answering" });
-      const answered = earlier.value.filter(({ replies }) => replies.length > 0);
-      return ctx.start("answer", { earlier: answered, prompt }, { id, onEnd: "saveEnd" });
+      const recent = readBefore(ctx, history.size, modelExchangesMax);
+      const earlier = recent.filter(({ replies }) => replies.length > 0);
+      const olderCount = history.size - recent.length;
+      return ctx.start("answer", { earlier, olderCount, prompt }, { id, onEnd: "saveEnd" });
     },
     decide(ctx, { id, step, isApproved }: { id: string; step: string; isApproved: boolean }) {
       const call = ctx.state.latest.value?.replies.at(-1)?.calls.find((each) => each.step === step);
@@ -54,7 +77,29 @@ export const chat = defineFunction({
       latest.set({ ...latest.value, status, error: end.error?.message ?? "" });
     }),
   },
+  queries: {
+    /** Returns a page of the exchanges before number `end`, oldest first. */
+    before(ctx, end: number): Exchange[] {
+      const page = readBefore(ctx, end, pageExchangesMax);
+      if (page.length > 0) return page;
+      // A very long exchange gets a page of its own.
+      return ctx.state.history.range({ lt: end, descending: true, limit: 1 }).map(([, row]) => row);
+    },
+  },
 });
+
+/** Returns the last exchanges before number `end` that fit into `readBytesMax`, oldest first. */
+function readBefore(ctx: QueryContext<typeof state>, end: number, countMax: number): Exchange[] {
+  const exchanges: Exchange[] = [];
+  for (let bytes = 0; exchanges.length < countMax;) {
+    const exchange = ctx.state.history.get(end - 1 - exchanges.length);
+    if (!exchange) break;
+    bytes += new TextEncoder().encode(JSON.stringify(exchange)).length;
+    if (bytes > readBytesMax) break;
+    exchanges.push(exchange);
+  }
+  return exchanges.reverse();
+}
 
 function addReply(latest: Register<Exchange | null>, reply: Reply): void {
   const exchange = latest.value!;

@@ -138,13 +138,25 @@ test("Retry-After is obeyed, in seconds or as a date", async (t) => {
 
 test("a conversation goes on past the model's context and past 1 MiB", async (t) => {
   const full = refuses(400, "context_length_exceeded");
-  const { ask } = await startChat(t, (response, messages) =>
+  const { ask, chat } = await startChat(t, (response, messages) =>
     (messages.length > 3 ? full : fine)(response, messages),
   );
   for (let index = 0; index < 12; index++) {
     const { status, replies } = await ask("茶".repeat(35_000));
-    assert.deepEqual([status, replies[0]?.omittedCount], ["done", index < 2 ? 0 : 1]);
+    assert.deepEqual([status, replies[0]?.omittedCount], ["done", Math.max(index - 1, 0)]);
   }
+  const oldest = (await chat.before(2)).map(({ id, prompt }) => `${id}: ${prompt.length}`);
+  assert.deepEqual(oldest, ["0: 35000", "1: 35000"]);
+});
+
+test("an exchange that is too long for the model's history is kept, and can be read", async (t) => {
+  const long = sends(chunk({ content: "x".repeat(100_000) }).repeat(7), stop);
+  const { ask, chat, requests } = await startChat(t, long, fine);
+  const prompt = "茶".repeat(100_000);
+  const first = await ask(prompt);
+  assert.deepEqual([first.status, (await ask(prompt)).status], ["done", "done"]);
+  assert.equal(requests[1]!.length, 1);
+  assert.deepEqual([await chat.before(1), await chat.before(0)], [[first], []]);
 });
 
 test("parallel calls are pieced together, and the model is told of its mistakes", async (t) => {

@@ -7,9 +7,11 @@ import type { ServerResponse } from "node:http";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { createInterface } from "node:readline";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
+import { connect } from "latticework/client";
 import type { Page } from "playwright-core";
-import { startStandIn, words } from "../../examples/chat/stand-in.ts";
+import type { Functions } from "../../examples/chat/functions.ts";
+import { chunk, serveModel, startStandIn, words } from "../../examples/chat/stand-in.ts";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
@@ -192,5 +194,93 @@ test("chat: a tool call waits through a reload to be approved or denied", chromi
     await page.getByRole("button", { name }).click();
     await page.getByText(`My tool says: ${result}`).waitFor({ timeout: patienceMs });
   }
+  assert.deepEqual(browser.complaints, []);
+});
+
+/** Serves a chat whose model answers at once, but leaves the answer to "Stream" to the test. */
+async function serveLongChat(t: TestContext, answer: string) {
+  const streams: ServerResponse[] = [];
+  const model = await serveModel((response, messages) =>
+    messages.at(-1)!.content === "Stream"
+      ? streams.push(response)
+      : response.end(chunk({ content: answer }, "stop")),
+  );
+  const server = await serve("chat", { PORT: "0", MODEL_URL: model.url, MODEL_API_KEY: "" });
+  const nodes = (await (await fetch(`${server.url}nodes.json`)).json()) as string[];
+  const client = await connect<Functions>({ nodes });
+  t.after(async () => {
+    await client.close();
+    await server.stop();
+    model[Symbol.dispose]();
+  });
+  const chat = client.get("chat", "welcome").with({ timeoutMs: patienceMs });
+  const ask = async (prompt: string): Promise<void> => {
+    const task = await chat.ask(prompt);
+    for await (const { latest } of chat.watch())
+      if (latest?.id === task && latest.status !== "answering") return;
+  };
+  return { url: server.url, chat, ask, streams };
+}
+
+test("chat: older messages load without a jump while an answer streams", chromium, async (t) => {
+  const { url, ask, streams } = await serveLongChat(t, "An answer\nof two lines.");
+  const long: Record<number, string> = { 20: "x".repeat(99_000), 21: "€€€€€€€€€ ".repeat(9_900) };
+  const prompts = Array.from({ length: 70 }, (_, at) => `Question ${at} ${long[at] ?? "?"}`);
+  for (const prompt of prompts) await ask(prompt);
+  await using browser = await visitPage(url);
+  const { page } = browser;
+  const inList = (code: string) =>
+    page.evaluate<number>(`{ const list = document.querySelector("dl"); ${code} }`);
+  const count = () => page.locator("dt").count();
+  const stream = async (mark: string) => {
+    streams[0]!.write(chunk({ content: `${"More text.\n".repeat(30)}${mark}\n` }));
+    await page.getByText(mark).waitFor({ timeout: patienceMs });
+  };
+  await until("one page has loaded", patienceMs, async () => (await count()) === 21);
+  await askChat(page, "Stream");
+  await until("the model is asked", patienceMs, () => streams.length > 0);
+  await stream("Begun");
+  assert.equal(await inList("list.scrollHeight - list.scrollTop - list.clientHeight"), 0);
+
+  const anchorTop = "anchor.getBoundingClientRect().top";
+  for (let shown = 22; shown <= prompts.length; shown = await count()) {
+    const top = await inList(`list.scrollTop = 0; self.anchor = list.firstChild; ${anchorTop}`);
+    await stream(`Mark ${shown}`);
+    await until("older messages load", patienceMs, async () => (await count()) > shown);
+    assert.ok(Math.abs((await inList(anchorTop)) - top) <= 1);
+  }
+  assert.equal(await inList("list.scrollWidth - list.clientWidth"), 0);
+
+  // The reader is inside the answer when it is saved, and when somebody else asks more.
+  const place = await inList("list.scrollTop = list.scrollHeight - 2000; list.scrollTop");
+  streams[0]!.end(chunk({}, "stop"));
+  await page.locator("#stop:disabled").waitFor({ timeout: patienceMs });
+  const later = ["One", "Two", "Three"];
+  for (const prompt of later) await ask(prompt);
+  await shows(page, "dt", [...prompts, "Stream", ...later].join());
+  assert.equal(await inList("list.scrollTop"), place);
+  assert.deepEqual(browser.complaints, []);
+});
+
+test("chat: a full conversation says so, and keeps every exchange", chromium, async (t) => {
+  const [prompt, answer] = ["€€€€ ".repeat(20_000), "and so on ".repeat(25_000)];
+  const { url, chat, ask } = await serveLongChat(t, answer);
+  let count = 0;
+  const fill = async () => {
+    for (; count < 200; count++) await ask(prompt);
+  };
+  await assert.rejects(fill, { code: "too_large" });
+  assert.ok(count * Buffer.byteLength(prompt + answer) > 63 * 2 ** 20);
+  for (let end = 1; end < count; end++)
+    assert.ok((await chat.before(end))[0]?.replies[0]?.text === answer);
+
+  await using browser = await visitPage(url);
+  const { page } = browser;
+  await askChat(page, "One more");
+  await page.getByText("This conversation is full").waitFor({ timeout: patienceMs });
+  assert.equal(await page.inputValue("input"), "One more");
+  await Promise.all([page.waitForEvent("load"), page.evaluate("location.hash = 'next'")]);
+  await askChat(page, "Hello");
+  await shows(page, "dt", "Hello");
   assert.deepEqual(browser.complaints, []);
 });
