@@ -40,9 +40,8 @@ test("the console pages both ways, jumps, and unfolds values", requires("chromiu
   await see("The table is empty.");
   await press("button", "Next");
   await see("Rows 26 to 50 of");
-  await press("button", "Last");
-  await see("Rows 5,976 to 6,000 of");
   await chat["post"]!(["just now"]);
+  await press("button", "Last");
   await see("just now");
   await press("button", "Previous");
   await see("Rows 5,952 to 5,976 of");

@@ -6,7 +6,7 @@ import { printable } from "../../views/wording.ts";
 import { queryOf } from "../place.ts";
 import { pathOf } from "../requests.ts";
 import { cellText } from "../texts.ts";
-import { usePolled } from "../use-polled.ts";
+import { seldomMs, usePolled } from "../use-polled.ts";
 import { Card } from "./card.tsx";
 import { Elsewhere } from "./elsewhere.tsx";
 import { Failure } from "./shown.tsx";
@@ -39,7 +39,7 @@ export function tablesIn(state: unknown): readonly string[] {
 export function TableRows({ target, table }: TableRowsProps) {
   const [position, move] = useState<Position>({});
   const { path, words } = requestOf({ target, table }, position);
-  const { value, problem } = usePolled<RowsView>(path);
+  const { value, problem } = usePolled<RowsView>(path, seldomMs);
   // The previous page stays while the next one loads, so that the buttons keep their place.
   const latest = useRef<RowsView | undefined>(undefined);
   if (value) latest.current = position.descending ? reversed(value) : value;
@@ -51,7 +51,7 @@ export function TableRows({ target, table }: TableRowsProps) {
       <Card title={title}>
         {problem && <Failure problem={problem} />}
         {page && <Pager page={page} move={move} />}
-        {page && <Rows key={page.offset} label={title} page={page} />}
+        {page && <Rows key={path} label={title} page={page} />}
       </Card>
       <Elsewhere words={words} path={path} />
     </>

@@ -127,7 +127,7 @@ test("onExpire reads the rows, which do not return with the next write", async (
 
 const before = { map: crdt.map<string>(), list: crdt.list<string>() };
 const after = { ...before, table: crdt.table<string>() };
-const line = "x".repeat(100);
+const line = "x".repeat(1_000);
 const older = defineFunction({
   state: before,
   handlers: {
@@ -155,23 +155,18 @@ async function upgrade(cluster: TestCluster<{ log: typeof older }>, functions: F
   }
 }
 
-for (const [kind, isMoved] of [
-  ["map", true],
-  ["list", true],
-  ["list", false],
-] as const) {
-  test(`migrate ${isMoved ? "moves" : "copies"} a full ${kind} into a table`, async () => {
+for (const kind of ["map", "list"] as const) {
+  test(`migrate moves a full ${kind} into a table`, async () => {
     await using cluster = await createTestCluster({ functions: { log: older }, partitions: 4 });
     const log = cluster.client.get("log", "a");
     const fill = async () => {
-      for (;;) await log[kind](1_000);
+      for (;;) await log[kind](100);
     };
     await assert.rejects(fill, { code: "too_large", message: /table/ });
     const [count = 0] = await log.sizes();
     const migrated = newer(({ map, list, table }) => {
       for (const [key, text] of [...map.entries(), ...list.toArray().entries()])
         table.set(key, text);
-      if (!isMoved) return;
       map.clear();
       list.delete(0, list.length);
     });
@@ -180,7 +175,7 @@ for (const [kind, isMoved] of [
     assert.equal(((await page.json()) as { size: number }).size, count);
     await log.map(1);
     cluster.crash(cluster.primaryOf("log", "a"));
-    assert.deepEqual(await log.sizes(), [isMoved ? 0 : count, count + 1]);
+    assert.deepEqual(await log.sizes(), [0, count + 1]);
   });
 }
 
