@@ -52,7 +52,7 @@ export interface OutgoingOptions {
   /** Sends a message to a process, or returns the error that prevents it. */
   send(to: ProcessId, message: ReplicationMessage): LatticeError | undefined;
   /** Called when a piece of a long message is handed to a link. */
-  sentPiece?(partition: PartitionId): void;
+  sentPiece?(to: ProcessId, partition: PartitionId): void;
   /** Called for an entry that is too large to be sent even by itself. */
   refused(to: ProcessId, entry: OutgoingEntry, error: LatticeError): void;
 }
@@ -173,7 +173,7 @@ export class Outgoing {
   #sendBulk(to: ProcessId, line: Line): void {
     const entries = takeBulk(line);
     for (const { partition, message } of entries)
-      if (message.type === "piece") this.#options.sentPiece?.(partition);
+      if (message.type === "piece") this.#options.sentPiece?.(to, partition);
     this.#send(to, entries);
   }
 

@@ -110,6 +110,8 @@ export class Partitions implements Serving {
   #retryBytesSum = 0;
   /** When each partition last sent or received a piece of a long message. */
   readonly #pieceAt = new Map<PartitionId, number>();
+  /** When each process was last sent such a piece. */
+  readonly #pieceSentAt = new Map<ProcessId, number>();
   /** The placement last passed to each replica. */
   readonly #told: (Placement | undefined)[];
   #placement: Placement | undefined;
@@ -138,7 +140,7 @@ export class Partitions implements Serving {
         const hasReceipts = events.protocolOf(to) >= receiptsSince;
         return this.#send(to, hasReceipts ? this.#batches.open(to, entries) : { entries });
       },
-      sentPiece: (partition) => this.#notePiece(partition),
+      sentPiece: (to, partition) => this.#notePiece(partition, to),
       refused: (to, { partition, message }, error) => {
         const why = { partition, to, message: message.type, why: error.message };
         platform.logger.error("a copy cannot be sent: it is too large for one message", why);
@@ -333,6 +335,7 @@ export class Partitions implements Serving {
     this.#incoming.drop(process);
     this.#batches.drop(process);
     this.#snapshots.drop(process);
+    this.#pieceSentAt.delete(process);
     this.peersChanged();
   }
 
@@ -497,8 +500,20 @@ export class Partitions implements Serving {
     } else this.#act(partition, (replica, now) => replica.tick(now));
   }
 
-  #notePiece(partition: PartitionId): void {
-    if (this.#options.events.mayHaveTables()) this.#pieceAt.set(partition, this.#now());
+  #notePiece(partition: PartitionId, sentTo?: ProcessId): void {
+    if (!this.#options.events.mayHaveTables()) return;
+    this.#pieceAt.set(partition, this.#now());
+    if (sentTo !== undefined) this.#pieceSentAt.set(sentTo, this.#now());
+  }
+
+  #isSending(to: ProcessId, partition: PartitionId): boolean {
+    // The last pieces of an image need time to arrive after they have left the queue.
+    const pieceAt = Math.min(
+      this.#pieceSentAt.get(to) ?? -Infinity,
+      this.#pieceAt.get(partition) ?? -Infinity,
+    );
+    if (this.#now() - pieceAt < timing.resyncMs) return true;
+    return this.#outgoing.isSending(to, partition) || this.#snapshots.isMoving(to, partition);
   }
 
   #mayStand(partition: PartitionId): boolean {
@@ -576,8 +591,7 @@ export class Partitions implements Serving {
       replicas: this.#options.replicas,
       ...(disk && { journal: disk.journalOf(partition) }),
       flow: {
-        isSending: (to) =>
-          this.#outgoing.isSending(to, partition) || this.#snapshots.isMoving(to, partition),
+        isSending: (to) => this.#isSending(to, partition),
         mayInvite: (to, isWhole) => this.#snapshots.mayInvite(to, partition, isWhole),
         lastPieceAt: () => this.#pieceAt.get(partition) ?? -Infinity,
         mayStand: () => this.#mayStand(partition),

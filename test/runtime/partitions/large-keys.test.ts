@@ -51,7 +51,7 @@ async function stage() {
     },
     /** Starts nodes, and returns their ids with the primary first. */
     start: async (ids: string[], join = ids) => {
-      for (const id of ids) cluster.start(id, { join });
+      for (const id of ids) cluster.start(id, { join, createWith: ids.length });
       await time.sleep(60_000);
       const rank = (id: string) => (replica(id).role === "primary" ? 0 : 1);
       return ids.toSorted((a, b) => rank(a) - rank(b)) as [string, string, string];
