@@ -3,12 +3,14 @@
  * what they have in every way there is: whole copies, or commits, encoded or not, in any order and
  * more than once.
  */
+import assert from "node:assert/strict";
 import fc from "fast-check";
 import { crdt } from "../../src/definition/kinds.ts";
 import type { StateCommit } from "../../src/state/commit.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
 import { okOutcome } from "../../src/state/envelope/outcome.ts";
+import { viewOf } from "./view-of.ts";
 
 export const shape = {
   counter: crdt.counter(),
@@ -23,6 +25,9 @@ export const shape = {
   groups: crdt.map(crdt.set<number>()),
   deep: crdt.map(crdt.map(crdt.counter())),
   text: crdt.text(),
+  table: crdt.table<number>(),
+  /** Gets the same operations as `table`. */
+  twin: crdt.map<number>(),
 };
 
 export const name = "thing/one";
@@ -45,6 +50,16 @@ export interface Change {
   readonly value: number;
 }
 
+/** A change that writes rows all over the table. */
+export const setRows: Change = { what: 26, key: 2, value: 0.5 };
+
+/** Indexes into `actions`: changes of the table, without and with deletion and expiry of its entity. */
+export const tableGroups = [
+  [26, 26, 27],
+  [26, 26, 26, 27, 27, 28],
+  [26, 26, 27, 22],
+];
+
 /**
  * Indexes into `actions`. A history keeps to one group, or what is rare in all of them (a removal
  * that is concurrent with what it removes, on the same key) would hardly ever happen.
@@ -60,6 +75,7 @@ const groups: readonly (readonly number[])[] = [
   [21],
   [25, 25, 25, 22],
   [22, 22, 0, 3, 8, 12, 16, 21, 25],
+  ...tableGroups,
 ];
 
 const value = fc.oneof(fc.integer({ min: -3, max: 9 }), fc.constantFrom(0.1, 0.2, 0.7));
@@ -119,6 +135,16 @@ export function play(script: readonly Step[]): History {
     }
   }
   return { replicas, commits };
+}
+
+/** Returns the rows of the entity's table, and asserts that they are the entries of its twin. */
+export function checkedRows(entity: Entity): readonly unknown[] {
+  const { table, twin } = viewOf(entity, shape);
+  const entries = [...twin.entries()].map(([key, held]) => [Number(key), held] as const);
+  entries.sort(([a], [b]) => a - b);
+  assert.deepEqual(table.range(), entries);
+  assert.equal(table.size, twin.size);
+  return entries;
 }
 
 /** Runs a turn and applies its commit. */
@@ -247,7 +273,29 @@ const actions: readonly Action[] = [
     else if (value < 7) draft.timers.cancel(key);
     else draft.take(due, due.at + value);
   },
+  ({ live }, _entity, change) => {
+    for (const row of rowKeysOf(change)) {
+      live.table.set(row, change.value);
+      live.twin.set(String(row), change.value);
+    }
+  },
+  ({ live }, _entity, change) => {
+    for (const row of rowKeysOf(change)) {
+      live.table.delete(row);
+      live.twin.delete(String(row));
+    }
+  },
+  ({ live }) => {
+    live.table.clear();
+    live.twin.clear();
+  },
 ];
+
+/** Eight row keys, adjacent or spread out, so that changes overlap and span several pages. */
+function rowKeysOf({ key, value }: { key: string; value: number }): number[] {
+  const stride = 1 + "abc".indexOf(key);
+  return Array.from({ length: 8 }, (_, index) => Math.floor(2 * value) + index * stride);
+}
 
 /** @param what of `actions` */
 export function perform(draft: TurnDraft, entity: Entity, { what, key, value }: Change): void {

@@ -4,16 +4,31 @@ import fc from "fast-check";
 import { Entity } from "../../src/state/entity.ts";
 import { plainOf } from "../../src/state/plain.ts";
 import { loadYjs } from "../../src/state/yjs.ts";
-import { name, onTheWire, play, shape, shuffled, steps, turn, writers } from "./histories.ts";
+import {
+  checkedRows,
+  name,
+  onTheWire,
+  perform,
+  play,
+  setRows,
+  shape,
+  shuffled,
+  steps,
+  turn,
+  writers,
+} from "./histories.ts";
+import { useTinyPages } from "./tiny-pages.ts";
 
-const runs = { numRuns: 300 };
+const runs = { numRuns: 400 };
 
 before(loadYjs);
+useTinyPages();
 
 /** Everything that the laws compare. */
 function imageOf(entity: Entity): object {
   return {
     plain: plainOf(entity, shape),
+    rows: checkedRows(entity),
     hash: entity.contentHash(),
     digest: entity.digest,
     vector: [...entity.vector].sort(([a], [b]) => a - b),
@@ -73,6 +88,7 @@ test("a copy that has some commits merges to the same as one that has them all",
       const some = Entity.create(name);
       for (const commit of shuffled(commits, order).slice(0, count)) some.apply(onTheWire(commit));
       const read = Entity.decode(name, some.encode());
+      assert.deepEqual(checkedRows(read), checkedRows(some));
       assert.deepEqual(imageOf(joined(read, ...replicas)), imageOf(joined(...replicas, some)));
       for (const commit of commits) read.apply(commit);
       assert.deepEqual(imageOf(read), imageOf(joined(...replicas)));
@@ -90,6 +106,7 @@ test("what is encoded and decoded is the same and stays usable", () => {
         const commit = turn(read, writers[0], 9_000, (draft) => {
           draft.live.lines.clear();
           draft.live.counter.add(1);
+          perform(draft, read, setRows);
           draft.live.text.insert(0, "z");
         })!;
         replica.apply(commit);
@@ -117,6 +134,7 @@ test("a clone and its original do not see each other's changes", () => {
         draft.live.deep.at("a").at("x").add(5);
         draft.live.groups.clear();
         draft.live.tags.add("q");
+        perform(draft, entity, setRows);
         draft.live.text.insert(0, "q");
       });
       assert.deepEqual(imageOf(clone), cloned);
@@ -149,6 +167,24 @@ test("digests are equal exactly when generation and vectors are, and then conten
   );
 });
 
+test("the hash of a table covers the key and the value of every row", () => {
+  const hashWith = (changed: number, key: number, value: number): number => {
+    const entity = Entity.create(name);
+    turn(entity, writers[0], 1_000, ({ live }) => {
+      for (let row = 0; row < 30; row += 1) if (row !== changed) live.table.set(row, 1);
+      live.table.set(key, value);
+    });
+    return entity.contentHash();
+  };
+  const usual = hashWith(0, 0, 1);
+  for (let row = 0; row < 30; row += 1) {
+    // The order of the writes moves the boundaries of the pages.
+    assert.equal(hashWith(row, row, 1), usual);
+    assert.notEqual(hashWith(row, row, 2), usual);
+    assert.notEqual(hashWith(row, row + 0.5, 1), usual);
+  }
+});
+
 test("a draft that is dropped leaves nothing behind", () => {
   fc.assert(
     fc.property(steps, (script) => {
@@ -159,6 +195,7 @@ test("a draft that is dropped leaves nothing behind", () => {
           draft.live.counter.add(3);
           draft.live.lines.at("a").add(2);
           draft.live.tags.clear();
+          perform(draft, entity, setRows);
           draft.live.text.insert(0, "gone");
           draft.send({ functionName: "f", key: "k", operation: "o", input: Uint8Array.of() });
           draft.delete();

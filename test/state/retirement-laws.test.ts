@@ -5,10 +5,22 @@ import fc from "fast-check";
 import { Entity } from "../../src/state/entity.ts";
 import { plainOf } from "../../src/state/plain.ts";
 import { loadYjs } from "../../src/state/yjs.ts";
-import { name, perform, shape, turn, type Change, type TurnDraft } from "./histories.ts";
+import {
+  checkedRows,
+  name,
+  perform,
+  setRows,
+  shape,
+  tableGroups,
+  turn,
+  type Change,
+  type TurnDraft,
+} from "./histories.ts";
 import { Stream, type Fork } from "./terms.ts";
+import { useTinyPages } from "./tiny-pages.ts";
 
 before(loadYjs);
+useTinyPages();
 
 const outcome = { type: "ok", value: Uint8Array.of(7) } as const;
 
@@ -30,6 +42,7 @@ const deeds = fc
     [3, 4, 5, 6, 1, 2, 22],
     [23, 24, 24],
     [21, 0],
+    ...tableGroups,
   )
   .chain((group) => {
     const change = fc.record({
@@ -48,6 +61,7 @@ const deeds = fc
 function visible(entity: Entity): object {
   return {
     plain: plainOf(entity, shape),
+    rows: checkedRows(entity),
     incarnation: entity.incarnation,
     expiry: [entity.expireAt, entity.lapsedAt],
     outbox: entity.outbox.entries,
@@ -124,6 +138,8 @@ test("whatever happens, terms that are retired leave what all see as it would be
         live.tags.clear();
         live.groups.clear();
         live.deep.clear();
+        live.table.clear();
+        live.twin.clear();
         live.counter.add(1);
       })!;
       retiring.primary.apply(next);
@@ -131,6 +147,25 @@ test("whatever happens, terms that are retired leave what all see as it would be
       const { lines, tags, groups, deep } = plainOf(read, shape);
       assert.deepEqual([lines, tags, groups, deep], [{}, [], {}, {}]);
     }),
-    { numRuns: 400, examples: [[clearedTwice, 1]] },
+    { numRuns: 550, examples: [[clearedTwice, 1]] },
+  );
+});
+
+test("copies of another genesis, from before and after retirements, join a table as they join a map", () => {
+  fc.assert(
+    fc.property(deeds, fc.nat(10), fc.integer({ min: 1, max: 3 }), (script, cut, retireAt) => {
+      const early = playDeeds(script.slice(0, cut), retireAt).primary.encode();
+      const late = playDeeds(script, retireAt).primary.encode();
+      for (const images of [
+        [early, late],
+        [late, early],
+      ]) {
+        const own = new Stream(Infinity, 2 ** 50);
+        own.term((draft, entity) => perform(draft, entity, setRows));
+        for (const image of images) own.primary.join(image);
+        checkedRows(own.primary);
+      }
+    }),
+    { numRuns: 200 },
   );
 });

@@ -7,7 +7,7 @@ import { hybridTicksPerMs } from "../../src/model/time.ts";
 import type { Value } from "../../src/model/value.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
-import { expiryField, timersField } from "../../src/state/crdt/field-tag.ts";
+import { expiryField, isTableField, timersField } from "../../src/state/crdt/field-tag.ts";
 import { fieldKeysOf, fieldsFromPlain } from "../../src/state/fields-from-plain.ts";
 import { plainOf, writtenOf } from "../../src/state/plain.ts";
 import { stateShape } from "../../src/state/drafts/state-shape.ts";
@@ -18,7 +18,7 @@ import {
   type WholeState,
 } from "../../src/state/whole-state.ts";
 import { loadYjs } from "../../src/state/yjs.ts";
-import { name, onTheWire, play, shape, steps, turn } from "./histories.ts";
+import { checkedRows, name, onTheWire, play, shape, steps, turn } from "./histories.ts";
 
 before(loadYjs);
 
@@ -40,7 +40,8 @@ function asKept(entity: Entity): WholeState {
 function asRead(entity: Entity): WholeState {
   const fields: Record<string, Value> = { ...fieldsFromPlain(shape, writtenOf(entity, shape)) };
   const hidden = wholeStateOf(entity, []).fields;
-  for (const field of [timersField, expiryField])
+  // Plain values hold no rows: an export has those beside them.
+  for (const field of [timersField, expiryField, ...fieldKeysOf(shape).filter(isTableField)])
     if (hidden[field] !== undefined) fields[field] = hidden[field];
   const about = [...fieldKeysOf(shape), timersField, expiryField];
   return { fields, changedAt: entity.hybridTime, about };
@@ -49,7 +50,13 @@ function asRead(entity: Entity): WholeState {
 function imageOf(entity: Entity): object {
   const { timers, expireAt, hybridTime } = entity;
   const settings = timers.map(({ writer: _writer, sequence: _sequence, ...timer }) => timer);
-  return { plain: plainOf(entity, shape), timers: settings, expireAt, hybridTime };
+  return {
+    plain: plainOf(entity, shape),
+    rows: checkedRows(entity),
+    timers: settings,
+    expireAt,
+    hybridTime,
+  };
 }
 
 test("whatever an entity holds arrives whole, with timers and expiry, and once", () => {
