@@ -78,6 +78,8 @@ export interface Scenario {
   readonly transactionBurstCount: number;
   /** Bursts of sends and events between a few keys. If there are any, ambushes and backups add more. */
   readonly flowBurstCount: number;
+  /** How often all nodes change one table at the same time. */
+  readonly tableBurstCount: number;
   /** How often a client falls asleep with calls under way. */
   readonly napCount: number;
   /** Calls that ask each other, once everybody is well again. */
@@ -198,6 +200,7 @@ function drawScenario(seed: number): Scenario {
     taskCount: drawTasks(seededRandom(seed, "task calls")),
     transactionBurstCount: seededRandom(seed, "transaction count")() < 0.6 ? 0 : 12,
     flowBurstCount: drawFlowBursts(seededRandom(seed, "flow bursts")),
+    tableBurstCount: drawTableBursts(seededRandom(seed, "table bursts")),
     napCount: drawNaps(seededRandom(seed, "naps")),
     crossingAskCount: drawCrossingAsks(seededRandom(seed, "crossing ask calls")),
     upgradeAfterMs: drawUpgrade(seededRandom(seed, "upgrade")),
@@ -338,6 +341,10 @@ function drawTaskIdleMs(random: Random): number | undefined {
 
 function drawFlowBursts(random: Random): number {
   return random() < 0.5 ? 0 : 4 + randomBelow(random, 6);
+}
+
+function drawTableBursts(random: Random): number {
+  return random() < 0.7 ? 0 : 30 + randomBelow(random, 30);
 }
 
 function drawUpgrade(random: Random): number | undefined {

@@ -5,7 +5,9 @@
  *   bootstrap ─▶ safety phase (calls, faults, looks) ─▶ liveness phase (heal, rest, call all) ─▶ judge
  */
 import { entityName, type EntityName } from "../../src/model/ids.ts";
+import { recentLimits } from "../../src/replication/copy/recent-commits.ts";
 import type { Entity } from "../../src/state/entity.ts";
+import { treeLimits } from "../../src/state/tables/page.ts";
 import { jitteryLink } from "../../src/testing/simulated-network.ts";
 import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
 import { timersWaiting, whyBusy, viewsDiffer } from "../../src/testing/why-busy.ts";
@@ -35,6 +37,7 @@ import { reportOf, virtualMsMin, type RunReport } from "./run-report.ts";
 import { scenarioOf, type FaultKind, type Scenario } from "./scenario.ts";
 import { simulatedFunctions, type Look } from "./workload/simulated-functions.ts";
 import { StormWatch } from "./judges/storm-watch.ts";
+import { TableCalls, tableFunctions } from "./workload/table-calls.ts";
 import { TaskCalls } from "./workload/task-calls.ts";
 import { TransactionCalls } from "./workload/transaction-calls.ts";
 import { armUpgrade } from "./workload/upgrade.ts";
@@ -71,6 +74,9 @@ export async function simulate(
   options: SimulationOptions = {},
 ): Promise<SimulationResult> {
   const scenario = scenarioOf(seed);
+  // In this whole process, a few dozen rows make a deep tree and are replicated like a large table.
+  Object.assign(treeLimits, { pageBytes: 128, children: 3 });
+  Object.assign(recentLimits, { tableBytesMin: 1, shareMax: Infinity, bytesMax: 4096 });
   const run = await Simulation.create(scenario, options.isReadable ?? false);
   return run.perform();
 }
@@ -98,6 +104,7 @@ class Simulation {
   readonly #flow: FlowCalls;
   readonly #backups: Backups;
   readonly #transactions: TransactionCalls;
+  readonly #tables: TableCalls;
 
   private constructor({ scenario, cluster, records, lost, tasks }: Setting, isReadable: boolean) {
     this.#scenario = scenario;
@@ -108,6 +115,7 @@ class Simulation {
     this.#backups = new Backups(cluster, scenario, this.#flow);
     this.#tasks = tasks;
     this.#transactions = new TransactionCalls(cluster, scenario, this.#violations);
+    this.#tables = new TableCalls(cluster, scenario, this.#violations);
     this.#transcript = new Transcript(() => cluster.time.now, isReadable);
     const storms = new StormWatch(() => cluster.time.now, this.#violations);
     cluster.network.listen((from, to, frame, connection) => {
@@ -128,6 +136,7 @@ class Simulation {
         ...(scenario.editCount > 0 && editedFunctions),
         ...(scenario.backupCount + scenario.transactionBurstCount > 0 && bankFunctions),
         ...(scenario.flowBurstCount > 0 && flowFunctions),
+        ...(scenario.tableBurstCount > 0 && tableFunctions),
         ...tasks.functions,
       },
       seed,
@@ -193,6 +202,7 @@ class Simulation {
       this.#tasks.start(this.#cluster, workload.protectedClient);
       this.#transactions.start(workload.protectedClient);
       this.#flow.start(workload.protectedClient);
+      this.#tables.start();
       armUpgrade(this.#cluster, this.#scenario);
       this.#lost.begin();
       faults.start();
@@ -292,6 +302,7 @@ class Simulation {
     const isCalm = this.#scenario.lostShare === 0 && this.#scenario.faults.every(isPlannedMove);
     judgeTasks(tasks, { ...history, isCalm }, this.#violations);
     this.#transactions.judge((name) => this.#committed(name), history);
+    this.#tables.judge(history);
     this.#editors?.judge(history, this.#violations);
     this.#judgeFlow(history);
     await this.#judgeWatchers(workload, final);
