@@ -8,7 +8,7 @@ import { timersFeature } from "../timers/feature.ts";
 import { adoptionOperation, adoptOperation } from "./adopt-operation.ts";
 import { isReserved, stillReserved } from "./cut-entry.ts";
 import { cutOperation, HeldCuts } from "./held-cuts.ts";
-import { batchOperation, rowsOperation } from "./load-rows.ts";
+import { batchOperation, loadOperation } from "./load-rows.ts";
 import { restorationOperation, restoreOperation } from "./restore-key.ts";
 import { endCut, keepCut, takeCut, type Cut } from "./take-cut.ts";
 
@@ -31,7 +31,7 @@ export const backupFeature: Feature<Backups> = (runtime) => {
     operations: {
       [adoptOperation]: adoptionOperation(runtime, (name) => timers.hold(name)),
       [restoreOperation]: restorationOperation(runtime),
-      [rowsOperation]: batchOperation(runtime),
+      [loadOperation]: batchOperation(runtime),
       ...answering(cutOperation, ({ input }) => cuts.answer(input)),
     },
     admit: (turn, entity) => (isReserved(entity) ? admitToReserved(turn, runtime) : undefined),
@@ -44,7 +44,7 @@ export const backupFeature: Feature<Backups> = (runtime) => {
  */
 function admitToReserved(turn: Turn, { memory }: Runtime): Admission | undefined {
   const { name } = turn.operation;
-  if (name !== restoreOperation && name !== adoptOperation && name !== rowsOperation) {
+  if (name !== restoreOperation && name !== adoptOperation && name !== loadOperation) {
     const error = turnError(turn, "unavailable", `it ${stillReserved}`);
     return { type: "refused", error };
   }

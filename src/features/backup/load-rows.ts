@@ -21,7 +21,7 @@ import { loadMarkIn, rowsOf, type Load, type StoredRow } from "../../state/whole
 import { stateBounds } from "./key-size.ts";
 import { batchesOf, type TableRows } from "./table-rows.ts";
 
-export const rowsOperation = "(rows)";
+export const loadOperation = "(load-rows)";
 
 /** Tables of up to this size in total are written in the same commit as the rest of their key. */
 export const oneCommitBytesMax = 1024 * 1024;
@@ -82,7 +82,7 @@ async function sendRows(
     let offset = 0;
     for await (const rows of batchesOf(table.rows(), platform)) {
       const input = { id, field: table.field, offset, rows } satisfies RowsInput;
-      const isAccepted = await caller.change(name, rowsOperation, input, { isProtected: false });
+      const isAccepted = await caller.change(name, loadOperation, input, { isProtected: false });
       if (isAccepted !== true) return false;
       offset += rows.length;
     }

@@ -27,7 +27,7 @@ import {
   type LoadStep,
 } from "./load-rows.ts";
 import type { ImageEntry } from "./state-entry.ts";
-import { takeTables } from "./table-rows.ts";
+import { splitImage } from "./table-rows.ts";
 
 export const restoreOperation = "(restore)";
 
@@ -88,10 +88,8 @@ export async function restoreKey(
   };
   if (hasTables !== true || image.length <= oneCommitBytesMax) return send({ image });
   loading.format.require(10, "a table");
-  const saved = Entity.decode(name, image);
-  const tables = takeTables(saved);
-  const rest = saved.encode().slice();
-  return loadKey(loading, { name, tables }, (load) => send({ image: rest, load }));
+  const { rest, tables } = await splitImage(name, image, loading.platform);
+  return loadKey(loading, { name, tables }, (load) => send({ image: rest.encode(), load }));
 }
 
 /** Creates the operation that serves `restoreKey` at the primary. */

@@ -1,8 +1,11 @@
 /** Reads the rows of tables in batches, so that no step takes long, however large a table is. */
+import type { EntityName } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { valueBytes } from "../../state/crdt/stored-value.ts";
-import type { Entity } from "../../state/entity.ts";
+import { decoding } from "../../state/encoding/damage.ts";
+import { checkPage } from "../../state/encoding/table-bytes.ts";
+import { Entity } from "../../state/entity.ts";
 import { decodeRowKey } from "../../state/tables/row-key.ts";
 import type { TableNode } from "../../state/tables/table-node.ts";
 import { rowsOf, tablesOf, type StoredRow } from "../../state/whole-tables.ts";
@@ -18,6 +21,8 @@ export interface TableRows {
 
 const batchRowsMax = 1_000;
 const batchBytes = 128 * 1024;
+/** How many pages of a backup are verified in one go. */
+const checkedPagesMax = 64;
 
 /** Groups rows into batches, and lets the event loop run between them. */
 export async function* batchesOf<R extends readonly [Value, Value]>(
@@ -44,12 +49,28 @@ export function letOthersRun({ timers }: Pick<Platform, "timers">): Promise<void
   });
 }
 
-/** Removes the tables from an entity that was decoded from a backup, and returns their rows. */
-export function takeTables(entity: Entity): readonly TableRows[] {
-  return tablesOf(entity.contents).map(([field, table]) => {
-    entity.contents.forget(field);
-    return { field, size: table.size, bytes: table.bytes, rows: () => rowsOf(table) };
-  });
+/**
+ * Decodes an image from a backup into its tables, and an entity that holds the rest.
+ * @throws LatticeError `incompatible` if it is damaged
+ */
+export async function splitImage(
+  name: EntityName,
+  image: Uint8Array,
+  platform: Pick<Platform, "timers">,
+): Promise<{ readonly rest: Entity; readonly tables: readonly TableRows[] }> {
+  // An image in chunks is decoded without a pass over its rows.
+  const rest = Entity.decode(name, [image]);
+  const tables: TableRows[] = [];
+  for (const [field, table] of tablesOf(rest.contents)) {
+    const pages = table.pages();
+    for (const [index, page] of pages.entries()) {
+      if (index % checkedPagesMax === 0) await letOthersRun(platform);
+      decoding(`a copy of ${name}`, () => checkPage(page, pages[index - 1]));
+    }
+    rest.contents.forget(field);
+    tables.push({ field, size: table.size, bytes: table.bytes, rows: () => rowsOf(table) });
+  }
+  return { rest, tables };
 }
 
 /** A table's rows as an export shows them. Tables are immutable, so later writes do not show. */

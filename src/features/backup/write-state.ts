@@ -18,7 +18,6 @@ import { shownForNumber } from "../../model/shown.ts";
 import { hybridTicksPerMs } from "../../model/time.ts";
 import { checkOptionalValue, checkValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
-import { Entity } from "../../state/entity.ts";
 import { expiryValue } from "../../state/envelope/expiry.ts";
 import { expiryField, timersField } from "../../state/crdt/field-tag.ts";
 import { fieldKeysOf, fieldsFromPlain } from "../../state/fields-from-plain.ts";
@@ -36,7 +35,7 @@ import { bytesOf, importedTables } from "./imported-rows.ts";
 import { stateBounds } from "./key-size.ts";
 import { loadKey, oneCommitBytesMax, type Loading } from "./load-rows.ts";
 import type { AnyEntry, LazyEntry, StateTimer } from "./state-entry.ts";
-import { takeTables, type TableRows } from "./table-rows.ts";
+import { splitImage, type TableRows } from "./table-rows.ts";
 
 export interface WriteOptions {
   /**
@@ -113,9 +112,9 @@ async function checkedKey(
   leavesTimers: boolean,
 ): Promise<CheckedKey> {
   if ("image" in entry) {
-    const saved = Entity.decode(entityName(entry.function, entry.key), entry.image);
-    const tables = takeTables(saved);
-    return { state: wholeStateOf(saved, fieldsOf(registry, entry.function)), tables };
+    const name = entityName(entry.function, entry.key);
+    const { rest, tables } = await splitImage(name, entry.image, platform);
+    return { state: wholeStateOf(rest, fieldsOf(registry, entry.function)), tables };
   }
   const definition = registry.find(entry.function);
   const state = stateOf(definition, entry, { now: now(), leavesTimers });

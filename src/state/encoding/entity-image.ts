@@ -128,8 +128,8 @@ interface Writing {
 interface Reading {
   readonly rows: ChunkReader;
   /**
-   * Whether to verify every row. That is too slow for an image in chunks, which comes only from
-   * another node or from the log, and the log has checksums of its own.
+   * Whether to verify every row. That is too slow for an image in chunks, which comes from
+   * another node, from the log, which has checksums, or from a restore, which verifies it in slices.
    */
   readonly checksRows: boolean;
   readonly reader: ByteReader;

@@ -58,13 +58,14 @@ export function readTable(reader: ByteReader, rows: ChunkReader, checksRows: boo
     const size = reader.varint();
     const hash = reader.u32() ^ hashCommits(writers, earliest);
     const page = new Page(rows.take(reader.varint()), { size, writers, earliest, hash });
-    if (checksRows) check(page, pages.at(-1));
+    if (checksRows) checkPage(page, pages.at(-1));
     pages.push(page);
   }
   return new TableNode(pages);
 }
 
-function check({ rows, size, hash, first }: Page, previous: Page | undefined): void {
+/** Compares a page's rows with its summary, and its keys with those of the page before it. */
+export function checkPage({ rows, size, hash, first }: Page, previous: Page | undefined): void {
   const offsets = rowOffsets(rows);
   if (offsets.length !== size) malformed("has a page with a wrong number of rows");
   if (hashRows(rows, offsets) !== hash) malformed("has a page with a wrong checksum");
