@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
 import { startNode, type StateEntry } from "latticework/node";
+import * as tables from "../../node/data-folders/tables/functions.ts";
 import { functions as kinds } from "../backups/functions.ts";
 import { functions as underWay } from "../backups/under-way.ts";
 import { runCli } from "../cli-process.ts";
@@ -12,13 +13,14 @@ import { functions } from "./functions.ts";
 const samples = [
   "../backups/format-1/exported.ndjson",
   "../backups/format-2/exported.ndjson",
+  "../backups/tables/exported.ndjson",
   "0.2.0.ndjson",
 ];
 
 for (const sample of samples) {
   test(`${sample} is imported, and exported again as it was`, async () => {
     await using node = await startNode({
-      functions: { ...kinds, ...underWay, ...functions },
+      functions: { ...kinds, ...underWay, ...functions, ...tables.functionsThat() },
       partitions: 16,
       listen: { port: 0 },
       logger: "silent",
@@ -30,6 +32,21 @@ for (const sample of samples) {
     assert.deepEqual(entriesOf(stdout), entriesOf(readFileSync(file, "utf8")));
   });
 }
+
+test("a backup with a table is restored, and saved again in a format that 0.2.0 refuses", async () => {
+  await using node = await startNode({
+    functions: tables.functionsThat(),
+    partitions: 16,
+    listen: { port: 0 },
+    logger: "silent",
+  });
+  const folder = path.join(import.meta.dirname, "../backups/tables");
+  const restored = await runCli(["state", "restore", folder, "--node", node.address]);
+  assert.equal(restored.how, 0, restored.stderr);
+  assert.deepEqual(await node.get("room", "lobby").read(), ["tea", tables.rows]);
+  const { stdout } = await runCli(["state", "backup", "-", "--node", node.address]);
+  assert.match(stdout, /^\{"format":3,/m);
+});
 
 /** Parses an export, without the times that change when an overdue timer fires. */
 function entriesOf(text: string): unknown[] {

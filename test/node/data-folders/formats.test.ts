@@ -14,6 +14,7 @@ import { collect } from "../../support/collect.ts";
 import { hasFreshDocument } from "./events-and-texts/fill.ts";
 import * as events from "./events-and-texts/functions.ts";
 import { functionsThat, partitionCount } from "./functions.ts";
+import * as tables from "./tables/functions.ts";
 import * as outcomes from "./task-outcomes/functions.ts";
 import * as tasks from "./tasks/functions.ts";
 import * as transactions from "./transactions/functions.ts";
@@ -127,6 +128,13 @@ test("a task replays the order, causes and buffers in data folders of format-3",
   assert.equal(await job.notify(), true);
   await until("the task ends", patienceMs, async () => (await job.end()) !== "");
   assert.equal(await job.end(), "0,300,600; 1,größer; CardError: declined; 402; Error: expired");
+});
+
+test("a table has its rows in data folders of format-3", async (t) => {
+  const functions = tables.functionsThat();
+  const [node] = await open(t, "tables/format-3", functions);
+  const lobby = node!.get<typeof functions.room>("room", "lobby");
+  assert.deepEqual(await lobby.with({ timeoutMs: patienceMs }).read(), ["tea", tables.rows]);
 });
 
 /** Starts both nodes on copies of their folders. */

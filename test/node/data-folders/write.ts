@@ -1,7 +1,8 @@
 /**
  * Writes what the disks of a cluster of two hold after a power cut:
  * `node --import tsx test/node/data-folders/write.ts format-3`, and the same with
- * `events-and-texts/format-3`, `tasks/format-3`, `task-outcomes/format-3` and `transactions/format-3`.
+ * `events-and-texts/format-3`, `tables/format-3`, `tasks/format-3`,
+ * `task-outcomes/format-3` and `transactions/format-3`.
  * Every format that was released has its folders, which are never written again.
  */
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
@@ -15,6 +16,7 @@ import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { fill } from "./events-and-texts/fill.ts";
 import { functionsThat as eventFunctionsThat } from "./events-and-texts/functions.ts";
 import { functionsThat, partitionCount, type Known } from "./functions.ts";
+import * as tables from "./tables/functions.ts";
 import * as outcomes from "./task-outcomes/functions.ts";
 import { fill as fillTasks } from "./tasks/fill.ts";
 import { functionsThat as taskFunctionsThat } from "./tasks/functions.ts";
@@ -32,6 +34,7 @@ const samples = {
   tasks: { functionsThat: taskFunctionsThat, fill: fillTasks },
   "task-outcomes": { functionsThat: outcomes.functionsThat, fill: outcomes.fill },
   transactions,
+  tables,
 };
 const sample = samples[path.dirname(format) as keyof typeof samples];
 const folder = mkdtempSync(path.join(tmpdir(), "data-folders-"));
