@@ -74,6 +74,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   #recent: Map<EntityName, RecentCommits> | undefined = undefined;
   /** The largest size that the tables of one entity have had in this copy. */
   tableBytesMax = 0;
+  /** On a primary, the states that some commits in the log lead to (`tips.ts`). */
+  statesAfter: WeakMap<Commit, E> | undefined = undefined;
 
   /** Creates an empty copy at the start of a partition's first term (rule 19). */
   constructor(factory: EntityFactory<E>, genesis: string, term: Term, owner: ProcessId) {
@@ -767,8 +769,14 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
 
   #applyTo(slot: Slot<E>, commit: Commit): void {
     this.#preserve(commit.entity);
-    slot.committed ??= this.#factory.create(commit.entity);
-    addCommit(slot.committed, commit);
+    const known = this.statesAfter?.get(commit);
+    if (known === undefined) {
+      slot.committed ??= this.#factory.create(commit.entity);
+      addCommit(slot.committed, commit);
+    } else {
+      slot.committed = known;
+      this.statesAfter?.delete(commit);
+    }
     this.calls.note(commit.entity, slot);
   }
 

@@ -13,10 +13,14 @@
  */
 import type { EntityName } from "../../model/ids.ts";
 import type { Commit } from "../../wire/replication-messages.ts";
+import { deltaBytesOf } from "../../wire/transaction.ts";
 import { addCommit, refitCommit, type Copy } from "./copy.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import type { Slot } from "./slot.ts";
 import { limits } from "../timing.ts";
+
+/** A tip with tables is cloned after this many bytes of commits, which spreads the cost. */
+const unsharedBytesMax = 8 * 1024;
 
 export class Tips<E extends ReplicatedEntity<E>> {
   readonly #factory: EntityFactory<E>;
@@ -31,6 +35,8 @@ export class Tips<E extends ReplicatedEntity<E>> {
   /** The size of `#ahead`, cached to avoid a memory access, as that map is usually empty. */
   #aheadCount = 0;
   readonly #nascent = new Map<EntityName, E>();
+  /** For each tip with tables, the size of its commits since it was last cloned. */
+  readonly #unsharedBytes = new WeakMap<E, number>();
   /**
    * The lowest incarnation number for a new entity. It exceeds that of every entity permanently
    * removed in this term, even if the removal is not committed yet.
@@ -109,6 +115,19 @@ export class Tips<E extends ReplicatedEntity<E>> {
     }
     const tip = slot.tip ?? this.#moveAhead(commit, slot);
     addCommit(tip, commit);
+    if (tip.tableBytes > 0) this.#sharePages(tip, commit);
+  }
+
+  /**
+   * Now and then, leaves a clone of the tip to become the committed state. If both applied every
+   * commit, each would build its own pages, and a primary would hold its tables twice.
+   */
+  #sharePages(tip: E, commit: Commit): void {
+    const bytes = (this.#unsharedBytes.get(tip) ?? 0) + deltaBytesOf(commit);
+    // A commit that the tip does not recognize may be logged again, and so names no single state.
+    const isDue = bytes >= unsharedBytesMax && this.holds(commit);
+    this.#unsharedBytes.set(tip, isDue ? 0 : bytes);
+    if (isDue) (this.#copy.statesAfter ??= new WeakMap()).set(commit, tip.clone());
   }
 
   /**
@@ -146,6 +165,7 @@ export class Tips<E extends ReplicatedEntity<E>> {
     for (const [name, slot] of this.#ahead) this.#drop(name, slot);
     for (const { commit, slot } of this.#copy.log()) this.#drop(commit.entity, slot);
     this.#nascent.clear();
+    this.#copy.statesAfter = undefined;
   }
 
   /** The entity's newest state, if it has at least one commit. */

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
+import { chunksOf } from "../../../src/model/chunked.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 const rowBytes = 500_000;
@@ -43,6 +44,7 @@ async function stage() {
     cluster,
     time,
     key,
+    replica,
     /** How often the key has crossed a link since the links were slowed. */
     transfers: () => Math.round(sentBytes / keyBytes),
     slowLinks: () => {
@@ -156,4 +158,27 @@ test("tables do not grow while an owner is short of memory, and sent rows wait",
   memory.used = 0.1;
   await time.sleep(60_000);
   await assertHeld([primary, follower], 2);
+});
+
+test("a busy primary holds each page once, and commits no row early", async () => {
+  const { cluster, time, key, replica, start, fill, assertHeld } = await stage();
+  const ids = await start(["a", "b", "c"]);
+  const [primary] = ids;
+  await fill(primary, 2);
+  cluster.network.paths.setAllLinks({ delayMs: () => 50, bytesPerMs: 1_000_000 });
+  const calls = [];
+  for (const row of [2, 3, 4]) {
+    calls.push(key(primary).put(row));
+    await time.sleep(20);
+  }
+  await time.settled(calls[0]!);
+  const committed = new Set(chunksOf(replica(primary).committedEntity("album/k")!.encodeChunked()));
+  const newest = chunksOf(replica(primary).tip("album/k", false)!.encodeChunked());
+  const shared = newest
+    .filter(({ length }) => length > rowBytes)
+    .map((page) => committed.has(page));
+  assert.deepEqual(shared, [true, true, true, false, false]);
+  await time.settled(Promise.all(calls));
+  await time.sleep(1_000);
+  await assertHeld(ids, 5);
 });
