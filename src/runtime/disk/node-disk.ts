@@ -303,12 +303,16 @@ export class NodeDisk {
     const progress = this.#progress("restoring its keys");
     for (const [partition, records] of found) {
       found.delete(partition);
-      this.#replay(partition, records);
+      await this.#replay(partition, records);
       progress(this.#replays.size, size);
-      await new Promise<void>((resolve) => {
-        this.#options.platform.timers.afterPoll(resolve);
-      });
+      await this.#pause();
     }
+  }
+
+  #pause(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#options.platform.timers.afterPoll(resolve);
+    });
   }
 
   #progress(what: string): (done: number, all: number) => void {
@@ -325,9 +329,9 @@ export class NodeDisk {
     };
   }
 
-  #replay(partition: PartitionId, records: PartitionRecords): void {
+  async #replay(partition: PartitionId, records: PartitionRecords): Promise<void> {
     try {
-      const replay = records.replay();
+      const replay = await records.replay(() => this.#pause());
       // A former primary is likely to lead again, and reading its entities then would delay calls
       // and heartbeats.
       const { copy } = replay;

@@ -18,6 +18,8 @@ import { withContents } from "./image-parts.ts";
  * repeatedly.
  */
 const pieceBytes = 2 * 1024;
+/** A replay pauses after this many bytes of entries, and after an image of several parts. */
+const stepBytes = 64 * 1024;
 
 /** The log records of one partition, starting with its last full image. */
 export class PartitionRecords {
@@ -67,13 +69,22 @@ export class PartitionRecords {
     else this.#pieces.splice(at, 0, entry);
   }
 
-  /** Rebuilds the partition's copy from its records. @throws if a record cannot be read */
-  replay(): Replay<Entity> {
+  /**
+   * Rebuilds the partition's copy from its records.
+   * @param pause lets the event loop run
+   * @throws if a record cannot be read
+   */
+  async replay(pause: () => Promise<void>): Promise<Replay<Entity>> {
     const replay = new Replay(Entity, packedDigestOf);
     const take = replay.take.bind(replay);
+    let bytes = 0;
     for (const piece of [...this.#pieces, this.#writer.take()]) {
       if (piece instanceof Uint8Array) decodeEntries(piece, take);
       else take(piece);
+      bytes += piece instanceof Uint8Array ? piece.length : stepBytes;
+      if (bytes < stepBytes) continue;
+      bytes = 0;
+      await pause();
     }
     replay.copy?.endReplay();
     return replay;

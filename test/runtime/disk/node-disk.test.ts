@@ -81,7 +81,7 @@ test("a start that takes long says how far it is, and how long the rest will tak
   await time.settled(slow.close());
 });
 
-test("a whole image replaces all records before it, but not what was promised", () => {
+test("a whole image replaces all records before it, but not what was promised", async () => {
   const records = new PartitionRecords();
   records.add(new Uint8Array(2_000_000), "plain");
   records.add(Uint8Array.of(0), "plain");
@@ -89,17 +89,26 @@ test("a whole image replaces all records before it, but not what was promised", 
   copy.keepIn({ write: (entry) => records.add(encodeEntry(entry), "image"), mark: () => 0 });
   const promised = { number: 9, process: "b#2" };
   copy.install(copy.image(undefined), [], promised);
-  const restored = records.replay();
+  const restored = await records.replay(() => Promise.resolve());
   assert.deepEqual([restored.copy?.genesis, restored.promised], ["genesis", promised]);
 });
 
-test("an image of differences makes no copy where there is nothing that it could build upon", () => {
+test("an image of differences makes no copy where there is nothing that it could build upon", async () => {
   const term = { number: 3, process: "a#1" };
   const copy = new Copy(Entity, "genesis", term, "a#1");
   const records = new PartitionRecords();
   records.add(encodeEntry({ type: "dropped", promised: undefined }), "image");
   const image = copy.image(copy.at);
   records.add(encodeEntry({ type: "image", image, promised: undefined }), "plain");
-  const restored = records.replay();
+  const restored = await records.replay(() => Promise.resolve());
   assert.deepEqual([restored.copy, restored.promised], [undefined, term]);
+});
+
+test("the replay of one partition's long log lets the event loop run", async () => {
+  const records = new PartitionRecords();
+  const entry = encodeEntry({ type: "dropped", promised: { number: 3, process: "a#1" } });
+  for (let bytes = 0; bytes < 500_000; bytes += entry.length) records.add(entry, "plain");
+  let pauseCount = 0;
+  await records.replay(() => Promise.resolve(void pauseCount++));
+  assert.ok(pauseCount >= 5, `${pauseCount} pauses`);
 });

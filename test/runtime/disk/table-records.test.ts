@@ -25,11 +25,11 @@ const sample = [
   ["plain", "AgM="],
 ] as const;
 
-function valuesAfter(recordCount: number): string[] {
+async function valuesAfter(recordCount: number): Promise<string[]> {
   const records = new PartitionRecords();
   for (const [kind, text] of sample.slice(0, recordCount))
     records.add(new Uint8Array(Buffer.from(text, "base64")), kind);
-  const entity = records.replay().copy!.entity("f/k")!;
+  const entity = (await records.replay(() => Promise.resolve())).copy!.entity("f/k")!;
   const draft = new Draft({
     entity,
     shape: { rows: crdt.table<string>() },
@@ -39,7 +39,7 @@ function valuesAfter(recordCount: number): string[] {
   return draft.live.rows.range().map(([, value]) => value);
 }
 
-test("stored records with tables are replayed, and a commit without its last part is not", () => {
-  assert.deepEqual(valuesAfter(sample.length), ["image", "missed", "whole"]);
-  assert.deepEqual(valuesAfter(sample.length - 1), ["image", "missed"]);
+test("stored records with tables are replayed, and a commit without its last part is not", async () => {
+  assert.deepEqual(await valuesAfter(sample.length), ["image", "missed", "whole"]);
+  assert.deepEqual(await valuesAfter(sample.length - 1), ["image", "missed"]);
 });
