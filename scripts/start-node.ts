@@ -11,7 +11,7 @@ import { abortOnSignals } from "../src/cli/start/abort-on-signals.ts";
 import { nodeOptionsOf } from "../src/cli/start/node-flags.ts";
 import { outliveHandlers } from "../src/cli/start/outlive-handlers.ts";
 import type { LatticeNode } from "../src/node/lattice-node.ts";
-import { copyReport, partitionReports } from "./cluster/reports/copy-report.ts";
+import { copyReport, encodedBytes, partitionReports } from "./cluster/reports/copy-report.ts";
 import { KeptEvents } from "./cluster/reports/kept-events.ts";
 import { launchInspectable } from "./cluster/launch-inspectable.ts";
 import { LoadMeter } from "./cluster/reports/load-report.ts";
@@ -103,6 +103,8 @@ async function main(): Promise<void> {
     },
   );
   const acks = values.durable ? "durable" : undefined;
+  const load = new LoadMeter();
+  if (process.connected) await load.start();
   const node = await launchInspectable(
     { ...options, acks, signal: abortOnSignals() },
     {
@@ -113,7 +115,7 @@ async function main(): Promise<void> {
     },
   );
   announce(node);
-  answerParent(node, functions);
+  answerParent(node, functions, load);
   await node.stopped;
   if (node.failure !== undefined) throw node.failure;
   if (process.connected) process.disconnect();
@@ -169,10 +171,9 @@ function announce(node: LatticeNode): void {
 }
 
 /** A parent process asks by IPC what anybody else would ask an operator's endpoint. */
-function answerParent(node: LatticeNode, functions: Functions): void {
+function answerParent(node: LatticeNode, functions: Functions, load: LoadMeter): void {
   const report = (message: NodeReport): void => void process.send?.(message);
   const events = new KeptEvents(node);
-  const load = new LoadMeter();
   let isOver = false;
   void node.stopped.then(() => (isOver = true));
   const answer = (request: NodeRequest): NodeAnswers[NodeRequest["type"]] => {
@@ -185,6 +186,8 @@ function answerParent(node: LatticeNode, functions: Functions): void {
         return partitionReports(node);
       case "copies":
         return request.of.map((wanted) => copyReport(node, functions[wanted.functionName], wanted));
+      case "encoded-bytes":
+        return encodedBytes(node, request.of);
       case "step-clock":
         stepWallClock(request.byMs);
         return undefined;

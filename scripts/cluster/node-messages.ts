@@ -12,6 +12,7 @@ export type NodeQuestion =
   | { readonly type: "partitions" }
   /** What this process itself holds of these entities, whoever leads them. */
   | { readonly type: "copies"; readonly of: readonly CopyWanted[] }
+  | { readonly type: "encoded-bytes"; readonly of: CopyWanted }
   /** Steps the wall clock of this process. */
   | { readonly type: "step-clock"; readonly byMs: number }
   /** How late its event loop ran since this was asked last, and its memory. */
@@ -26,6 +27,7 @@ export interface NodeAnswers {
   readonly members: readonly MemberReport[];
   readonly partitions: readonly PartitionReport[];
   readonly copies: readonly (CopyReport | undefined)[];
+  readonly "encoded-bytes": number;
   readonly "step-clock": undefined;
   readonly load: LoadReport;
   readonly events: readonly NodeEvent[];

@@ -100,12 +100,17 @@ export class NodeProcess {
     return this.#ask<"copies">({ type: "copies", of });
   }
 
+  /** The encoded size of the node's copy of an entity, or 0 if it has none. */
+  encodedBytes(of: CopyWanted): Promise<number> {
+    return this.#ask<"encoded-bytes">({ type: "encoded-bytes", of });
+  }
+
   /** Steps its wall clock, and no other. */
   stepClock(byMs: number): Promise<undefined> {
     return this.#ask<"step-clock">({ type: "step-clock", byMs });
   }
 
-  /** How late its event loop ran since this was asked last, and its memory. */
+  /** How late its event loop ran since its start or since this was asked last, and its memory. */
   load(): Promise<LoadReport> {
     return this.#ask<"load">({ type: "load" });
   }

@@ -21,6 +21,7 @@ const modules: Record<ProofName, () => Promise<{ readonly proof: Proof }>> = {
   "three-hosts": () => import("./failover/three-hosts.ts"),
   follow: () => import("./features/follow.ts"),
   "keys-and-find": () => import("./features/keys-and-find.ts"),
+  "long-chat": () => import("./features/long-chat.ts"),
   "long-documents": () => import("./features/long-documents.ts"),
   texts: () => import("./features/texts.ts"),
   timers: () => import("./features/timers.ts"),

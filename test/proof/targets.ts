@@ -117,6 +117,9 @@ export const promises = {
     "once and in order, and a client that was away goes on without a gap",
   "write-together":
     "y-websocket, client.open in Chromium and a handler type in one text, through a kill and time offline",
+  "long-chat":
+    "400,000 messages in one key go through a kill, joins, a restart, a backup and an export: " +
+    "every row stays as written, and no running node is suspected",
   "long-documents":
     "after 100,000 edits and a compaction, a document takes at most 3 times the memory and time to open of a new one",
   "slow-readers":
@@ -203,6 +206,7 @@ export const targets = {
     findMsMax: 10,
   },
   follow: { events: 100_000, sources: 1_000, kills: 4 },
+  longChat: { messages: 400_000 },
   longDocuments: { edits: 100_000, editors: 20, ratioMax: 3 },
   slowReaders: { readers: 100, stallMs: 60_000, runs: 5, p99RatioMax: 1.1, growthMibMax: 16 },
   console: { gzipBytesMax: 70_000, width: 360 },

@@ -83,3 +83,10 @@ export function copyReport(
     plain: plainOf(entity, definition.state),
   };
 }
+
+export function encodedBytes(node: LatticeNode, { functionName, key }: CopyWanted): number {
+  const { partitions } = node.parts;
+  const name = `${functionName}/${key}`;
+  const entity = partitions.replica(partitions.partitionOf(name))?.committedEntity(name);
+  return entity?.encode().length ?? 0;
+}

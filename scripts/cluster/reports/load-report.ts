@@ -1,8 +1,9 @@
 /**
  * What a node process costs its machine, as plain data: how late its event loop runs, and its memory.
- * It begins to measure with the first question, and each answer is about the time since the last one.
+ * Each report covers the time since the last one, or since `start`.
  */
 import { monitorEventLoopDelay, type IntervalHistogram } from "node:perf_hooks";
+import { setTimeout as pause } from "node:timers/promises";
 import { liveBytes } from "./live-bytes.ts";
 
 export interface LoadReport {
@@ -25,6 +26,12 @@ export class LoadMeter {
   #histogram: IntervalHistogram | undefined;
   #cpu = process.cpuUsage();
 
+  /** Resolves once the event loop is monitored: a block before the first tick would be missed. */
+  async start(): Promise<void> {
+    this.#histogram = startMonitor();
+    while (this.#histogram.count === 0) await pause(resolutionMs);
+  }
+
   /** Collects garbage, which takes its time: the loop delay of the report does not include that. */
   take(): LoadReport {
     const histogram = this.#histogram;
@@ -34,8 +41,7 @@ export class LoadMeter {
     const live = liveBytes();
     // Begun anew, so that the collection counts nowhere.
     histogram?.disable();
-    this.#histogram = monitorEventLoopDelay({ resolution: resolutionMs });
-    this.#histogram.enable();
+    this.#histogram = startMonitor();
     this.#cpu = process.cpuUsage();
     return {
       loopDelayP99Ms,
@@ -46,6 +52,12 @@ export class LoadMeter {
       liveBytes: live,
     };
   }
+}
+
+function startMonitor(): IntervalHistogram {
+  const histogram = monitorEventLoopDelay({ resolution: resolutionMs });
+  histogram.enable();
+  return histogram;
 }
 
 /** A sample is the time between two firings of a timer that fires every `resolutionMs`. */
