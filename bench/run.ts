@@ -6,6 +6,7 @@
 import { writeFileSync } from "node:fs";
 import { benchesAgainst, clusterBenches, profiledWorks, w1 } from "./cluster/benches.ts";
 import { copiesBench, copiesName } from "./cluster/copies-bench.ts";
+import { tablesBench } from "./cluster/tables-bench.ts";
 import { taskStepsAgainst } from "./cluster/task-benches.ts";
 import { parseBenchArguments, usage, type BenchArguments } from "./lib/arguments.ts";
 import { everyPlace, type ClusterBench, type Place } from "./lib/cluster-bench.ts";
@@ -161,10 +162,17 @@ async function runCluster(bench: ClusterBench, options: BenchArguments): Promise
   });
   progress?.update(total);
   progress?.end();
-  const report = clusterReport(bench, cells);
+  const calls = clusterReport(bench, cells);
+  const report = { ...calls, targets: [...calls.targets, ...(await moreTargets(bench, options))] };
   if (failures.length === 0) return report;
   console.error(failures.join("\n"));
   return { ...report, invalid: failures.concat(report.invalid ?? []).join("; ") };
+}
+
+/** Measures the targets of a bench that are not about calls. They have no smoke size. */
+async function moreTargets(bench: ClusterBench, { smoke }: BenchArguments) {
+  if (smoke || bench.name !== tablesBench.name) return [];
+  return (await import("./cluster/full-key.ts")).measureFullKey();
 }
 
 function placesOf(bench: ClusterBench, { smoke }: BenchArguments): readonly Place[] {

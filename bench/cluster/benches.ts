@@ -8,6 +8,7 @@ import { roundSize } from "../lib/transfers.ts";
 import { copiesBench } from "./copies-bench.ts";
 import { flowBench } from "./flow-bench.ts";
 import { durableSteps, inMemory, onDisk } from "./peer-benches.ts";
+import { tablesBench } from "./tables-bench.ts";
 import { taskListBench, taskStepsName } from "./task-benches.ts";
 import type { Work } from "../lib/parts.ts";
 
@@ -478,6 +479,7 @@ export const clusterBenches: readonly ClusterBench[] = [
     })),
   },
   taskListBench,
+  tablesBench,
   {
     name: "processes",
     title: "Handlers that compute for 50 µs, on 2 nodes instead of 1",

@@ -112,13 +112,13 @@ export async function copies({ nodeCount, partitions, version }: Copies): Promis
 }
 
 /** Once they hold keys, partitions wait half a minute before they move to their node. */
-function hasShare(node: Node<Functions>, nodeCount: number): boolean {
+export function hasShare(node: Pick<Node<Functions>, "status">, nodeCount: number): boolean {
   const { members, primaries, partitionCount, underReplicated } = node.status();
   if (nodeCount === 1) return true;
   const isLed = primaries.length >= (ledShareMin * partitionCount) / nodeCount;
   return members.length === nodeCount && isLed && underReplicated.length === 0;
 }
 
-async function until(isDone: () => boolean): Promise<void> {
+export async function until(isDone: () => boolean): Promise<void> {
   while (!isDone()) await pause(pollMs);
 }

@@ -42,6 +42,7 @@ const subjects = {
   "one-durable-stepping": [1, async () => (await tasks()).steppingOnDisk],
   flow: [3, async () => (await flow()).flowing({ hasDisks: false })],
   "flow-logged": [3, async () => (await flow()).flowing({ hasDisks: true })],
+  tables: [3, async () => (await import("../cluster/tables.ts")).tables],
   "one-node": [1, () => copies({ nodeCount: 1 })],
   "three-nodes": [3, () => copies({ nodeCount: 3 })],
   "three-nodes-128": [3, () => copies({ nodeCount: 3, partitions: 128 })],

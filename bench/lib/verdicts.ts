@@ -46,6 +46,21 @@ export function judge(target: Target, cells: readonly Cell[], cores: number): Ju
   return { name, says, limit, wanted, value, spread, verdict: isMet ? "met" : "missed" };
 }
 
+/** Judges values of which none may exceed the limit. */
+export function judgeWorst(
+  target: Pick<JudgedTarget, "name" | "says" | "limit">,
+  values: readonly number[],
+): JudgedTarget {
+  const value = Math.max(...values);
+  return {
+    ...target,
+    value,
+    spread: [Math.min(...values), value],
+    wanted: `≤ ${number(target.limit)}`,
+    verdict: value <= target.limit ? "met" : "missed",
+  };
+}
+
 /** Finds what was measured at a place, in the full or the smoke size. */
 export function cellAt<C extends Cell>([subject, load]: Place, cells: readonly C[]): C | undefined {
   return cells.find(
