@@ -64,6 +64,7 @@ test("a turn that waits sees the rows that a merge brings, and removes only what
   commit(entity, ({ rows }) => rows.set("a", 2), 3);
   commit(entity, ({ rows }) => rows.set("d", 2), 3);
   assert.equal(keysOf(draft.live.rows.range()), "bcd");
+  assert.equal(draft.live.rows.size, 3);
   entity.apply(draft.finish()!);
   assert.equal(keysOf(draftOf(entity).view.rows.range()), "abcd");
 });
@@ -84,6 +85,8 @@ test("reads between thousands of writes apply each write once", (t) => {
     rows.set(-n, n);
     assert.deepEqual([rows.count({ lt: 0 }), rows.range({ limit: 1 })], [n, [[-n, n]]]);
   }
+  rows.set(0, 0);
+  assert.equal(rows.size, 2_001);
   assert.equal(write.mock.callCount(), 2_000);
   assert.equal(rows.range().length, 100);
 });

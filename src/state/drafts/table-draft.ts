@@ -43,8 +43,10 @@ export class TableDraft implements DraftNode {
   /** The committed table from which `#own` derives. A merge may replace it during an `await`. */
   #base: TableNode | undefined;
   #own = TableNode.empty;
+  /** The number of rows in `#base` with all changes. */
+  #size = 0;
   /** The keys of the changes that `#own` lacks. */
-  #unapplied = new Set<string>();
+  readonly #unapplied = new Set<string>();
   /**
    * The committed entries whose values the handler has read. `Copies` recognizes a value by its
    * identity, while a table decodes it anew for each read.
@@ -56,7 +58,12 @@ export class TableDraft implements DraftNode {
   }
 
   get isPresent(): boolean {
-    return this.current().size > 0;
+    return this.size > 0;
+  }
+
+  get size(): number {
+    this.#rebase();
+    return this.#size;
   }
 
   /** How many bytes this turn adds to the stored table. */
@@ -66,11 +73,7 @@ export class TableDraft implements DraftNode {
 
   /** The table with this turn's changes. */
   current(): TableNode {
-    const committed = this.#committed();
-    if (committed !== this.#base) {
-      this.#base = this.#own = committed;
-      this.#unapplied = new Set(this.#changes.keys());
-    }
+    this.#rebase();
     for (const key of this.#unapplied) this.#own = this.#withChange(this.#own, key);
     this.#unapplied.clear();
     return this.#own;
@@ -115,6 +118,9 @@ export class TableDraft implements DraftNode {
     const earlier = this.#changes.get(key) ?? none;
     if (change === earlier) return;
     this.#spend(change, earlier);
+    this.#rebase();
+    const wasPresent = (earlier === none ? cell : earlier.value) !== undefined;
+    this.#size += Number(value !== undefined) - Number(wasPresent);
     if (change === none) this.#changes.delete(key);
     else this.#changes.set(key, change);
     this.#unapplied.add(key);
@@ -147,7 +153,7 @@ export class TableDraft implements DraftNode {
   }
 
   plain(): Value {
-    return { size: this.current().size };
+    return { size: this.size };
   }
 
   handle(isWritable: boolean): Table<Value> {
@@ -157,6 +163,19 @@ export class TableDraft implements DraftNode {
   #committed(): TableNode {
     if (this.#cleared !== undefined) return TableNode.empty;
     return asTable(this.place.committed()) ?? TableNode.empty;
+  }
+
+  /** Starts over from the committed table, if that has been replaced. */
+  #rebase(): void {
+    const committed = this.#committed();
+    if (committed === this.#base) return;
+    this.#base = this.#own = committed;
+    this.#size = committed.size;
+    this.#unapplied.clear();
+    for (const [key, { value }] of this.#changes) {
+      this.#size += Number(value !== undefined) - Number(committed.has(key));
+      this.#unapplied.add(key);
+    }
   }
 
   /** Applies the change to a row. Its entry resembles the commit's, so that the sizes agree. */
@@ -225,7 +244,7 @@ class TableHandle implements Table<Value> {
   }
 
   get size(): number {
-    return this.#readable().current().size;
+    return this.#readable().size;
   }
 
   get(key: RowKey): Value | undefined {
