@@ -75,7 +75,7 @@ export class Stream {
 
   merge(fork: Fork): void {
     for (const commit of fork.commits.splice(0)) {
-      const delta = this.primary.refit(commit);
+      const delta = this.primary.refit(commit) as Uint8Array | undefined;
       if (delta === undefined) this.#put(commit);
       else this.#put(StateCommit.decode({ ...onTheWire(commit), delta }));
     }

@@ -141,7 +141,7 @@ const owners: fc.Arbitrary<Owners> = record<Owners>(
   },
   {},
 );
-const commit: fc.Arbitrary<Commit> = record<Omit<Commit, "parts">>(
+const commit: fc.Arbitrary<Commit> = record<Omit<Commit, "parts" | "chunks">>(
   { entity: text, writer: count, sequence: count, delta: bytes },
   { kind: fc.constantFrom(...(["begin", "whole", "reap", "missed", "continued"] as const)) },
 );

@@ -19,7 +19,7 @@ const room = defineFunction({
   state: { rings: crdt.counter(), messages: crdt.table<string>() },
   handlers: {
     say: (ctx, key: number) => ctx.state.messages.set(key, "said"),
-    ring: (ctx) => void ctx.state.rings.add(ctx.state.messages.size),
+    ring: (ctx) => ctx.state.rings.add(ctx.state.messages.size),
   },
   queries: { size: (ctx) => ctx.state.messages.size, rings: (ctx) => ctx.state.rings.value },
 });
@@ -31,7 +31,7 @@ const many = rowsOf(300);
 const lineWith = (parts: object): string =>
   JSON.stringify({ function: "room", key: "lobby", ...parts });
 
-async function started(ids = ["a"], format?: number) {
+async function started(ids = ["a"], format?: 9) {
   const options = { functions: { room }, seed: 1, partitionCount: 1 };
   const cluster = await SimulatedCluster.create({
     ...options,

@@ -14,7 +14,7 @@ const bookOf = (watchState: boolean) =>
   defineFunction({
     watchState,
     ttlMs: 3_600_000,
-    state: { lines: crdt.table<Value>(), title: crdt.register("") },
+    state: { lines: crdt.table(), title: crdt.register("") },
     handlers: {
       put(ctx, rows: [RowKey, Value][]) {
         for (const [key, value] of rows) ctx.state.lines.set(key, value);

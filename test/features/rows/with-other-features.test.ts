@@ -11,7 +11,7 @@ import { Entity } from "../../../src/state/entity.ts";
 const ttlMs = 3_600_000;
 const archive = defineFunction({
   state: { lasts: crdt.list<string>() },
-  handlers: { keep: ({ state }, text: string) => void state.lasts.push(text) },
+  handlers: { keep: ({ state }, text: string) => state.lasts.push(text) },
   queries: { all: ({ state }) => state.lasts.toArray() },
 });
 const box = defineFunction({
@@ -134,7 +134,7 @@ const older = defineFunction({
     map({ state: { map } }, count: number) {
       for (let n = 0; n < count; n++) map.set(`m${map.size}`, line);
     },
-    list: ({ state }, count: number) => void state.list.push(...Array<string>(count).fill(line)),
+    list: ({ state }, count: number) => state.list.push(...Array<string>(count).fill(line)),
   },
   queries: { sizes: ({ state }) => [state.map.size + state.list.length, 0] },
 });

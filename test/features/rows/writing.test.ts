@@ -53,7 +53,7 @@ async function begin(buggify: { readonly format?: 9 }) {
     key: () => node().get<typeof log>("log", "k"),
     other: node().get<typeof writer>("writer", "{t}"),
     /** Restarts with a version that copies the list into the table. */
-    async deploy(keyOf: (index: number, size: number) => number) {
+    deploy: async (keyOf: (index: number, size: number) => number) => {
       const next = defineFunction({
         version: 2,
         state,

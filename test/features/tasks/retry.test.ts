@@ -1,7 +1,7 @@
 /** Failed tasks: how they are kept, and what a retry runs again. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { crdt, defineFunction, type Task, type TaskEnd } from "../../../src/entry/main.ts";
+import { crdt, defineFunction, type TaskContext, type TaskEnd } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 
 const dayMs = 86_400_000;
@@ -15,7 +15,7 @@ interface World {
   /** Throws while the world is broken. */
   readonly bug: () => void;
 }
-type Work = (world: World, task: Task) => Promise<unknown>;
+type Work = (world: World, task: TaskContext) => Promise<unknown>;
 
 /** Runs `work` until it has failed, and then repairs the world. */
 async function failed(work: Work, inOnEnd?: "retryTask" | "discardTask") {
@@ -26,7 +26,7 @@ async function failed(work: Work, inOnEnd?: "retryTask" | "discardTask") {
   const bug = (): void => {
     if (state.isBroken) throw Object.assign(new TypeError("broken"), { status: 500 });
   };
-  const stepOf = (task: Task, body?: () => void) => (name: string, ms?: number) =>
+  const stepOf = (task: TaskContext, body?: () => void) => (name: string, ms?: number) =>
     task.step(
       name,
       async ({ idempotencyKey }) => {
@@ -53,7 +53,7 @@ async function failed(work: Work, inOnEnd?: "retryTask" | "discardTask") {
       approve: (ctx) => ctx.notify("one", "approval"),
       retry: (ctx, force: boolean) => ctx.retryTask("one", { force }),
       write: (ctx, length: number) => ctx.state.note.set("x".repeat(length)),
-      book: (ctx) => void (state.isBroken ? ctx.fail("not_found", "sold out") : ran.push("book")),
+      book: (ctx) => (state.isBroken ? ctx.fail("not_found", "sold out") : ran.push("book")),
       erase: (ctx) => ctx.delete(),
       ended(ctx, end: TaskEnd) {
         ends.push({ ...end, callId: ctx.callId });
@@ -176,7 +176,7 @@ describe("a retry", () => {
   }
 
   const undoing =
-    (end: (error: Error, task: Task) => never): Work =>
+    (end: (error: Error, task: TaskContext) => never): Work =>
     ({ good, bad }, task) =>
       bad("charge").catch((error: unknown) => good("undo").then(() => end(error as Error, task)));
   const risky: Record<string, Work> = {

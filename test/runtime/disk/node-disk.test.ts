@@ -109,6 +109,9 @@ test("the replay of one partition's long log lets the event loop run", async () 
   const entry = encodeEntry({ type: "dropped", promised: { number: 3, process: "a#1" } });
   for (let bytes = 0; bytes < 500_000; bytes += entry.length) records.add(entry, "plain");
   let pauseCount = 0;
-  await records.replay(() => Promise.resolve(void pauseCount++));
+  await records.replay(() => {
+    pauseCount += 1;
+    return Promise.resolve();
+  });
   assert.ok(pauseCount >= 5, `${pauseCount} pauses`);
 });

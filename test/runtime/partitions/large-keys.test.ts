@@ -22,7 +22,7 @@ const relay = defineFunction({
   state: { sent: crdt.counter() },
   handlers: {
     begin: (ctx) => ctx.state.sent.add(1),
-    forward: (ctx, row: string) => void ctx.send(album, "k").note(row),
+    forward: (ctx, row: string) => ctx.send(album, "k").note(row),
   },
 });
 

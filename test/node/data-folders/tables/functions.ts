@@ -14,7 +14,7 @@ export const rows: [RowKey, Value][] = [
 ];
 
 const room = defineFunction({
-  state: { topic: crdt.register(""), messages: crdt.table<Value>() },
+  state: { topic: crdt.register(""), messages: crdt.table() },
   handlers: {
     fill(ctx): void {
       ctx.state.topic.set("tea");
