@@ -110,6 +110,7 @@ test("ordinary mistakes are refused with advice that every caller sees", () => {
   const { rows } = draft.live;
   const mistakes: [() => unknown, RegExp][] = [
     [() => rows.set([new Date()] as never, 1), /^rows: .*date\.getTime/],
+    [() => (rows.set as (...words: unknown[]) => void)("a", 3, {}), /set\(\[a, b\], value\)/],
     [() => rows.set(NaN, 1), /^rows: .*got NaN/],
     [() => rows.get({} as never), /^rows: .*got an object/],
     [() => rows.delete([undefined] as never), /got undefined/],
@@ -146,6 +147,7 @@ test("a turn writes 1 MiB of rows, in real bytes, and 8 MiB if it migrates", () 
   assert.throws(() => more.set(0, "語".repeat(20_000)), { code: "too_large", problem: /1 MiB/ });
   assert.equal(more.size, 0);
   draft.broughtUp();
+  assert.throws(() => rows.set(1, large + large), /a row may take 1 MiB/);
   for (let n = 1; n < 8; n++) rows.set(n, large);
   assert.throws(() => rows.set(8, large), /8 MiB/);
 });

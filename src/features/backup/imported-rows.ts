@@ -13,7 +13,7 @@ import { shown } from "../../model/shown.ts";
 import { checkValue } from "../../model/value-check.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { fieldKey, tagOf } from "../../state/crdt/field-tag.ts";
-import { tableLimits } from "../../state/drafts/table-budget.ts";
+import { checkRowSize, tableLimits } from "../../state/drafts/table-budget.ts";
 import { encodeRowKey } from "../../state/tables/row-key.ts";
 import type { StoredRow } from "../../state/whole-tables.ts";
 import { stateBounds } from "./key-size.ts";
@@ -89,7 +89,9 @@ function* checked(given: unknown, path: string): Generator<StoredRow> {
     const place = `${path}[${index++}]`;
     if (!Array.isArray(row) || row.length !== 2)
       throw refusal(place, `a row is [key, value], got ${shown(row)}`);
-    yield [encodeRowKey(row[0], place), checkValue(row[1], place)];
+    const value = checkValue(row[1], place);
+    checkRowSize(encodeValue(value).length, place);
+    yield [encodeRowKey(row[0], place), value];
   }
 }
 

@@ -8,13 +8,13 @@ import { turnLogger } from "../../runtime/turns/turn-log.ts";
 import { isUnattended } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { migrate, migrationSite } from "./migration.ts";
+import { emptyHandler, migrateOperation, migrationStorer } from "./store-rows.ts";
 
-export function migrationFeature({
-  platform,
-  settings,
-  turns,
-}: Pick<Runtime, "platform" | "settings" | "turns">): Hooks {
+export function migrationFeature(runtime: Runtime): Hooks {
+  const { platform, settings, turns } = runtime;
+  const store = migrationStorer(runtime);
   return {
+    operations: { [migrateOperation]: emptyHandler(runtime) },
     beforeHandler: (turn, entity) => {
       const { isInternal, function: registered } = turn.operation;
       if (!registered.code.migrates || isInternal) return;
@@ -33,6 +33,7 @@ export function migrationFeature({
         turns.meter.failures.threw(told, error);
         throw turn.refuse(told);
       }
+      if (turn.operation.isQuery && turn.draft!.writesRows) store(entity.name);
     },
   };
 }

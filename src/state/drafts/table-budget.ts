@@ -16,6 +16,19 @@ export const tableLimits = {
   rangeBytesMax: 8 * mebi,
 } as const;
 
+/**
+ * Refuses a row that no query could return. `migrate` and imports could otherwise write one.
+ * @throws DataError `too_large`
+ */
+export function checkRowSize(valueBytes: number, place: string): void {
+  if (valueBytes > tableLimits.writtenBytesMax)
+    throw new DataError(
+      "too_large",
+      place,
+      "a row may take 1 MiB; split its value over several rows",
+    );
+}
+
 export class TableBudget {
   readonly #entityName: string;
   #writtenBytesMax: number = tableLimits.writtenBytesMax;

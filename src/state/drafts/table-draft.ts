@@ -21,7 +21,7 @@ import type { DraftNode, Place } from "./draft-node.ts";
 import { guardHandles } from "./field-handle.ts";
 import type { OperationList } from "./operation-list.ts";
 import { removalAt } from "./removal-draft.ts";
-import { tableLimits } from "./table-budget.ts";
+import { checkRowSize, tableLimits } from "./table-budget.ts";
 
 interface Change {
   /** The row's new value, or `undefined` if the row was deleted. */
@@ -210,6 +210,7 @@ export class TableDraft implements DraftNode {
     const seen = seenInCell(cell, this.place.scope.writer);
     const pathBytes = operationBytes + this.place.path[0]!.length + utf8Length(key);
     const writtenBytes = value === undefined ? 0 : pathBytes + encodeValue(value).length;
+    checkRowSize(writtenBytes - pathBytes, this.place.label);
     const changedBytes = Math.max(pathBytes, writtenBytes) + 8 * seen.length;
     return { value, seen, writtenBytes, changedBytes };
   }
@@ -269,7 +270,9 @@ class TableHandle implements Table<Value> {
     return table.rank(to) - table.rank(from);
   }
 
-  set(key: RowKey, value: Value): void {
+  set(key: RowKey, value: Value, extra?: unknown): void {
+    if (extra !== undefined)
+      throw tableRefusal(this.#name, "set takes a row key and a value; write set([a, b], value)");
     this.#writable().change(encodeRowKey(key, this.#name), storeValue(value, this.#name));
   }
 

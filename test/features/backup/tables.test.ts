@@ -248,6 +248,7 @@ test("shuffled rows are sorted, the last of each key wins, and too many are refu
     [...new Map(rows)].sort(([a], [b]) => a - b).map(([, value]) => value),
   );
   const text = "x".repeat(2 ** 19);
+  await assert.rejects(tablesOf([[1, text.repeat(3)]]), /messages\[0\]: a row may take/);
   await assert.rejects(tablesOf(rowsOf(128).map(([key]) => [key, text])), { code: "too_large" });
 });
 

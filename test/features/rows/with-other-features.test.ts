@@ -179,6 +179,22 @@ for (const kind of ["map", "list"] as const) {
   });
 }
 
+test("queries do not repeat a migration that writes rows", async () => {
+  await using cluster = await createTestCluster({ functions: { log: older }, partitions: 4 });
+  const log = cluster.client.get("log", "a");
+  await log.list(2);
+  let runCount = 0;
+  const copying = newer(({ list, table }) => {
+    runCount += 1;
+    for (const [index, text] of list.toArray().entries()) table.set(index, text);
+  });
+  await upgrade(cluster, { log: copying });
+  assert.deepEqual(await log.sizes(), [2, 2]);
+  await cluster.advance(100);
+  runCount = 0;
+  assert.deepEqual([await log.sizes(), runCount], [[2, 2], 0]);
+});
+
 test("a migrate that appends its rows again on every run is refused", async () => {
   await using cluster = await createTestCluster({ functions: { log: older }, partitions: 4 });
   const log = cluster.client.get("log", "a");
