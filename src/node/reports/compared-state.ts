@@ -1,7 +1,6 @@
 /** The form in which an operator compares the copies of a key. */
 import type { Shape } from "../../definition/kinds.ts";
 import type { Value } from "../../model/value.ts";
-import { asTable } from "../../state/crdt/dict-node.ts";
 import { stateShape } from "../../state/drafts/state-shape.ts";
 import { tableHash } from "../../state/encoding/table-bytes.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -11,8 +10,8 @@ import { writtenOf } from "../../state/plain.ts";
 export function comparedStateOf(entity: Entity, shape: Shape): Value {
   const state = { ...writtenOf(entity, shape) };
   for (const { name, path } of stateShape(shape).fields) {
-    const table = asTable(entity.contents.get(path[0]!));
-    if (table !== undefined) state[name] = { size: table.size, checksum: tableHash(table) };
+    const node = entity.contents.get(path[0]!);
+    if (node?.type === "table") state[name] = { size: node.size, checksum: tableHash(node) };
   }
   return state;
 }
