@@ -93,7 +93,7 @@ export const explanations: Readonly<Record<ErrorCode, Explanation>> = {
   too_large: {
     effect: "no",
     retried: "no",
-    advice: "Send the data in smaller parts, or spread the state across more keys.",
+    advice: "Send smaller parts, or move state to a table or to more keys.",
   },
   incompatible: {
     effect: "no",
