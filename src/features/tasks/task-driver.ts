@@ -181,9 +181,12 @@ export class TaskDriver {
     return stuckReason(task) === undefined ? undefined : task.obstacle?.error;
   }
 
-  /** Lets the tasks that have called a missing handler try again. */
+  /**
+   * Checks all tasks against new code at once, because `deploy` reports how many lack theirs. Those
+   * that have called a missing handler try again.
+   */
   codeReplaced(): void {
-    for (const led of this.#missingCalls.keys()) this.#lookSoon(led);
+    for (const led of this.#led.values()) this.#lookSoon(led);
     this.#missingCalls.clear();
   }
 

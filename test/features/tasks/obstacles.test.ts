@@ -68,6 +68,22 @@ describe("a task that cannot go on", () => {
     assert.equal(metric("tasks_stuck"), 1);
   });
 
+  it("is counted as soon as its code is gone, in every partition", async () => {
+    const work: Work = (task) => task.waitFor("approval");
+    const functions = release(work);
+    const cluster = await SimulatedCluster.create({ functions, seed: 1, partitionCount: 256 });
+    const { time } = cluster;
+    cluster.start("a", { join: [] });
+    await time.sleep(1_000);
+    const node = cluster.running()[0]!;
+    for (const key of "abcdefgh")
+      await time.settled(node.get<typeof functions.job>("job", key).start());
+    await time.sleep(70_000);
+    await time.settled(node.reload(release(work, { task: "other" })));
+    await time.sleep(5);
+    assert.equal(node.status().stuckTasks?.withoutCode, 8);
+  });
+
   it("shows that its code is missing, until the code is back", async () => {
     const work: Work = (task) => task.sleep("pause", 5_000).then(() => task.waitFor("more"));
     const { node, job, time } = await started(release(work));
