@@ -3,6 +3,8 @@
  * protocol.
  */
 import type { Chunked } from "../model/chunked.ts";
+import type { ColdImage } from "../model/cold-image.ts";
+import type { EntitySummary } from "../model/entity-summary.ts";
 import type { EntityName, PartitionId, ProcessId, WriterId } from "../model/ids.ts";
 import type { Term } from "../model/term.ts";
 
@@ -249,6 +251,14 @@ export interface ImageBasis extends StreamPosition {
   readonly committed: number;
 }
 
+/** One entity in the image of a partition. Only its name and its bytes cross the wire. */
+export interface ImageEntity {
+  readonly name: EntityName;
+  readonly image: Chunked | ColdImage;
+  /** If present, the entity may be packed, and a copy can install it without decoding it. */
+  readonly summary?: EntitySummary | undefined;
+}
+
 /** A copy of a partition on the wire. */
 export interface CopyImage {
   readonly genesis: string;
@@ -263,7 +273,7 @@ export interface CopyImage {
   readonly newIncarnation: number;
   readonly watermark: WatermarkEntry;
   /** The known-committed state of the entities, each encoded whole. */
-  readonly entities: readonly { readonly name: EntityName; readonly image: Chunked }[];
+  readonly entities: readonly ImageEntity[];
   /** The uncommitted log, in stream order. */
   readonly log: readonly LogEntry[];
   /**

@@ -5,7 +5,8 @@
  *
  * The pages of a table stay separate chunks all the way, so no step copies a whole entity.
  */
-import { chunksOf, lengthOf, type Chunked } from "../../model/chunked.ts";
+import { chunksOf, type Chunked } from "../../model/chunked.ts";
+import { byteCountOf, bytesOf } from "../../model/cold-image.ts";
 import type { Commit, CopyImage, LogEntry } from "../../wire/replication-messages.ts";
 import { deltaBytesOf, withDelta } from "../../wire/transaction.ts";
 
@@ -44,7 +45,9 @@ export class JoinedContents implements ImageContents {
     for (const entity of entities) {
       const { name, image } = entity;
       const begun = this.entities.at(-1)?.name === name ? this.entities.pop() : undefined;
-      this.entities.push(begun ? { name, image: this.#extend(begun.image, image) } : entity);
+      this.entities.push(
+        begun ? { ...begun, image: this.#extend(bytesOf(begun.image), bytesOf(image)) } : entity,
+      );
     }
     for (const entry of log) {
       const begun = entry.commit.kind === "continued" ? this.log.pop() : undefined;
@@ -79,7 +82,7 @@ export function imageBytes({ entities, log }: ImageContents): number {
 }
 
 export function bytesOfEntity({ name, image }: ImageEntity): number {
-  return itemBytes + name.length + lengthOf(image);
+  return itemBytes + name.length + byteCountOf(image);
 }
 
 function bytesOfCommit({ commit }: LogEntry): number {
@@ -87,9 +90,10 @@ function bytesOfCommit({ commit }: LogEntry): number {
 }
 
 function* cutEntities(entities: Iterable<ImageEntity>, most: number): Generator<ImageEntity> {
-  for (const { name, image } of entities) {
+  for (const entity of entities) {
+    const image = bytesOf(entity.image);
     for (const slice of slicesOf(image, image instanceof Uint8Array ? most : chunkBytesMax))
-      yield { name, image: slice };
+      yield { ...entity, image: slice };
   }
 }
 
@@ -117,13 +121,13 @@ function slicesOf(bytes: Chunked, most: number): readonly Uint8Array[] {
  */
 function* cutList<T>(
   items: Iterable<T>,
-  bytesOf: (item: T) => number,
+  sizeOf: (item: T) => number,
   most: number,
 ): Generator<T[]> {
   let run: T[] = [];
   let bytes = 0;
   for (const item of items) {
-    const own = bytesOf(item);
+    const own = sizeOf(item);
     if (run.length > 0 && bytes + own > most) {
       yield run;
       run = [];

@@ -4,6 +4,7 @@
  */
 import { MalformedBytes } from "../../codec/malformed.ts";
 import { chunksOf, lengthOf, type Chunked } from "../../model/chunked.ts";
+import { bytesOf } from "../../model/cold-image.ts";
 import type { Term } from "../../model/term.ts";
 import { entityBytesMax } from "./call-codec.ts";
 import {
@@ -23,6 +24,7 @@ import type {
   Commit,
   CommitKind,
   CopyImage,
+  ImageEntity,
   Watermark,
   WatermarkEntry,
   ImageBasis,
@@ -145,8 +147,13 @@ const standing = struct<Standing>({
   genesis,
 });
 
-export const entities = list(
-  struct<CopyImage["entities"][number]>({ name: entity, image: chunked }),
+const image: Field<ImageEntity["image"]> = {
+  ...chunked,
+  write: (to, value) => chunked.write(to, bytesOf(value)),
+};
+
+export const entities = list<ImageEntity>(
+  struct<Omit<ImageEntity, "summary">>({ name: entity, image }),
   itemsMax,
 );
 export const log = list(struct<LogEntry>({ position: varint, commit }), itemsMax);
