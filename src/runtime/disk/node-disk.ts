@@ -3,9 +3,9 @@
  * to the node's partition replicas. The durability rules are 22–25 and 30 in
  * `replication/README.md`.
  */
-import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
-import { LatticeError } from "../../model/error.ts";
-import { bootOf, nodeOf, type BootId, type NodeId, type PartitionId } from "../../model/ids.ts";
+import { encodeValue } from "../../codec/value-bytes.ts";
+import type { LatticeError } from "../../model/error.ts";
+import { bootOf, type BootId, type NodeId, type PartitionId } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
 import type { Folder } from "../../platform/folder.ts";
 import type { Platform, Timer } from "../../platform/platform.ts";
@@ -14,13 +14,11 @@ import type { Replay } from "../../replication/copy/replay.ts";
 import type { Entity } from "../../state/entity.ts";
 import { DiskLog, type LogFigures } from "../../storage/disk-log.ts";
 import { isFull } from "../../storage/failure.ts";
-import { ofNode, type ReadOutcome } from "../../storage/records.ts";
-import type { MemberIdentity } from "../../wire/membership-messages.ts";
-import type { FormatStages, Generation } from "../../wire/messages.ts";
+import { ofNode } from "../../storage/records.ts";
 import { formatDemandedAt, stagesOf } from "../cluster/format-stage.ts";
 import { PartPacer } from "./part-pacer.ts";
 import { PartitionJournal, type JournalHost } from "./partition-journal.ts";
-import { PartitionRecords } from "./partition-records.ts";
+import { readDisk, type DiskIdentity } from "./read-disk.ts";
 
 /**
  * How long to batch writes that no caller is waiting for. Batching pays because one disk sync is as
@@ -32,8 +30,6 @@ const restartMs = 5_000;
 /** The number of partition images that log compaction writes before it pauses. */
 const imagesAtOnce = 8;
 const imagePauseMs = 10;
-/** How often a starting node logs its progress in reading the disk. */
-const progressMs = 2_000;
 /**
  * How many of the node's most recent runs (lives) the disk remembers by boot id, even if no stored
  * replica refers to them.
@@ -44,18 +40,6 @@ const livesMin = 16;
  * refuses to open a log written in it.
  */
 const logVersions = { 8: 1, 9: 2, 10: 3 };
-
-/** The record of which node owns a data folder, and of the cluster that it belongs to. */
-export interface DiskIdentity extends Partial<FormatStages> {
-  readonly node: NodeId;
-  readonly cluster: string;
-  readonly partitionCount: number;
-  /** The boot ids of the processes that have used this disk, oldest first. */
-  readonly lives: readonly BootId[];
-  /** The other members of the cluster, as last known. */
-  readonly members: readonly MemberIdentity[];
-  readonly generation?: Generation;
-}
 
 /** The callbacks from the disk to the running node. */
 export interface DiskEvents {
@@ -86,7 +70,7 @@ export class NodeDisk {
   readonly #log: DiskLog;
   readonly #pacer: PartPacer;
   readonly #host: JournalHost;
-  readonly #replays = new Map<PartitionId, Replay<Entity>>();
+  #replays = new Map<PartitionId, Replay<Entity>>();
   /** The journals that are waiting to be notified of a sync. */
   #asking: PartitionJournal[] = [];
   #owner: DiskIdentity | undefined;
@@ -286,88 +270,10 @@ export class NodeDisk {
   }
 
   async #read(): Promise<void> {
-    const found = new Map<PartitionId, PartitionRecords>();
-    const outcome = await this.#log.read((partition, bytes, kind) => {
-      if (partition === ofNode) {
-        this.#owner = decodeValue(bytes) as unknown as DiskIdentity;
-        return;
-      }
-      let records = found.get(partition);
-      if (records === undefined) found.set(partition, (records = new PartitionRecords()));
-      records.add(bytes, kind);
-    }, this.#progress("reading the data folder"));
-    this.#judge(outcome);
-    if (outcome.type === "damaged") return;
-    this.#hasEarlierLife = this.#owner !== undefined;
-    const { size } = found;
-    const progress = this.#progress("restoring its keys");
-    for (const [partition, records] of found) {
-      found.delete(partition);
-      await this.#replay(partition, records);
-      progress(this.#replays.size, size);
-      await this.#pause();
-    }
-  }
-
-  #pause(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#options.platform.timers.afterPoll(resolve);
-    });
-  }
-
-  #progress(what: string): (done: number, all: number) => void {
-    const { folder, platform } = this.#options;
-    const { logger, clock } = platform;
-    const startedAt = clock.now();
-    let saidAt = startedAt;
-    return (done, all) => {
-      if (clock.now() - saidAt < progressMs) return;
-      saidAt = clock.now();
-      const percent = String(Math.floor((100 * done) / all));
-      const leftS = String(Math.ceil(((saidAt - startedAt) * (all - done)) / done / 1_000));
-      logger.info(`${what}: ${percent} %, about ${leftS} s left`, { folder: folder.path });
-    };
-  }
-
-  async #replay(partition: PartitionId, records: PartitionRecords): Promise<void> {
-    try {
-      const replay = await records.replay(() => this.#pause());
-      // A former primary is likely to lead again, and reading its entities then would delay calls
-      // and heartbeats.
-      const { copy } = replay;
-      if (copy !== undefined && nodeOf(copy.synced.process) === this.#owner?.node)
-        copy.readPacked();
-      this.#replays.set(partition, replay);
-    } catch (cause) {
-      const { path } = this.#options.folder;
-      throw new LatticeError(
-        "failed_precondition",
-        `the data folder ${path} holds state that this version cannot read (partition ` +
-          `${partition}): start the version that wrote it, or use another folder`,
-        { cause },
-      );
-    }
-  }
-
-  #judge(outcome: ReadOutcome): void {
-    const { folder, platform } = this.#options;
-    if (outcome.type === "newer") {
-      throw new LatticeError(
-        "failed_precondition",
-        `the data folder ${folder.path} was written by a later version of latticework ` +
-          `(format ${outcome.version}, this one knows ${outcome.known}): upgrade this node`,
-      );
-    }
-    if (outcome.type !== "damaged") return;
-    const { problem, aside } = outcome;
-    platform.logger.error(
-      `the data folder ${folder.path} is damaged: this node starts as one without data, and gets ` +
-        `its copies from others; the old files are kept in ${aside}`,
-      { problem },
-    );
-    // A damaged log may lack acknowledged writes, so this process must not answer for earlier
-    // boots. It keeps the node id, or other nodes would keep waiting for that node.
-    if (this.#owner !== undefined) this.#owner = { ...this.#owner, lives: [] };
+    const found = await readDisk(this.#log, this.#options);
+    this.#owner = found.owner;
+    this.#replays = found.replays;
+    this.#hasEarlierLife = found.hasEarlierLife;
   }
 
   #writeOwner(): number {
