@@ -1,5 +1,6 @@
 import type { NodeId, PartitionId, ProcessId } from "../model/ids.ts";
 import type { Random } from "../model/random.ts";
+import type { ColdPort } from "./copy/cold.ts";
 import type { Journal } from "./copy/journal.ts";
 import type { Peers } from "./peers.ts";
 import type { EntityFactory, ReplicatedEntity } from "./replicated-entity.ts";
@@ -28,6 +29,8 @@ export interface ReplicaOptions<E extends ReplicatedEntity<E>> {
   readonly flow?: Flow;
   /** The journal that persists the copy. Without it, the copy is only in memory. */
   readonly journal?: Journal;
+  /** Reads back what the journal wrote. Without it, no entity leaves memory. */
+  readonly cold?: ColdPort;
   /**
    * Disables the steady-state fast path, so that tests can check that both paths behave the same.
    * @default false

@@ -1,0 +1,54 @@
+/** What a copy and its driver exchange about cold entities, whose images are only in the log. */
+import type { Chunked } from "../../model/chunked.ts";
+import type { ColdImage } from "../../model/cold-image.ts";
+import type { ImageEntity } from "../../wire/replication-messages.ts";
+
+/** A run of bytes in the log on disk. */
+export interface Extent {
+  readonly address: number;
+  readonly byteCount: number;
+  readonly crc: number;
+}
+
+/** Where an image lies in the log. Only an image that spans records has several extents. */
+export type Place = readonly Extent[];
+
+/** Reads images from the log. The driver implements it. */
+export interface ColdPort {
+  /** Throws if the bytes cannot be read or are damaged. */
+  read(place: Place): Chunked;
+}
+
+export class PlacedImage implements ColdImage {
+  readonly #port: ColdPort;
+  readonly place: Place;
+
+  constructor(port: ColdPort, place: Place) {
+    this.#port = port;
+    this.place = place;
+  }
+
+  get byteCount(): number {
+    return this.place.reduce((sum, { byteCount }) => sum + byteCount, 0);
+  }
+
+  read(): Chunked {
+    return this.#port.read(this.place);
+  }
+}
+
+/** An entity on its way to or from the journal. */
+export interface StoredEntity extends ImageEntity {
+  /**
+   * Tells the copy where the image lies, once it is synced. This replaces any earlier place, and
+   * has no effect if the entity has changed in the meantime.
+   */
+  readonly placed?: (place: Place) => void;
+}
+
+/** The committed state of entities that leave memory, each with its summary. */
+export interface Eviction {
+  /** All positions below this number were known to be committed, and are part of the images. */
+  readonly committed: number;
+  readonly entities: readonly StoredEntity[];
+}
