@@ -253,6 +253,7 @@ export const verbs: readonly Verb[] = [
         flags: "--insecure",
         says: "serve other machines even without a secret or auth",
       },
+      { flags: "--cold-keys", says: "move idle keys to --data-dir when memory gets scarce" },
       { flags: "--expose-errors", says: "send the messages of handler exceptions to callers" },
       {
         flags: "--watchdog <mode>",

@@ -81,6 +81,12 @@ export interface NodeOptions<F extends Functions = Functions>
    */
   readonly dataDir?: string | undefined;
   /**
+   * Whether idle keys leave memory for `dataDir` when memory gets scarce, so that the node can hold
+   * more data than memory. They return when they are used, and handlers cannot tell.
+   * @default false: every key stays in memory
+   */
+  readonly coldKeys?: boolean | undefined;
+  /**
    * Whether to send callers the message (never the stack) of an error thrown by a handler on this
    * node. Messages can contain state, file names and addresses, and callers are not trusted. They
    * are logged either way.
@@ -130,6 +136,7 @@ export interface NodeSettings extends NetworkSettings, ServerlessSettings {
   readonly replicas: number;
   readonly acks: Acks | undefined;
   readonly dataDir: string | undefined;
+  readonly coldKeys: boolean;
   readonly exposeErrors: boolean;
   readonly computeThreads: number | undefined;
   readonly traceShare: number;
@@ -198,6 +205,7 @@ const rules = {
     wanted: "the path of a folder",
     accepts: (value: unknown): value is string => typeof value === "string" && value !== "",
   },
+  coldKeys: { ...boolean, default: false },
   exposeErrors: { ...boolean, default: false },
   computeThreads: integer(1, computeThreadsMax),
   traceShare: {
@@ -227,12 +235,15 @@ const rules = {
  */
 export function checkNodeOptions(options: NodeOptions): NodeSettings {
   const checked = checkOptions("startNode", options, rules, "{ functions }");
-  const { auth, minNodes, zone, weight, replicas, acks, dataDir } = checked;
+  const { auth, minNodes, zone, weight, replicas, acks, dataDir, coldKeys } = checked;
   const { exposeErrors, computeThreads, traceShare, watchdog, onStall } = checked;
   const { functions, cluster = "default", signal } = options;
   checkFunctions("startNode", functions);
   checkClusterName(cluster);
   checkLogger(options.logger ?? "info");
+  if (coldKeys && dataDir === undefined) {
+    throw invalid("startNode", "coldKeys needs dataDir, the folder that idle keys move to");
+  }
   const network = checkNetworkOptions(options, checked);
   return {
     ...network,
@@ -245,6 +256,7 @@ export function checkNodeOptions(options: NodeOptions): NodeSettings {
     replicas,
     acks,
     dataDir,
+    coldKeys,
     exposeErrors,
     computeThreads,
     traceShare,

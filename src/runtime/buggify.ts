@@ -31,6 +31,10 @@ export interface Buggify {
   readonly imagePieceBytes?: number | undefined;
   /** The maximum number of snapshots in flight to one process. */
   readonly snapshotsUnderWayMax?: number | undefined;
+  /** Packs every idle key right after its use and, with `coldKeys`, evicts it from memory. */
+  readonly evictAlways?: boolean | undefined;
+  /** The memory that keys may take before they are packed and evicted. */
+  readonly keyBudgetBytes?: number | undefined;
   /** How long a deleted entity is remembered. */
   readonly tombstoneMs?: number | undefined;
   /** How long an expired entity is kept before it is deleted. */

@@ -48,6 +48,8 @@ export interface SimulatedClusterOptions {
   readonly onStart?: (node: LatticeNode) => void;
   /** Gives each node a virtual disk that survives its restarts. @default false */
   readonly hasDisks?: boolean;
+  /** Lets idle keys leave memory for the disks that `hasDisks` provides. @default false */
+  readonly coldKeys?: boolean;
   /** How many copies must acknowledge a write, for functions that do not set their own `acks`. */
   readonly acks?: Acks;
 }
@@ -275,7 +277,7 @@ export class SimulatedCluster {
   }
 
   #settings(id: NodeId, { join, createWith, functions }: StartOptions): NodeSettings {
-    const { replicas, buggify, acks } = this.#options;
+    const { replicas, buggify, acks, coldKeys = false } = this.#options;
     const checked = checkNodeOptions({
       functions: functions ?? this.#options.functions,
       cluster: "simulated",
@@ -294,6 +296,7 @@ export class SimulatedCluster {
       ...checked,
       partitionCount,
       buggify,
+      coldKeys,
       ...(waits ? { joinWaitMs: foreverMs } : {}),
     };
   }

@@ -21,6 +21,7 @@ export interface NodeFlags {
   readonly replicas?: string | undefined;
   readonly partitions?: string | undefined;
   readonly dataDir?: string | undefined;
+  readonly coldKeys?: boolean | undefined;
   readonly tlsKey?: string | undefined;
   readonly tlsCert?: string | undefined;
   readonly insecure?: boolean | undefined;
@@ -48,6 +49,7 @@ export function nodeOptionsOf({ functions, auth }: NodeProgram, flags: NodeFlags
     replicas: numberOf(flags.replicas),
     partitions: numberOf(flags.partitions),
     dataDir: flags.dataDir,
+    coldKeys: flags.coldKeys,
     tls: certificateOf(flags),
     insecure: flags.insecure,
     secret: secretFromEnvironment(),
