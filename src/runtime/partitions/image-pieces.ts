@@ -9,13 +9,15 @@
  * the loss of any message. A `delta` or `forked` that carries a whole entity with tables (rule 20)
  * is cut in the same way.
  */
-import type { PartitionId, ProcessId } from "../../model/ids.ts";
+import type { Chunked } from "../../model/chunked.ts";
+import { bytesOf, isCold } from "../../model/cold-image.ts";
+import type { EntitySummary } from "../../model/entity-summary.ts";
+import type { EntityName, PartitionId, ProcessId } from "../../model/ids.ts";
 import type {
   ImageMessage,
   ImagePiece,
   LongMessage,
   PartitionMessage,
-  ReplicationMessage,
 } from "../../wire/replication-messages.ts";
 import {
   contentsOfCommits,
@@ -48,44 +50,74 @@ export function mayBeLong(message: PartitionMessage): message is LongMessage {
   return isImage(message);
 }
 
+export function fitsOnePiece(message: LongMessage, pieceBytes: number): boolean {
+  return imageBytes(contentsOf(message)) <= pieceBytes;
+}
+
+/** Whether a message has entities whose bytes are still to be read from the log. */
+export function hasCold(message: LongMessage): boolean {
+  return isImage(message) && message.copy.entities.some(({ image }) => isCold(image));
+}
+
 /**
- * Cuts a message into pieces, unless it fits into `pieceBytes`.
+ * Cuts a message into pieces on demand. Cold entities are read as their pieces come up.
  * @param image a number that identifies this image among the sender's
  * @param cutsEntities whether the receiver supports entities that are split across pieces
  */
-export function cutImage(
+export function* cutImage(
   message: LongMessage,
   image: number,
   pieceBytes: number,
   cutsEntities = true,
-): readonly (LongMessage | ImagePiece)[] {
+): Generator<ImagePiece, undefined> {
   const { entities, log } = contentsOf(message);
-  if (imageBytes({ entities, log }) <= pieceBytes) return [message];
-  const contents = [
-    ...cutContents(entities, log, pieceBytes, cutsEntities ? pieceBytes : Infinity),
-  ];
-  const rest = withContents(message, { entities: [], log: [] });
-  return contents.map((content, index) => ({
-    type: "piece",
-    image,
-    index,
-    ...content,
-    rest: index === contents.length - 1 ? rest : undefined,
-  }));
+  const nothing: ImageContents = { entities: [], log: [] };
+  let index = 0;
+  let last = nothing;
+  for (const run of cutContents(entities, log, pieceBytes, cutsEntities ? pieceBytes : Infinity)) {
+    if (last !== nothing) yield { type: "piece", image, index: index++, ...last, rest: undefined };
+    last = run;
+  }
+  yield { type: "piece", image, index, ...last, rest: withContents(message, nothing) };
 }
 
-type Entry = ReplicationMessage["entries"][number];
+interface Entry {
+  readonly partition: PartitionId;
+  readonly message: PartitionMessage | ImagePiece;
+}
+
+/** Returns the summary of an entity that may be installed packed, and otherwise `undefined`. */
+type Summarize = (name: EntityName, image: Chunked) => EntitySummary | undefined;
 
 /** An image of which some pieces have arrived. */
 interface Begun {
+  readonly partition: PartitionId;
   readonly image: number;
   readonly contents: JoinedContents;
   pieceCount: number;
+  byteCount: number;
+  summarizedCount: number;
 }
 
-/** Reassembles images that other processes send in pieces. */
+/**
+ * Reassembles images that other processes send in pieces. Each entity is summarized as it arrives,
+ * because decoding them all at the end would block the event loop.
+ */
 export class ImageAssembly {
-  readonly #begun = new Map<ProcessId, Map<PartitionId, Begun>>();
+  /** The unfinished image of each sender. A process sends one image after the other. */
+  readonly #begun = new Map<ProcessId, Begun>();
+  readonly #summarize: Summarize | undefined;
+
+  constructor(summarize?: Summarize) {
+    this.#summarize = summarize;
+  }
+
+  /** The size of the pieces of all unfinished images. */
+  get heldBytes(): number {
+    let bytes = 0;
+    for (const { byteCount } of this.#begun.values()) bytes += byteCount;
+    return bytes;
+  }
 
   /**
    * Collects the pieces of an image, and returns the whole image with the last piece. Other
@@ -94,41 +126,43 @@ export class ImageAssembly {
   take(from: ProcessId, { partition, message }: Entry): PartitionMessage | undefined {
     if (message.type === "piece") return this.#add(from, partition, message);
     // A whole image means that the sender has abandoned any unfinished one.
-    if (isImage(message)) this.#forget(from, partition);
+    if (isImage(message) && this.#begun.get(from)?.partition === partition) this.drop(from);
     return message;
   }
 
-  /** Discards the partly received images from a process whose link has closed. */
+  /** Discards the partly received image from a process whose link has closed. */
   drop(from: ProcessId): void {
     this.#begun.delete(from);
   }
 
   #add(from: ProcessId, partition: PartitionId, piece: ImagePiece): LongMessage | undefined {
     const { image, index, rest } = piece;
-    if (index === 0)
-      this.#keep(from, partition, { image, contents: new JoinedContents(), pieceCount: 0 });
-    const begun = this.#begun.get(from)?.get(partition);
+    if (index === 0) {
+      const counts = { pieceCount: 0, byteCount: 0, summarizedCount: 0 };
+      this.#begun.set(from, { partition, image, contents: new JoinedContents(), ...counts });
+    }
+    const begun = this.#begun.get(from);
     if (begun?.image !== image || begun.pieceCount !== index || index >= imagePiecesMax) {
-      this.#forget(from, partition);
+      this.drop(from);
       return undefined;
     }
     begun.contents.add(piece);
     begun.pieceCount += 1;
+    begun.byteCount += imageBytes(piece);
+    // The last entity may continue in the next piece.
+    this.#summarizeUpTo(begun, begun.contents.entities.length - (rest === undefined ? 1 : 0));
     if (rest === undefined) return undefined;
-    this.#forget(from, partition);
+    this.drop(from);
     return withContents(rest, begun.contents);
   }
 
-  #keep(from: ProcessId, partition: PartitionId, begun: Begun): void {
-    const ofProcess = this.#begun.get(from);
-    if (ofProcess === undefined) this.#begun.set(from, new Map([[partition, begun]]));
-    else ofProcess.set(partition, begun);
-  }
-
-  #forget(from: ProcessId, partition: PartitionId): void {
-    const ofProcess = this.#begun.get(from);
-    ofProcess?.delete(partition);
-    if (ofProcess?.size === 0) this.#begun.delete(from);
+  #summarizeUpTo(begun: Begun, count: number): void {
+    const { entities } = begun.contents;
+    for (; begun.summarizedCount < count; begun.summarizedCount++) {
+      const { name, image } = entities[begun.summarizedCount]!;
+      const summary = this.#summarize?.(name, bytesOf(image));
+      if (summary !== undefined) entities[begun.summarizedCount] = { name, image, summary };
+    }
   }
 }
 

@@ -8,14 +8,16 @@
  * dominate its cost. Entries are therefore prefetched in groups, as calls are
  * (`calls/prefetch.ts`).
  */
-import type { PartitionId, ProcessId } from "../../model/ids.ts";
+import type { Chunked } from "../../model/chunked.ts";
+import type { EntitySummary } from "../../model/entity-summary.ts";
+import type { EntityName, PartitionId, ProcessId } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { Slot } from "../../replication/copy/slot.ts";
 import type { ReplicationEffect } from "../../replication/effect.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { Delta } from "../../replication/steady.ts";
 import { stampOf } from "../../state/encoding/delta-stamp.ts";
-import type { Entity } from "../../state/entity.ts";
+import { Entity } from "../../state/entity.ts";
 import type {
   PartitionMessage,
   Receipt,
@@ -39,8 +41,10 @@ export interface IncomingOptions {
   perform(partition: PartitionId, effects: readonly ReplicationEffect[]): void;
   /** Called when this node, as a follower, has accepted a delta for the partition. */
   followed(partition: PartitionId): void;
-  /** Called when a piece of a long message has arrived, and more are to come. */
-  receivedPiece?(partition: PartitionId): void;
+  /** Called when a piece of a long message has arrived. */
+  receivedPiece?(from: ProcessId, partition: PartitionId, isLast: boolean): void;
+  /** Called when a process asks for a pause in the snapshots that it is sent. */
+  paused?(by: ProcessId, pauseMs: number): void;
   failed(partition: PartitionId, error: unknown): void;
   send(to: ProcessId, message: ReplicationMessage): void;
   /** Called with the newest timestamp among the commits of a received message. */
@@ -49,7 +53,7 @@ export interface IncomingOptions {
 
 export class Incoming {
   readonly #options: IncomingOptions;
-  readonly #images = new ImageAssembly();
+  readonly #images = new ImageAssembly(summarize);
   readonly #slots: (Slot<Entity> | undefined)[] = new Array<undefined>(groupSize).fill(undefined);
   /**
    * A meaningless sum of the prefetched values, which keeps the compiler from removing the reads.
@@ -58,6 +62,11 @@ export class Incoming {
 
   constructor(options: IncomingOptions) {
     this.#options = options;
+  }
+
+  /** The size of the snapshots that have partly arrived. */
+  get heldBytes(): number {
+    return this.#images.heldBytes;
   }
 
   receive(from: ProcessId, { entries, batch, receipt }: ReplicationMessage, now: number): void {
@@ -84,10 +93,12 @@ export class Incoming {
     this.#images.drop(process);
   }
 
-  #take(from: ProcessId, entry: Entries[number], now: number): void {
-    const whole = this.#images.take(from, entry);
-    if (whole === undefined) this.#options.receivedPiece?.(entry.partition);
-    else this.#options.deliver(from, entry.partition, whole, now);
+  #take(from: ProcessId, { partition, message }: Entries[number], now: number): void {
+    if (message.type === "pause") return this.#options.paused?.(from, message.pauseMs);
+    const whole = this.#images.take(from, { partition, message });
+    if (message.type === "piece")
+      this.#options.receivedPiece?.(from, partition, whole !== undefined);
+    if (whole !== undefined) this.#options.deliver(from, partition, whole, now);
   }
 
   #follow(from: ProcessId, partition: PartitionId, delta: Delta): boolean {
@@ -153,4 +164,14 @@ function timeOf({ commit }: Delta): HybridTime {
     return Math.max(...commit.parts.map(({ delta }) => stampOf(delta)));
   // A whole entity carries old timestamps, which say nothing about the sender's clock.
   return commit === undefined || commit.kind === "whole" ? 0 : stampOf(commit.delta);
+}
+
+function summarize(name: EntityName, image: Chunked): EntitySummary | undefined {
+  try {
+    const entity = Entity.decode(name, image);
+    return entity.mayBePacked ? entity.summary() : undefined;
+  } catch {
+    // Without a summary, the replica decodes the entity again, and reports the error.
+    return undefined;
+  }
 }

@@ -30,6 +30,8 @@ import type { Serving } from "../calls/call-server.ts";
 import type { RestartRecovery } from "../cluster/restart-recovery.ts";
 import type { Defects } from "../diagnostics/defects.ts";
 import type { NodeDisk } from "../disk/node-disk.ts";
+import { imageBytes } from "./image-contents.ts";
+import { pauseMsMax, pausesSince, SnapshotBrake } from "./snapshot-brake.ts";
 import { SnapshotFlow } from "./snapshot-flow.ts";
 import { CopyRounds } from "./copy-rounds.ts";
 import { ParsedState } from "./parsed-state.ts";
@@ -69,9 +71,11 @@ export interface PartitionsOptions {
   readonly mayHandOver: (partition: PartitionId) => boolean;
   /** Returns the recovery state that delays elections and copies after all nodes have restarted. */
   readonly recovery?: () => RestartRecovery | undefined;
+  /** Whether there is memory for more snapshots. If not, their senders are asked to pause. */
+  readonly hasRoom?: () => boolean;
   readonly buggify?: Buggify | undefined;
   /** The node's disk, which stores changes to the copies and holds those restored at startup. */
-  readonly disk?: Pick<NodeDisk, "journalOf" | "restored"> | undefined;
+  readonly disk?: Pick<NodeDisk, "journalOf" | "pin" | "restored"> | undefined;
 }
 
 /**
@@ -104,6 +108,7 @@ export class Partitions implements Serving {
   readonly #batches = new OpenBatches();
   readonly #rounds: CopyRounds;
   readonly #snapshots: SnapshotFlow;
+  readonly #brake: SnapshotBrake;
   readonly #sweep: Sweep;
   /** The bytes that each partition keeps to answer retried calls. */
   readonly #retryBytes: Float64Array;
@@ -140,12 +145,15 @@ export class Partitions implements Serving {
         const hasReceipts = events.protocolOf(to) >= receiptsSince;
         return this.#send(to, hasReceipts ? this.#batches.open(to, entries) : { entries });
       },
+      pin: () => options.disk?.pin(),
+      failed: (error) => options.defects.note(error),
       sentPiece: (to, partition) => this.#notePiece(partition, to),
       refused: (to, { partition, message }, error) => {
         const why = { partition, to, message: message.type, why: error.message };
         platform.logger.error("a copy cannot be sent: it is too large for one message", why);
       },
     });
+    this.#brake = this.#makeBrake();
     this.#incoming = this.#makeIncoming();
     this.#told = new Array<Placement | undefined>(partitionCount).fill(undefined);
     this.#retryBytes = new Float64Array(partitionCount);
@@ -153,6 +161,7 @@ export class Partitions implements Serving {
       clock: platform.clock,
       timers: platform.timers,
       isHeld: (isWhole) => options.recovery?.()?.holdsCopies(isWhole) === true,
+      isQueued: (to, partition) => this.#outgoing.isSending(to, partition),
       underWayMax: buggify?.snapshotsUnderWayMax,
       look: (partition) => this.look(partition),
     });
@@ -278,6 +287,11 @@ export class Partitions implements Serving {
     return this.#retryBytesSum < this.#options.retryBytesMax;
   }
 
+  /** The size of the snapshots that have partly arrived. */
+  get arrivingBytes(): number {
+    return this.#incoming.heldBytes;
+  }
+
   /** The number of partition images that were sent in pieces. */
   get cutImageCount(): number {
     return this.#outgoing.cutCount;
@@ -335,6 +349,7 @@ export class Partitions implements Serving {
     this.#incoming.drop(process);
     this.#batches.drop(process);
     this.#snapshots.drop(process);
+    this.#brake.drop(process);
     this.#pieceSentAt.delete(process);
     this.peersChanged();
   }
@@ -448,7 +463,8 @@ export class Partitions implements Serving {
     switch (effect.type) {
       case "send":
         if (this.#stopped) return;
-        if (effect.message.type === "snapshot") this.#snapshots.sent(effect.to, partition);
+        if (effect.message.type === "snapshot")
+          this.#snapshots.sent(effect.to, partition, imageBytes(effect.message.copy));
         this.#outgoing.push(effect.to, partition, effect.message);
         return;
       case "confirmation":
@@ -554,6 +570,18 @@ export class Partitions implements Serving {
     return buggify?.losesBatch?.(message, to) === true ? undefined : events.send(to, message);
   }
 
+  #makeBrake(): SnapshotBrake {
+    const { platform, timers, hasRoom = () => true } = this.#options;
+    return new SnapshotBrake({
+      clock: platform.clock,
+      timers,
+      hasRoom,
+      pause: (process, pauseMs) => {
+        this.#send(process, { entries: [{ partition: 0, message: { type: "pause", pauseMs } }] });
+      },
+    });
+  }
+
   #makeIncoming(): Incoming {
     const { events } = this.#options;
     return new Incoming({
@@ -569,7 +597,11 @@ export class Partitions implements Serving {
         this.#noteRetries(partition, this.#replicas[partition]!.retryBytes);
         events.committed(partition, noNames);
       },
-      receivedPiece: (partition) => this.#notePiece(partition),
+      receivedPiece: (from, partition, isLast) => {
+        if (!isLast) this.#notePiece(partition);
+        if (events.protocolOf(from) >= pausesSince) this.#brake.received(from);
+      },
+      paused: (by, pauseMs) => this.#outgoing.pause(by, Math.min(pauseMs, pauseMsMax)),
       failed: (partition, error) => this.#failed(partition, error),
       send: (to, message) => {
         if (!this.#stopped) this.#send(to, message);

@@ -1,7 +1,7 @@
 /**
- * Paces the snapshots that this node sends to future owners of partitions. A limited number are in
- * flight to each process, and the next is sent when one is answered. Encoding hundreds of snapshots
- * at once would block this node, and decoding them would block the receiver.
+ * Paces the snapshots that this node sends to future owners of partitions. Those in flight to each
+ * process are limited in number and size, and the next is sent when one is answered. Encoding
+ * hundreds of snapshots at once would block this node, and decoding them would block the receiver.
  *
  *   mayInvite? ──yes──▶ sent ──▶ answered ──▶ retry a partition that had to wait
  *       └──no──▶ waits ◀───────────────────────────────┘
@@ -11,7 +11,9 @@ import type { Clock, Timer, Timers } from "../../platform/platform.ts";
 
 /** The maximum number of snapshots in flight to one process. */
 export const snapshotsUnderWayMax = 8;
-/** An unanswered snapshot stops counting as in flight after this time. */
+/** No further snapshot is sent to a process while those in flight to it have this size. */
+export const snapshotBytesUnderWayMax = 16 * 1024 * 1024;
+/** An unanswered snapshot that has left its queue stops counting as in flight at this age. */
 const unansweredMs = 5_000;
 /**
  * A process counts as making progress on its snapshots for this long after it last answered one.
@@ -30,14 +32,16 @@ export interface SnapshotFlowOptions {
    * after a restart.
    */
   readonly isHeld?: ((isWhole: boolean) => boolean) | undefined;
+  /** Whether the partition's snapshot is still queued for the process. */
+  isQueued?(to: ProcessId, partition: PartitionId): boolean;
   /** Called when a postponed snapshot of this partition may be sent. */
   look(partition: PartitionId): void;
 }
 
 /** The snapshots that are in flight to one process, or waiting to be sent to it. */
 interface Flow {
-  /** The send time of each unanswered snapshot, by partition. */
-  readonly underWay: Map<PartitionId, number>;
+  /** The send time and size of each unanswered snapshot, by partition. */
+  readonly underWay: Map<PartitionId, { readonly sentAt: number; readonly bytes: number }>;
   /**
    * The partitions that are waiting to send a snapshot, each with whether it must be a full one.
    */
@@ -59,18 +63,27 @@ export class SnapshotFlow {
    * `look` callback signals when to try again.
    */
   mayInvite(to: ProcessId, partition: PartitionId, isWhole = true): boolean {
-    const { underWayMax = snapshotsUnderWayMax } = this.#options;
-    const hasRoom = (this.#flows.get(to)?.underWay.size ?? 0) < underWayMax;
+    const flow = this.#flows.get(to);
+    const hasRoom = flow === undefined || this.#roomIn(flow) > 0;
     if (hasRoom && this.#options.isHeld?.(isWhole) !== true) return true;
     this.#flowTo(to).waiting.set(partition, isWhole);
     this.#reviewLater();
     return false;
   }
 
-  sent(to: ProcessId, partition: PartitionId): void {
+  sent(to: ProcessId, partition: PartitionId, bytes = 0): void {
     const flow = this.#flowTo(to);
     flow.waiting.delete(partition);
-    flow.underWay.set(partition, this.#options.clock.now());
+    flow.underWay.set(partition, { sentAt: this.#options.clock.now(), bytes });
+  }
+
+  /** How many more snapshots may be sent, if they turn out to be small. */
+  #roomIn({ underWay }: Flow): number {
+    const room = (this.#options.underWayMax ?? snapshotsUnderWayMax) - underWay.size;
+    if (room <= 0) return 0;
+    let sum = 0;
+    for (const { bytes } of underWay.values()) sum += bytes;
+    return sum < snapshotBytesUnderWayMax ? room : 0;
   }
 
   #flowTo(to: ProcessId): Flow {
@@ -112,11 +125,10 @@ export class SnapshotFlow {
 
   /** Lets waiting partitions send their snapshots, up to the limit for this process. */
   #lookOn(process: ProcessId, flow: Flow): void {
-    const { underWayMax = snapshotsUnderWayMax } = this.#options;
-    let room = underWayMax - flow.underWay.size;
+    let room = this.#roomIn(flow);
     for (const [partition, isWhole] of flow.waiting) {
       if (this.#options.isHeld?.(isWhole) === true) continue;
-      if (room-- <= 0) return;
+      if (room-- <= 0 || this.#roomIn(flow) === 0) return;
       flow.waiting.delete(partition);
       this.#options.look(partition);
     }
@@ -129,8 +141,9 @@ export class SnapshotFlow {
       this.#review = undefined;
       const before = this.#options.clock.now() - unansweredMs;
       for (const [process, flow] of this.#flows) {
-        for (const [partition, sentAt] of flow.underWay) {
-          if (sentAt < before) flow.underWay.delete(partition);
+        for (const [partition, { sentAt }] of flow.underWay) {
+          if (sentAt < before && this.#options.isQueued?.(process, partition) !== true)
+            flow.underWay.delete(partition);
         }
         this.#lookOn(process, flow);
         if (flow.waiting.size > 0) this.#reviewLater();

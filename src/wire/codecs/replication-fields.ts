@@ -29,6 +29,7 @@ import type {
   WatermarkEntry,
   ImageBasis,
   ImagePiece,
+  SnapshotPause,
   Owners,
   PartitionMessage,
   PreviousOwners,
@@ -225,7 +226,7 @@ const longCodes = {
   forked: { code: 15, fields: { commits } },
 } as const;
 
-const partitionMessage = union<PartitionMessage | ImagePiece>({
+const partitionMessage = union<PartitionMessage | ImagePiece | SnapshotPause>({
   prepare: { code: 1, fields: { term, handover: bool, leap: bool, genesis } },
   promise: {
     code: 2,
@@ -248,6 +249,7 @@ const partitionMessage = union<PartitionMessage | ImagePiece>({
   hello: { code: 17, fields: { standing } },
   synced: { code: 19, field: progress("synced") },
   "sets-dropped": { code: 20, fields: { term, position: varint } },
+  pause: { code: 21, fields: { pauseMs: varint } },
   piece: {
     code: 18,
     fields: {

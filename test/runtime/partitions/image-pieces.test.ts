@@ -4,6 +4,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { concatBytes } from "../../../src/codec/concat-bytes.ts";
 import { chunksOf } from "../../../src/model/chunked.ts";
+import { bytesOf } from "../../../src/model/cold-image.ts";
 import { imageBytes } from "../../../src/runtime/partitions/image-contents.ts";
 import { cutImage, ImageAssembly } from "../../../src/runtime/partitions/image-pieces.ts";
 import type {
@@ -49,7 +50,7 @@ function join(assembly: ImageAssembly, parts: readonly (LongMessage | ImagePiece
       const { copy } = whole as ImageMessage;
       const entities = copy.entities.map(({ name, image }) => ({
         name,
-        image: concatBytes(chunksOf(image)),
+        image: concatBytes(chunksOf(bytesOf(image))),
       }));
       return { ...whole, copy: { ...copy, entities } };
     });
@@ -60,9 +61,9 @@ test("an image that was cut comes out of its pieces as it was, whatever its part
   fc.assert(
     fc.property(sizes, sizes, fc.integer({ min: 1, max: 1_000 }), (entities, log, pieceBytes) => {
       const message = snapshot(entities, log);
-      const parts = cutImage(message, 1, pieceBytes);
+      const parts = [...cutImage(message, 1, pieceBytes)];
       assert.deepEqual(join(new ImageAssembly(), parts), [message]);
-      const rests = parts.filter((part) => part.type !== "piece" || part.rest !== undefined);
+      const rests = parts.filter((part) => part.rest !== undefined);
       assert.deepEqual(rests, parts.slice(-1), "only the last one brings the message itself");
     }),
   );
@@ -70,9 +71,8 @@ test("an image that was cut comes out of its pieces as it was, whatever its part
 
 test("no piece is much longer than it may be, whatever an entity weighs", () => {
   const message = snapshot([10, 40_000_000, 0, 70_000, 5], []);
-  const parts = cutImage(message, 1, 65_536);
+  const parts = [...cutImage(message, 1, 65_536)];
   for (const part of parts) {
-    assert.ok(part.type === "piece");
     assert.ok(imageBytes(part) < 2 * 65_536);
   }
   assert.deepEqual(join(new ImageAssembly(), parts), [message]);
@@ -80,36 +80,31 @@ test("no piece is much longer than it may be, whatever an entity weighs", () => 
 
 test("whoever speaks version 7 gets every entity in one part", () => {
   const message = snapshot([10, 300, 0, 70], []);
-  const parts = cutImage(message, 1, 50, false);
-  const names = parts.flatMap((part) => (part.type === "piece" ? part.entities : []));
+  const parts = [...cutImage(message, 1, 50, false)];
+  const names = parts.flatMap((part) => part.entities);
   assert.deepEqual(names, message.copy.entities);
 });
 
-test("a small image crosses as it is", () => {
-  const message = snapshot([10], [10]);
-  assert.deepEqual(cutImage(message, 1, 1_000), [message]);
-});
-
 test("an image that misses a piece is lost, and the next one is not", () => {
-  const parts = cutImage(snapshot([50, 50, 50, 50], []), 1, 60);
+  const parts = [...cutImage(snapshot([50, 50, 50, 50], []), 1, 60)];
   assert.ok(parts.length >= 3);
   for (const lost of parts.keys()) {
     const assembly = new ImageAssembly();
     assert.deepEqual(join(assembly, parts.toSpliced(lost, 1)), []);
     const next = snapshot([60, 60], [60]);
-    assert.deepEqual(join(assembly, cutImage(next, 2, 60)), [next]);
+    assert.deepEqual(join(assembly, [...cutImage(next, 2, 60)]), [next]);
   }
 });
 
 test("pieces of two images never make one", () => {
-  const first = cutImage(snapshot([50, 50, 50], []), 1, 60);
-  const second = cutImage(snapshot([51, 51, 51], []), 2, 60);
+  const first = [...cutImage(snapshot([50, 50, 50], []), 1, 60)];
+  const second = [...cutImage(snapshot([51, 51, 51], []), 2, 60)];
   const assembly = new ImageAssembly();
   assert.deepEqual(join(assembly, [...first.slice(0, 1), ...second.slice(1)]), []);
 });
 
 test("a link that breaks ends the images that were under way over it", () => {
-  const parts = cutImage(snapshot([50, 50, 50], []), 1, 60);
+  const parts = [...cutImage(snapshot([50, 50, 50], []), 1, 60)];
   const assembly = new ImageAssembly();
   join(assembly, parts.slice(0, 1));
   assembly.drop(from);

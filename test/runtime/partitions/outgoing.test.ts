@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LatticeError } from "../../../src/model/error.ts";
-import { Outgoing, messageBytes, type LinkRoom } from "../../../src/runtime/partitions/outgoing.ts";
+import { messageBytes } from "../../../src/runtime/partitions/send-queue.ts";
+import { Outgoing, type LinkRoom } from "../../../src/runtime/partitions/outgoing.ts";
 import { CopyRounds, roundMs } from "../../../src/runtime/partitions/copy-rounds.ts";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
 import type { PartitionMessage } from "../../../src/wire/replication-messages.ts";
@@ -28,6 +29,7 @@ function makeStage(): Stage {
     tooLarge: new Set(),
     outgoing: new Outgoing({
       timers: time.timers,
+      failed: assert.ifError,
       roomFor: () => stage.room,
       send: (_to, { entries }) => {
         const partitions = entries.map(({ partition }) => partition);
