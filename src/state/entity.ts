@@ -13,6 +13,7 @@
 import { hash53 } from "../codec/hash53.ts";
 import { assert } from "../model/assert.ts";
 import type { Chunked } from "../model/chunked.ts";
+import { blankSummary, type EntitySummary } from "../model/entity-summary.ts";
 import type { EntityName, WriterId } from "../model/ids.ts";
 import type { HybridTime } from "../model/time.ts";
 import type { VersionVector } from "../model/version-vector.ts";
@@ -28,7 +29,6 @@ import { readImage, writeChunks, writeImage } from "./encoding/entity-image.ts";
 import { mergeParts, applyPostponed } from "./entity-merge.ts";
 import type { EntityParts, StoredParts } from "./entity-parts.ts";
 import { expireAtIn, expiryTimerIn, lapsedAtIn } from "./envelope/expiry.ts";
-import { FailedSends } from "./envelope/failed-sends.ts";
 import { Feed } from "./envelope/feed.ts";
 import {
   expiryField,
@@ -42,14 +42,13 @@ import { performCommit } from "./operation-effects.ts";
 import { Outbox } from "./envelope/outbox.ts";
 import { Postponed } from "./postponed.ts";
 import { refitted, refittedCopy } from "./documents/refit.ts";
+import { TaskRecords } from "./envelope/task-records.ts";
 import { timersIn, type EntityTimer } from "./envelope/timers.ts";
 
 const noOutbox = new Outbox();
 const noDedupe = new DedupeTable();
 /** The estimated fixed overhead of an entity in bytes, which is the size of an empty one. */
 const envelopeBytes = 64;
-/** The largest state that is kept encoded in memory. Larger ones gain little and decode slowly. */
-const packedBytesMax = 512;
 /** The largest state that counts as cheap to clone: a few fields, or a map with a few keys. */
 const cheapBytesMax = 256;
 
@@ -309,12 +308,45 @@ export class Entity implements EntityParts {
     return this.incarnation % 2 === 1;
   }
 
-  /** Whether the entity can be kept as bytes in memory: it is small and has no pending work. */
+  /**
+   * Whether the entity can be kept as bytes: nobody is editing it, it has no sends to deliver or to
+   * show to an operator, and its other work can wait for a call or for a time in its summary.
+   */
   get mayBePacked(): boolean {
-    if (this.dead || this.retryBytes > 0 || this.contents.bytes > packedBytesMax) return false;
-    if (hasScheduledWork(this) || this.feedIfAny !== undefined) return false;
-    if (hasSends(this.outbox) || this.outbox.failures !== FailedSends.none) return false;
-    return this.documentsIfAny === undefined && this.postponed === undefined;
+    if (this.postponed !== undefined || this.documentsIfAny?.isInUse === true) return false;
+    if (hasSends(this.outbox) || this.outbox.failures.shown.length > 0) return false;
+    if (this.feedIfAny !== undefined && !new Feed(this.feedIfAny).isIdle) return false;
+    return this.#wakeAt > -Infinity;
+  }
+
+  /** Describes the entity for the time that it is kept as bytes. */
+  summary(): EntitySummary {
+    return {
+      ...blankSummary,
+      digest: this.digest,
+      hash: this.stateHash(Infinity),
+      hashFrom: this.dedupe.records().reduce((from, { until }) => Math.max(from, until + 1), 0),
+      stateBytes: this.stateBytes,
+      expireAt: this.expireAt ?? Infinity,
+      lapsedAt: this.lapsedAt,
+      wakeAt: this.#wakeAt,
+      reapableAfter: this.mayBeReaped(Infinity) ? this.hybridTime : Infinity,
+      timerCount: this.timers.length,
+      isDeleted: this.dead,
+      hasTasks: this.hasTasks || this.hasFailedTasks,
+      ...(this.feedIfAny && summaryOfFeed(this.feedIfAny)),
+    };
+  }
+
+  /** When the next timer, task or expiry is due; `-Infinity` if one needs constant attention. */
+  get #wakeAt(): number {
+    const { timers } = this;
+    if (timers.some(({ lease }) => lease !== undefined)) return -Infinity;
+    return Math.min(
+      timers[0]?.at ?? Infinity,
+      this.lapsedAt > 0 ? Infinity : (this.expireAt ?? Infinity),
+      this.hasTasks ? TaskRecords.of(this.contents).wakeAt : Infinity,
+    );
   }
 
   /**
@@ -437,10 +469,14 @@ function hold(parts: EntityParts, commit: StateCommit): boolean {
   return parts.postponed.hold(commit);
 }
 
-/** Whether an entity holds anything that its primary must act on at some time. */
-function hasScheduledWork(entity: Entity): boolean {
-  if (entity.hasTasks || entity.hasFailedTasks) return true;
-  return entity.contents.get(timersField) !== undefined || (entity.expireAt ?? Infinity) < Infinity;
+function summaryOfFeed(contents: Contents): Partial<EntitySummary> {
+  const feed = new Feed(contents);
+  return {
+    feedBytes: contents.bytes,
+    eventCount: feed.count,
+    missedEventCount: feed.missedCount,
+    oldestEventAt: feed.stampOf(feed.first) ?? Infinity,
+  };
 }
 
 /** Whether an outbox has sends that wait for delivery or for an operator. */

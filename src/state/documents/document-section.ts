@@ -86,6 +86,11 @@ export class DocumentSection {
     return this.#document !== undefined;
   }
 
+  /** Whether editors depend on this object, which must then not be replaced by a decoded copy. */
+  get isInUse(): boolean {
+    return this.#isKept || this.listener !== undefined;
+  }
+
   get updates(): readonly Uint8Array[] {
     return this.#updates;
   }

@@ -66,6 +66,8 @@ type HeadTuple = readonly [
 const headTable = "head";
 const pinsTable = "pins";
 const unplacedTable = "unplaced";
+/** Matches the tables that only say who follows whom (`features/events/messages.ts`). */
+const subscriptionTables = /^(relays |members$|source$)/;
 /** The estimated size of a stored event, excluding its payload. */
 const eventOverheadBytes = 128;
 
@@ -165,6 +167,14 @@ export class Feed {
     const tables = [...(this.#stored?.children.keys() ?? [])];
     const holdsMore = tables.some((table) => table !== headTable && table !== this.id);
     return holdsMore || this.firstAwaited < this.#next;
+  }
+
+  /** Whether the feed has nothing to deliver: it holds only delivered events and subscriptions. */
+  get isIdle(): boolean {
+    if (this.#hasRivals || this.firstAwaited < this.#next) return false;
+    return [...(this.#stored?.children.keys() ?? [])].every(
+      (table) => table === headTable || table === this.id || subscriptionTables.test(table),
+    );
   }
 
   event(number: number): StoredEvent | undefined {

@@ -19,6 +19,9 @@ import { taskRecordsField } from "../crdt/field-tag.ts";
 import { valueBytes } from "../crdt/stored-value.ts";
 import type { OperationList } from "../drafts/operation-list.ts";
 
+/** A task with any of these entries needs its primary's attention. */
+const activeEntries = ["claim", "end", "cancel", "obstacle"];
+
 /** An entity's stored task records, overlaid with the changes of one turn. */
 export class TaskRecords {
   readonly #stored: () => StateNode | undefined;
@@ -37,6 +40,14 @@ export class TaskRecords {
   /** Opens the task records in an entity's contents for reading. */
   static of(contents: Contents): TaskRecords {
     return new TaskRecords(() => contents.get(taskRecordsField));
+  }
+
+  /**
+   * When the first task resumes by itself: `Infinity` if all wait for notifications, and
+   * `-Infinity` unless all are suspended.
+   */
+  get wakeAt(): number {
+    return this.tokens().reduce((at, token) => Math.min(at, this.#wakeTimeOf(token)), Infinity);
   }
 
   tokens(): string[] {
@@ -91,6 +102,13 @@ export class TaskRecords {
         else if (cell !== undefined) operations.push({ type: "remove", path, seen, floors: [] });
       }
     }
+  }
+
+  #wakeTimeOf(token: string): number {
+    const has = (entry: string): boolean => this.get(token, entry) !== undefined;
+    const wake = this.get(token, "wake") as { at: number | null; awaited: string[] } | undefined;
+    if (wake === undefined || !has("start") || activeEntries.some(has)) return -Infinity;
+    return wake.awaited.some((name) => has(`note:${name}`)) ? -Infinity : (wake.at ?? Infinity);
   }
 
   #task(token: string): DictNode["children"] | undefined {
