@@ -21,7 +21,8 @@ import { Defects } from "../runtime/diagnostics/defects.ts";
 import { LatticeNode } from "./lattice-node.ts";
 import { lacksYjs } from "../state/lacks-yjs.ts";
 import type { NodeSettings } from "./options.ts";
-import { NodeDisk, type DiskIdentity } from "../runtime/disk/node-disk.ts";
+import { NodeDisk } from "../runtime/disk/node-disk.ts";
+import type { DiskIdentity } from "../runtime/disk/read-disk.ts";
 
 /**
  * A boot id identifies one start of a node. It is the wall clock in milliseconds times this factor,

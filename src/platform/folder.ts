@@ -29,6 +29,8 @@ export interface Folder {
    * falls short only at the end of the file.
    */
   read(path: string, position: number, into: Uint8Array): Promise<number>;
+  /** Reads like `read`, but blocks the event loop until it is done, and throws on failure. */
+  readSync(path: string, position: number, into: Uint8Array): number;
   /** Flushes to disk everything that any process has written to the file. */
   syncFile(path: string): Promise<void>;
   /** Flushes a folder's directory entries to disk. */

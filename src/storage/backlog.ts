@@ -4,11 +4,14 @@
  */
 import { ByteWriter } from "../codec/byte-writer.ts";
 import { lengthOf, type Chunked } from "../model/chunked.ts";
+import { groupHeaderBytes } from "./format.ts";
 import { recordKinds, type RecordKind } from "./records.ts";
 
 /** A batch of log records that is written and synced as a whole. */
 export interface Group {
   readonly number: number;
+  /** The address of the group's first record. */
+  readonly address: number;
   /** The group's encoded records, in chunks that need not end at record boundaries. */
   readonly records: readonly Uint8Array[];
   readonly bytes: number;
@@ -34,6 +37,7 @@ export class Backlog {
   #closed: Group[] = [];
   #closedBytes = 0;
   #openGroup: number;
+  #openAddress: number;
   #mark = 0;
   /** The size of the largest record since the backlog was last empty. */
   largestRecordBytes = 0;
@@ -41,8 +45,10 @@ export class Backlog {
   /**
    * @param nextGroup the number of the first group of records
    * @param groupBytes the size at which a group is closed
+   * @param address the address of the first group
    */
-  constructor(nextGroup: number, groupBytes: number) {
+  constructor(nextGroup: number, groupBytes: number, address = 0) {
+    this.#openAddress = address;
     this.#openGroup = nextGroup;
     this.#groupBytes = groupBytes;
   }
@@ -56,6 +62,11 @@ export class Backlog {
    */
   get openGroup(): number {
     return this.#openGroup;
+  }
+
+  /** The address after the last record, or that of the next group if none is being filled. */
+  get endAddress(): number {
+    return this.#openAddress + this.#openBytes;
   }
 
   get #openBytes(): number {
@@ -117,9 +128,16 @@ export class Backlog {
   #close(): void {
     this.#gather();
     const bytes = this.#piecesBytes;
-    this.#closed.push({ number: this.#openGroup, records: this.#pieces, bytes, mark: this.#mark });
+    this.#closed.push({
+      number: this.#openGroup,
+      address: this.#openAddress,
+      records: this.#pieces,
+      bytes,
+      mark: this.#mark,
+    });
     this.#closedBytes += bytes;
     this.#openGroup += 1;
+    this.#openAddress += bytes + groupHeaderBytes;
     this.#pieces = [];
     this.#piecesBytes = 0;
   }

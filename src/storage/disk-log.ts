@@ -13,6 +13,7 @@
  *            └ onFailed → restart → nextImage until there is none
  */
 import { assert } from "../model/assert.ts";
+import { lengthOf } from "../model/chunked.ts";
 import type { LatticeError } from "../model/error.ts";
 import type { Folder } from "../platform/folder.ts";
 import type { Platform } from "../platform/platform.ts";
@@ -25,6 +26,7 @@ import type { ReadOutcome, RecordKind, RecordVisitor } from "./records.ts";
 import { newMarker, recover, type LogPlace } from "./recovery.ts";
 import type { SegmentFile } from "./replay.ts";
 import { SegmentWriter } from "./segment-writer.ts";
+import { SyncedSegments } from "./synced-segments.ts";
 
 export interface DiskLogOptions {
   readonly folder: Folder;
@@ -100,6 +102,10 @@ interface Replacement {
   /** The old log's folder name; `undefined` if there was no log. */
   readonly old: string | undefined;
   readonly oldSegments: readonly SegmentFile[];
+  /** The folder names of even older logs, which were kept because they were still being read. */
+  readonly older: readonly string[];
+  /** The address at which the new log begins. */
+  readonly address: number;
   /** The folder name under which the old log is kept; `undefined` to delete it. */
   readonly asideName: string | undefined;
 }
@@ -108,6 +114,7 @@ export class DiskLog {
   readonly #options: DiskLogOptions;
   readonly #sizes: LogSizes;
   #cleaning: Cleaning;
+  #synced: SyncedSegments;
   #backlog: Backlog;
   /**
    * The writer of the current log; `undefined` before `read`, after a failure and after `close`.
@@ -123,6 +130,7 @@ export class DiskLog {
   #isRead = false;
   #version = firstVersion;
   #mark = 0;
+  #lastAddress = -Infinity;
   /** Records up to this sequence number are written without waiting for `lingerMs`. */
   #urgentMark = 0;
   #takenMark = 0;
@@ -140,6 +148,7 @@ export class DiskLog {
     this.#options = options;
     this.#sizes = options.sizes ?? logSizes;
     this.#cleaning = new Cleaning(this.#sizes.segmentBytes);
+    this.#synced = new SyncedSegments(options.folder);
     this.#backlog = new Backlog(1, this.#sizes.groupBytes);
   }
 
@@ -159,9 +168,10 @@ export class DiskLog {
     try {
       await folder.hold();
       const recovery = await recover({ folder, platform, segmentBytes, visit, progress });
-      const { outcome, cleaning, unneeded, place, lastGroup, version = 0 } = recovery;
+      const { outcome, cleaning, synced, place, lastGroup, version = 0 } = recovery;
       this.#version = Math.max(this.#version, version);
       this.#cleaning = cleaning;
+      this.#synced = synced;
       if (place === undefined) {
         await folder.close();
         return outcome;
@@ -170,7 +180,7 @@ export class DiskLog {
       this.#isRead = true;
       try {
         if (lastGroup !== undefined) await writer.write(lastGroup);
-        await writer.remove(unneeded);
+        await synced.removeRetired();
       } catch (error) {
         if (!isFull(storageFailure(folder.path, error))) throw error;
         this.#fail(error);
@@ -199,9 +209,11 @@ export class DiskLog {
     this.#mark += 1;
     if (this.#writer === undefined) {
       this.#cleaning.know(partition);
+      this.#lastAddress = -Infinity;
       return this.#mark;
     }
     const length = this.#backlog.add(partition, bytes, kind, this.#mark);
+    this.#lastAddress = this.#backlog.endAddress - lengthOf(bytes);
     this.#cleaning.note(partition, length, kind, this.#backlog.openGroup);
     if (kind !== "plain" || this.#backlog.bytes >= this.#sizes.groupBytes) this.hurry();
     this.#writing ??= this.#write(this.#writer);
@@ -222,6 +234,43 @@ export class DiskLog {
   /** The sequence number (mark) of the most recently appended record. */
   get lastMark(): number {
     return this.#mark;
+  }
+
+  /** The address of the first byte of the most recently appended record. */
+  get lastAddress(): number {
+    return this.#lastAddress;
+  }
+
+  /**
+   * Whether the byte at `address` is synced, and cleaning has not given up its segment. A record
+   * that a disk failure has discarded is never held, although its mark counts as synced after
+   * `restart`.
+   */
+  holds(address: number): boolean {
+    return this.#synced.holds(address);
+  }
+
+  /**
+   * Reads bytes of one synced record, blocking the event loop. This also works while writing fails.
+   * A record stays readable until `onSynced` has reported a later image of its partition.
+   * @param crc the CRC-32 that the bytes must have
+   * @throws LatticeError `failed_precondition`, naming the file, if it is unreadable or damaged
+   */
+  readSync(address: number, byteCount: number, crc: number): Uint8Array {
+    return this.#synced.readSync(address, byteCount, crc);
+  }
+
+  /**
+   * Keeps all records readable that the log holds now or later, until the returned function is
+   * called. The log only grows meanwhile.
+   */
+  pin(): () => void {
+    const release = this.#synced.pin();
+    return () => {
+      release();
+      if (this.#writer === undefined || !this.#synced.mayRemove) return;
+      this.#writing ??= this.#write(this.#writer);
+    };
   }
 
   /**
@@ -274,26 +323,35 @@ export class DiskLog {
     assert(this.#isRead, "a log is restarted that was not read");
     this.#stop();
     await this.#writing;
+    this.#synced.restart();
+    const { openGroup: nextGroup, endAddress: nextAddress } = this.#backlog;
     try {
       await folder.hold();
       const logs = await findLogs(folder);
-      await removeLeftovers(folder, logs);
+      const older = logs.leftovers.filter((log) => this.#synced.uses(log));
+      const unused = logs.leftovers.filter((log) => !older.includes(log));
+      await removeLeftovers(folder, unused);
       if ((await folder.freeBytes()) <= this.#cleaning.imageBytes) {
         throw storageFailure(folder.path, { code: "ENOSPC" });
       }
       const { current: old, unused: name } = logs;
       const oldSegments = old === undefined ? [] : await findSegments(folder, old);
       const asideName = keepOld ? logs.asideName(platform.clock.wallNow()) : undefined;
-      this.#replacement = { name, old, oldSegments, asideName };
+      this.#replacement = { name, old, oldSegments, older, address: nextAddress, asideName };
     } catch (error) {
       this.#failure = storageFailure(folder.path, error);
       throw this.#failure;
     }
     this.#failure = undefined;
     this.#cleaning.restart();
-    const { openGroup: nextGroup } = this.#backlog;
     const marker = newMarker(platform.random);
-    this.#open({ path: partOf(this.#replacement.name), exists: false, marker, nextGroup });
+    this.#open({
+      path: partOf(this.#replacement.name),
+      exists: false,
+      marker,
+      nextGroup,
+      nextAddress,
+    });
   }
 
   /** The error that has stopped the log from writing; `undefined` while the disk works. */
@@ -326,11 +384,12 @@ export class DiskLog {
     const { folder, platform } = this.#options;
     const { segmentBytes, groupBytes } = this.#sizes;
     const cleaning = this.#cleaning;
-    this.#backlog = new Backlog(place.nextGroup, groupBytes);
+    this.#backlog = new Backlog(place.nextGroup, groupBytes, place.nextAddress);
     this.#writer = new SegmentWriter({
       folder,
       clock: platform.clock,
       cleaning,
+      synced: this.#synced,
       segmentBytes,
       ...place,
       version: () => this.#version,
@@ -338,19 +397,14 @@ export class DiskLog {
     return this.#writer;
   }
 
-  /** Writes groups of records until the backlog is empty or the log has stopped. */
+  /** Writes groups and deletes retired segments, until none are left or the log has stopped. */
   async #write(writer: SegmentWriter): Promise<void> {
-    const { clock } = this.#options.platform;
     try {
       do {
         await this.#gather();
         const group = this.#backlog.take();
-        if (group === undefined) break;
-        this.#takenMark = group.mark;
-        const busyBefore = clock.busyMs?.() ?? 0;
-        await this.#writeGroup(writer, group);
-        const busyMs = (clock.busyMs?.() ?? 0) - busyBefore;
-        this.#delayedUntil = clock.now() + Math.min(busyMs, commitDelayMsMax);
+        if (group !== undefined) await this.#writeAndDelay(writer, group);
+        if (this.#writer === writer && this.#synced.mayRemove) await this.#synced.removeRetired();
       } while (this.#writer === writer && this.#backlog.bytes > 0);
     } catch (error) {
       if (this.#writer === writer) this.#fail(error);
@@ -387,6 +441,16 @@ export class DiskLog {
     });
   }
 
+  /** Writes a group, and delays the next one if the process was busy meanwhile. */
+  async #writeAndDelay(writer: SegmentWriter, group: Group): Promise<void> {
+    const { clock } = this.#options.platform;
+    this.#takenMark = group.mark;
+    const busyBefore = clock.busyMs?.() ?? 0;
+    await this.#writeGroup(writer, group);
+    const busyMs = (clock.busyMs?.() ?? 0) - busyBefore;
+    this.#delayedUntil = clock.now() + Math.min(busyMs, commitDelayMsMax);
+  }
+
   async #writeGroup(writer: SegmentWriter, group: Group): Promise<void> {
     const { clock } = this.#options.platform;
     const startedAt = clock.now();
@@ -399,22 +463,25 @@ export class DiskLog {
     if (this.#writer !== writer) return;
     const unneeded = this.#cleaning.synced(group.number);
     if (this.#replacement !== undefined) {
-      if (this.#cleaning.isComplete) await this.#replace(writer, this.#replacement, group.mark);
-      return;
+      if (!this.#cleaning.isComplete) return;
+      await this.#replace(writer, this.#replacement);
     }
+    this.#synced.end = group.address + group.bytes;
     this.#options.onSynced(group.mark);
-    await writer.remove(unneeded);
+    this.#synced.retireOldest(unneeded.length);
   }
 
-  async #replace(writer: SegmentWriter, by: Replacement, mark: number): Promise<void> {
-    const { folder, onSynced } = this.#options;
+  async #replace(writer: SegmentWriter, by: Replacement): Promise<void> {
+    const { folder } = this.#options;
     await writer.rename(by.name);
     this.#replacement = undefined;
     this.#cleaning.replaced();
-    onSynced(mark);
-    if (by.old === undefined) return;
-    if (by.asideName === undefined) await folder.remove(by.old);
-    else await folder.rename(by.old, by.asideName);
+    this.#synced.retire(by.address, async () => {
+      for (const log of by.older) await folder.remove(log);
+      if (by.old === undefined) return;
+      if (by.asideName === undefined) await folder.remove(by.old);
+      else await folder.rename(by.old, by.asideName);
+    });
   }
 
   #fail(cause: unknown): void {

@@ -51,8 +51,18 @@ export function isFull(failure: LatticeError): boolean {
  */
 export function storageFailure(path: string, cause: unknown): LatticeError {
   if (cause instanceof LatticeError) return cause;
+  const message = `the data folder ${path}: ${explain(cause)}`;
+  return new LatticeError("failed_precondition", message, { cause });
+}
+
+/** The error for synced bytes that cannot be read back from `file`. */
+export function readFailure(file: string, position: number, cause: unknown): LatticeError {
+  const message = `${file} cannot be read at byte ${position}: ${explain(cause)}`;
+  return new LatticeError("failed_precondition", message, { cause });
+}
+
+function explain(cause: unknown): string {
   const { code = "", message = String(cause) } = cause as { code?: string; message?: string };
   const known = texts[sameAs[code] ?? code];
-  const text = known === undefined ? message : `${known[0]}. ${known[1]}.`;
-  return new LatticeError("failed_precondition", `the data folder ${path}: ${text}`, { cause });
+  return known === undefined ? message : `${known[0]}. ${known[1]}.`;
 }

@@ -47,7 +47,7 @@ function numberOf(name: string): number {
   return Number(logName.exec(name)?.[1]);
 }
 
-export async function removeLeftovers(folder: Folder, { leftovers }: LogFolders): Promise<void> {
+export async function removeLeftovers(folder: Folder, leftovers: readonly string[]): Promise<void> {
   // Sync first: the rename of the log that replaced these may not be on disk yet.
   await folder.syncFolder("");
   for (const leftover of leftovers) await folder.remove(leftover);

@@ -18,8 +18,14 @@ export const recordKinds = ["plain", "image", "image-begin", "image-end"] as con
  * Receives each record of the log, in the order in which they were appended.
  * @param partition a partition number, or `ofNode`
  * @param bytes valid only during the call, so copy what you keep
+ * @param address the address of the first of these bytes, for `DiskLog.readSync`
  */
-export type RecordVisitor = (partition: number, bytes: Uint8Array, kind: RecordKind) => void;
+export type RecordVisitor = (
+  partition: number,
+  bytes: Uint8Array,
+  kind: RecordKind,
+  address: number,
+) => void;
 
 /** How reading a log ended. Except for `newer`, all records before any damage have been visited. */
 export type ReadOutcome =

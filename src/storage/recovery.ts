@@ -3,11 +3,12 @@ import { randomBelow, type Random } from "../model/random.ts";
 import type { Folder } from "../platform/folder.ts";
 import type { Platform } from "../platform/platform.ts";
 import type { Group } from "./backlog.ts";
-import { Cleaning, type Segment } from "./cleaning.ts";
+import { Cleaning } from "./cleaning.ts";
 import { formatVersion, markerBytes } from "./format.ts";
 import { findLogs, findSegments, removeLeftovers, removeUnnamed } from "./log-folders.ts";
 import type { ReadOutcome, RecordVisitor } from "./records.ts";
 import { Replay, type ReplayOutcome, type SegmentFile } from "./replay.ts";
+import { SyncedSegments } from "./synced-segments.ts";
 
 export interface RecoveryOptions {
   /** The data folder, which this process must already have locked. */
@@ -21,8 +22,8 @@ export interface RecoveryOptions {
 export interface Recovery {
   readonly outcome: ReadOutcome;
   readonly cleaning: Cleaning;
-  /** The segments that are no longer needed, which the caller should delete. */
-  readonly unneeded: readonly Segment[];
+  /** The segments that were read. Those that are no longer needed are retired. */
+  readonly synced: SyncedSegments;
   /** Where to continue writing the log; `undefined` if a later release wrote it. */
   readonly place: LogPlace | undefined;
   /**
@@ -41,6 +42,7 @@ export interface LogPlace {
   readonly exists: boolean;
   readonly marker: Buffer;
   readonly nextGroup: number;
+  readonly nextAddress: number;
 }
 
 export async function recover(options: RecoveryOptions): Promise<Recovery> {
@@ -49,19 +51,19 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
   const path = logs.current ?? logs.unused;
   const segments = logs.current === undefined ? [] : await findSegments(folder, path);
   const cleaning = new Cleaning(segmentBytes);
-  const unneeded: Segment[] = [];
-  const found = await replay(options, segments, cleaning, unneeded);
+  const synced = new SyncedSegments(folder);
+  const found = await replay(options, path, segments, { cleaning, synced });
   if (found?.type === "newer") {
     const outcome = { ...found, known: formatVersion };
-    return { outcome, cleaning, unneeded: [], place: undefined };
+    return { outcome, cleaning, synced, place: undefined };
   }
 
-  await removeLeftovers(folder, logs);
+  await removeLeftovers(folder, logs.leftovers);
   if (logs.current !== undefined) await removeUnnamed(folder, path);
-  const blank = { exists: false, marker: newMarker(platform.random), nextGroup: 1 };
+  const blank = { exists: false, marker: newMarker(platform.random), nextGroup: 1, nextAddress: 0 };
   if (found === undefined) {
     const place = { ...blank, path, exists: logs.current !== undefined };
-    return { outcome: { type: "blank" }, cleaning, unneeded, place };
+    return { outcome: { type: "blank" }, cleaning, synced, place };
   }
   if (found.type === "damaged") {
     // Sync the removal of older logs first, or one of them could count again after a crash.
@@ -73,36 +75,38 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
     return {
       outcome: { ...found, aside },
       cleaning: new Cleaning(segmentBytes),
-      unneeded: [],
+      synced: new SyncedSegments(folder),
       place,
     };
   }
 
   cleaning.abandonImages();
-  const { isTorn, lastGroup, marker, nextGroup, version } = found;
-  const place = { path, exists: true, marker, nextGroup };
+  const { isTorn, lastGroup, marker, nextGroup, nextAddress, version } = found;
+  synced.end = nextAddress;
+  const place = { path, exists: true, marker, nextGroup, nextAddress };
   const outcome = { type: isTorn ? "torn" : "whole" } as const;
-  return { outcome, cleaning, unneeded, place, lastGroup, version };
+  return { outcome, cleaning, synced, place, lastGroup, version };
 }
 
 async function replay(
   { folder, platform, visit, progress }: RecoveryOptions,
+  log: string,
   segments: readonly SegmentFile[],
-  cleaning: Cleaning,
-  unneeded: Segment[],
+  { cleaning, synced }: Pick<Recovery, "cleaning" | "synced">,
 ): Promise<ReplayOutcome | undefined> {
   if (segments.length === 0) return undefined;
   const allBytes = segments.reduce((sum, { bytes }) => sum + bytes, 0);
   const reader = new Replay(folder, platform, {
-    beginSegment({ firstGroup, bytes }) {
+    beginSegment({ firstGroup, bytes }, address) {
+      synced.add(log, firstGroup, address);
       cleaning.addSegment(firstGroup, bytes);
     },
-    record(partition, bytes, kind, group) {
+    record(partition, bytes, kind, group, address) {
       cleaning.note(partition, bytes.length, kind, group);
-      visit(partition, bytes, kind);
+      visit(partition, bytes, kind, address);
     },
     endGroup(group) {
-      unneeded.push(...cleaning.synced(group));
+      synced.retireOldest(cleaning.synced(group).length);
     },
     progress(readBytes) {
       progress(readBytes, allBytes);

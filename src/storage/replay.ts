@@ -30,10 +30,16 @@ export interface SegmentFile extends StoredFile {
 
 export interface ReplayVisitor {
   /** Called at the start of each segment, once its first group has been verified. */
-  readonly beginSegment: (segment: SegmentFile) => void;
-  readonly record: (partition: number, bytes: Uint8Array, kind: RecordKind, group: number) => void;
-  /** Called after all records of a group have been visited. */
-  readonly endGroup: (number: number) => void;
+  readonly beginSegment: (segment: SegmentFile, address: number) => void;
+  readonly record: (
+    partition: number,
+    bytes: Uint8Array,
+    kind: RecordKind,
+    group: number,
+    address: number,
+  ) => void;
+  /** Called after all records of a group have been visited. The replay waits for it. */
+  readonly endGroup: (number: number) => Promise<void> | void;
   readonly progress: (readBytes: number) => void;
 }
 
@@ -44,6 +50,7 @@ export type ReplayOutcome =
       /** The last intact group of records in the log, if there is one. */
       readonly lastGroup: Group | undefined;
       readonly nextGroup: number;
+      readonly nextAddress: number;
       readonly marker: Buffer;
       /** The highest format version among the log's segments. */
       readonly version: number;
@@ -64,7 +71,8 @@ export class Replay {
   readonly #records = new ByteReader();
   #marker: Buffer = Buffer.alloc(0);
   #nextGroup = 0;
-  #last: { number: number; segment: SegmentFile; position: number } | undefined;
+  #nextAddress = 0;
+  #last: { number: number; address: number; segment: SegmentFile; position: number } | undefined;
   /** The total size of the segments before the one being read. */
   #readBytes = 0;
   #recordCount = 0;
@@ -103,8 +111,8 @@ export class Replay {
       this.#visitor.progress(this.#readBytes);
     }
     const lastGroup = await this.#readLast();
-    const [nextGroup, marker] = [this.#nextGroup, this.#marker];
-    return { type: "read", isTorn, lastGroup, nextGroup, marker, version };
+    const [nextGroup, nextAddress, marker] = [this.#nextGroup, this.#nextAddress, this.#marker];
+    return { type: "read", isTorn, lastGroup, nextGroup, nextAddress, marker, version };
   }
 
   /**
@@ -141,11 +149,13 @@ export class Replay {
     const isFirst = this.#window.position === segmentHeaderBytes;
     const isRepeated = isFirst && number === this.#last?.number;
     if (number !== this.#nextGroup && !isRepeated) return false;
-    if (isFirst) this.#visitor.beginSegment(segment);
-    this.#last = { number, segment, position: this.#window.position };
+    const address = isRepeated ? this.#last!.address : this.#nextAddress;
+    if (isFirst) this.#visitor.beginSegment(segment, address);
+    this.#last = { number, address, segment, position: this.#window.position };
     if (!isRepeated) {
       await this.#visit(records);
-      this.#visitor.endGroup(number);
+      await this.#visitor.endGroup(number);
+      this.#nextAddress += records.length + groupHeaderBytes;
       this.#nextGroup += 1;
     }
     this.#window.skip(groupHeaderBytes + records.length);
@@ -155,12 +165,12 @@ export class Replay {
 
   async #readLast(): Promise<Group | undefined> {
     if (this.#last === undefined) return undefined;
-    const { segment, position } = this.#last;
+    const { segment, position, address } = this.#last;
     this.#window.open(segment, position);
     const found = await this.#findGroup();
     if (found.type !== "group") throw new Error(`${segment.path} has changed while it was read`);
     const { number, records } = found;
-    return { number, records: [records], bytes: records.length, mark: 0 };
+    return { number, address, records: [records], bytes: records.length, mark: 0 };
   }
 
   async #findGroup(): Promise<Exclude<GroupFound, { type: "more" }>> {
@@ -206,7 +216,8 @@ export class Replay {
       const code = reader.varint();
       const kind = recordKinds[code % recordKinds.length]!;
       const partition = Math.floor(code / recordKinds.length) - 1;
-      this.#visitor.record(partition, reader.raw(length), kind, this.#nextGroup);
+      const address = this.#nextAddress + records.length - reader.remaining;
+      this.#visitor.record(partition, reader.raw(length), kind, this.#nextGroup, address);
       this.#recordCount += 1;
       if (this.#recordCount % recordsPerLook !== 0) continue;
       if (clock.now() >= this.#sliceEndsAt) await this.#pause();

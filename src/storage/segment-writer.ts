@@ -4,6 +4,7 @@ import type { Clock } from "../platform/platform.ts";
 import type { Group } from "./backlog.ts";
 import type { Cleaning, Segment } from "./cleaning.ts";
 import { groupHeader, partEnding, segmentHeader, segmentNameOf } from "./format.ts";
+import type { SyncedSegments } from "./synced-segments.ts";
 
 /**
  * How often to check that the open segment still exists: writes to a deleted file keep succeeding.
@@ -21,6 +22,7 @@ export interface SegmentWriterOptions {
   readonly folder: Folder;
   readonly clock: Clock;
   readonly cleaning: Cleaning;
+  readonly synced: SyncedSegments;
   readonly segmentBytes: number;
   /** The path of the log's folder, within the data folder. */
   readonly path: string;
@@ -55,7 +57,7 @@ export class SegmentWriter {
    * Writes a group of records, and resolves once it is synced to disk. Must not be called again
    * after a failure.
    */
-  async write({ number, records }: Group): Promise<void> {
+  async write({ number, address, records }: Group): Promise<void> {
     const { marker, segmentBytes, clock } = this.#options;
     const startedAt = clock.now();
     const buffers = [groupHeader(marker, number, records), ...records];
@@ -68,19 +70,7 @@ export class SegmentWriter {
     await file.sync();
     for (const { length } of buffers) segment.bytes += length;
     if (goesOn) await this.#look(segment, clock.now() - startedAt);
-    else await this.#name(segment);
-  }
-
-  /**
-   * Deletes segments in the given order. Pass the oldest first, so that a power cut partway through
-   * leaves no gap in the log.
-   */
-  async remove(segments: readonly Segment[]): Promise<void> {
-    const { folder } = this.#options;
-    for (const segment of segments) {
-      await folder.remove(this.#pathOf(segment));
-      await folder.syncFolder(this.#path);
-    }
+    else await this.#name(segment, address);
   }
 
   /** Renames the log's folder. Later writes go to a new segment. */
@@ -90,6 +80,7 @@ export class SegmentWriter {
     await this.close();
     await folder.rename(this.#path, path);
     await folder.syncFolder("");
+    this.#options.synced.rename(this.#path, path);
     this.#path = path;
   }
 
@@ -113,11 +104,12 @@ export class SegmentWriter {
     return this.#open;
   }
 
-  async #name(segment: Segment): Promise<void> {
-    const { folder } = this.#options;
+  async #name(segment: Segment, address: number): Promise<void> {
+    const { folder, synced } = this.#options;
     const path = this.#pathOf(segment);
     await folder.rename(path + partEnding, path);
     await folder.syncFolder(this.#path);
+    synced.add(this.#path, segment.firstGroup, address);
   }
 
   async #look(segment: Segment, writeMs: number): Promise<void> {

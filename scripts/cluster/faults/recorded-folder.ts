@@ -60,6 +60,10 @@ export class RecordedFolder implements Folder {
     return this.#folder.read(place, position, into);
   }
 
+  readSync(place: string, position: number, into: Uint8Array): number {
+    return this.#folder.readSync(place, position, into);
+  }
+
   async syncFile(place: string): Promise<void> {
     const bytes = statSync(path.join(this.path, place)).size;
     const { number: file } = this.#held.fileAt(place);

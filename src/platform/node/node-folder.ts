@@ -1,6 +1,6 @@
 /**
  * Implements `Folder` on the real file system. The `node:fs` calls run in libuv's thread pool, so
- * disk I/O never blocks the event loop.
+ * only `readSync` blocks the event loop.
  */
 import { mkdir, open, readdir, rename, rm, stat, statfs, type FileHandle } from "node:fs/promises";
 import { constants } from "node:fs";
@@ -8,6 +8,7 @@ import path from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type { AppendedFile, Folder, FolderEntry } from "../folder.ts";
 import { holdFolder, type FolderHold } from "./folder-hold.ts";
+import { OpenFiles } from "./open-files.ts";
 
 /**
  * Whether files are opened with `O_DSYNC`, so that every write also syncs. One system call instead
@@ -37,6 +38,7 @@ export function nodeFolder(root: string): Folder {
 
 class NodeFolder implements Folder {
   readonly path: string;
+  readonly #files = new OpenFiles((file) => this.#at(file));
   #hold: FolderHold | undefined;
 
   constructor(root: string) {
@@ -85,6 +87,10 @@ class NodeFolder implements Folder {
     }
   }
 
+  readSync(file: string, position: number, into: Uint8Array): number {
+    return this.#files.read(file, position, into);
+  }
+
   async syncFile(file: string): Promise<void> {
     // Windows can sync a file only if it is open for writing.
     const handle = await open(this.#at(file), "r+");
@@ -100,11 +106,11 @@ class NodeFolder implements Folder {
   }
 
   async rename(from: string, to: string): Promise<void> {
-    await outlastingScanners(() => rename(this.#at(from), this.#at(to)));
+    await this.#change(() => rename(this.#at(from), this.#at(to)));
   }
 
   async remove(entry: string): Promise<void> {
-    await outlastingScanners(() => rm(this.#at(entry), { recursive: true }));
+    await this.#change(() => rm(this.#at(entry), { recursive: true }));
   }
 
   async freeBytes(): Promise<number> {
@@ -113,9 +119,14 @@ class NodeFolder implements Folder {
   }
 
   async close(): Promise<void> {
+    this.#files.close();
     const hold = this.#hold;
     this.#hold = undefined;
     await hold?.end();
+  }
+
+  #change(change: () => Promise<void>): Promise<void> {
+    return this.#files.closeDuring(() => outlastingScanners(change));
   }
 
   #at(relative: string): string {

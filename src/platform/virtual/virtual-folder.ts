@@ -59,11 +59,14 @@ export class VirtualFolder implements Folder {
   }
 
   read(path: string, position: number, into: Uint8Array): Promise<number> {
-    return this.#look(() => {
-      const bytes = this.#file(path).bytes.subarray(position, position + into.length);
-      into.set(bytes);
-      return bytes.length;
-    });
+    return this.#look(() => this.readSync(path, position, into));
+  }
+
+  readSync(path: string, position: number, into: Uint8Array): number {
+    this.#failCall(true);
+    const bytes = this.#file(path).bytes.subarray(position, position + into.length);
+    into.set(bytes);
+    return bytes.length;
   }
 
   async syncFile(path: string): Promise<void> {
@@ -158,9 +161,13 @@ export class VirtualFolder implements Folder {
         if (disk.powerCuts === powerCuts) resolve();
       });
     });
-    const { problem } = disk;
-    if (problem !== undefined && !(isLook && writeProblems.has(problem))) throw fault(problem);
+    this.#failCall(isLook);
     return run();
+  }
+
+  #failCall(isLook: boolean): void {
+    const { problem } = this.#disk;
+    if (problem !== undefined && !(isLook && writeProblems.has(problem))) throw fault(problem);
   }
 
   #add(path: string, entry: StoredEntry): void {
