@@ -41,6 +41,7 @@ const usage = `Usage: npm run node -- [options]
   --replicas N      copies of every partition, the same on all nodes (default 3)
   --data-dir FOLDER where it writes down what it holds (default nowhere)
   --durable         with --data-dir: answer when a majority has a change on disk
+  --cold-keys       with --data-dir: let idle keys leave memory
   --partitions N    of the key space: a power of two, the same on all nodes (default 1024)
   --cuttable FOLDER write down there what of the data folder a power cut would leave: for proofs
   --late-sync MS    say that it is there so much before it is: for their controls
@@ -65,6 +66,7 @@ const flags = {
   replicas: { type: "string" },
   "data-dir": { type: "string" },
   durable: { type: "boolean", default: false },
+  "cold-keys": { type: "boolean", default: false },
   cuttable: { type: "string" },
   "late-sync": { type: "string" },
   partitions: { type: "string" },
@@ -97,6 +99,7 @@ async function main(): Promise<void> {
       ...values,
       minNodes: values["min-nodes"],
       dataDir: values["data-dir"],
+      coldKeys: values["cold-keys"],
       tlsCert: values["tls-cert"],
       tlsKey: values["tls-key"],
       exposeErrors: values["expose-errors"],
