@@ -10,6 +10,7 @@ import type {
   Owners,
   StreamPosition,
 } from "../../wire/replication-messages.ts";
+import type { Eviction, StoredEntity } from "./cold.ts";
 
 export type JournalEntry =
   | {
@@ -43,6 +44,8 @@ export type JournalEntry =
       readonly term: Term;
       readonly owners: Owners;
     }
+  /** These entities are about to leave memory. The entry only repeats what the journal holds. */
+  | ({ readonly type: "evicted" } & Eviction)
   | { readonly type: "sets-dropped"; readonly position: number }
   /** This process no longer has a copy of the partition. */
   | { readonly type: "dropped"; readonly promised: Term | undefined }
@@ -61,7 +64,7 @@ export type ImageEntry = Extract<JournalEntry, { readonly type: "image" }>;
 export interface LazyImage {
   /** The image without its entities. */
   readonly head: ImageEntry;
-  readonly entities: IterableIterator<CopyImage["entities"][number]>;
+  readonly entities: IterableIterator<StoredEntity>;
   /**
    * Releases the image. Until then, the copy keeps the old state of each entity that changes before
    * it is read.

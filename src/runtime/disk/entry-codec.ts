@@ -29,6 +29,9 @@ const format = 1;
  */
 const partFormat = 2;
 
+/** Any entry but an eviction, which `stored-codec.ts` encodes. */
+export type PlainEntry = Exclude<JournalEntry, { readonly type: "evicted" }>;
+
 /** An entry that may be too large for one log record: an image, or the position of a `whole` commit. */
 export type LongEntry = Extract<JournalEntry, { readonly type: "image" | "position" }>;
 
@@ -62,7 +65,7 @@ const position: Field<Extract<JournalEntry, { readonly type: "position" }>> = {
 
 const image = { code: 2, fields: { image: copy, promised: optional(term) } };
 
-const entry = union<JournalEntry>({
+const entry = union<PlainEntry>({
   position: { code: 1, field: position },
   image,
   begin: { code: 3, fields: { committed: varint, term, owners } },
@@ -91,7 +94,7 @@ const bytes = new ByteWriter(64 * 1024);
 const to = { agreed, bytes, names: new SenderNames(noSlots) };
 const names = new ReceiverNames(noSlots);
 
-export function encodeEntry(value: JournalEntry): Uint8Array {
+export function encodeEntry(value: PlainEntry): Uint8Array {
   bytes.u8(format);
   entry.write(to, value);
   return bytes.take();
