@@ -23,7 +23,7 @@ import { isFull, storageFailure } from "./failure.ts";
 import { firstVersion } from "./format.ts";
 import { findLogs, findSegments, partOf, removeLeftovers } from "./log-folders.ts";
 import type { ReadOutcome, RecordKind, RecordVisitor } from "./records.ts";
-import { newMarker, recover, type LogPlace } from "./recovery.ts";
+import { newMarker, recover, reread, type LogPlace, type Rereader } from "./recovery.ts";
 import type { SegmentFile } from "./replay.ts";
 import { SegmentWriter } from "./segment-writer.ts";
 import { SyncedSegments } from "./synced-segments.ts";
@@ -157,17 +157,19 @@ export class DiskLog {
    * at a time, and needs memory for one group. On a full disk it still resolves, and calls
    * `onFailed`.
    * @param progress called periodically
+   * @param onDamage called before a damaged log is set aside; it may throw to prevent that
    * @throws `failed_precondition` if another process uses the folder, or it cannot be read
    */
   async read(
     visit: RecordVisitor,
     progress: (readBytes: number, allBytes: number) => void = () => {},
+    onDamage: (problem: string) => void = () => {},
   ): Promise<ReadOutcome> {
     const { folder, platform } = this.#options;
     const { segmentBytes } = this.#sizes;
     try {
       await folder.hold();
-      const recovery = await recover({ folder, platform, segmentBytes, visit, progress });
+      const recovery = await recover({ folder, platform, segmentBytes, visit, progress, onDamage });
       const { outcome, cleaning, synced, place, lastGroup, version = 0 } = recovery;
       this.#version = Math.max(this.#version, version);
       this.#cleaning = cleaning;
@@ -191,6 +193,19 @@ export class DiskLog {
       await this.#writing;
       await folder.close();
       throw storageFailure(folder.path, error);
+    }
+  }
+
+  /**
+   * Replays the log a second time, except for the segments that `read` has deleted as unneeded.
+   * Call it before the first `append`. Its callbacks may use `readSync`.
+   * @throws `failed_precondition` if the log cannot be read
+   */
+  async reread(reader: Rereader): Promise<void> {
+    try {
+      await reread(this.#options, this.#synced, reader);
+    } catch (error) {
+      throw storageFailure(this.#options.folder.path, error);
     }
   }
 

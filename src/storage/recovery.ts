@@ -17,6 +17,14 @@ export interface RecoveryOptions {
   readonly segmentBytes: number;
   readonly visit: RecordVisitor;
   readonly progress: (readBytes: number, allBytes: number) => void;
+  /** Called before a damaged log is set aside. If it throws, the log stays where it is. */
+  readonly onDamage: (problem: string) => void;
+}
+
+/** The callbacks of a second pass over the log. */
+export interface Rereader extends Pick<RecoveryOptions, "visit" | "progress"> {
+  /** Called after each group of records. Reading continues when it resolves. */
+  readonly endGroup: () => Promise<void> | undefined;
 }
 
 export interface Recovery {
@@ -89,7 +97,7 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
 }
 
 async function replay(
-  { folder, platform, visit, progress }: RecoveryOptions,
+  { folder, platform, visit, progress, onDamage }: RecoveryOptions,
   log: string,
   segments: readonly SegmentFile[],
   { cleaning, synced }: Pick<Recovery, "cleaning" | "synced">,
@@ -112,7 +120,34 @@ async function replay(
       progress(readBytes, allBytes);
     },
   });
-  return reader.run(segments);
+  const found = await reader.run(segments);
+  if (found.type === "damaged") onDamage(found.problem);
+  return found;
+}
+
+/** Replays a recovered log once more, with the same addresses. */
+export async function reread(
+  { folder, platform }: Pick<RecoveryOptions, "folder" | "platform">,
+  { oldest, end }: SyncedSegments,
+  { visit, progress, endGroup }: Rereader,
+): Promise<void> {
+  if (oldest === undefined) return;
+  const segments = await findSegments(folder, oldest.log);
+  const allBytes = segments.reduce((sum, { bytes }) => sum + bytes, 0);
+  const reader = new Replay(folder, platform, {
+    beginSegment() {},
+    record(partition, bytes, kind, _group, address) {
+      visit(partition, bytes, kind, address);
+    },
+    endGroup,
+    progress(readBytes) {
+      progress(readBytes, allBytes);
+    },
+  });
+  const first = segments.findIndex(({ path }) => path.endsWith(oldest.name));
+  const found = await reader.run(segments.slice(first), oldest.address);
+  if (found.type !== "read" || found.nextAddress !== end)
+    throw new Error(`${oldest.log} has changed while it was read`);
 }
 
 export function newMarker(random: Random): Buffer {

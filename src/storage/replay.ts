@@ -89,8 +89,13 @@ export class Replay {
     this.#window = new FileWindow(folder);
   }
 
-  /** Replays a log. @param segments all its segments, oldest first; at least one */
-  async run(segments: readonly SegmentFile[]): Promise<ReplayOutcome> {
+  /**
+   * Replays a log.
+   * @param segments all its segments, oldest first; at least one
+   * @param address the address of the first record
+   */
+  async run(segments: readonly SegmentFile[], address = 0): Promise<ReplayOutcome> {
+    this.#nextAddress = address;
     const version = await this.#readHeaders(segments);
     if (version > formatVersion) return { type: "newer", version };
     this.#nextGroup = segments[0]!.firstGroup;

@@ -41,6 +41,10 @@ export class SyncedSegments {
     this.#folder = folder;
   }
 
+  get oldest(): Readonly<SyncedSegment> | undefined {
+    return this.#segments[0];
+  }
+
   /** Registers a segment that has its final file name. */
   add(log: string, firstGroup: number, address: number): void {
     // A segment that begins by repeating the only group of the last one has replaced its file.

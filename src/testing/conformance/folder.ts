@@ -64,7 +64,36 @@ async function namesIn(folder: Folder, path: string): Promise<string[]> {
     .sort();
 }
 
+function contentNow(folder: Folder, path: string, position = 0): string {
+  const into = new Uint8Array(100);
+  return new TextDecoder().decode(into.subarray(0, folder.readSync(path, position, into)));
+}
+
 const fileCases: readonly FolderCase[] = [
+  {
+    name: "a synchronous read follows appends, renames and removals",
+    async run(folder) {
+      const file = await folder.create("a");
+      await file.write([text("one")]);
+      assert.equal(contentNow(folder, "a"), "one");
+      await file.write([text("two")]);
+      await file.close();
+      assert.deepEqual([contentNow(folder, "a", 2), contentNow(folder, "a", 9)], ["etwo", ""]);
+      await write(folder, "b", "other");
+      await folder.rename("b", "a");
+      assert.equal(contentNow(folder, "a"), "other");
+      await folder.remove("a");
+      assert.throws(() => contentNow(folder, "a"), { code: "ENOENT" });
+    },
+  },
+  {
+    name: "synchronous reads alternate between more files than stay open",
+    async run(folder) {
+      const names = Array.from({ length: 70 }, (_, index) => `file-${index}`);
+      await Promise.all(names.map((name) => write(folder, name, name)));
+      for (const name of [...names, ...names]) assert.equal(contentNow(folder, name), name);
+    },
+  },
   {
     name: "a file has what was written to it, piece by piece",
     async run(folder) {
