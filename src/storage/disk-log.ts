@@ -375,7 +375,11 @@ export class DiskLog {
   }
 
   get figures(): LogFigures {
-    const segments = [...this.#cleaning.segments, ...(this.#replacement?.oldSegments ?? [])];
+    const segments = [
+      ...this.#cleaning.segments,
+      ...this.#synced.retired,
+      ...(this.#replacement?.oldSegments ?? []),
+    ];
     return {
       bytes: segments.reduce((sum, { bytes }) => sum + bytes, 0),
       segments: segments.length,
@@ -483,7 +487,7 @@ export class DiskLog {
     }
     this.#synced.end = group.address + group.bytes;
     this.#options.onSynced(group.mark);
-    this.#synced.retireOldest(unneeded.length);
+    this.#synced.retireOldest(unneeded);
   }
 
   async #replace(writer: SegmentWriter, by: Replacement): Promise<void> {
@@ -491,7 +495,7 @@ export class DiskLog {
     await writer.rename(by.name);
     this.#replacement = undefined;
     this.#cleaning.replaced();
-    this.#synced.retire(by.address, async () => {
+    this.#synced.retire(by.address, by.oldSegments, async () => {
       for (const log of by.older) await folder.remove(log);
       if (by.old === undefined) return;
       if (by.asideName === undefined) await folder.remove(by.old);

@@ -114,7 +114,7 @@ async function replay(
       visit(partition, bytes, kind, address);
     },
     endGroup(group) {
-      synced.retireOldest(cleaning.synced(group).length);
+      synced.retireOldest(cleaning.synced(group));
     },
     progress(readBytes) {
       progress(readBytes, allBytes);

@@ -19,10 +19,15 @@ interface SyncedSegment {
   readonly address: number;
 }
 
+interface Sized {
+  readonly bytes: number;
+}
+
 /** Files that only pinned readers still need. */
 interface Retired {
   /** Once the files are deleted, nothing below this address can be read. */
   readonly below: number;
+  readonly files: readonly Sized[];
   readonly remove: () => Promise<void>;
 }
 
@@ -96,12 +101,12 @@ export class SyncedSegments {
     return () => this.#pins.delete(pin);
   }
 
-  /** Retires the `count` oldest segments of the current log. */
-  retireOldest(count: number): void {
-    if (count === 0) return;
+  /** Retires the oldest segments of the current log, which have the given sizes. */
+  retireOldest(files: readonly Sized[]): void {
+    if (files.length === 0) return;
     const live = this.#segments.filter(({ address }) => address >= this.#from);
-    for (const [index, { log, name }] of live.slice(0, count).entries()) {
-      this.retire(live[index + 1]!.address, async () => {
+    for (const [index, { log, name }] of live.slice(0, files.length).entries()) {
+      this.retire(live[index + 1]!.address, [files[index]!], async () => {
         await this.#folder.remove(`${log}/${name}`);
         await this.#folder.syncFolder(log);
       });
@@ -109,9 +114,14 @@ export class SyncedSegments {
   }
 
   /** Retires everything below an address. `remove` deletes its files. */
-  retire(below: number, remove: () => Promise<void>): void {
+  retire(below: number, files: readonly Sized[], remove: () => Promise<void>): void {
     this.#from = below;
-    this.#retired.push({ below, remove });
+    this.#retired.push({ below, files, remove });
+  }
+
+  /** The retired segments that are still on disk. */
+  get retired(): readonly Sized[] {
+    return this.#retired.flatMap(({ files }) => files);
   }
 
   /** Whether there are retired files that no pin protects. */

@@ -387,3 +387,64 @@ test("a disk that does not keep up is told before memory runs out", async () => 
   await stage.time.sleep(100);
   assert.deepEqual(registers.synced, registers.values);
 });
+
+async function churn({ time }: Stage, registers: Registers): Promise<void> {
+  for (let count = 0; count < 400; count++) {
+    registers.change(count % 3);
+    await registers.writeImages();
+    await time.sleep(5);
+  }
+  await time.sleep(1_000);
+}
+
+test("a pin keeps only its own segments, and an idle log deletes them after the release", async () => {
+  const stage = new Stage();
+  const registers = await stage.started();
+  await churn(stage, registers);
+  const releaseFirst = registers.pin();
+  await churn(stage, registers);
+  const releaseSecond = registers.pin();
+  assert.ok(stage.disk.root.byteCount > 10 * smallSizes.segmentBytes);
+  assert.equal(registers.log.figures.bytes, stage.disk.root.byteCount);
+  releaseFirst();
+  await stage.time.sleep(1_000);
+  assert.ok(stage.disk.root.byteCount < 5 * smallSizes.segmentBytes);
+  assert.equal(registers.log.figures.bytes, stage.disk.root.byteCount);
+  releaseSecond();
+});
+
+test("a pinned log stays readable on a full disk, and after it was replaced twice", async () => {
+  const stage = new Stage();
+  const { time, disk } = stage;
+  const registers = await stage.started();
+  await churn(stage, registers);
+  const release = registers.pin();
+  for (let round = 0; round < 2; round++) {
+    disk.problem = "ENOSPC";
+    registers.change(0);
+    const lost = registers.log.lastAddress;
+    await time.sleep(1_000);
+    registers.readPlaces();
+    disk.problem = undefined;
+    await time.settled(registers.log.restart());
+    await registers.writeImages();
+    await time.sleep(1_000);
+    assert.equal(registers.log.holds(lost), false);
+  }
+  assert.deepEqual(stage.names, ["log-1", "log-2", "log-3"]);
+  release();
+  await time.sleep(1_000);
+  assert.deepEqual(stage.names, ["log-3"]);
+  registers.readPlaces();
+});
+
+test("a record that is damaged or unreadable throws an error that names its file", async () => {
+  const stage = new Stage();
+  const registers = await stage.started();
+  registers.change(0);
+  await stage.time.sleep(1_000);
+  stage.file("log-1", 0).bytes.fill(7, -1);
+  assert.throws(() => registers.readPlaces(), /\/data\/log-1\/0+1\.segment .* is damaged/);
+  stage.disk.problem = "EIO";
+  assert.throws(() => registers.readPlaces(), /0+1\.segment .* input\/output error/);
+});

@@ -1,6 +1,7 @@
 /**
  * Processes that are killed, lose their power or find a broken disk, one after the other on one disk,
- * on virtual time: what was told to be synced is there, in order, and nothing behind a gap.
+ * on virtual time: what was told to be synced is there, in order, and nothing behind a gap. Synced
+ * records can be read by their address all the while.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,7 +10,7 @@ import { VirtualDisk } from "../../src/platform/virtual/virtual-disk.ts";
 import { VirtualFolder } from "../../src/platform/virtual/virtual-folder.ts";
 import { VirtualTime } from "../../src/platform/virtual/virtual-time.ts";
 import { isThorough } from "../support/is-thorough.ts";
-import { Registers } from "./registers.ts";
+import { extentOf, Registers } from "./registers.ts";
 
 const seeds = isThorough ? 800 : 50;
 const livesPerSeed = 6;
@@ -41,6 +42,7 @@ async function runLives(seed: number): Promise<void> {
     for (const [partition, value] of registers.values) {
       assert.ok(value <= (latest.get(partition) ?? 0), "a change that nobody made");
     }
+    await time.settled(readAgain(registers));
     await live(time, disk, registers);
     synced = registers.synced;
     latest = registers.values;
@@ -51,11 +53,25 @@ async function runLives(seed: number): Promise<void> {
   }
 }
 
+async function readAgain({ log, places }: Registers): Promise<void> {
+  const found = new Map();
+  await log.reread({
+    visit: (partition, bytes, _kind, address) => found.set(partition, extentOf(bytes, address)),
+    progress() {},
+    endGroup: () => undefined,
+  });
+  assert.deepEqual(found, places);
+}
+
 async function live(time: VirtualTime, disk: VirtualDisk, registers: Registers): Promise<void> {
   const { random } = time;
   const between = (): Promise<void> => time.sleep(random() * 3);
   const partitions = 1 + randomBelow(random, 6);
+  const pins: (() => void)[] = [];
   for (let step = randomBelow(random, 150); step > 0; step--) {
+    registers.readPlaces();
+    if (random() < 0.03) pins.push(registers.pin());
+    if (random() < 0.04) pins.shift()?.();
     for (let count = randomBelow(random, 5); count > 0; count--) {
       registers.change(randomBelow(random, partitions) - 1);
     }

@@ -3,9 +3,11 @@
  * change names the one before it, so that a replay notices whatever is missing, doubled or out of order.
  */
 import assert from "node:assert/strict";
+import { crc32 } from "node:zlib";
 import { randomBelow, type Random } from "../../src/model/random.ts";
 import type { Folder } from "../../src/platform/folder.ts";
 import type { Platform } from "../../src/platform/platform.ts";
+import type { Extent } from "../../src/replication/copy/cold.ts";
 import { DiskLog, type LogSizes } from "../../src/storage/disk-log.ts";
 import type { ReadOutcome, RecordKind } from "../../src/storage/records.ts";
 
@@ -23,6 +25,9 @@ export class Registers {
   values = new Map<number, number>();
   /** What was told to be on the disk. */
   synced = new Map<number, number>();
+  /** Where the last synced record of each partition lies. */
+  readonly places = new Map<number, Extent>();
+  readonly #unplaced: (Extent & { readonly mark: number; readonly partition: number })[] = [];
   readonly failures: string[] = [];
   readonly #random: Random;
   readonly #pending: {
@@ -50,6 +55,10 @@ export class Registers {
           const { partition, value } = this.#pending.shift()!;
           this.synced.set(partition, value);
         }
+        while ((this.#unplaced[0]?.mark ?? Infinity) <= mark) {
+          const record = this.#unplaced.shift()!;
+          if (this.log.holds(record.address)) this.places.set(record.partition, record);
+        }
       },
       onFailed: ({ message }) => this.failures.push(message),
     });
@@ -64,7 +73,8 @@ export class Registers {
       assert.equal(held ?? 0, before, `partition ${partition} has a gap`);
       to.set(partition, value);
     };
-    const outcome = await this.log.read((partition, bytes, kind) => {
+    const outcome = await this.log.read((partition, bytes, kind, address) => {
+      this.places.set(partition, extentOf(bytes, address));
       const view = new DataView(bytes.buffer, bytes.byteOffset);
       const [type, before, value] = [bytes[0], view.getFloat64(1), view.getFloat64(9)];
       this.#last = Math.max(this.#last, value);
@@ -82,6 +92,21 @@ export class Registers {
     });
     this.synced = new Map(this.values);
     return outcome;
+  }
+
+  /** Reads records back, and throws if one is missing or has changed. */
+  readPlaces(places: Iterable<Extent> = this.places.values()): void {
+    for (const { address, byteCount, crc } of places)
+      assert.equal(crc32(this.log.readSync(address, byteCount, crc)), crc);
+  }
+
+  /** Pins the log. The returned function reads the records of this moment, and releases it. */
+  pin(): () => void {
+    const [places, release] = [[...this.places.values()], this.log.pin()];
+    return () => {
+      this.readPlaces(places);
+      release();
+    };
   }
 
   change(partition: number): void {
@@ -125,10 +150,15 @@ export class Registers {
     const isWhole = this.#random() < 0.5;
     const pieces = isWhole ? bytes : [bytes.subarray(0, cut), bytes.subarray(cut)];
     const mark = this.log.append(partition, pieces, kind);
+    this.#unplaced.push({ mark, partition, ...extentOf(bytes, this.log.lastAddress) });
     // The log has copied it.
     bytes.fill(0xff);
     return mark;
   }
+}
+
+export function extentOf(bytes: Uint8Array, address: number): Extent {
+  return { address, byteCount: bytes.length, crc: crc32(bytes) };
 }
 
 const recordTypes = { change: 1, image: 2 };
