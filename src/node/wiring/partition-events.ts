@@ -86,6 +86,16 @@ export function diskEvents(parts: NodeParts): DiskEvents {
       parts.format.require(10, "a large partition");
       return true;
     },
+    allowsEviction: () => parts.format.current >= 10,
+    evictionsLost: (partition) => {
+      if (!parts.isStopped) parts.partitions.evictionsLost(partition);
+    },
+    unreadable: (error) => {
+      parts.foundation.defects.excuse(error);
+      parts.foundation.fatal(error);
+      // `fatal` acts a moment later. Until then, a half-changed copy must not answer anyone.
+      if (parts.isStarted) parts.stop();
+    },
     changed: (failure) => {
       if (parts.isStopped) return;
       const state = failure === undefined ? "works" : "fails";

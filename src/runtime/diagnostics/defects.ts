@@ -34,6 +34,7 @@ export class Defects {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #places = new Map<string, Place>();
+  readonly #excused = new Set<unknown>();
   #count = 0;
   /** Called whenever a defect (an unexpected internal exception) is logged. */
   onTold: ((defect: Defect) => void) | undefined;
@@ -48,6 +49,11 @@ export class Defects {
    */
   get count(): number {
     return this.#count;
+  }
+
+  /** Declares that a fatal error, which is about to be thrown, is not a bug in this library. */
+  excuse(error: unknown): void {
+    this.#excused.add(error);
   }
 
   /** Runs `work`, and reports any exception as a defect. Returns false if it threw. */
@@ -66,6 +72,7 @@ export class Defects {
    * location.
    */
   note(error: unknown): void {
+    if (this.#excused.has(error)) return;
     this.#count += 1;
     const name = placeOf(error);
     const now = this.#clock.now();

@@ -1,15 +1,20 @@
 /**
- * Splits a partition image, or a `whole` commit, into several records of the disk log. Requires
- * format version 10.
+ * Splits a partition image, an eviction or a `whole` commit into several records of the disk log.
+ * Requires format version 10.
  */
+import type { Chunked } from "../../model/chunked.ts";
+import type { Eviction } from "../../replication/copy/cold.ts";
 import type { RecordKind } from "../../storage/records.ts";
 import {
+  bytesOfEntity,
   contentsOfCommits,
   cutContents,
+  cutList,
   type ImageContents,
   type ImageEntity,
 } from "../partitions/image-contents.ts";
 import { encodePart, type LongEntry } from "./entry-codec.ts";
+import { encodeStored, type Placement, type StoredHead } from "./stored-codec.ts";
 
 /**
  * The target size of the parts in which a partition image (snapshot) is written to disk. A part
@@ -18,25 +23,51 @@ import { encodePart, type LongEntry } from "./entry-codec.ts";
 export const partBytes = 256 * 1024;
 
 export interface LogRecord {
-  readonly bytes: Uint8Array;
+  readonly bytes: Chunked;
   readonly kind: RecordKind;
+  readonly placements?: readonly Placement[];
 }
 
 /**
  * Cuts an entry into two or more log records, each encoded on demand.
  * @param entities the entities of the image, in place of those in `entry`
+ * @param mayGoCold whether entities with a summary are written so that they can be read singly
  */
 export function* cutIntoParts(
   entry: LongEntry,
   entities: Iterable<ImageEntity> = contentsOf(entry).entities,
+  mayGoCold = false,
 ): Generator<LogRecord, void> {
   // Only a full image replaces earlier records.
   const isWhole = entry.type === "image" && entry.image.from === undefined;
   const head = withContents(entry, { entities: [], log: [] });
   yield { bytes: encodePart({ type: "first", head }), kind: isWhole ? "image-begin" : "plain" };
-  for (const run of cutContents(entities, contentsOf(entry).log, partBytes))
-    yield { bytes: encodePart({ type: "middle", ...run }), kind: "plain" };
+  yield* mayGoCold ? cutStored({ type: "stored" }, entities) : middleParts(entities, []);
+  yield* middleParts([], contentsOf(entry).log);
   yield { bytes: encodePart({ type: "last" }), kind: isWhole ? "image-end" : "plain" };
+}
+
+/** Cuts an eviction into records, each of which is valid without the others. */
+export function cutEviction({ committed, entities }: Eviction): Generator<LogRecord, void> {
+  return cutStored({ type: "evicted", committed }, entities);
+}
+
+/** Entities with a summary are never split. The others become ordinary parts. */
+function* cutStored(head: StoredHead, entities: Iterable<ImageEntity>): Generator<LogRecord, void> {
+  for (const run of cutList(entities, bytesOfEntity, partBytes)) {
+    const stored = run.filter(({ summary }) => summary !== undefined);
+    const others = run.filter(({ summary }) => summary === undefined);
+    if (stored.length > 0) yield { ...encodeStored(head, stored), kind: "plain" };
+    yield* middleParts(others, []);
+  }
+}
+
+function* middleParts(
+  entities: Iterable<ImageEntity>,
+  log: ImageContents["log"],
+): Generator<LogRecord, void> {
+  for (const run of cutContents(entities, log, partBytes))
+    yield { bytes: encodePart({ type: "middle", ...run }), kind: "plain" };
 }
 
 export function contentsOf(entry: LongEntry): ImageContents {

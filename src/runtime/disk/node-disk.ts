@@ -9,6 +9,7 @@ import { bootOf, type BootId, type NodeId, type PartitionId } from "../../model/
 import type { Value } from "../../model/value.ts";
 import type { Folder } from "../../platform/folder.ts";
 import type { Platform, Timer } from "../../platform/platform.ts";
+import type { ColdPort } from "../../replication/copy/cold.ts";
 import type { Journal } from "../../replication/copy/journal.ts";
 import type { Replay } from "../../replication/copy/replay.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -16,8 +17,11 @@ import { DiskLog, type LogFigures } from "../../storage/disk-log.ts";
 import { isFull } from "../../storage/failure.ts";
 import { ofNode } from "../../storage/records.ts";
 import { formatDemandedAt, stagesOf } from "../cluster/format-stage.ts";
+import type { Latency } from "../metering/latencies.ts";
+import { ColdReader } from "./cold-reader.ts";
 import { PartPacer } from "./part-pacer.ts";
 import { PartitionJournal, type JournalHost } from "./partition-journal.ts";
+import { PendingPlaces } from "./pending-places.ts";
 import { readDisk, type DiskIdentity } from "./read-disk.ts";
 
 /**
@@ -56,6 +60,12 @@ export interface DiskEvents {
    * use.
    */
   allowParts(): boolean;
+  /** Whether the cluster's upgrade is finished, so that keys may be evicted. */
+  allowsEviction(): boolean;
+  /** Called if evictions of the partition will never be on disk. */
+  evictionsLost(partition: PartitionId): void;
+  /** Called if a cold key cannot be read. The node must stop at once. */
+  unreadable(error: LatticeError): void;
   /** Called with the error when the disk fails, and with `undefined` when it recovers. */
   changed(failure: LatticeError | undefined): void;
 }
@@ -63,12 +73,16 @@ export interface DiskEvents {
 export interface NodeDiskOptions {
   readonly folder: Folder;
   readonly platform: Platform;
+  /** Whether idle keys may leave memory for the log. */
+  readonly coldKeys?: boolean;
 }
 
 export class NodeDisk {
   readonly #options: NodeDiskOptions;
   readonly #log: DiskLog;
   readonly #pacer: PartPacer;
+  readonly #reader: ColdReader;
+  readonly #places: PendingPlaces;
   readonly #host: JournalHost;
   #replays = new Map<PartitionId, Replay<Entity>>();
   /** The journals that are waiting to be notified of a sync. */
@@ -107,8 +121,18 @@ export class NodeDisk {
       },
     });
     this.#pacer = new PartPacer(this.#log, platform.timers);
+    this.#reader = new ColdReader(this.#log, platform.clock, (error) => {
+      this.#pacer.abort();
+      this.#events?.unreadable(error);
+    });
+    this.#places = new PendingPlaces(this.#log, (partition) => {
+      this.#events?.evictionsLost(partition);
+    });
     this.#host = {
       log: this.#log,
+      places: this.#places,
+      hasColdKeys: options.coldKeys === true,
+      pin: () => this.pin(),
       allowParts: () => this.#events?.allowParts() === true,
       ask: this.#ask,
       queued: (journal) => this.#pacer.add(journal),
@@ -186,6 +210,43 @@ export class NodeDisk {
 
   get figures(): LogFigures {
     return this.#log.figures;
+  }
+
+  /** The port through which copies read their cold keys; `undefined` without `coldKeys`. */
+  get cold(): ColdPort | undefined {
+    return this.#host.hasColdKeys ? this.#reader : undefined;
+  }
+
+  /** Whether keys can be evicted now: the disk works, and the cluster's format allows it. */
+  get mayEvict(): boolean {
+    const isWritable = this.failure === undefined && !this.#isClosed;
+    return this.#host.hasColdKeys && isWritable && this.#events?.allowsEviction() === true;
+  }
+
+  /** The bytes in memory that wait to be synced. */
+  get backlogBytes(): number {
+    return this.#log.figures.waitingBytes + this.#pacer.waitingBytes;
+  }
+
+  /** The durations of all reads of cold keys since the start. */
+  get coldReads(): Latency {
+    return this.#reader.latency;
+  }
+
+  get coldReadCount(): number {
+    return this.#reader.readCount;
+  }
+
+  get coldReadBytes(): number {
+    return this.#reader.readBytes;
+  }
+
+  /**
+   * Keeps the current places of all cold keys readable until the returned function is called. With
+   * `coldKeys`, the log only grows meanwhile.
+   */
+  pin(): () => void {
+    return this.#host.hasColdKeys ? this.#log.pin() : () => {};
   }
 
   /**
@@ -270,7 +331,7 @@ export class NodeDisk {
   }
 
   async #read(): Promise<void> {
-    const found = await readDisk(this.#log, this.#options);
+    const found = await readDisk(this.#log, { ...this.#options, cold: this.#reader });
     this.#owner = found.owner;
     this.#replays = found.replays;
     this.#hasEarlierLife = found.hasEarlierLife;
@@ -285,6 +346,8 @@ export class NodeDisk {
 
   #synced(mark: number): void {
     this.#syncedMark = mark;
+    // The segments with the old places may be deleted as soon as this method returns.
+    this.#places.settle(mark);
     if (this.#failure !== undefined) this.#recovered();
     this.#tell();
     if (this.#imageTimer === undefined) this.#writeImages();
@@ -354,12 +417,16 @@ export class NodeDisk {
 
   async #restart(): Promise<void> {
     if (this.#isClosed) return;
+    const { lastMark } = this.#log;
     try {
       await this.#log.restart();
     } catch {
       // The cause persists, and has already been logged.
       this.#restartLater();
       return;
+    } finally {
+      // Only now has the last write to the failed log ended.
+      this.#places.settle(lastMark);
     }
     if (this.#imageTimer === undefined) this.#writeImages();
   }

@@ -27,6 +27,18 @@ export class PartPacer {
     return this.#journals.size === 0;
   }
 
+  /** The bytes of new data that wait in the journals' queues. */
+  get waitingBytes(): number {
+    let bytes = 0;
+    for (const journal of this.#journals) bytes += journal.waitingBytes;
+    return bytes;
+  }
+
+  /** Gives up all queued records, as a crash would. */
+  abort(): void {
+    this.#journals.clear();
+  }
+
   add(journal: PartitionJournal): void {
     this.#journals.add(journal);
     this.#running ??= this.#run();
@@ -47,7 +59,12 @@ export class PartPacer {
     while (!this.isIdle) {
       await new Promise<void>((resolve) => void this.#timers.after(pollMs, resolve));
       if (this.#log.isWaiting(roundMark)) continue;
-      this.#writeRound();
+      try {
+        this.#writeRound();
+      } catch (error) {
+        // A failed read of a cold entity has called `abort`, and has been reported.
+        if (this.#journals.size > 0) throw error;
+      }
       roundMark = this.#log.lastMark;
     }
     this.#running = undefined;

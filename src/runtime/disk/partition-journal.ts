@@ -10,13 +10,25 @@
  *   it, so they go between its parts, and durable calls do not wait for it.
  * - One from another node holds new data, on which later entries depend. They queue behind it. The
  *   same holds for a large `whole` commit.
+ *
+ * With cold keys, an image that has packed or cold entities is always written in parts, and gives
+ * them new places. It copies cold entities from their old places, so it pins the log meanwhile.
  */
+import { assert } from "../../model/assert.ts";
+import { lengthOf } from "../../model/chunked.ts";
 import type { PartitionId } from "../../model/ids.ts";
+import type { Eviction } from "../../replication/copy/cold.ts";
 import type { Journal, JournalEntry, LazyImage } from "../../replication/copy/journal.ts";
 import { logSizes, type DiskLog } from "../../storage/disk-log.ts";
-import { bytesOfEntity, imageBytes, type ImageEntity } from "../partitions/image-contents.ts";
+import {
+  bytesOfEntity,
+  imageBytes,
+  type ImageContents,
+  type ImageEntity,
+} from "../partitions/image-contents.ts";
 import { encodeEntry, type LongEntry } from "./entry-codec.ts";
-import { contentsOf, cutIntoParts, partBytes, type LogRecord } from "./image-parts.ts";
+import { contentsOf, cutEviction, cutIntoParts, partBytes, type LogRecord } from "./image-parts.ts";
+import type { Appended, PendingPlaces } from "./pending-places.ts";
 
 /**
  * Partition images of up to this many bytes are written as a single log record, which every release
@@ -27,10 +39,11 @@ const singleRecordBytesMax = 8 * 1024 * 1024;
 /** The disk log and the services shared by all partition journals of a node. */
 export interface JournalHost {
   readonly log: DiskLog;
-  /**
-   * Whether a large image may be split over several log records. Called only when one is about to
-   * be split.
-   */
+  readonly places: PendingPlaces;
+  readonly hasColdKeys: boolean;
+  /** Keeps all current places readable until the returned function is called. */
+  pin(): () => void;
+  /** Whether records of cluster format 10 may be written. Called only when one is about to be. */
   allowParts(): boolean;
   /** Asks for the journal to be notified once the log is on disk up to the position `mark`. */
   ask(journal: PartitionJournal, mark: number): void;
@@ -51,6 +64,8 @@ export class PartitionJournal implements Journal {
   readonly #host: JournalHost;
   #written: number;
   readonly #queue: Queued[] = [];
+  /** The records that were appended of the first entry in the queue. */
+  readonly #appended: Appended[] = [];
   /** The bytes queued for writing, used to detect a disk that cannot keep up. */
   #waitingBytes = 0;
   /**
@@ -84,6 +99,10 @@ export class PartitionJournal implements Journal {
     return this.#barrier === undefined;
   }
 
+  get waitingBytes(): number {
+    return this.#waitingBytes;
+  }
+
   /** Whether the replica may be told that the log is synced up to the position `mark`. */
   mayTell(mark: number): boolean {
     return this.#barrier !== undefined && this.#barrier <= mark;
@@ -92,10 +111,12 @@ export class PartitionJournal implements Journal {
   write(entry: JournalEntry): void {
     const { log } = this.#host;
     if (isWhole(entry)) this.#dropQueue();
-    if (mayBeLong(entry) && this.#needsParts(imageBytes(contentsOf(entry)))) {
+    if (entry.type === "evicted") this.#writeEviction(entry);
+    else if (mayBeLong(entry) && this.#isLong(contentsOf(entry))) {
       // One huge image says nothing about the speed of the disk.
       const bytes = Math.min(imageBytes(contentsOf(entry)), logSizes.behindBytes);
-      this.#enqueue({ records: cutIntoParts(entry), bytes }, true);
+      const records = cutIntoParts(entry, undefined, this.#host.hasColdKeys);
+      this.#enqueue({ records, bytes, release: this.#host.pin() }, true);
     } else if (isWhole(entry)) {
       this.#written = log.append(this.partition, encodeEntry(entry), "image");
       this.#barrier ??= this.#written;
@@ -112,10 +133,15 @@ export class PartitionJournal implements Journal {
     for (let next = entities.next(); next.done !== true; next = entities.next()) {
       encoded.push(next.value);
       bytes += bytesOfEntity(next.value);
-      if (!this.#needsParts(bytes)) continue;
+      if (!this.#needsParts(bytes) && !this.#mayGoCold(next.value)) continue;
       this.#dropQueue();
-      const records = cutIntoParts(head, chain(encoded, entities));
-      this.#enqueue({ records, bytes: 0, release }, isNews);
+      const records = cutIntoParts(head, chain(encoded, entities), this.#host.hasColdKeys);
+      const unpin = this.#host.pin();
+      const releaseBoth = (): void => {
+        release();
+        unpin();
+      };
+      this.#enqueue({ records, bytes: 0, release: releaseBoth }, isNews);
       return;
     }
     release();
@@ -136,16 +162,46 @@ export class PartitionJournal implements Journal {
     let doneCount = 0;
     while (bytes < bytesMin && doneCount < this.#queue.length) {
       const { done, value: record } = this.#queue[doneCount]!.records.next();
-      if (done === true) doneCount += 1;
-      else {
-        this.#written = this.#host.log.append(this.partition, record.bytes, record.kind);
-        bytes += record.bytes.length;
+      if (done === true) {
+        doneCount += 1;
+        this.#host.places.add(this.partition, this.#appended.splice(0));
+      } else {
+        this.#appended.push(this.#append(record));
+        this.#written = this.#host.log.lastMark;
+        // The sync of an image's end frees the old places, so the new ones must be pending by then.
+        if (record.kind !== "image-end") bytes += lengthOf(record.bytes);
       }
     }
     this.#dropQueue(doneCount);
     // Asking again notifies the waiting replica even if the last record is already synced.
     if (this.isIdle && this.hasQueuedNews) this.#barrier = this.mark();
     return bytes;
+  }
+
+  #append({ bytes, kind, placements = [] }: LogRecord): Appended {
+    const { log } = this.#host;
+    log.append(this.partition, bytes, kind);
+    return { address: log.lastAddress, placements };
+  }
+
+  #writeEviction(eviction: Eviction): void {
+    assert(this.#host.allowParts(), "keys are evicted before the upgrade is finished");
+    const records = cutEviction(eviction);
+    // If a full image drops this entry from the queue, that image gives the entities their places.
+    if (this.hasQueuedNews) this.#enqueue({ records, bytes: 0 }, true);
+    else
+      for (const record of records) this.#host.places.add(this.partition, [this.#append(record)]);
+  }
+
+  #isLong(contents: ImageContents): boolean {
+    return (
+      this.#needsParts(imageBytes(contents)) ||
+      contents.entities.some((entity) => this.#mayGoCold(entity))
+    );
+  }
+
+  #mayGoCold({ summary }: ImageEntity): boolean {
+    return summary !== undefined && this.#host.hasColdKeys && this.#host.allowParts();
   }
 
   /**
@@ -163,12 +219,14 @@ export class PartitionJournal implements Journal {
     this.#waitingBytes += queued.bytes;
     this.#queue.push(queued);
     if (this.#queue.length > 1) return;
-    // The first part fixes the image's place among the partition's entries.
-    this.writeQueued(1);
-    this.#host.queued(this);
+    // The first part fixes the image's place among the partition's entries. With cold keys, even
+    // small images have parts, and need not wait for their turn.
+    this.writeQueued(this.#host.hasColdKeys && !this.#host.log.isBehind ? partBytes : 1);
+    if (!this.isIdle) this.#host.queued(this);
   }
 
   #dropQueue(count = this.#queue.length): void {
+    if (count === this.#queue.length) this.#appended.length = 0;
     for (const { bytes, release } of this.#queue.splice(0, count)) {
       this.#waitingBytes -= bytes;
       release?.();

@@ -17,7 +17,7 @@ import {
   type EntitySummary,
 } from "../../model/entity-summary.ts";
 import type { EntityName } from "../../model/ids.ts";
-import type { Extent, Place, StoredEntity } from "../../replication/copy/cold.ts";
+import type { Place, StoredEntity } from "../../replication/copy/cold.ts";
 import { crcOf } from "../../storage/crc.ts";
 
 /** The first byte of a record. `entry-codec.ts` uses 1 and 2. */
@@ -37,7 +37,12 @@ interface FoundEntity {
 export type StoredRecord = StoredHead & { readonly entities: readonly FoundEntity[] };
 
 /** Where an image lies, counted from the start of its record, and whom to tell. */
-export interface Placement extends Extent, Pick<StoredEntity, "placed"> {}
+export interface Placement {
+  readonly offset: number;
+  readonly byteCount: number;
+  readonly crc: number;
+  readonly placed: (place: Place) => void;
+}
 
 const writer = new ByteWriter(64 * 1024);
 const summary = new Uint8Array(summaryBytes);
@@ -53,7 +58,7 @@ export function encodeStored(
 ): { readonly bytes: readonly Uint8Array[]; readonly placements: readonly Placement[] } {
   writer.u8(tags[head.type]);
   if (head.type === "evicted") writer.varint(head.committed);
-  let address = writer.length;
+  let offset = writer.length;
   const bytes = [writer.take()];
   const placements: Placement[] = [];
   for (const entity of entities) {
@@ -65,12 +70,12 @@ export function encodeStored(
     writer.raw(summary);
     writer.u32(crc);
     writer.varint(byteCount);
-    address += writer.length;
+    offset += writer.length;
     bytes.push(writer.take());
     for (const chunk of chunks) bytes.push(chunk);
     const { placed } = entity;
-    if (placed !== undefined) placements.push({ address, byteCount, crc, placed });
-    address += byteCount;
+    if (placed !== undefined) placements.push({ offset, byteCount, crc, placed });
+    offset += byteCount;
   }
   return { bytes, placements };
 }
@@ -88,7 +93,7 @@ export function decodeStored(record: Uint8Array, address: number): StoredRecord 
       : { type: "evicted", committed: reader.varint() };
   const entities: FoundEntity[] = [];
   while (reader.remaining > 0) {
-    const name = reader.string(record.length) as EntityName;
+    const name = reader.string(record.length);
     summary.set(reader.raw(summaryBytes));
     const crc = reader.u32();
     const byteCount = reader.varint();

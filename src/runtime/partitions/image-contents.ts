@@ -119,7 +119,7 @@ function slicesOf(bytes: Chunked, most: number): readonly Uint8Array[] {
  * Groups consecutive items into batches of at most `most` bytes. A larger item gets a batch of its
  * own.
  */
-function* cutList<T>(
+export function* cutList<T>(
   items: Iterable<T>,
   sizeOf: (item: T) => number,
   most: number,

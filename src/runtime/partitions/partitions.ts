@@ -75,7 +75,7 @@ export interface PartitionsOptions {
   readonly hasRoom?: () => boolean;
   readonly buggify?: Buggify | undefined;
   /** The node's disk, which stores changes to the copies and holds those restored at startup. */
-  readonly disk?: Pick<NodeDisk, "journalOf" | "pin" | "restored"> | undefined;
+  readonly disk?: Pick<NodeDisk, "cold" | "journalOf" | "pin" | "restored"> | undefined;
 }
 
 /**
@@ -205,6 +205,11 @@ export class Partitions implements Serving {
   /** Notifies the partition's replica that its writes up to `mark` are on disk. */
   synced(partition: PartitionId, mark: number): void {
     this.#act(partition, (replica, now) => replica.onDisk(mark, now));
+  }
+
+  /** Tells the partition's replica that the keys it is evicting will stay in memory. */
+  evictionsLost(partition: PartitionId): void {
+    this.#replicas[partition]?.abandonEvictions();
   }
 
   /** Writes a full image of the partition to the disk log. */
@@ -622,6 +627,7 @@ export class Partitions implements Serving {
       table: this.#placement?.ownersOf(partition) ?? noNodes,
       replicas: this.#options.replicas,
       ...(disk && { journal: disk.journalOf(partition) }),
+      ...(disk?.cold && { cold: disk.cold }),
       flow: {
         isSending: (to) => this.#isSending(to, partition),
         mayInvite: (to, isWhole) => this.#snapshots.mayInvite(to, partition, isWhole),

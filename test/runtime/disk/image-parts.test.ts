@@ -108,6 +108,9 @@ for (const kind of ["whole image", "image of differences"]) {
           synced: (_partition, mark) => void (syncedMark = mark),
           writeImage: () => {},
           allowParts: () => true,
+          allowsEviction: () => true,
+          evictionsLost: () => {},
+          unreadable: () => {},
           changed: () => {},
         }),
       );

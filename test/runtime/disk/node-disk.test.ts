@@ -25,6 +25,9 @@ test("a damaged disk speaks for nobody, and is still that of its node", async ()
     synced: () => {},
     writeImage: () => {},
     allowParts: () => true,
+    allowsEviction: () => true,
+    evictionsLost: () => {},
+    unreadable: () => {},
     changed: () => {},
   };
   await time.settled(first.begin(owner, nothing));
@@ -61,6 +64,9 @@ test("a start that takes long says how far it is, and how long the rest will tak
       synced: () => {},
       writeImage: () => {},
       allowParts: () => true,
+      allowsEviction: () => true,
+      evictionsLost: () => {},
+      unreadable: () => {},
       changed: () => {},
     };
     await time.settled(written.begin(owner, nothing));

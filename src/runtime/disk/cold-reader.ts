@@ -1,0 +1,49 @@
+/** Reads the images of cold entities from the log, and measures those reads. */
+import type { LatticeError } from "../../model/error.ts";
+import type { Clock } from "../../platform/platform.ts";
+import type { ColdPort, Place } from "../../replication/copy/cold.ts";
+import type { DiskLog } from "../../storage/disk-log.ts";
+import { latencyBoundsMs, type Latency } from "../metering/latencies.ts";
+
+export class ColdReader implements ColdPort {
+  readonly #log: DiskLog;
+  readonly #clock: Clock;
+  readonly #onFailed: (error: LatticeError) => void;
+  readonly #counts = [...latencyBoundsMs, Infinity].map(() => 0);
+  #sumMs = 0;
+  readCount = 0;
+  readBytes = 0;
+
+  /** @param onFailed called before a read throws, so that no caller can hide the failure */
+  constructor(log: DiskLog, clock: Clock, onFailed: (error: LatticeError) => void) {
+    this.#log = log;
+    this.#clock = clock;
+    this.#onFailed = onFailed;
+  }
+
+  get latency(): Latency {
+    return { counts: [...this.#counts], sumMs: this.#sumMs };
+  }
+
+  read(place: Place): Uint8Array {
+    const { address, byteCount, crc } = place[0]!;
+    const startedAt = this.#clock.now();
+    try {
+      return this.#log.readSync(address, byteCount, crc);
+    } catch (error) {
+      this.#onFailed(error as LatticeError);
+      throw error;
+    } finally {
+      this.#note(byteCount, this.#clock.now() - startedAt);
+    }
+  }
+
+  #note(byteCount: number, ms: number): void {
+    let bucket = 0;
+    while (ms > (latencyBoundsMs[bucket] ?? Infinity)) bucket += 1;
+    this.#counts[bucket]! += 1;
+    this.#sumMs += ms;
+    this.readCount += 1;
+    this.readBytes += byteCount;
+  }
+}
