@@ -1,4 +1,5 @@
-import type { NodeId, PartitionId, ProcessId } from "../model/ids.ts";
+import type { EntitySummary } from "../model/entity-summary.ts";
+import type { EntityName, NodeId, PartitionId, ProcessId } from "../model/ids.ts";
 import type { Random } from "../model/random.ts";
 import type { ColdPort } from "./copy/cold.ts";
 import type { Journal } from "./copy/journal.ts";
@@ -31,6 +32,11 @@ export interface ReplicaOptions<E extends ReplicatedEntity<E>> {
   readonly journal?: Journal;
   /** Reads back what the journal wrote. Without it, no entity leaves memory. */
   readonly cold?: ColdPort;
+  /**
+   * Called when an awake entity is packed, and when a packed or cold one wakes. It is not called for
+   * the entities of an installed image, and must not use the replica.
+   */
+  readonly onPacking?: (name: EntityName, summary: EntitySummary, isPacked: boolean) => void;
   /**
    * Disables the steady-state fast path, so that tests can check that both paths behave the same.
    * @default false

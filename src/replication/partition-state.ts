@@ -144,8 +144,8 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
    */
   adopt(copy: Copy<E>, isThere = false): Copy<E> {
     this.copy = copy;
+    copy.keepIn(this.options.journal, this.options);
     if (!isThere) this.writeImage({ isNews: true });
-    copy.keepIn(this.options.journal);
     return copy;
   }
 

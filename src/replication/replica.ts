@@ -12,12 +12,15 @@
  */
 import { assert } from "../model/assert.ts";
 import { noEffects } from "../model/effect-list.ts";
+import type { EntitySummary } from "../model/entity-summary.ts";
 import type { EntityName, NodeId, ProcessId, WriterId } from "../model/ids.ts";
 import type { LogPosition } from "../model/log-position.ts";
 import { compareTerms, sameTerm, type Term } from "../model/term.ts";
 import type { DiskState } from "../wire/messages.ts";
 import type { Commit, Owners, PartitionMessage, Standing } from "../wire/replication-messages.ts";
 import { Copy } from "./copy/copy.ts";
+import { noMemory, type CopyMemory } from "./copy/copy-memory.ts";
+import type { Users } from "./copy/packing.ts";
 import type { FrozenCopy } from "./copy/frozen-copy.ts";
 import type { ReplicationEffect, Role, Serving } from "./effect.ts";
 import * as following from "./following.ts";
@@ -338,10 +341,34 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return copy?.stateBytes(name) ?? 0;
   }
 
+  /** The summary of a packed or cold entity. This never reads from the disk. */
+  summary(name: EntityName): EntitySummary | undefined {
+    return this.#state.copy?.slots().summary(name);
+  }
+
   /**
-   * The known-committed state of every entity, except idle ones that are stored as bytes. Those
-   * have no pending work.
+   * The summaries of the packed and cold entities. It may leave out entities that hold nothing but
+   * state. The copy may change during the iteration.
    */
+  summaries(): Iterable<readonly [EntityName, EntitySummary]> {
+    return this.#state.copy?.slots().summaries() ?? [];
+  }
+
+  /** The encoded size of a packed or cold entity; 0 for any other. */
+  storedBytes(name: EntityName): number {
+    return this.#state.copy?.slots().storedBytes(name) ?? 0;
+  }
+
+  /** Whether using the entity takes a read from the disk. */
+  isCold(name: EntityName): boolean {
+    return this.#state.copy?.isCold(name) ?? false;
+  }
+
+  get memory(): CopyMemory {
+    return this.#state.copy?.memory ?? noMemory;
+  }
+
+  /** The known-committed state of every entity that is neither packed nor cold. */
   awakeEntities(): Iterable<E> {
     return this.#state.copy?.awake() ?? [];
   }
@@ -551,11 +578,29 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#effects();
   }
 
-  /** Packs entities that have not changed for a while as bytes. This only saves memory. */
-  passivate(isBusy: Forgetting["isBusy"]): Effects {
-    const { copy, leadership } = this.#state;
-    copy?.passivate(isBusy, (name) => leadership?.tips.unite(name));
+  /** Packs entities that have not been used for a while. This only saves memory. */
+  passivate(isBusy: Users["isBusy"]): Effects {
+    this.#state.copy?.passivate(this.#users(isBusy));
     return noEffects;
+  }
+
+  /** Packs the least recently used entities until `bytes` are freed, and returns how many were. */
+  pack(bytes: number, isBusy: Users["isBusy"]): number {
+    return this.#state.copy?.pack(bytes, this.#users(isBusy)) ?? 0;
+  }
+
+  #users(isBusy: Users["isBusy"]): Users {
+    return { isBusy, unite: (name) => this.#state.leadership?.tips.unite(name) };
+  }
+
+  /** Moves about `bytes` of packed entities to the log (see `Copy.evict`), and returns their size. */
+  evict(bytes: number): number {
+    return this.#state.copy?.evict(bytes) ?? 0;
+  }
+
+  /** Gives up the evictions that are under way, because the journal has lost them. */
+  abandonEvictions(): void {
+    this.#state.copy?.abandonEvictions();
   }
 
   /**

@@ -3,6 +3,7 @@
  * contents are opaque to replication; tests use sets of commit ids.
  */
 import type { Chunked } from "../model/chunked.ts";
+import type { EntitySummary } from "../model/entity-summary.ts";
 import type { EntityName, WriterId } from "../model/ids.ts";
 import type { HybridTime } from "../model/time.ts";
 import type { Commit } from "../wire/replication-messages.ts";
@@ -49,11 +50,12 @@ export interface ReplicatedEntity<Self> {
   readonly stateBytes: number;
   /** The part of `stateBytes` that is in tables, which can be far larger than other state. */
   readonly tableBytes: number;
-  /**
-   * Whether the entity is small and has no pending work, so that it may be kept as bytes until it
-   * is needed.
-   */
+  /** The estimated size of the whole encoded entity. */
+  readonly byteSize: number;
+  /** Whether the entity needs no attention for now, so that it may be kept as bytes. */
   readonly mayBePacked: boolean;
+  /** Describes the entity for the time that it is kept as bytes. */
+  summary(): EntitySummary;
   /**
    * Whether the entity was deleted before `time` and has no pending work, so that it may be removed
    * permanently.

@@ -122,6 +122,8 @@ export const limits = {
    * about a millisecond. The limit rises to an eighth of its entities if that is more.
    */
   passivated: 128,
+  /** A round also ends once it has freed this much memory, as large entities take long to encode. */
+  passivatedBytes: 4 * 1024 * 1024,
   /**
    * The maximum number of replaced owner sets that still count in quorums. The wire format has the
    * same limit.

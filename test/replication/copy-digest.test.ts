@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { hash53 } from "../../src/codec/hash53.ts";
+import { blankSummary, type EntitySummary } from "../../src/model/entity-summary.ts";
 import { Copy } from "../../src/replication/copy/copy.ts";
 import type { ReplicatedEntity } from "../../src/replication/replicated-entity.ts";
 
@@ -17,6 +18,10 @@ class Named implements ReplicatedEntity<Named> {
   readonly isCheapToClone = true;
   readonly stateBytes = 0;
   readonly tableBytes = 0;
+  readonly byteSize = 0;
+  summary(): EntitySummary {
+    return { ...blankSummary, digest: this.digest, hash: this.digest };
+  }
   expireCalls(): void {
     return;
   }

@@ -14,8 +14,7 @@ import { packedDigestOf } from "../../src/state/encoding/first-commit.ts";
 
 const shape = { count: crdt.counter(), name: crdt.register("?"), text: crdt.text() };
 const names = ["a", "b", "c"].map((key) => `counter/${key}`);
-const isIdle = (): boolean => false;
-const hasNoTips = (): void => undefined;
+const nobody = { isBusy: () => false, unite: () => undefined };
 
 function turn(
   copy: Copy<Entity>,
@@ -37,8 +36,8 @@ function copyOf(entities: readonly string[]): Copy<Entity> {
 }
 
 function passivate(copy: Copy<Entity>): void {
-  copy.passivate(isIdle, hasNoTips);
-  copy.passivate(isIdle, hasNoTips);
+  copy.passivate(nobody);
+  copy.passivate(nobody);
 }
 
 function awakeCount(copy: Copy<Entity>): number {
@@ -70,20 +69,23 @@ test("a packed copy has the same digests and the same image, and goes on", () =>
   check();
 });
 
-test("what was touched since, is busy or is large stays awake", () => {
+test("an entity stays awake while it is changed, read or busy, whatever its size", () => {
   const copy = copyOf(names);
-  copy.passivate(isIdle, hasNoTips);
+  copy.passivate(nobody);
   copy.appendCommitted(turn(copy, "counter/a", ({ count }) => count.add(1)));
   copy.appendCommitted(turn(copy, "counter/long", ({ name }) => name.set("x".repeat(2_000))));
-  copy.passivate((name) => name === "counter/b", hasNoTips);
+  copy.passivate({ ...nobody, isBusy: (name) => name === "counter/b" });
   assert.deepEqual(
     [...copy.awake()].map(({ name }) => name),
     ["counter/a", "counter/b", "counter/long"],
   );
-  passivate(copy);
+  for (let round = 0; round < 3; round++) {
+    copy.entity("counter/a");
+    copy.passivate(nobody);
+  }
   assert.deepEqual(
     [...copy.awake()].map(({ name }) => name),
-    ["counter/long"],
+    ["counter/a"],
   );
 });
 
@@ -100,13 +102,13 @@ test("the size of a packed entity is told without building it", (t) => {
 test("an entity that is unpacked and packed again and again takes no more room", () => {
   const copy = copyOf(names);
   passivate(copy);
-  const { packedBytes } = copy.slots();
+  const { packedBytes } = copy.memory;
   for (let round = 0; round < 20; round++) {
     copy.entity("counter/a");
     passivate(copy);
   }
   assert.equal(awakeCount(copy), 0);
-  assert.ok(copy.slots().packedBytes < 2 * packedBytes);
+  assert.ok(copy.memory.packedBytes < 2 * packedBytes);
 });
 
 test("a partition packs a few at a time", () => {
@@ -120,20 +122,20 @@ test("a whole image goes into the packed store, which shrinks as its entities ar
   const copy = Copy.fromImage(Entity, other.image(undefined));
   assert.equal(copy.stateBytes("counter/a"), other.stateBytes("counter/a"));
   assert.deepEqual([...copy.entityNames()], names);
-  assert.deepEqual([...copy.slots()], []);
+  assert.deepEqual([...copy.awake()], []);
   for (const name of names) {
-    const { packedBytes } = copy.slots();
+    const { packedBytes } = copy.memory;
     for (const each of [copy, other]) {
       each.appendCommitted(turn(each, name, ({ count }) => count.add(1)));
     }
-    copy.passivate(() => true, hasNoTips);
-    assert.ok(copy.slots().packedBytes < packedBytes);
+    copy.passivate({ ...nobody, isBusy: () => true });
+    assert.ok(copy.memory.packedBytes < packedBytes);
     assert.deepEqual(
       [copy.digest(), copy.image(undefined)],
       [other.digest(), other.image(undefined)],
     );
   }
-  assert.equal(copy.slots().packedBytes, 0);
+  assert.equal(copy.memory.packedBytes, 0);
 });
 
 /** An empty copy, and a replay of all that it is told. */
@@ -165,8 +167,8 @@ test("a replay leaves all to the first who asks about all, and then misses nothi
   again.endReplay();
   assert.deepEqual(built, []);
   assert.deepEqual(
-    [...again.awake()].map(({ name }) => name),
-    ["counter/a", "counter/c"],
+    [...again.slots().summaries()],
+    names.map((name) => [name, copy.glance(name)!.summary()]),
   );
   assert.equal(again.digest(), copy.digest());
 });
@@ -200,8 +202,8 @@ test("what a replay has left unread forgets calls as the copy did meanwhile", ()
   copy.appendBarrier();
   again.endReplay();
   assert.deepEqual(
-    [...again.awake()].map(({ name }) => name),
-    ["counter/open"],
+    ["counter/over", "counter/open"].map((name) => again.entity(name)!.dedupe.records().length),
+    [0, 2],
   );
   assert.ok(copy.calls.retryBytes > 0);
   assert.equal(again.calls.retryBytes, copy.calls.retryBytes);
@@ -219,7 +221,7 @@ test("a replay with a packed store sends the same images as the copy, from where
       for (const [kind, key] of all) {
         const entity = `counter/${key}`;
         if (kind === "term") copy.inherit({ number: stands.length, process: "a#1" }, copy.owners);
-        else if (kind === "passivate") copy.passivate(isIdle, hasNoTips);
+        else if (kind === "passivate") copy.passivate(nobody);
         else if (kind === "know") copy.advance(copy.position + 1 - (key % 3), []);
         else {
           const commit =

@@ -13,6 +13,10 @@ export interface Extent {
 /** Where an image lies in the log. Only an image that spans records has several extents. */
 export type Place = readonly Extent[];
 
+export function byteCountAt(place: Place): number {
+  return place.reduce((sum, { byteCount }) => sum + byteCount, 0);
+}
+
 /** Reads images from the log. The driver implements it. */
 export interface ColdPort {
   /** Throws if the bytes cannot be read or are damaged. */
@@ -29,7 +33,7 @@ export class PlacedImage implements ColdImage {
   }
 
   get byteCount(): number {
-    return this.place.reduce((sum, { byteCount }) => sum + byteCount, 0);
+    return byteCountAt(this.place);
   }
 
   read(): Chunked {

@@ -8,18 +8,23 @@
  * To build incremental snapshots (partial images), the copy remembers the term and position of each
  * entity's last change, and the terms in its own history (its *lineage*).
  */
+import { assert } from "../../model/assert.ts";
+import { byteCountOf, bytesOf, isCold } from "../../model/cold-image.ts";
 import { hashText } from "../../model/hash-text.ts";
 import type { EntityName, ProcessId } from "../../model/ids.ts";
 import { sameTerm, type Term } from "../../model/term.ts";
 import type {
   Commit,
   CopyImage,
+  ImageEntity,
   Watermark,
   Owners,
   StreamPosition,
   LogEntry,
 } from "../../wire/replication-messages.ts";
 import { withDelta } from "../../wire/transaction.ts";
+import type { ColdPort, Eviction, StoredEntity } from "./cold.ts";
+import type { CopyMemory } from "./copy-memory.ts";
 import { addModulo, digestPart } from "./copy-digest.ts";
 import { FrozenCopy } from "./frozen-copy.ts";
 import { Lineage } from "./lineage.ts";
@@ -27,9 +32,10 @@ import type { Journal, JournalEntry, LazyImage } from "./journal.ts";
 import { withoutCommittedSets, withoutSetsUpTo } from "../owner-sets.ts";
 import { CallMemory } from "../primary/call-memory.ts";
 import type { AnyEntity, EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
+import { packIdle, packLeastUsed, type Users } from "./packing.ts";
 import { RecentCommits, recentLimits } from "./recent-commits.ts";
 import { Slot, touchedAfter, type Touched } from "./slot.ts";
-import { Slots, type PackedDigest } from "./slots.ts";
+import { Slots, type PackedDigest, type SlotPorts } from "./slots.ts";
 import { limits } from "../timing.ts";
 
 /** A log entry together with its entity's slot, so that the slot is looked up only once. */
@@ -37,16 +43,22 @@ export interface Logged<E> extends LogEntry {
   readonly slot: Slot<E>;
 }
 
+/** An entity of an image that is being installed: still encoded, or decoded if it will be awake. */
+type Arrival<E> = ImageEntity | { readonly name: EntityName; readonly entity: E };
+
+/** How a copy is read from disk. */
+export interface ReplayOptions {
+  /** If given, entities stay undecoded where possible, until `endReplay`. */
+  readonly packedDigest?: PackedDigest | undefined;
+  readonly cold?: ColdPort | undefined;
+}
+
 export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   readonly #factory: EntityFactory<E>;
   readonly #lineage: Lineage;
   readonly calls = new CallMemory<E>();
   #journal: Journal | undefined;
-  /**
-   * The copy's position when `passivate` last ran. Entities unchanged since then count as idle, and
-   * may be stored as bytes to save memory.
-   */
-  #idleSince: StreamPosition | undefined = undefined;
+  readonly #ports: SlotPorts = {};
   #genesis: string;
   #slots: Slots<E>;
   /**
@@ -80,32 +92,31 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   /** Creates an empty copy at the start of a partition's first term (rule 19). */
   constructor(factory: EntityFactory<E>, genesis: string, term: Term, owner: ProcessId) {
     this.#factory = factory;
-    this.#slots = new Slots(factory, this.calls);
+    this.#slots = new Slots(factory, this.calls, this.#ports);
     this.#genesis = genesis;
     this.#synced = term;
     this.#owners = { processes: [owner], position: 0, previous: [] };
     this.#lineage = new Lineage(term, 0);
   }
 
-  /**
-   * Builds a copy from a full image.
-   * @param packedDigest given for a replay from disk, which keeps entities as undecoded bytes where
-   *   it can and lasts until `endReplay`
-   */
+  /** Builds a copy from a full image. */
   static fromImage<E extends ReplicatedEntity<E>>(
     factory: EntityFactory<E>,
     image: CopyImage,
-    packedDigest?: PackedDigest,
+    { packedDigest, cold }: ReplayOptions = {},
   ): Copy<E> {
     const copy = new Copy(factory, image.genesis, image.synced, image.synced.process);
     copy.#packedDigest = packedDigest;
+    copy.#ports.cold = cold;
     copy.#isReplaying = packedDigest !== undefined;
     copy.install(image);
     return copy;
   }
 
   /** Sets the journal to which every further change of this copy is written. */
-  keepIn(journal: Journal | undefined): void {
+  keepIn(journal: Journal | undefined, { cold, onPacking }: SlotPorts = {}): void {
+    if (cold !== undefined) this.#ports.cold = cold;
+    this.#ports.onPacking = onPacking;
     this.#journal = journal;
   }
 
@@ -163,6 +174,12 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   get entityCount(): number {
     return this.#slots.size;
   }
+  get memory(): CopyMemory {
+    return this.#slots.memory;
+  }
+  isCold(name: EntityName): boolean {
+    return this.#slots.isCold(name);
+  }
   /** Reads a few fields to pull this object into the CPU cache. The result has no meaning. */
   prefetch(): number {
     return this.calls.retryBytes + this.#logHead + this.#synced.number + this.#committed;
@@ -209,13 +226,14 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    * A read-only view of the entities' slots. Using it does not decode entities that are stored as
    * bytes.
    */
-  slots(): Pick<Slots<E>, "peek" | "packedBytes" | typeof Symbol.iterator> {
+  slots(): Pick<Slots<E>, "peek" | "awake" | "summary" | "summaries" | "storedBytes" | "reapable"> {
     this.readPacked();
     return this.#slots;
   }
   /** Yields the committed state of every entity, except those that are packed into bytes. */
   *awake(): IterableIterator<E> {
-    for (const [, { committed }] of this.slots()) if (committed !== undefined) yield committed;
+    for (const [, { committed }] of this.slots().awake)
+      if (committed !== undefined) yield committed;
   }
   /** The entries that are not yet known to be committed, in stream order. */
   log(): readonly Logged<E>[] {
@@ -273,8 +291,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   digest(): number {
     if (this.#digested?.committed === this.#committed) return this.#digested.sum;
     this.readPacked();
-    let sum = this.#slots.packedSum;
-    for (const [name, { committed }] of this.#slots) {
+    let sum = this.#slots.storedSum;
+    for (const [name, { committed }] of this.#slots.awake) {
       if (committed !== undefined) sum = addModulo(sum, digestPart(name, committed.digest));
     }
     this.#digested = { committed: this.#committed, sum };
@@ -289,47 +307,78 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     let sum = 0;
     for (const name of this.#slots.names()) {
       if (hashText(name) % limits.contentShares !== share) continue;
-      const entity = this.glance(name);
-      if (entity === undefined) continue;
-      sum = addModulo(sum, digestPart(name, entity.stateHash(this.calls.committed)));
+      const hash = this.#stateHash(name);
+      if (hash !== undefined) sum = addModulo(sum, digestPart(name, hash));
     }
     return sum;
   }
 
-  /**
-   * Saves memory by storing as bytes a limited number of the entities that have not changed since
-   * the last call. It costs one pass over the entities.
-   * @param isBusy whether the entity is in use
-   * @param unite makes the primary keep one object for the entity's newest and committed state (see
-   *   `Tips`)
-   */
-  passivate(isBusy: (name: EntityName) => boolean, unite: (name: EntityName) => void): void {
+  #stateHash(name: EntityName): number | undefined {
+    const watermark = this.calls.committed;
+    const summary = this.#slots.knownSummary(name);
+    if (summary !== undefined && watermark >= summary.hashFrom) return summary.hash;
+    // The hash covers the live call records, so only a later watermark saves this read.
+    if (this.isCold(name)) this.calls.isDue = true;
+    return this.glance(name)?.stateHash(watermark);
+  }
+
+  /** Packs a limited number of the entities that have not been used since the last call. */
+  passivate(users: Users): void {
     this.readPacked();
-    const since = this.#idleSince;
-    this.#idleSince = this.at;
-    const countMax = Math.max(limits.passivated, this.#slots.size / 8);
-    let count = 0;
-    for (const [name, slot] of this.#slots) {
-      if (since === undefined || count >= countMax) break;
-      if (slot.pending > 0 || touchedAfter(slot, since)) continue;
-      if (slot.committed?.mayBePacked !== true || isBusy(name)) continue;
-      unite(name);
-      this.#slots.passivate(name, slot);
-      count += 1;
-    }
-    this.#slots.tidy();
+    packIdle(this.#slots, users);
+    this.#dropRecentOfCold();
+  }
+
+  /** Packs the least recently used entities until `bytes` are freed, and returns how many were. */
+  pack(bytes: number, users?: Users): number {
+    return packLeastUsed(this.#slots, bytes, users);
   }
 
   /**
-   * Ends the replay from disk. Entities that it had to decode are stored as bytes again where
-   * possible.
+   * Evicts the oldest packed entities until they add up to `bytes`, and returns their size. Those
+   * that the log does not hold yet are written to the journal, and leave memory once that is synced.
    */
+  evict(bytes: number): number {
+    if (this.#journal === undefined || this.#ports.cold === undefined) return 0;
+    this.readPacked();
+    const entities: StoredEntity[] = [];
+    const evicted = this.#slots.evict(bytes, entities);
+    if (entities.some(({ summary }) => summary!.hashFrom > this.calls.time))
+      this.calls.isDue = true;
+    if (entities.length > 0) {
+      this.#journal.write({ type: "evicted", committed: this.#committed, entities });
+    }
+    this.#dropRecentOfCold();
+    return evicted;
+  }
+
+  /** Gives up the evictions that are under way, because the journal has lost them. */
+  abandonEvictions(): void {
+    this.#slots.abandonEvictions();
+  }
+
+  #dropRecentOfCold(): void {
+    for (const name of this.#recent?.keys() ?? [])
+      if (this.isCold(name)) this.#recent?.delete(name);
+  }
+
+  /** Replaces entities with the images that an eviction wrote at this point of the journal. */
+  replayEviction({ committed, entities }: Eviction): void {
+    this.advance(committed, []);
+    for (const entity of entities) {
+      const touched = this.#slots.touched(entity.name);
+      assert(touched !== undefined, "only an entity of the copy is evicted");
+      assert((this.peek(entity.name)?.pending ?? 0) === 0, "only committed state is evicted");
+      this.#slots.store(entity, touched);
+      this.#recent?.delete(entity.name);
+    }
+    this.#slots.compact();
+  }
+
+  /** Ends the replay from disk, and packs the entities that it had to decode. */
   endReplay(): void {
     this.#isReplaying = false;
-    for (const [name, slot] of this.#slots) {
-      if (slot.pending === 0 && slot.committed?.mayBePacked === true)
-        this.#slots.passivate(name, slot);
-    }
+    this.pack(Infinity);
     this.#slots.tidy();
   }
 
@@ -348,7 +397,9 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    */
   #stacks(commit: Commit, touched: Touched): boolean {
     if (!this.#isReplaying || commit.kind !== undefined) return false;
-    return this.#slots.stack(commit.entity, commit, touched);
+    const isStacked = this.#slots.stack(commit, touched);
+    if (isStacked) this.#recent?.delete(commit.entity);
+    return isStacked;
   }
 
   /**
@@ -546,10 +597,11 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /**
-   * Updates an entity's recent commits after its committed state has changed.
+   * Updates an entity's size and recent commits after its committed state has changed.
    * @param commit the commit that was applied; none if the state was replaced
    */
   #noteChange(name: EntityName, slot: Slot<E>, commit?: Commit): void {
+    this.#slots.changed(slot);
     const tableBytes = slot.committed?.tableBytes ?? 0;
     if (tableBytes < recentLimits.tableBytesMin) {
       this.#recent?.delete(name);
@@ -634,17 +686,15 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   install(image: CopyImage, touched: EntityName[] = [], promised?: Term): boolean {
     const { from } = image;
     // Decode first, as that may throw: unreadable bytes must not leave half a copy.
-    const slots = from === undefined ? new Slots(this.#factory, this.calls) : this.#slots;
-    const decoded = this.#decode(image, slots);
+    const arrivals = image.entities.map((entity) => this.#decode(entity, from === undefined));
     this.#digested = undefined;
     const mayHaveEmpty = this.logLength > 0;
     const goesOn = sameTerm(this.#synced, image.synced);
     const known = goesOn ? Math.max(this.#committed, image.committed) : image.committed;
     if (from === undefined) {
-      this.#slots = slots;
+      this.#slots = new Slots(this.#factory, this.calls, this.#ports);
       // Frozen views keep the old slots, which no longer change.
       this.#frozen = undefined;
-      this.#idleSince = undefined;
       this.#recent = undefined;
       this.calls.clear();
       this.#lineage.restart(image.synced, image.position);
@@ -661,18 +711,15 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.#newIncarnation = image.newIncarnation;
     this.calls.set(image.watermark);
     for (const { slot } of this.log()) slot.pending--;
-    for (const { name, entity } of decoded) {
-      const slot = this.place(name);
-      this.#touch(slot);
-      this.#preserve(name);
-      slot.committed = entity;
-      this.calls.note(name, slot);
-      this.#noteChange(name, slot);
-      touched.push(name);
+    for (const arrival of arrivals) {
+      this.#installEntity(arrival);
+      touched.push(arrival.name);
     }
+    if (arrivals.length > 0) this.#slots.tidy();
+    const journaled = this.#withPlacers(image);
     this.#installLog(image.log, touched);
     if (mayHaveEmpty) this.#dropEmptySlots();
-    this.#journal?.write({ type: "image", image, promised });
+    this.#journal?.write({ type: "image", image: journaled, promised });
     this.#advanceCalls(image.committed);
     this.advance(known, touched);
     return from === undefined;
@@ -695,35 +742,51 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     }
   }
 
-  /**
-   * Decodes and returns the entities of an image. For a full image, those that can be kept as bytes
-   * are stored in `slots` rather than returned.
-   */
-  #decode(
-    { entities, from, synced, position }: CopyImage,
-    slots: Slots<E>,
-  ): { readonly name: EntityName; readonly entity: E }[] {
-    const decoded = [];
-    const touched = { touchedIn: synced, touchedAt: position };
-    for (const { name, image } of entities) {
-      const mayPack = from === undefined && image instanceof Uint8Array;
-      if (
-        mayPack &&
-        this.#isReplaying &&
-        slots.stack(name, { writer: 0, sequence: 0, delta: image }, touched)
-      )
-        continue;
-      const entity = this.#factory.decode(name, image);
-      if (!mayPack || !entity.mayBePacked) decoded.push({ name, entity });
-      else slots.pack(name, entity, image, touched);
+  /** Decides whether an entity of an image will be stored or awake, and decodes it if necessary. */
+  #decode(arrived: ImageEntity, isFull: boolean): Arrival<E> {
+    const { name, summary } = arrived;
+    const mayStore = isFull || this.peek(name) === undefined;
+    if (mayStore && this.#isReplaying) return arrived;
+    const image = bytesOf(arrived.image);
+    if (mayStore && summary !== undefined) return { name, image, summary };
+    const entity = this.#factory.decode(name, image);
+    return mayStore && entity.mayBePacked
+      ? { name, image, summary: entity.summary() }
+      : { name, entity };
+  }
+
+  #installEntity(arrival: Arrival<E>): void {
+    const { name } = arrival;
+    this.#preserve(name);
+    if ("entity" in arrival) {
+      const slot = this.place(name);
+      this.#touch(slot);
+      slot.committed = arrival.entity;
+      this.calls.note(name, slot);
+      this.#noteChange(name, slot);
+      return;
     }
-    if (from === undefined) slots.tidy();
-    return decoded;
+    this.#latest = { touchedIn: this.#synced, touchedAt: this.#position };
+    this.#slots.store(arrival, this.#latest);
+    this.#recent?.delete(name);
+    // Without decoding a large image, we must assume that it holds tables.
+    const bytes = byteCountOf(arrival.image);
+    if (bytes < recentLimits.tableBytesMin) return;
+    this.tableBytesMax = Math.max(this.tableBytesMax, bytes);
+    if (!isCold(arrival.image))
+      (this.#recent ??= new Map()).set(name, new RecentCommits(this.#latest));
+  }
+
+  /** Lets the journal report where it puts an installed image's entities, so that evicting is free. */
+  #withPlacers(image: CopyImage): CopyImage {
+    if (this.#journal === undefined || this.#ports.cold === undefined) return image;
+    const entities = image.entities.map((entity) => this.#slots.stored(entity.name) ?? entity);
+    return { ...image, entities };
   }
 
   /** Drops entities whose only commits were discarded. */
   #dropEmptySlots(): void {
-    for (const [name, slot] of this.#slots) if (isEmpty(slot)) this.#slots.delete(name);
+    for (const [name, slot] of this.#slots.awake) if (isEmpty(slot)) this.#slots.delete(name);
   }
 
   #touch(slot: Slot<E>): void {

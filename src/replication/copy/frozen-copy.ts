@@ -1,11 +1,13 @@
 /**
  * A snapshot of a partition's copy at one position, readable while the copy keeps changing. It is
  * copy-on-write: an entity's image is saved just before the entity changes. It takes no part in the
- * protocol, and stays readable whatever happens to the copy.
+ * protocol, and stays readable whatever happens to the copy. Of cold entities it keeps only the
+ * places, so its reader must pin the log.
  */
-import type { Chunked } from "../../model/chunked.ts";
+import { byteCountOf, bytesOf, isCold } from "../../model/cold-image.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
+import type { StoredEntity } from "./cold.ts";
 import type { Slots } from "./slots.ts";
 
 /** The estimated memory that a saved entity image takes in addition to its own bytes. */
@@ -13,7 +15,7 @@ const imageOverheadBytes = 200;
 
 export interface FrozenCopyOptions<E extends ReplicatedEntity<E>> {
   readonly factory: EntityFactory<E>;
-  readonly slots: Pick<Slots<E>, "names" | "glance" | "image">;
+  readonly slots: Pick<Slots<E>, "names" | "glance" | "image" | "stored">;
   /** Whether the copy has received no commit since it was frozen. */
   readonly isCurrent: () => boolean;
   /** Called with the estimated size of each entity image that the frozen copy saves. */
@@ -28,7 +30,7 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
    * is `undefined` if the entity did not exist then, or `takeImages` has already returned it. An
    * entity with tables is kept as a clone, which shares its pages with the original.
    */
-  readonly #images = new Map<EntityName, Uint8Array | E | undefined>();
+  readonly #images = new Map<EntityName, StoredEntity | { readonly clone: E } | undefined>();
 
   constructor(options: FrozenCopyOptions<E>) {
     this.#options = options;
@@ -51,26 +53,32 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
   glance(name: EntityName): E | undefined {
     const { slots, factory } = this.#options;
     if (!this.#images.has(name)) return slots.glance(name);
-    const image = this.#images.get(name);
-    return image instanceof Uint8Array ? factory.decode(name, image) : image;
+    const saved = this.#images.get(name);
+    return saved && ("clone" in saved ? saved.clone : factory.decode(name, bytesOf(saved.image)));
   }
 
   /**
    * Encodes the named entities one by one, as they were at the freeze. Each can be read only once.
    */
-  *takeImages(names: readonly EntityName[]): Generator<{ name: EntityName; image: Chunked }> {
+  *takeImages(names: readonly EntityName[]): Generator<StoredEntity> {
     for (const name of names) {
-      const image = this.#images.has(name)
-        ? this.#savedImage(name)
-        : this.#options.slots.image(name);
+      const entity = this.#images.has(name) ? this.#saved(name) : this.#current(name);
       this.#images.set(name, undefined);
-      if (image !== undefined) yield { name, image };
+      if (entity !== undefined) yield entity;
     }
   }
 
-  #savedImage(name: EntityName): Chunked | undefined {
+  #saved(name: EntityName): StoredEntity | undefined {
     const saved = this.#images.get(name);
-    return saved instanceof Uint8Array ? saved : saved?.encodeChunked();
+    return saved && "clone" in saved ? { name, image: saved.clone.encodeChunked() } : saved;
+  }
+
+  #current(name: EntityName): StoredEntity | undefined {
+    const { slots } = this.#options;
+    const stored = slots.stored(name);
+    if (stored !== undefined) return stored;
+    const image = slots.image(name);
+    return image && { name, image };
   }
 
   /**
@@ -78,20 +86,29 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
    * the entity.
    */
   preserve(name: EntityName): void {
-    if (!this.#images.has(name)) this.set(name, this.#options.slots.glance(name));
+    if (this.#images.has(name)) return;
+    const { slots } = this.#options;
+    // An entity keeps its place if only its call records expire, so it must learn of a new one.
+    const stored = slots.stored(name);
+    if (stored === undefined) this.set(name, slots.glance(name));
+    else this.#save(name, stored);
   }
 
   /** Records `entity` as this snapshot's version of the entity `name`. */
   set(name: EntityName, entity: E | undefined): void {
     if (entity !== undefined && entity.tableBytes > 0) {
-      this.#images.set(name, entity.clone());
+      this.#images.set(name, { clone: entity.clone() });
       this.#options.grew(imageOverheadBytes + name.length + entity.stateBytes - entity.tableBytes);
       return;
     }
     // A view would keep the whole buffer of the encoder alive.
-    const image = entity?.encode().slice();
-    this.#images.set(name, image);
-    this.#options.grew(imageOverheadBytes + name.length + (image?.length ?? 0));
+    this.#save(name, entity && { name, image: entity.encode().slice() });
+  }
+
+  #save(name: EntityName, saved: StoredEntity | undefined): void {
+    this.#images.set(name, saved);
+    const bytes = saved === undefined || isCold(saved.image) ? 0 : byteCountOf(saved.image);
+    this.#options.grew(imageOverheadBytes + name.length + bytes);
   }
 
   /** Ends the freeze, so that the live copy stops saving old states. */

@@ -1,151 +1,286 @@
 /**
- * Packed entities: those that have not changed for a while, and those that arrived in bulk, from a
- * disk or in a full image. They are stored as bytes, side by side in one buffer: as objects they
- * would take three times the memory, burden the garbage collector and dominate startup time.
+ * The records of packed and cold entities, side by side in one buffer. As objects, they would take
+ * several times the memory and burden the garbage collector. A record is identified by its offset.
  *
- * An entity is a stack of parts, each an image or a commit, and is identified by the offset of its
- * top part. In the bottom part, `below` is the part's own offset.
+ *     touched at f64 · touched in u32 · length u32 · flags u8 · summary length u8 ·
+ *       an image:  version f64 · address f64 · CRC u32 · summary · bytes
+ *       a commit:  writer f64 · sequence f64 · below u32 · bytes
  *
- *     touched at f64 · writer f64 (0: an image) · sequence f64 · touched in u32 · below u32 · length u32 ·
- *     state bytes i32 (−1: not known) · bytes
+ * The bytes are left out if they are large, and so held by reference, or if the entity is cold.
+ * Only a replay stores commits: each lies on the record `below` it, or refers to itself if it is
+ * the entity's first. Bytes are never overwritten, so views of them stay valid.
  */
-import type { EntityName } from "../../model/ids.ts";
+import { lengthOf, type Chunked } from "../../model/chunked.ts";
+import { noBytes } from "../../model/empty.ts";
+import {
+  readSummary,
+  summaryBytes,
+  writeSummary,
+  type EntitySummary,
+} from "../../model/entity-summary.ts";
 import type { Term } from "../../model/term.ts";
 import type { Commit } from "../../wire/replication-messages.ts";
-import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
+import { byteCountAt, type Place } from "./cold.ts";
 import type { Touched } from "./slot.ts";
 
-/**
- * One part of an entity that is stored as bytes. It is a commit, unless `writer` is 0, in which
- * case `delta` holds the whole encoded entity.
- */
-export interface PackedPart extends Pick<Commit, "writer" | "sequence" | "delta"> {
-  /**
-   * The estimated size of the whole entity's user state, if it has been decoded.
-   * @default `notKnown`
-   */
-  readonly stateBytes?: number;
+/** An entity's image, with either its bytes or its place. */
+export interface ImageRecord {
+  /** Tells this image from all others that the copy has stored. */
+  readonly version: number;
+  readonly summary: EntitySummary | undefined;
+  readonly bytes?: Chunked;
+  readonly place?: Place;
 }
 
-const writerAt = 8;
-const sequenceAt = 16;
-const termAt = 24;
-const belowAt = 28;
-const lengthAt = 32;
-const stateBytesAt = 36;
-const headBytes = 40;
-const notKnown = -1;
-/**
- * The buffer's growth factor. It is large because allocating is slow, and `trim` soon frees the
- * excess.
- */
-const growth = 4;
+type CommitRecord = Pick<Commit, "writer" | "sequence" | "delta">;
 
-export class PackedStore<E extends ReplicatedEntity<E>> {
-  readonly #factory: EntityFactory<E>;
-  readonly #terms: Term[] = [];
-  #bytes = new Uint8Array(0);
+const at = {
+  term: 8,
+  length: 12,
+  flags: 16,
+  summaryLength: 17,
+  version: 18,
+  address: 26,
+  crc: 34,
+  writer: 18,
+  sequence: 26,
+  below: 34,
+  summary: 38,
+} as const;
+const flags = { commit: 1, inline: 2, placed: 4, cold: 8, evicting: 16 } as const;
+/** Larger contents get an array of their own, which costs about 250 bytes but is never moved. */
+export const inlineBytesMax = 2048;
+
+export class PackedStore {
+  /** The size of the images and commits that are in memory. */
+  packedBytes = 0;
+  /** The part of `packedBytes` that leaves memory as soon as it has a place. */
+  evictingBytes = 0;
+  coldCount = 0;
+  coldBytes = 0;
+  #terms: Term[] = [];
+  #bytes: Uint8Array = noBytes;
   #view = new DataView(this.#bytes.buffer);
   #end = 0;
   #freedBytes = 0;
+  #inlineBytes = 0;
+  readonly #large = new Map<number, Chunked>();
+  /** The places that have several extents, and so do not fit into their record. */
+  readonly #scattered = new Map<number, Place>();
 
-  constructor(factory: EntityFactory<E>) {
-    this.#factory = factory;
+  /** The memory that the store takes in addition to `packedBytes`. */
+  get overheadBytes(): number {
+    return this.#bytes.length - this.#inlineBytes;
   }
 
-  get byteCount(): number {
-    return this.#bytes.length;
-  }
-
-  /**
-   * Whether more than a quarter of the stored bytes have been freed, so that compacting is
-   * worthwhile.
-   */
+  /** Whether so much of the buffer has been freed that compacting is worthwhile. */
   get isSparse(): boolean {
     return this.#freedBytes > this.#end / 4;
   }
 
-  /**
-   * Stores one part of an entity, and returns its offset.
-   * @param below the offset of the entity's previous part, to which this commit applies
-   */
-  put(
-    { writer, sequence, delta, stateBytes = notKnown }: PackedPart,
-    { touchedIn, touchedAt }: Touched,
-    below?: number,
-  ): number {
-    const offset = this.#end;
-    const end = offset + headBytes + delta.length;
-    if (end > this.#bytes.length) this.#resize(growth * end);
-    if (this.#terms.at(-1) !== touchedIn) this.#terms.push(touchedIn);
-    const view = this.#view;
-    view.setFloat64(offset, touchedAt);
-    view.setFloat64(offset + writerAt, writer);
-    view.setFloat64(offset + sequenceAt, sequence);
-    view.setUint32(offset + termAt, this.#terms.length - 1);
-    view.setUint32(offset + belowAt, below ?? offset);
-    view.setUint32(offset + lengthAt, delta.length);
-    view.setInt32(offset + stateBytesAt, stateBytes);
-    this.#bytes.set(delta, offset + headBytes);
-    this.#end = end;
+  putImage({ version, summary, bytes, place }: ImageRecord, touched: Touched): number {
+    const offset = this.#put(touched, summary, bytes);
+    this.#view.setFloat64(offset + at.version, version);
+    if (place !== undefined) this.setPlace(offset, place);
     return offset;
   }
 
-  /** Shrinks the buffer to its contents, after a batch of `put` calls. */
+  /** @param below the entity's previous record, to which the commit applies */
+  putCommit({ writer, sequence, delta }: CommitRecord, touched: Touched, below?: number): number {
+    const offset = this.#put(touched, undefined, delta);
+    this.#bytes[offset + at.flags]! |= flags.commit;
+    this.#view.setFloat64(offset + at.writer, writer);
+    this.#view.setFloat64(offset + at.sequence, sequence);
+    this.#view.setUint32(offset + at.below, below ?? offset);
+    return offset;
+  }
+
+  /** Frees a record and those below it. */
+  free(offset: number): void {
+    this.#count(offset, -1);
+    this.#freedBytes += this.#sizeOf(offset);
+    this.#large.delete(offset);
+    this.#scattered.delete(offset);
+    const below = this.below(offset);
+    if (below !== undefined) this.free(below);
+  }
+
+  touched(offset: number): Touched {
+    const touchedIn = this.#terms[this.#view.getUint32(offset + at.term)]!;
+    return { touchedIn, touchedAt: this.#view.getFloat64(offset) };
+  }
+
+  byteCount(offset: number): number {
+    return this.#view.getUint32(offset + at.length);
+  }
+
+  /** The record's contents; `undefined` if they are only in the log. */
+  bytes(offset: number): Chunked | undefined {
+    if (!this.#is(offset, flags.inline)) return this.#large.get(offset);
+    const start = this.#summaryEnd(offset);
+    return this.#bytes.subarray(start, start + this.byteCount(offset));
+  }
+
+  hasSummary(offset: number): boolean {
+    return this.#bytes[offset + at.summaryLength] !== 0;
+  }
+
+  summary(offset: number): EntitySummary | undefined {
+    return this.hasSummary(offset) ? readSummary(this.#view, offset + at.summary) : undefined;
+  }
+
+  /** The version of an image; 0 for a commit. */
+  version(offset: number): number {
+    return this.#is(offset, flags.commit) ? 0 : this.#view.getFloat64(offset + at.version);
+  }
+
+  /** The record's commit; `undefined` if it holds an image. */
+  commit(offset: number): CommitRecord | undefined {
+    if (!this.#is(offset, flags.commit)) return undefined;
+    return {
+      writer: this.#view.getFloat64(offset + at.writer),
+      sequence: this.#view.getFloat64(offset + at.sequence),
+      delta: this.bytes(offset) as Uint8Array,
+    };
+  }
+
+  below(offset: number): number | undefined {
+    if (!this.#is(offset, flags.commit)) return undefined;
+    const below = this.#view.getUint32(offset + at.below);
+    return below === offset ? undefined : below;
+  }
+
+  /** The number of records that make up the entity at `offset`. */
+  height(offset: number): number {
+    const below = this.below(offset);
+    return below === undefined ? 1 : 1 + this.height(below);
+  }
+
+  isCold(offset: number): boolean {
+    return this.#is(offset, flags.cold);
+  }
+
+  /** Where the image lies in the log. The record must be cold. */
+  place(offset: number): Place {
+    const address = this.#view.getFloat64(offset + at.address);
+    const crc = this.#view.getUint32(offset + at.crc);
+    return this.#scattered.get(offset) ?? [{ address, byteCount: this.byteCount(offset), crc }];
+  }
+
+  /** Notes where the image lies in the log, and completes its eviction if one is under way. */
+  setPlace(offset: number, place: Place): void {
+    const [first] = place;
+    if (first !== undefined && place.length === 1) {
+      this.#scattered.delete(offset);
+      this.#view.setFloat64(offset + at.address, first.address);
+      this.#view.setUint32(offset + at.crc, first.crc);
+    } else this.#scattered.set(offset, place);
+    this.#count(offset, -1);
+    this.#view.setUint32(offset + at.length, byteCountAt(place));
+    this.#bytes[offset + at.flags]! |= flags.placed;
+    this.#count(offset, 1);
+    if (this.#is(offset, flags.evicting)) this.evict(offset);
+  }
+
+  /** Drops the bytes of an image: now if it has a place, and otherwise when it gets one. */
+  evict(offset: number): void {
+    if (!this.#is(offset, flags.placed)) {
+      this.#setFlags(offset, this.#bytes[offset + at.flags]! | flags.evicting);
+      return;
+    }
+    if (this.#is(offset, flags.inline)) this.#freedBytes += this.byteCount(offset);
+    this.#large.delete(offset);
+    this.#setFlags(offset, flags.placed | flags.cold);
+  }
+
+  abandonEviction(offset: number): void {
+    this.#setFlags(offset, this.#bytes[offset + at.flags]! & ~flags.evicting);
+  }
+
+  /** Shrinks the buffer to its contents. */
   trim(): void {
     if (this.#end < this.#bytes.length) this.#resize(this.#end);
   }
 
-  free(offset: number): void {
-    this.#freedBytes += headBytes + this.#view.getUint32(offset + lengthAt);
-    const below = this.#below(offset);
-    if (below !== undefined) this.free(below);
+  /** Returns an empty store with just enough room to `take` the records that are in use here. */
+  successor(): PackedStore {
+    const store = new PackedStore();
+    store.#terms = this.#terms;
+    store.#resize(this.#end - this.#freedBytes);
+    return store;
   }
 
-  /** The number of stored parts (snapshot and commits) that make up the entity at `offset`. */
-  height(offset: number): number {
-    const below = this.#below(offset);
-    return below === undefined ? 1 : 1 + this.height(below);
+  /** Copies a record and those below it from this store's predecessor, and returns its new offset. */
+  take(old: PackedStore, from: number): number {
+    const oldBelow = old.below(from);
+    const below = oldBelow === undefined ? undefined : this.take(old, oldBelow);
+    const size = old.#sizeOf(from);
+    const offset = this.#allocate(size);
+    this.#bytes.set(old.#bytes.subarray(from, from + size), offset);
+    if (this.#is(offset, flags.commit)) this.#view.setUint32(offset + at.below, below ?? offset);
+    const large = old.#large.get(from);
+    if (large !== undefined) this.#large.set(offset, large);
+    const scattered = old.#scattered.get(from);
+    if (scattered !== undefined) this.#scattered.set(offset, scattered);
+    this.#count(offset, 1);
+    return offset;
   }
 
-  get(offset: number): PackedPart {
-    const view = this.#view;
-    const start = offset + headBytes;
-    return {
-      writer: view.getFloat64(offset + writerAt),
-      sequence: view.getFloat64(offset + sequenceAt),
-      delta: this.#bytes.subarray(start, start + view.getUint32(offset + lengthAt)),
-      stateBytes: view.getInt32(offset + stateBytesAt),
-    };
+  #put({ touchedIn, touchedAt }: Touched, summary?: EntitySummary, bytes?: Chunked): number {
+    const summaryLength = summary === undefined ? 0 : summaryBytes;
+    const isInline = bytes instanceof Uint8Array && bytes.length <= inlineBytesMax;
+    const offset = this.#allocate(at.summary + summaryLength + (isInline ? bytes.length : 0));
+    let term = this.#terms.lastIndexOf(touchedIn);
+    if (term < 0) term = this.#terms.push(touchedIn) - 1;
+    this.#view.setFloat64(offset, touchedAt);
+    this.#view.setUint32(offset + at.term, term);
+    this.#view.setUint32(offset + at.length, lengthOf(bytes ?? noBytes));
+    this.#bytes[offset + at.summaryLength] = summaryLength;
+    if (summary !== undefined) writeSummary(this.#view, offset + at.summary, summary);
+    if (isInline) {
+      this.#bytes[offset + at.flags] = flags.inline;
+      this.#bytes.set(bytes, this.#summaryEnd(offset));
+    } else if (bytes === undefined) this.#bytes[offset + at.flags] = flags.cold;
+    else this.#large.set(offset, bytes instanceof Uint8Array ? owned(bytes) : bytes.map(owned));
+    this.#count(offset, 1);
+    return offset;
   }
 
-  stateBytes(name: EntityName, offset: number): number {
-    const known = this.#view.getInt32(offset + stateBytesAt);
-    return known === notKnown ? this.entity(name, offset).stateBytes : known;
+  #is(offset: number, flag: number): boolean {
+    return (this.#bytes[offset + at.flags]! & flag) !== 0;
   }
 
-  touched(offset: number): Touched {
-    const touchedIn = this.#terms[this.#view.getUint32(offset + termAt)]!;
-    return { touchedIn, touchedAt: this.#view.getFloat64(offset) };
+  #setFlags(offset: number, value: number): void {
+    this.#count(offset, -1);
+    this.#bytes[offset + at.flags] = value;
+    this.#count(offset, 1);
   }
 
-  entity(name: EntityName, offset: number): E {
-    const { writer, sequence, delta } = this.get(offset);
-    if (writer === 0) return this.#factory.decode(name, delta);
-    const below = this.#below(offset);
-    const entity = below === undefined ? this.#factory.create(name) : this.entity(name, below);
-    entity.apply({ entity: name, writer, sequence, delta });
-    return entity;
+  /** Adds a record to the totals, or subtracts it. */
+  #count(offset: number, sign: 1 | -1): void {
+    const bytes = sign * this.byteCount(offset);
+    if (this.isCold(offset)) {
+      this.coldCount += sign;
+      this.coldBytes += bytes;
+    } else this.packedBytes += bytes;
+    if (this.#is(offset, flags.inline)) this.#inlineBytes += bytes;
+    if (this.#is(offset, flags.evicting)) this.evictingBytes += bytes;
   }
 
-  image(name: EntityName, offset: number): Uint8Array {
-    const { writer, delta } = this.get(offset);
-    return writer === 0 ? delta : this.entity(name, offset).encode();
+  #summaryEnd(offset: number): number {
+    return offset + at.summary + this.#bytes[offset + at.summaryLength]!;
   }
 
-  #below(offset: number): number | undefined {
-    const below = this.#view.getUint32(offset + belowAt);
-    return below === offset ? undefined : below;
+  #sizeOf(offset: number): number {
+    const inlineBytes = this.#is(offset, flags.inline) ? this.byteCount(offset) : 0;
+    return this.#summaryEnd(offset) - offset + inlineBytes;
+  }
+
+  #allocate(size: number): number {
+    const offset = this.#end;
+    if (offset + size > this.#bytes.length) this.#resize(Math.ceil(1.5 * (offset + size)));
+    this.#end += size;
+    return offset;
   }
 
   #resize(byteCount: number): void {
@@ -154,4 +289,9 @@ export class PackedStore<E extends ReplicatedEntity<E>> {
     this.#bytes = bytes;
     this.#view = new DataView(bytes.buffer);
   }
+}
+
+/** Copies a view, which would otherwise keep its whole buffer alive. */
+function owned(bytes: Uint8Array): Uint8Array {
+  return bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes);
 }

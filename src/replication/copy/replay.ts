@@ -38,7 +38,10 @@ export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
           return;
         }
         if (this.copy !== undefined) this.copy.install(entry.image);
-        else this.copy = Copy.fromImage(this.#factory, entry.image, this.#packedDigest);
+        else
+          this.copy = Copy.fromImage(this.#factory, entry.image, {
+            packedDigest: this.#packedDigest,
+          });
         return;
       case "position":
         this.copy?.replay(entry);

@@ -1,239 +1,441 @@
 /**
- * The entities of a partition's copy, by name. Idle entities are *packed*: stored as bytes
- * (`packed-store.ts`), and decoded into a slot on demand.
+ * The entities of a partition's copy, by name. An entity is *awake* (objects in a slot), *packed*
+ * (bytes in memory) or *cold* (bytes in the log). The last two are *stored*: they have a record in
+ * the `PackedStore`, and wake on demand.
  *
- * Normally only eligible entities are packed. A replay from disk, however, stores any entity's
- * bytes without decoding them, and the store is *unread* until they are checked. This lets a
- * follower start sooner, as it needs few entities at first.
+ * Normally only eligible entities are stored, each with its summary. A replay from disk, however,
+ * stores any entity's bytes without decoding them, and the store is *unread* until they are
+ * checked. This lets a follower start sooner, as it needs few entities at first.
  */
 import type { Chunked } from "../../model/chunked.ts";
+import { bytesOf } from "../../model/cold-image.ts";
+import type { EntitySummary } from "../../model/entity-summary.ts";
 import type { EntityName } from "../../model/ids.ts";
-import type { Commit, CopyImage, StreamPosition } from "../../wire/replication-messages.ts";
+import type { HybridTime } from "../../model/time.ts";
+import type { Commit, ImageEntity, StreamPosition } from "../../wire/replication-messages.ts";
 import type { CallMemory } from "../primary/call-memory.ts";
-import { addModulo, digestPart, withoutModulo } from "./copy-digest.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
-import { PackedStore, type PackedPart } from "./packed-store.ts";
+import { AwakeSlots } from "./awake-slots.ts";
+import { PlacedImage, type ColdPort, type Place, type StoredEntity } from "./cold.ts";
+import { addModulo, digestPart, withoutModulo } from "./copy-digest.ts";
+import type { CopyMemory } from "./copy-memory.ts";
+import { inlineBytesMax, PackedStore, type ImageRecord } from "./packed-store.ts";
 import { Slot, touchedAfter, type Touched } from "./slot.ts";
 
 /**
  * Computes the digest of an entity that consists of this one commit, without building the entity.
- * Returns `undefined` unless it is certain that the entity can be kept as bytes.
+ * Returns `undefined` unless the entity is certainly *plain*: it holds state, and nothing that
+ * needs background work.
  */
 export type PackedDigest = (commit: Commit) => number | undefined;
 
 /**
- * A replay stores at most this many unapplied parts per entity, so that applying them later takes
- * only microseconds.
+ * A replay stacks at most this many records per entity, so that applying them later is quick, and
+ * overwritten state takes little memory.
  */
-const stackedPartsMax = 16;
-const stackedPartBytesMax = 1024;
+const heightMax = { small: 16, large: 2 };
+/** The estimated memory of an entity's name and its entry in a map. */
+const nameBytes = 80;
+
+/** What the slots need from their driver. A copy is given these once a replica adopts it. */
+export interface SlotPorts {
+  cold?: ColdPort | undefined;
+  onPacking?: ((name: EntityName, summary: EntitySummary, isPacked: boolean) => void) | undefined;
+}
 
 export class Slots<E extends ReplicatedEntity<E>> {
+  readonly awake = new AwakeSlots<E>();
   readonly #factory: EntityFactory<E>;
   readonly #calls: CallMemory<E>;
-  /** Each entity's slot or, if the entity is stored as bytes, its offset in the `PackedStore`. */
-  readonly #places = new Map<EntityName, Slot<E> | number>();
-  #store: PackedStore<E> | undefined = undefined;
-  #packedSum = 0;
+  readonly #ports: SlotPorts;
+  /** Each entity's slot or, if it is stored, the offset of its record. */
+  readonly #entries = new Map<EntityName, Slot<E> | number>();
+  /** No stored entity may be reaped up to this time. */
+  #reapableAfter = Infinity;
+  /** The packed entities, oldest first. Only a copy that evicts keeps this list. */
+  #evictable: Set<EntityName> | undefined = undefined;
+  #store = new PackedStore();
+  #lastVersion = 0;
+  #storedSum = 0;
   #isUnread = false;
 
-  constructor(factory: EntityFactory<E>, calls: CallMemory<E>) {
+  constructor(factory: EntityFactory<E>, calls: CallMemory<E>, ports: SlotPorts) {
     this.#factory = factory;
     this.#calls = calls;
+    this.#ports = ports;
   }
 
   get size(): number {
-    return this.#places.size;
+    return this.#entries.size;
   }
-  /**
-   * The part of `Copy.digest` that comes from packed entities (those stored as bytes). After a
-   * replay from disk, it is valid only once `read` has run.
-   */
-  get packedSum(): number {
-    return this.#packedSum;
+  /** The stored entities' part of `Copy.digest`. After a replay, it is valid once `read` has run. */
+  get storedSum(): number {
+    return this.#storedSum;
   }
-  get packedBytes(): number {
-    return this.#store?.byteCount ?? 0;
+  get memory(): CopyMemory {
+    const { packedBytes, evictingBytes, coldCount, coldBytes, overheadBytes } = this.#store;
+    return {
+      awakeKeys: this.awake.size,
+      awakeBytes: this.awake.bytes,
+      packedKeys: this.size - this.awake.size - coldCount,
+      packedBytes,
+      evictingBytes,
+      coldKeys: coldCount,
+      coldBytes,
+      indexBytes: this.size * nameBytes + overheadBytes,
+    };
   }
 
   names(): IterableIterator<EntityName> {
-    return this.#places.keys();
+    return this.#entries.keys();
   }
 
-  /** Iterates over the entities' slots, skipping entities that are stored as bytes. */
-  *[Symbol.iterator](): IterableIterator<readonly [EntityName, Slot<E>]> {
-    for (const [name, place] of this.#places) if (typeof place !== "number") yield [name, place];
-  }
-
-  /** The entity's slot. An entity stored as bytes is decoded first. */
+  /** The entity's slot. This counts as a use, and wakes a stored entity. */
   get(name: EntityName): Slot<E> | undefined {
-    const place = this.#places.get(name);
-    return typeof place === "number" ? this.#unpack(name, place) : place;
+    const entry = this.#entries.get(name);
+    if (typeof entry === "number") return this.#wake(name, entry);
+    if (entry !== undefined) entry.idleRounds = 0;
+    return entry;
   }
 
-  /** The entity's slot; `undefined` if the entity is missing or stored as bytes. */
+  /** The entity's slot; `undefined` unless it is awake. */
   peek(name: EntityName): Slot<E> | undefined {
-    const place = this.#places.get(name);
-    return typeof place === "number" ? undefined : place;
+    const entry = this.#entries.get(name);
+    return typeof entry === "number" ? undefined : entry;
   }
 
-  /** Adds the slot of an entity, which must not be stored here yet. */
+  /** Adds the slot of an entity that is not here yet. */
   set(name: EntityName, slot: Slot<E>): void {
-    this.#places.set(name, slot);
+    this.#entries.set(name, slot);
+    this.awake.add(name, slot);
   }
 
-  /** Drops the entity's slot. Does nothing if the entity is stored as bytes. */
+  /** Drops the entity if it is awake. */
   delete(name: EntityName): void {
-    if (this.peek(name) !== undefined) this.#places.delete(name);
+    const slot = this.peek(name);
+    if (slot === undefined) return;
+    this.#entries.delete(name);
+    this.awake.delete(name, slot);
   }
 
-  /**
-   * The entity's committed state, for a brief read. An entity stored as bytes stays in that form.
-   */
+  /** Notes that the slot's committed state has changed. */
+  changed(slot: Slot<E>): void {
+    slot.idleRounds = 0;
+    slot.clean = undefined;
+    this.awake.weigh(slot);
+  }
+
+  /** The entity's committed state, for a brief read that does not wake it. */
   glance(name: EntityName): E | undefined {
-    const place = this.#places.get(name);
-    if (typeof place === "number") return this.#store!.entity(name, place);
-    return place?.committed;
+    const entry = this.#entries.get(name);
+    return typeof entry === "number" ? this.#build(name, entry) : entry?.committed;
   }
 
-  /** The size of the entity's committed state. An entity stored as bytes stays in that form. */
+  /** The size of the entity's committed state. This does not wake it. */
   stateBytes(name: EntityName): number {
-    const place = this.#places.get(name);
-    if (typeof place === "number") return this.#store!.stateBytes(name, place);
-    return place?.committed?.stateBytes ?? 0;
+    return (this.knownSummary(name) ?? this.glance(name))?.stateBytes ?? 0;
   }
 
-  /** The entity's committed state, encoded. An entity stored as bytes stays in that form. */
-  image(name: EntityName): Chunked | undefined {
-    const place = this.#places.get(name);
-    return typeof place === "number"
-      ? this.#store!.image(name, place)
-      : place?.committed?.encodeChunked();
+  /** How many bytes must be decoded to wake the entity. */
+  storedBytes(name: EntityName): number {
+    const entry = this.#entries.get(name);
+    return typeof entry === "number" ? this.#store.byteCount(entry) : 0;
+  }
+
+  isCold(name: EntityName): boolean {
+    const entry = this.#entries.get(name);
+    return typeof entry === "number" && this.#store.isCold(entry);
+  }
+
+  touched(name: EntityName): Touched | undefined {
+    const entry = this.#entries.get(name);
+    return typeof entry === "number" ? this.#store.touched(entry) : entry;
+  }
+
+  /** The summary of a stored entity, unless a replay has left it without one. */
+  knownSummary(name: EntityName): EntitySummary | undefined {
+    const entry = this.#entries.get(name);
+    return typeof entry === "number" ? this.#store.summary(entry) : undefined;
+  }
+
+  /** The summary of a stored entity. The store must have been read. */
+  summary(name: EntityName): EntitySummary | undefined {
+    const entry = this.#entries.get(name);
+    if (typeof entry !== "number") return undefined;
+    return this.#store.summary(this.#summarize(name, entry));
+  }
+
+  /** The summaries of the stored entities, except plain ones that a replay has left without one. */
+  *summaries(): Generator<readonly [EntityName, EntitySummary]> {
+    for (const [name, entry] of this.#entries) {
+      const summary = typeof entry === "number" ? this.#store.summary(entry) : undefined;
+      if (summary !== undefined) yield [name, summary];
+    }
+  }
+
+  /** The stored entities that were deleted before `time`. It costs a pass only if there may be any. */
+  reapable(time: HybridTime): (readonly [EntityName, EntitySummary])[] {
+    if (time <= this.#reapableAfter) return [];
+    const found = [];
+    this.#reapableAfter = Infinity;
+    for (const entry of this.summaries()) {
+      const { reapableAfter } = entry[1];
+      if (reapableAfter < time) found.push(entry);
+      this.#reapableAfter = Math.min(this.#reapableAfter, reapableAfter);
+    }
+    return found;
+  }
+
+  /** The entity's committed state, encoded. This neither wakes it nor reads a cold image. */
+  image(name: EntityName): ImageEntity["image"] | undefined {
+    const entry = this.#entries.get(name);
+    if (typeof entry !== "number") return entry?.committed?.encodeChunked();
+    if (this.#store.commit(entry) === undefined) return this.#imageAt(entry);
+    return this.#build(name, entry).encodeChunked();
   }
 
   /**
-   * Encodes the known-committed entities that changed after `from`, or all if `from` is
+   * The images of the known-committed entities that changed after `from`, or of all if `from` is
    * `undefined`.
    * @param except entities to leave out
    */
   images(
     from: StreamPosition | undefined,
     except: ReadonlyMap<EntityName, unknown>,
-  ): CopyImage["entities"] {
+  ): ImageEntity[] {
     const images = [];
-    for (const [name, place] of this.#places) {
-      const isPacked = typeof place === "number";
-      if (from && !touchedAfter(isPacked ? this.#store!.touched(place) : place, from)) continue;
-      if (except.has(name)) continue;
-      const image = isPacked ? this.#store!.image(name, place) : place.committed?.encodeChunked();
+    for (const name of this.#entries.keys()) {
+      if (except.has(name) || (from && !touchedAfter(this.touched(name)!, from))) continue;
+      const image = this.image(name);
       if (image !== undefined) images.push({ name, image });
     }
     return images;
   }
 
-  /**
-   * Stores a packable entity as bytes, replacing its slot if it has one. Call `tidy` after a batch.
-   */
-  pack(name: EntityName, entity: E, image: Uint8Array, touched: Touched): void {
-    const bytes = { writer: 0, sequence: 0, delta: image, stateBytes: entity.stateBytes };
-    this.#store ??= new PackedStore(this.#factory);
-    this.#places.set(name, this.#store.put(bytes, touched));
-    this.#packedSum = addModulo(this.#packedSum, digestPart(name, entity.digest));
-  }
-
-  /**
-   * Stores an entity as bytes and invalidates its slot. The slot must have no pending commits and
-   * no separate newest state (`tip`).
-   */
-  passivate(name: EntityName, slot: Slot<E>): void {
-    const entity = slot.committed!;
-    this.pack(name, entity, entity.encode(), slot);
-    slot.committed = undefined;
-    slot.endService();
-    this.#calls.note(name, slot);
-  }
-
-  /**
-   * Stores an entity's next commit or image without decoding it, during a replay. Returns false if
-   * the caller has to apply it instead. Call `tidy` after a batch.
-   */
-  stack(name: EntityName, bytes: PackedPart, touched: Touched): boolean {
-    if (bytes.delta.length > stackedPartBytesMax) return false;
-    const place = this.#places.get(name);
-    if (typeof place === "object" && (place.pending > 1 || place.committed !== undefined)) {
-      return false;
+  /** The entity for the journal, if it has a place there or can use one. */
+  stored(name: EntityName): StoredEntity | undefined {
+    const entry = this.#entries.get(name);
+    if (typeof entry === "number") {
+      const summary = this.#store.summary(entry);
+      const placed = this.#placer(name, this.#store.version(entry));
+      return summary && { name, image: this.#imageAt(entry), summary, placed };
     }
-    const store = (this.#store ??= new PackedStore(this.#factory));
-    const below = typeof place === "number" ? place : undefined;
-    if (below !== undefined && store.height(below) === stackedPartsMax) return false;
-    this.#places.set(name, store.put(bytes, touched, below));
+    if (entry?.clean === undefined) return undefined;
+    const { version, summary, place } = entry.clean;
+    const image = new PlacedImage(this.#ports.cold!, place);
+    return { name, image, summary, placed: this.#placer(name, version) };
+  }
+
+  #placer(name: EntityName, version: number): (place: Place) => void {
+    return (place) => {
+      const entry = this.#entries.get(name);
+      if (typeof entry !== "number") {
+        if (entry?.clean?.version === version) entry.clean = { ...entry.clean, place };
+      } else if (this.#store.version(entry) === version) {
+        this.#store.setPlace(entry, place);
+        if (this.#store.evictingBytes === 0) this.compact();
+      }
+    };
+  }
+
+  /**
+   * Stores an image in place of what the entity held, which must not include pending commits. Only
+   * a replay may leave out the summary.
+   */
+  store({ name, image, summary }: ImageEntity, touched: Touched): void {
+    const version = ++this.#lastVersion;
+    const contents =
+      image instanceof PlacedImage ? { place: image.place } : { bytes: bytesOf(image) };
+    this.#put(name, { version, summary, ...contents }, touched);
+  }
+
+  /**
+   * Stores an awake entity and invalidates its slot, which must have no pending commits and no
+   * separate `tip`. An entity that was cold and has not changed becomes cold again.
+   */
+  pack(name: EntityName, slot: Slot<E>): void {
+    const entity = slot.committed!;
+    const record = slot.clean ?? {
+      version: ++this.#lastVersion,
+      summary: entity.summary(),
+      bytes: entity.encodeChunked(),
+    };
+    this.#put(name, record, slot);
+    if (!this.#isUnread) this.#ports.onPacking?.(name, record.summary, true);
+  }
+
+  /**
+   * Evicts packed entities, oldest first, until they add up to `bytesWanted`. Those without a place
+   * are added to `unplaced`, and leave memory once they have one. The store must have been read.
+   */
+  evict(bytesWanted: number, unplaced: StoredEntity[]): number {
+    let bytes = 0;
+    this.#evictable ??= this.#packedByAge();
+    for (const name of this.#evictable) {
+      if (bytes >= bytesWanted) break;
+      const offset = this.#summarize(name, this.#entries.get(name) as number);
+      this.#evictable.delete(name);
+      bytes += this.#store.byteCount(offset);
+      this.#store.evict(offset);
+      if (!this.#store.isCold(offset)) unplaced.push(this.stored(name)!);
+    }
+    this.compact();
+    return bytes;
+  }
+
+  /** Makes the entities that still wait for a place evictable again. */
+  abandonEvictions(): void {
+    if (this.#store.evictingBytes === 0) return;
+    for (const [, offset] of this.#records()) this.#store.abandonEviction(offset);
+    this.#evictable = undefined;
+  }
+
+  #packedByAge(): Set<EntityName> {
+    const store = this.#store;
+    const packed = [...this.#records()].filter(([, offset]) => !store.isCold(offset));
+    packed.sort(([, a], [, b]) => store.version(a) - store.version(b));
+    return new Set(packed.map(([name]) => name));
+  }
+
+  /**
+   * Stores an entity's next commit without decoding it, during a replay. Returns false if the caller
+   * has to apply it instead.
+   */
+  stack(commit: Commit, touched: Touched): boolean {
+    const { entity: name, delta } = commit;
+    const entry = this.#entries.get(name);
+    if (typeof entry === "object") {
+      if (entry.pending > 1 || entry.committed !== undefined) return false;
+      this.awake.delete(name, entry);
+    }
+    const below = typeof entry === "number" ? entry : undefined;
+    const limit = delta.length > inlineBytesMax ? heightMax.large : heightMax.small;
+    if (below !== undefined && this.#store.height(below) >= limit) return false;
+    this.#entries.set(name, this.#store.putCommit(commit, touched, below));
     this.#isUnread = true;
     return true;
   }
 
-  /**
-   * Computes the digests of the entities that a replay from disk left as bytes, and decodes those
-   * that cannot stay in that form.
-   */
+  /** Checks the entities that a replay left undecoded, and wakes those that may not be stored. */
   read(packedDigest: PackedDigest): void {
     if (!this.#isUnread) return;
     let sum = 0;
-    for (const [name, place] of this.#places) {
-      if (typeof place !== "number") continue;
-      const digest =
-        this.#digestIfPackable(name, place, packedDigest) ?? this.#rebuild(name, place);
+    for (const [name, entry] of this.#entries) {
+      if (typeof entry !== "number") continue;
+      const digest = this.#knownDigest(name, entry, packedDigest) ?? this.#rebuild(name, entry);
       if (digest !== undefined) sum = addModulo(sum, digestPart(name, digest));
     }
-    this.#packedSum = sum;
+    this.#storedSum = sum;
     this.#isUnread = false;
     this.tidy();
   }
 
-  #digestIfPackable(name: EntityName, offset: number, ofCommit: PackedDigest): number | undefined {
-    const store = this.#store!;
-    if (store.height(offset) > 1) return undefined;
-    const { writer, sequence, delta } = store.get(offset);
-    if (writer !== 0) return ofCommit({ entity: name, writer, sequence, delta });
-    const entity = this.#factory.decode(name, delta);
-    return entity.mayBePacked ? entity.digest : undefined;
+  #knownDigest(name: EntityName, offset: number, ofCommit: PackedDigest): number | undefined {
+    const commit = this.#store.commit(offset);
+    if (commit === undefined) return this.#store.summary(offset)?.digest;
+    return this.#store.height(offset) > 1 ? undefined : ofCommit({ entity: name, ...commit });
   }
 
-  /**
-   * Builds an entity from its stored parts. If it can be kept as bytes, stores it again as a single
-   * part and returns its digest.
-   */
+  /** Wakes an entity. If it may be packed, packs it again and returns its digest. */
   #rebuild(name: EntityName, offset: number): number | undefined {
-    const slot = this.#unpack(name, offset);
+    const slot = this.#wake(name, offset);
     const entity = slot.committed!;
     if (!entity.mayBePacked) return undefined;
-    this.passivate(name, slot);
+    this.pack(name, slot);
     return entity.digest;
   }
 
-  /** Frees unused memory in the buffer of encoded entities, compacting it if it is sparse. */
-  tidy(): void {
-    const old = this.#store;
-    if (old?.isSparse === true && !this.#isUnread) {
-      this.#store = undefined;
-      for (const [name, place] of this.#places) {
-        if (typeof place !== "number") continue;
-        this.#store ??= new PackedStore(this.#factory);
-        this.#places.set(name, this.#store.put(old.get(place), old.touched(place)));
-      }
-    }
-    this.#store?.trim();
+  /** Gives a plain entity its summary if it has none, and returns the offset of its record. */
+  #summarize(name: EntityName, offset: number): number {
+    if (this.#store.hasSummary(offset)) return offset;
+    this.pack(name, this.#wake(name, offset));
+    return this.#entries.get(name) as number;
   }
 
-  #unpack(name: EntityName, offset: number): Slot<E> {
-    const store = this.#store!;
+  /** Reclaims the room of freed records, if there is enough of it to pay for a pass. */
+  compact(): void {
+    const old = this.#store;
+    if (!old.isSparse) return;
+    this.#store = old.successor();
+    for (const [name, offset] of this.#records()) {
+      this.#entries.set(name, this.#store.take(old, offset));
+    }
+  }
+
+  /** Compacts the store, and gives up the room that it has reserved for growth. */
+  tidy(): void {
+    this.compact();
+    this.#store.trim();
+  }
+
+  *#records(): Generator<readonly [EntityName, number]> {
+    for (const [name, entry] of this.#entries) if (typeof entry === "number") yield [name, entry];
+  }
+
+  #put(name: EntityName, record: ImageRecord, touched: Touched): void {
+    this.#vacate(name);
+    this.#entries.set(name, this.#store.putImage(record, touched));
+    const { summary, bytes } = record;
+    if (bytes !== undefined) this.#evictable?.add(name);
+    if (summary === undefined) {
+      this.#isUnread = true;
+      return;
+    }
+    this.#storedSum = addModulo(this.#storedSum, digestPart(name, summary.digest));
+    this.#reapableAfter = Math.min(this.#reapableAfter, summary.reapableAfter);
+  }
+
+  /** Releases the entity's slot or record, which is about to be replaced. */
+  #vacate(name: EntityName): void {
+    const entry = this.#entries.get(name);
+    if (typeof entry === "number") {
+      // An unread store computes its sum later, so nothing has to be decoded for it.
+      const old = this.#isUnread ? undefined : (this.knownSummary(name) ?? this.glance(name));
+      this.#free(name, entry, old?.digest ?? 0);
+    } else if (entry !== undefined) {
+      entry.committed = undefined;
+      entry.endService();
+      this.#calls.note(name, entry);
+      this.awake.delete(name, entry);
+    }
+  }
+
+  #free(name: EntityName, offset: number, digest: number): void {
+    this.#store.free(offset);
+    this.#evictable?.delete(name);
+    this.#storedSum = withoutModulo(this.#storedSum, digestPart(name, digest));
+  }
+
+  #imageAt(offset: number): Chunked | PlacedImage {
+    return (
+      this.#store.bytes(offset) ?? new PlacedImage(this.#ports.cold!, this.#store.place(offset))
+    );
+  }
+
+  #build(name: EntityName, offset: number): E {
+    const commit = this.#store.commit(offset);
+    if (commit === undefined) return this.#factory.decode(name, bytesOf(this.#imageAt(offset)));
+    const below = this.#store.below(offset);
+    const entity = below === undefined ? this.#factory.create(name) : this.#build(name, below);
+    entity.apply({ entity: name, ...commit });
+    return entity;
+  }
+
+  #wake(name: EntityName, offset: number): Slot<E> {
+    const store = this.#store;
+    // Reading comes first, so that a failure leaves the entity as it was.
+    const entity = this.#build(name, offset);
     const { touchedIn, touchedAt } = store.touched(offset);
     const slot = new Slot<E>(touchedIn, touchedAt);
-    const entity = store.entity(name, offset);
     slot.committed = entity;
-    store.free(offset);
-    this.#packedSum = withoutModulo(this.#packedSum, digestPart(name, entity.digest));
-    this.#places.set(name, slot);
+    const summary = store.summary(offset);
+    if (summary !== undefined && store.isCold(offset)) {
+      slot.clean = { version: store.version(offset), summary, place: store.place(offset) };
+    }
+    this.#free(name, offset, entity.digest);
     this.#calls.catchUp(name, slot);
+    this.set(name, slot);
+    if (summary !== undefined && !this.#isUnread) this.#ports.onPacking?.(name, summary, false);
     return slot;
   }
 }

@@ -7,6 +7,7 @@ import type { EntityName } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { PartitionState } from "../partition-state.ts";
 import type { AnyEntity } from "../replicated-entity.ts";
+import type { Copy } from "../copy/copy.ts";
 import type { Slot } from "../copy/slot.ts";
 import { limits } from "../timing.ts";
 
@@ -22,7 +23,7 @@ export interface Forgetting {
 
 /**
  * Permanently removes a limited number of deleted entities, with one commit each. It costs a pass
- * over the entities.
+ * over the awake entities.
  */
 export function reap(
   { leadership, copy, outlet }: PartitionState,
@@ -33,7 +34,8 @@ export function reap(
   const { writer } = leadership;
   const old: EntityName[] = [];
   const countMax = Math.max(limits.reaped, copy.entityCount / 4);
-  for (const [name, slot] of copy.slots()) {
+  wakeDeleted(copy, deletedBefore, countMax);
+  for (const [name, slot] of copy.slots().awake) {
     if (old.length >= countMax) break;
     const entity = deletedIn(slot, deletedBefore);
     if (entity === undefined || isBusy(name)) continue;
@@ -48,6 +50,14 @@ export function reap(
     leadership.commit({ entity, writer, sequence: 0, delta: noBytes, kind: "reap" }, now);
   }
   if (old.length > 0) outlet.emit({ type: "reaped", count: old.length });
+}
+
+/** Wakes a limited number of the packed and cold entities that can be reaped now. */
+function wakeDeleted(copy: Copy, before: HybridTime, countMax: number): void {
+  const deleted = copy.slots().reapable(before);
+  const ready = deleted.filter(([, { hashFrom }]) => hashFrom <= copy.calls.committed);
+  if (ready.length < deleted.length) copy.calls.isDue = true;
+  for (const [name] of ready.slice(0, countMax)) copy.slot(name);
 }
 
 function deletedIn(slot: Slot<AnyEntity>, before: HybridTime): AnyEntity | undefined {

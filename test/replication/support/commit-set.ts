@@ -3,6 +3,7 @@
  * Each commit is one attempt of one call, so "did it take effect, and how often" is a look at the set.
  * A commit of a higher incarnation than the entity's empties it first; one of a lower changes nothing.
  */
+import { blankSummary, type EntitySummary } from "../../../src/model/entity-summary.ts";
 import type {
   EntityFactory,
   ReplicatedEntity,
@@ -51,7 +52,20 @@ export class CommitSet implements ReplicatedEntity<CommitSet> {
     return this.digest + [...this.commits.values()].join().length;
   }
 
+  summary(): EntitySummary {
+    const isDeleted = this.mayBeReaped();
+    const reapableAfter = isDeleted ? -Infinity : Infinity;
+    return {
+      ...blankSummary,
+      digest: this.digest,
+      hash: this.stateHash(),
+      isDeleted,
+      reapableAfter,
+    };
+  }
+
   readonly mayBePacked = true;
+  readonly byteSize = 0;
   readonly stateBytes = 0;
   readonly tableBytes = 0;
 

@@ -1,0 +1,80 @@
+/** The entities that a copy holds as objects: how much memory they take, and which are idle. */
+import type { EntityName } from "../../model/ids.ts";
+import type { ReplicatedEntity } from "../replicated-entity.ts";
+import type { Slot } from "./slot.ts";
+
+/** The estimated memory of a slot with an empty entity. */
+const emptyBytes = 400;
+/** Objects take about this many times the size of their encoding. Tables are always bytes. */
+const objectFactor = 4;
+/**
+ * An entity with call records stays awake for this many idle rounds. By then most records have
+ * expired, whereas packed ones remain until the entity is next used.
+ */
+const roundsWithCalls = 4;
+
+export class AwakeSlots<E extends ReplicatedEntity<E>> {
+  readonly #slots = new Map<EntityName, Slot<E>>();
+  #bytes = 0;
+
+  get size(): number {
+    return this.#slots.size;
+  }
+  /** The estimated memory that the entities take. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  [Symbol.iterator](): IterableIterator<readonly [EntityName, Slot<E>]> {
+    return this.#slots.entries();
+  }
+
+  add(name: EntityName, slot: Slot<E>): void {
+    this.#slots.set(name, slot);
+    this.weigh(slot);
+  }
+
+  delete(name: EntityName, slot: Slot<E>): void {
+    this.#slots.delete(name);
+    this.#bytes -= slot.heapBytes;
+    slot.heapBytes = 0;
+  }
+
+  /** Updates the estimate after the slot's committed state has changed. */
+  weigh(slot: Slot<E>): void {
+    const entity = slot.committed;
+    const bytes =
+      entity === undefined
+        ? 0
+        : emptyBytes + objectFactor * entity.byteSize - (objectFactor - 1) * entity.tableBytes;
+    if (bytes === slot.heapBytes) return;
+    this.#bytes += bytes - slot.heapBytes;
+    slot.heapBytes = bytes;
+  }
+
+  /** Ends a round, and returns the entities that were neither read nor changed in it. */
+  endRound(): (readonly [EntityName, Slot<E>])[] {
+    const idle = [];
+    for (const entry of this.#slots) {
+      const slot = entry[1];
+      if (slot.idleRounds >= (slot.retryBytes > 0 ? roundsWithCalls : 1)) idle.push(entry);
+      slot.idleRounds += 1;
+    }
+    return idle;
+  }
+
+  /**
+   * Yields the entities, roughly the least recently used first. This is the second-chance
+   * algorithm: an entity that was used since its last turn goes to the back of the queue.
+   */
+  *leastUsed(): Generator<readonly [EntityName, Slot<E>]> {
+    let chancesLeft = this.#slots.size;
+    for (const [name, slot] of this.#slots) {
+      if (chancesLeft-- > 0 && slot.idleRounds === 0) {
+        slot.idleRounds = 1;
+        this.#slots.delete(name);
+        this.#slots.set(name, slot);
+      } else yield [name, slot];
+    }
+  }
+}

@@ -1,0 +1,54 @@
+/** Chooses the awake entities of a copy that are packed. This only saves memory. */
+import type { EntityName } from "../../model/ids.ts";
+import type { ReplicatedEntity } from "../replicated-entity.ts";
+import { limits } from "../timing.ts";
+import type { Slot } from "./slot.ts";
+import type { Slots } from "./slots.ts";
+
+/** The parties that may hold on to an awake entity. */
+export interface Users {
+  readonly isBusy: (name: EntityName) => boolean;
+  /** Makes a primary keep one object for the entity's newest and committed state (`Tips`). */
+  readonly unite: (name: EntityName) => void;
+}
+
+/** Packs a limited number of the entities that have not been used since the last call. */
+export function packIdle<E extends ReplicatedEntity<E>>(slots: Slots<E>, users: Users): void {
+  const { awake } = slots;
+  const countMin = awake.size - Math.max(limits.passivated, slots.size / 8);
+  const bytesMin = awake.bytes - limits.passivatedBytes;
+  for (const [name, slot] of awake.endRound()) {
+    if (awake.size <= countMin || awake.bytes <= bytesMin) break;
+    if (release(name, slot, users)) slots.pack(name, slot);
+  }
+  slots.tidy();
+}
+
+/** Packs the least recently used entities until `bytes` are freed, and returns how many were. */
+export function packLeastUsed<E extends ReplicatedEntity<E>>(
+  slots: Slots<E>,
+  bytes: number,
+  users?: Users,
+): number {
+  const { awake } = slots;
+  const before = awake.bytes;
+  if (bytes <= 0) return 0;
+  for (const [name, slot] of awake.leastUsed()) {
+    if (release(name, slot, users)) slots.pack(name, slot);
+    if (before - awake.bytes >= bytes) break;
+  }
+  slots.compact();
+  return before - awake.bytes;
+}
+
+/** Prepares an entity for packing. Returns false if it has to stay awake. */
+function release<E extends ReplicatedEntity<E>>(
+  name: EntityName,
+  slot: Slot<E>,
+  users?: Users,
+): boolean {
+  if (slot.pending > 0 || slot.committed?.mayBePacked !== true) return false;
+  if (slot.tip?.mayBePacked === false || users?.isBusy(name) === true) return false;
+  users?.unite(name);
+  return true;
+}
