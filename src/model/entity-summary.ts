@@ -20,6 +20,7 @@ export interface EntitySummary {
   readonly wakeAt: number;
   /** When the entity was deleted; `Infinity` if it was not, or is still needed. */
   readonly reapableAfter: HybridTime;
+  /** The number of timers that are due before the entity expires. */
   readonly timerCount: number;
   readonly eventCount: number;
   readonly missedEventCount: number;

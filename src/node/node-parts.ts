@@ -223,7 +223,8 @@ export class NodeParts {
     this.turns = new Turns(this.turnServices, hooks);
     this.calls = this.#makeCallServer();
     this.outbox = this.#makeOutbox();
-    this.commits = new CommitNotifier({ timers, defects, partitions, hooks });
+    const { scheduler, clusterNow } = this;
+this.commits = new CommitNotifier({ scheduler, clusterNow, defects, partitions, hooks });
     this.clients = this.#makeClients();
     this.bootstrap = this.#makeBootstrap();
   }

@@ -19,6 +19,7 @@ import type { Announcer } from "./diagnostics/announcer.ts";
 import type { Defects } from "./diagnostics/defects.ts";
 import type { Hooks } from "./hooks.ts";
 import type { Operations } from "./operations.ts";
+import type { DormantKeys } from "./partitions/dormant-keys.ts";
 import type { MemoryWatch } from "./partitions/memory-watch.ts";
 import type { Partitions } from "./partitions/partitions.ts";
 import type { Scheduler } from "./scheduler/scheduler.ts";
@@ -59,6 +60,7 @@ export interface Runtime extends TurnServices {
     Partitions,
     "replica" | "held" | "visible" | "isPrimary" | "isServing" | "partitionOf" | "confirmTerm"
   >;
+  readonly dormantKeys: Pick<DormantKeys, "announceAgain" | "notDormant">;
   readonly memory: Pick<MemoryWatch, "fullOwner" | "isTight" | "level">;
   readonly compute: Compute;
 

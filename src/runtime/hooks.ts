@@ -5,7 +5,8 @@
  */
 import { assert } from "../model/assert.ts";
 import type { LatticeError } from "../model/error.ts";
-import type { NodeId, PartitionId } from "../model/ids.ts";
+import type { EntitySummary } from "../model/entity-summary.ts";
+import type { EntityName, NodeId, PartitionId } from "../model/ids.ts";
 import type { Entity } from "../state/entity.ts";
 import type { Message } from "../wire/messages.ts";
 import type { ConnectedClient } from "./clients/connected-client.ts";
@@ -81,9 +82,20 @@ interface Callbacks {
   /**
    * Called after a change to this node's role in a partition, to its copy of the partition, or to
    * the function definitions. If the node leads the partition, `onCommit` is then called for each
-   * entity, except idle ones that are stored as bytes.
+   * entity, except packed ones with nothing due soon.
    */
   readonly onPartition: (partition: PartitionId, leads: boolean) => void;
+  /**
+   * Called when a led key with timers, an expiry, events or tasks becomes dormant, and with the
+   * same summary when that ends (`partitions/dormant-keys.ts`). A feature may forget a dormant key,
+   * because `onCommit` announces it again. After `onPartition`, no key is dormant until it is
+   * reported anew. This runs inside replication, so it must not use the replica.
+   */
+  readonly onDormant: (partition: PartitionId, name: EntityName, summary: EntitySummary, isDormant: boolean) => void;
+  /** The cluster time by which `onCommit` must announce a packed key, or `Infinity`. */
+  readonly wakeAt: (name: EntityName, summary: EntitySummary) => number;
+  /** Like `wakeAt`, for housekeeping, for which a sleeping node need not be woken. */
+  readonly upkeepAt: (name: EntityName, summary: EntitySummary) => number;
   readonly onNode: (event: NodeChange) => void;
   /**
    * Describes the work that must end before the node can reach `goal`, such as "has 3 timers". A
@@ -185,7 +197,7 @@ export type CommitCause =
    * to readers, but must not trigger side effects.
    */
   | "fork"
-  /** Nothing has changed, but this node has begun to lead the entity. */
+  /** Nothing has changed, but this node has begun to lead the entity, or it was dormant. */
   | "takeover";
 
 type NodeChange =
@@ -217,6 +229,9 @@ const callbackNames: readonly (keyof Callbacks)[] = [
   "onCharge",
   "onCommit",
   "onPartition",
+  "onDormant",
+  "wakeAt",
+  "upkeepAt",
   "onNode",
   "pendingWork",
   "reasonToStay",
@@ -242,6 +257,9 @@ export class HookLists {
   readonly onCharge: Callbacks["onCharge"][] = [];
   readonly onCommit: Callbacks["onCommit"][] = [];
   readonly onPartition: Callbacks["onPartition"][] = [];
+  readonly onDormant: Callbacks["onDormant"][] = [];
+  readonly wakeAt: Callbacks["wakeAt"][] = [];
+  readonly upkeepAt: Callbacks["upkeepAt"][] = [];
   readonly onNode: Callbacks["onNode"][] = [];
   readonly pendingWork: Callbacks["pendingWork"][] = [];
   readonly reasonToStay: Callbacks["reasonToStay"][] = [];

@@ -321,17 +321,18 @@ export class Entity implements EntityParts {
 
   /** Describes the entity for the time that it is kept as bytes. */
   summary(): EntitySummary {
+    const { expireAt = Infinity } = this;
     return {
       ...blankSummary,
       digest: this.digest,
       hash: this.stateHash(Infinity),
       hashFrom: this.dedupe.records().reduce((from, { until }) => Math.max(from, until + 1), 0),
       stateBytes: this.stateBytes,
-      expireAt: this.expireAt ?? Infinity,
+      expireAt,
       lapsedAt: this.lapsedAt,
       wakeAt: this.#wakeAt,
       reapableAfter: this.mayBeReaped(Infinity) ? this.hybridTime : Infinity,
-      timerCount: this.timers.length,
+      timerCount: this.timers.filter(({ at }) => at < expireAt).length,
       isDeleted: this.dead,
       hasTasks: this.hasTasks || this.hasFailedTasks,
       ...(this.feedIfAny && summaryOfFeed(this.feedIfAny)),

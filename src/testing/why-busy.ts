@@ -40,7 +40,7 @@ export function timersWaiting(nodes: readonly LatticeNode[]): string | undefined
 /** Milliseconds until a timer or a task is due; 0 while a task runs. */
 export function idleMs(nodes: readonly LatticeNode[]): number {
   const idle = nodes.map(({ parts }) =>
-    parts.hooks.workBefore("leave") !== undefined ? 0 : parts.scheduler.nextAt - parts.clusterNow(),
+    parts.commits.isReplaying || parts.hooks.workBefore("leave") !== undefined ? 0 : parts.scheduler.nextAt - parts.clusterNow(),
   );
   return Math.min(...idle);
 }
@@ -139,7 +139,8 @@ function ownersAtWork(
 }
 
 function callsUnderWay(parts: readonly NodeParts[]): string | undefined {
-  for (const { turns, outbox, hooks, self } of parts) {
+  for (const { turns, outbox, hooks, commits, self } of parts) {
+    if (commits.dormantKeys.isWaking) return `${self} wakes keys`;
     if (turns.inFlightCount > 0) return `${self} has ${turns.inFlightCount} turns`;
     if (outbox.depth > 0) return `${self} has ${outbox.depth} calls in outboxes`;
     const work = hooks.workBefore("settle");

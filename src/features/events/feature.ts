@@ -3,11 +3,12 @@ import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { eventMembers } from "./context.ts";
-import { eventStatsOf } from "./count-events.ts";
+import { EventCounts } from "./count-events.ts";
 import { FeedDriver } from "./feed-driver.ts";
 import { MissedEvents } from "./missed-events.ts";
 import { eventOperations, unwrapEvent } from "./operations.ts";
 import { pump } from "./pump.ts";
+import { earliestTrimAt } from "./retention.ts";
 import type { EventServices, KeepRule, OutputReader } from "./services.ts";
 
 interface EventHooks extends Hooks {
@@ -23,6 +24,7 @@ export const eventsFeature = (runtime: Runtime) => {
   const missed = new MissedEvents(runtime.platform);
   const services: EventServices = { ...runtime, keepRules: [], missed };
   const driver = new FeedDriver(runtime, services);
+  const counts = new EventCounts(runtime);
   const context = eventMembers(services);
   return {
     addKeepRule: (rule) => void services.keepRules.push(rule),
@@ -41,8 +43,15 @@ export const eventsFeature = (runtime: Runtime) => {
       if (feedIfAny !== undefined && cause !== "fork") driver.changed(name);
     },
     onPartition: (partition, leads) => {
+      counts.reset(partition);
       if (!leads) driver.partitionEnded(partition);
     },
+    onDormant: (partition, name, summary, isDormant) => {
+      if (summary.feedBytes === 0) return;
+      counts.countDormant(partition, name, summary, isDormant ? 1 : -1);
+      if (isDormant) driver.forget(partition, name);
+    },
+    upkeepAt: (name, summary) => earliestTrimAt(name, summary, services),
     status: () => {
       const { problem } = missed;
       return problem === undefined ? {} : { followers: { problem } };
@@ -50,7 +59,7 @@ export const eventsFeature = (runtime: Runtime) => {
     pendingWork: (goal) =>
       goal !== "leave" && driver.busyCount > 0 ? "passes events on" : undefined,
     stats: (names) => {
-      const stats = eventStatsOf(runtime, names);
+      const stats = counts.statsOf(names);
       return names.map((name) => (stats.has(name) ? { events: stats.get(name)! } : {}));
     },
   } satisfies EventHooks;

@@ -71,6 +71,15 @@ export class FeedDriver {
     return this.#drafts.has(draft);
   }
 
+  /** Drops what is kept about a key that has become dormant. */
+  forget(partition: PartitionId, name: EntityName): void {
+    if (this.#busy.has(name)) this.#busy.set(name, false);
+    this.#held.delete(name);
+    const job = this.#trims[partition]?.get(name);
+    if (job !== undefined) this.#runtime.scheduler.cancel(job);
+    this.#trims[partition]?.delete(name);
+  }
+
   partitionEnded(partition: PartitionId): void {
     for (const job of this.#trims[partition]?.values() ?? []) this.#runtime.scheduler.cancel(job);
     this.#trims[partition] = undefined;
@@ -81,7 +90,7 @@ export class FeedDriver {
     const address = addresses.ofName(name);
     const { partition } = address;
     const isNews = this.#busy.get(name) === true && partitions.isPrimary(partition);
-    const entity = isNews ? partitions.replica(partition)?.tip(name, false) : undefined;
+    const entity = isNews ? this.#newest(address) : undefined;
     this.#busy.delete(name);
     if (entity === undefined) return;
     const feed = new Feed(entity.feedIfAny);
@@ -100,6 +109,12 @@ export class FeedDriver {
       this.#busy.set(name, false);
       scheduler.after(pauseMs, () => this.#look(name));
     }
+  }
+
+  /** The newest state of a led entity. A packed one stays packed. */
+  #newest({ partition, name }: EntityAddress): Entity | undefined {
+    const replica = this.#runtime.partitions.replica(partition)!;
+    return replica.summary(name) === undefined ? replica.tip(name, false) : replica.glance(name);
   }
 
   #pump(address: EntityAddress, pauseMs: number): void {
@@ -140,7 +155,8 @@ export class FeedDriver {
     const jobs = (this.#trims[partition] ??= new Map<EntityName, Job>());
     const run = (): void => {
       jobs.delete(name);
-      this.changed(name);
+      // Many keys may be due at once, and announcements are paced by the bytes that they read.
+      this.#runtime.dormantKeys.announceAgain(name);
     };
     const job = jobs.get(name) ?? { ...newJob(run), isUpkeep: true };
     jobs.set(name, job);

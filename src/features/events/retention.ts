@@ -1,10 +1,12 @@
 /** Decides when events leave a feed: when their time is over, or when the feed is full. */
+import type { EntitySummary } from "../../model/entity-summary.ts";
+import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { hybridTicksPerMs, type HybridTime } from "../../model/time.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Feed } from "../../state/envelope/feed.ts";
-import type { TaskRecords } from "../../state/envelope/task-records.ts";
+import { TaskRecords } from "../../state/envelope/task-records.ts";
 import { relayFunction, tables } from "./messages.ts";
 import { Queues } from "./queues.ts";
 import type { Route } from "./routes.ts";
@@ -17,6 +19,7 @@ import type { EventServices } from "./services.ts";
 const unknownFollowerMs = 24 * 3_600_000;
 /** Dropping pinned events visits every queue, so a full feed frees this many bytes at once. */
 const freedBytes = limits.feedBytesMax / 32;
+const noTasks = new TaskRecords(() => undefined);
 
 /** Drops the events whose time is over, and then the oldest ones if the feed is too large. */
 export function trim(turn: Turn, routes: readonly Route[], services: EventServices): void {
@@ -40,9 +43,19 @@ export function nextTrimAt(
   return Math.min(until(feed.first), ...times);
 }
 
+/** The cluster time before which a packed key has no events to drop. Its tasks may keep them longer. */
+export function earliestTrimAt(name: EntityName, { eventCount, oldestEventAt }: EntitySummary, services: EventServices): number {
+  if (eventCount === 0) return Infinity;
+  const { functionName } = splitEntityName(name);
+  if (!services.registry.has(functionName)) return Infinity;
+  const registered = services.registry.find(functionName);
+  const feed = { next: eventCount, firstAwaited: eventCount, stampOf: () => oldestEventAt };
+  return keptUntil(feed, registered, () => noTasks, services)(0) / hybridTicksPerMs;
+}
+
 /** Returns a function that tells until when the event with a given number is kept. */
 export function keptUntil(
-  feed: Feed,
+  feed: Pick<Feed, "next" | "firstAwaited" | "stampOf">,
   registered: RegisteredFunction,
   tasks: () => TaskRecords,
   { keepRules }: EventServices,

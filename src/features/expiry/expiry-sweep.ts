@@ -6,14 +6,15 @@
  *     expired ─▶ lapsed ── a day ──▶ deleted ── an hour ──▶ forgotten, like any deleted entity
  *
  * Finding them takes a scan of a partition. Only partitions with something due are scanned, in
- * batches, each of which waits for the previous one to commit.
+ * batches, each of which waits for the previous one to commit. A packed entity is judged by its
+ * summary, and read only when it is due.
  */
 import { expireOperation } from "../../definition/expiry.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { PacedScan, type Pace } from "../../runtime/scheduler/paced-scan.ts";
 import { newJob, type Job } from "../../runtime/scheduler/scheduler.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
-import { splitEntityName, type PartitionId } from "../../model/ids.ts";
+import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -24,12 +25,16 @@ const lapsedKeptMs = 24 * 60 * 60 * 1_000;
 const sweepMs = 60_000;
 /** How many expired entities of a partition are processed in one batch. */
 const atOnce = 256;
+/** A batch also ends once it has unpacked this many bytes. */
+const bytesAtOnce = 512 * 1024;
 /** The sweep visits one partition at a time, with a pause in between. */
 const pace: Pace = { sliceSize: 1, pauseMs: 2 };
 
+type Expiry = Pick<Entity, "expireAt" | "lapsedAt">;
+
 /** One scan of a partition for expired entities. */
 interface Pass {
-  readonly entities: Iterator<Entity>;
+  readonly names: Iterator<EntityName>;
   /** The number of changes in the current batch that are not committed yet. */
   openCount: number;
 }
@@ -52,10 +57,10 @@ export class ExpirySweep {
   }
 
   /** Schedules a sweep for an entity that this node leads and that has an expiry time. */
-  note(partition: PartitionId, entity: Entity): void {
+  note(partition: PartitionId, name: EntityName, expiry: Expiry): void {
     // A sweep that comes before this expiry will find the entity anyway.
-    if (entity.expireAt! >= (this.#jobs.get(partition)?.dueAt ?? Infinity)) return;
-    this.#lookAt(partition, this.#nextStepAt(partition, entity));
+    if (expiry.expireAt! >= (this.#jobs.get(partition)?.dueAt ?? Infinity)) return;
+    this.#lookAt(partition, this.#nextStepAt(partition, name, expiry));
   }
 
   /** Immediately sweeps the partitions that are short of memory and may hold expired entities. */
@@ -105,7 +110,7 @@ export class ExpirySweep {
     if (replica === undefined || !partitions.isPrimary(partition)) return;
     let pass = this.#passes.get(partition);
     if (pass === undefined) {
-      pass = { entities: replica.awakeEntities()[Symbol.iterator](), openCount: 0 };
+      pass = { names: replica.entityNames()[Symbol.iterator](), openCount: 0 };
       this.#passes.set(partition, pass);
       // The pass schedules the next one for entities that are not due yet.
       this.#cancelLook(partition);
@@ -117,15 +122,23 @@ export class ExpirySweep {
     for (const entity of due) this.#step(partition, entity, now);
   }
 
-  #takeDue(partition: PartitionId, { entities }: Pass, now: number): readonly Entity[] {
+  #takeDue(partition: PartitionId, { names }: Pass, now: number): readonly Entity[] {
+    const { partitions, turns } = this.#runtime;
+    const replica = partitions.replica(partition)!;
     const due: Entity[] = [];
-    while (due.length < atOnce) {
-      const next = entities.next();
+    let bytes = 0;
+    while (due.length < atOnce && bytes < bytesAtOnce) {
+      const next = names.next();
       if (next.done === true) break;
-      const at = this.#nextStepAt(partition, next.value);
+      const name = next.value;
+      const expiry = replica.awakeEntity(name) ?? replica.summary(name);
+      if (expiry === undefined) continue;
+      const at = this.#nextStepAt(partition, name, expiry);
       // A busy entity is left for the next pass, because its handler would hold up the batch.
-      if (at <= now && this.#runtime.turns.queuedCount(next.value.name) === 0) due.push(next.value);
-      else this.#lookAt(partition, at);
+      if (at <= now && turns.queuedCount(name) === 0) {
+        bytes += replica.storedBytes(name);
+        due.push(replica.committedEntity(name)!);
+      } else if (at < Infinity) this.#lookAt(partition, at);
     }
     return due;
   }
@@ -134,15 +147,15 @@ export class ExpirySweep {
    * Returns when the expiry sweep must next act on an entity, either to mark it as expired or to
    * delete it. `Infinity` means never.
    */
-  #nextStepAt(partition: PartitionId, entity: Entity): number {
-    const { expireAt = Infinity, lapsedAt } = entity;
+  #nextStepAt(partition: PartitionId, name: EntityName, expiry: Expiry): number {
+    const { expireAt = Infinity, lapsedAt } = expiry;
     if (expireAt === Infinity) return Infinity;
     const { registry, memory } = this.#runtime;
     if (lapsedAt > 0) {
       const keptMs = memory.isTight(partition) ? 0 : this.#keptMs;
       return Math.max(expireAt, hybridTimeToMs(lapsedAt) + keptMs);
     }
-    const { functionName } = splitEntityName(entity.name);
+    const { functionName } = splitEntityName(name);
     const isOurs =
       registry.has(functionName) && !registry.hasOperation(functionName, expireOperation);
     return isOurs ? expireAt : Infinity;

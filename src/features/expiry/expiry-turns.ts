@@ -5,7 +5,8 @@
  */
 import { checkLifetime, expireOperation } from "../../definition/expiry.ts";
 import type { LatticeError } from "../../model/error.ts";
-import { splitEntityName } from "../../model/ids.ts";
+import type { EntitySummary } from "../../model/entity-summary.ts";
+import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import { writing } from "../../runtime/context/member-checks.ts";
 import type { Admission, Hooks } from "../../runtime/hooks.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
@@ -51,10 +52,18 @@ export function timersOf(
   if (expireAt === undefined) return timers;
   const isOver = timers.length === 0 || entity.hasExpired(clusterMs(services));
   const own = isOver ? noTimers : timers.filter(({ at }) => at < expireAt);
-  const { functionName } = splitEntityName(entity.name);
-  const hasOnExpire = services.registry.hasOperation(functionName, expireOperation);
-  const last = hasOnExpire ? entity.expiryTimer(expireOperation) : undefined;
+  const last = hasOnExpire(entity.name, services) ? entity.expiryTimer(expireOperation) : undefined;
   return last === undefined ? own : [...own, last];
+}
+
+/** Counts what `timersOf` would return for a packed entity. */
+export function timerCountOf(name: EntityName, { expireAt, lapsedAt }: EntitySummary, storedCount: number, services: TurnServices): number {
+  if (lapsedAt > 0) return 0;
+  return storedCount + (expireAt < Infinity && hasOnExpire(name, services) ? 1 : 0);
+}
+
+function hasOnExpire(name: EntityName, { registry }: TurnServices): boolean {
+  return registry.hasOperation(splitEntityName(name).functionName, expireOperation);
 }
 
 /** Makes `onExpire` run before a call that would recreate an expired entity. */

@@ -2,16 +2,24 @@
 import type { Feature } from "../../runtime/feature.ts";
 import { timersFeature } from "../timers/feature.ts";
 import { ExpirySweep } from "./expiry-sweep.ts";
-import { expiryInTurns, timersOf } from "./expiry-turns.ts";
+import { expiryInTurns, timerCountOf, timersOf } from "./expiry-turns.ts";
 
 export const expiryFeature: Feature = (runtime) => {
-  runtime.use(timersFeature).driver.addRule((entity, timers) => timersOf(entity, timers, runtime));
+  runtime.use(timersFeature).driver.addRule({
+timersOf: (entity, timers) => timersOf(entity, timers, runtime),
+countOf: (name, summary, count) => timerCountOf(name, summary, count, runtime)});
   const sweep = new ExpirySweep(runtime);
   return {
     ...expiryInTurns(runtime),
     onCommit: (partition, entity, cause) => {
-      if (entity.expireAt !== undefined && cause !== "fork") sweep.note(partition, entity);
+      if (entity.expireAt !== undefined && cause !== "fork") sweep.note(partition, entity.name, entity);
     },
+    onDormant: (partition, name, summary, isDormant) => {
+      if (isDormant) sweep.note(partition, name, summary);
+    },
+    // A key that a wrong clock has marked as expired still runs its timers.
+    wakeAt: (_, { lapsedAt, expireAt, wakeAt }) =>
+      lapsedAt > 0 && Math.max(wakeAt, runtime.clusterNow()) < expireAt ? wakeAt : Infinity,
     onPartition: (partition, leads) => {
       if (!leads) sweep.partitionEnded(partition);
     },

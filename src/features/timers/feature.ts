@@ -26,14 +26,14 @@ export const timersFeature = (runtime: Runtime) => {
     onCommit: (partition, entity, cause) => {
       if (cause !== "fork") driver.entityChanged(partition, entity);
     },
-    onPartition: (partition, leads) => {
-      if (!leads) driver.partitionEnded(partition);
-    },
+    onPartition: (partition, leads) => driver.partitionChanged(partition, leads),
+    onDormant: (...change) => driver.dormancyChanged(...change),
+    wakeAt: (name, summary) => (driver.countOf(name, summary) > 0 ? summary.wakeAt : Infinity),
     pendingWork: (goal) => pendingTimers(goal, driver, runtime),
-    status: () => ({ timers: delivery.count }),
+    status: () => ({ timers: driver.count }),
     counters: () => ({ timersFired: delivery.firedCount, timersFailed: delivery.failedCount }),
     metrics: () => [
-      { name: "timers", help: "timers waiting", value: delivery.count },
+      { name: "timers", help: "timers waiting", value: driver.count },
       { name: "timers_failed_total", help: "timers given up", value: delivery.failedCount },
     ],
   } satisfies Hooks & { driver: TimerDriver };
@@ -50,6 +50,6 @@ function pendingTimers(goal: Goal, driver: TimerDriver, runtime: Runtime): strin
       return dueCount > 0 ? `has ${dueCount} timers that are due` : undefined;
     }
     case "quiesce":
-      return driver.delivery.count > 0 ? `has ${driver.delivery.count} timers` : undefined;
+      return driver.count > 0 ? `has ${driver.count} timers` : undefined;
   }
 }

@@ -8,6 +8,7 @@ import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import { TimerDelivery, type TimerTask } from "./timer-delivery.ts";
 import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
 import { LatticeError } from "../../model/error.ts";
+import type { EntitySummary } from "../../model/entity-summary.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import type { Draft } from "../../state/draft.ts";
@@ -24,11 +25,13 @@ import { callOfTimer } from "./timer-turn.ts";
  */
 const missingHandlerMs = 24 * 3_600_000;
 
-/**
- * A rule by which a feature changes which timers an entity runs.
- * @param timers the timers that the entity stores
- */
-export type TimerRule = (entity: Entity, timers: readonly EntityTimer[]) => readonly EntityTimer[];
+/** A rule by which a feature changes which timers an entity runs. */
+export interface TimerRule {
+  /** @param timers the timers that the entity stores */
+  timersOf(entity: Entity, timers: readonly EntityTimer[]): readonly EntityTimer[];
+  /** The number of those timers in a packed entity. It must not depend on the time. */
+  countOf(name: EntityName, summary: EntitySummary, storedCount: number): number;
+}
 
 export class TimerDriver {
   readonly delivery: TimerDelivery;
@@ -38,6 +41,8 @@ export class TimerDriver {
   readonly #rules: TimerRule[] = [];
   readonly #held: HeldTimers;
   readonly #leases: Leases;
+  /** The number of timers in each partition's dormant keys, which `delivery` does not hold. */
+  readonly #dormantCounts = new Map<PartitionId, number>();
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -63,6 +68,20 @@ export class TimerDriver {
     return !this.#held.isEmpty || !this.#leases.isEmpty;
   }
 
+  /** The number of timers that wait on this node. */
+  get count(): number {
+    let { count } = this.delivery;
+    for (const dormantCount of this.#dormantCounts.values()) count += dormantCount;
+    return count;
+  }
+
+  /** The number of timers that a packed entity has to run. */
+  countOf(name: EntityName, summary: EntitySummary): number {
+    let count = summary.timerCount;
+    for (const rule of this.#rules) count = rule.countOf(name, summary, count);
+    return count;
+  }
+
   addRule(rule: TimerRule): void {
     this.#rules.push(rule);
   }
@@ -78,7 +97,7 @@ export class TimerDriver {
   /** Reschedules an entity's timers after a commit. */
   entityChanged(partition: PartitionId, entity: Entity): void {
     let present = entity.timers;
-    for (const rule of this.#rules) present = rule(entity, present);
+    for (const rule of this.#rules) present = rule.timersOf(entity, present);
     // Fast path: most entities have none.
     if (present.length === 0 && this.#told.isEmpty) return;
     const { name } = entity;
@@ -89,10 +108,19 @@ export class TimerDriver {
     else this.#told.delete(partition, name);
   }
 
-  /**
-   * Cancels the timers of a partition that this node no longer leads. Its new primary fires them.
-   */
-  partitionEnded(partition: PartitionId): void {
+  /** Keeps only the number of a key's timers while it is dormant. */
+  dormancyChanged(partition: PartitionId, name: EntityName, summary: EntitySummary, isDormant: boolean): void {
+    const change = (isDormant ? 1 : -1) * this.countOf(name, summary);
+    this.#dormantCounts.set(partition, (this.#dormantCounts.get(partition) ?? 0) + change);
+    if (!isDormant) return;
+    this.delivery.update(name, noTimers);
+    this.#told.delete(partition, name);
+  }
+
+  /** Cancels a partition's timers if this node no longer leads it. Its new primary fires them. */
+  partitionChanged(partition: PartitionId, leads: boolean): void {
+    this.#dormantCounts.delete(partition);
+    if (leads) return;
     for (const name of this.#told.take(partition)) {
       this.delivery.update(name, noTimers);
       this.#leases.drop(name);
@@ -100,11 +128,12 @@ export class TimerDriver {
   }
 
   readonly #released = (name: EntityName): void => {
-    const { partitions } = this.#runtime;
+    const { partitions, dormantKeys } = this.#runtime;
     const partition = partitions.partitionOf(name);
     if (!partitions.isPrimary(partition)) return;
-    const entity = partitions.replica(partition)?.committedEntity(name);
-    this.entityChanged(partition, entity ?? Entity.create(name));
+    const replica = partitions.replica(partition)!;
+    if (replica.summary(name) !== undefined) dormantKeys.announceAgain(name);
+    else this.entityChanged(partition, replica.committedEntity(name) ?? Entity.create(name));
   };
 
   #perform(task: TimerTask, done: (error: LatticeError | undefined) => void): void {

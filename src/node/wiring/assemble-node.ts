@@ -36,6 +36,7 @@ function runtimeOf(parts: NodeParts): Runtime {
     addresses,
     turns,
     partitions,
+    dormantKeys: parts.commits.dormantKeys,
     memory,
     caller,
     requests,

@@ -17,6 +17,10 @@ export function partitionEvents(parts: NodeParts): PartitionEvents {
     committedAlone: (partition, entity) => {
       parts.commits.tell(partition, entity, "commit");
     },
+    packing: (partition, name, summary, isPacked) => {
+      if (isPacked) parts.commits.dormantKeys.packed(partition, name, summary);
+      else parts.commits.dormantKeys.unpacked(partition, name, summary);
+    },
     replaced: (partition) => {
       parts.commits.reset(partition);
     },

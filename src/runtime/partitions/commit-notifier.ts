@@ -4,40 +4,40 @@
  * few partitions at a time, because after a crash it takes over hundreds while calls are waiting.
  */
 import type { EntityName, PartitionId } from "../../model/ids.ts";
-import type { Timers } from "../../platform/platform.ts";
 import { Entity } from "../../state/entity.ts";
 import type { Defects } from "../diagnostics/defects.ts";
 import type { CommitCause, HookLists } from "../hooks.ts";
 import { PacedScan, type Pace } from "../scheduler/paced-scan.ts";
+import { DormantKeys, type DormantKeysOptions } from "./dormant-keys.ts";
 import type { Partitions } from "./partitions.ts";
 
 const takeoverPace: Pace = { sliceSize: 4, pauseMs: 2 };
+/** A large partition counts as one more for each of this many keys. */
+const keysPerUnit = 2_048;
 
-export interface CommitNotifierOptions {
-  /** Timers that are cancelled when the node stops. */
-  readonly timers: Timers;
+export interface CommitNotifierOptions extends DormantKeysOptions {
   readonly defects: Defects;
-  readonly partitions: Pick<Partitions, "replica" | "isPrimary">;
-  readonly hooks: Pick<HookLists, "onCommit" | "onPartition">;
+  readonly partitions: Pick<Partitions, "replica" | "isPrimary" | "partitionOf">;
+  readonly hooks: HookLists;
 }
 
 export class CommitNotifier {
+  readonly dormantKeys: DormantKeys;
   readonly #options: CommitNotifierOptions;
   readonly #takeoverScan: PacedScan<PartitionId>;
 
   constructor(options: CommitNotifierOptions) {
     this.#options = options;
-    this.#takeoverScan = new PacedScan(options.timers, takeoverPace, (partition) => {
+    this.dormantKeys = new DormantKeys(options, this.#announce);
+    this.#takeoverScan = new PacedScan(options.scheduler, takeoverPace, (partition) => {
       this.#replay(partition);
-      return 1;
+      return 1 + Math.floor((options.partitions.replica(partition)?.entityCount ?? 0) / keysPerUnit);
     });
   }
 
-  /**
-   * Whether the entities of newly led partitions are still being replayed to the `onCommit` hooks.
-   */
+  /** Whether newly led or woken entities have yet to be announced to the `onCommit` hooks. */
   get isReplaying(): boolean {
-    return !this.#takeoverScan.isIdle;
+    return !this.#takeoverScan.isIdle || this.dormantKeys.isWaking;
   }
 
   /** Runs the `onCommit` hooks for entities whose visible state has changed. */
@@ -62,17 +62,23 @@ export class CommitNotifier {
    * if this node leads it.
    */
   reset(partition: PartitionId, leads = this.#options.partitions.isPrimary(partition)): void {
+    this.dormantKeys.end(partition);
     if (leads) this.#takeoverScan.add(partition);
     else this.#takeoverScan.delete(partition);
     for (const onPartition of this.#options.hooks.onPartition) onPartition(partition, leads);
   }
 
   #replay(partition: PartitionId): void {
-    const { partitions, defects, hooks } = this.#options;
-    for (const entity of partitions.replica(partition)?.awakeEntities() ?? []) {
-      for (const onCommit of hooks.onCommit) {
-        defects.run(() => onCommit(partition, entity, "takeover"));
-      }
+    this.dormantKeys.begin(partition);
+    for (const entity of this.#options.partitions.replica(partition)?.awakeEntities() ?? []) {
+      this.#announce(partition, entity);
     }
   }
+
+  readonly #announce = (partition: PartitionId, entity: Entity): void => {
+    const { defects, hooks } = this.#options;
+    for (const onCommit of hooks.onCommit) {
+      defects.run(() => onCommit(partition, entity, "takeover"));
+    }
+  };
 }

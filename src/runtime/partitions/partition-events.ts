@@ -1,5 +1,6 @@
 /** What the partitions of a process report to, and need from, the rest of its node. */
 import type { LatticeError } from "../../model/error.ts";
+import type { EntitySummary } from "../../model/entity-summary.ts";
 import type { EntityName, PartitionId, ProcessId } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { RoleChange } from "../../replication/effect.ts";
@@ -19,6 +20,8 @@ export interface PartitionEvents {
    * changed.
    */
   replaced(partition: PartitionId): void;
+  /** Called from inside a replica when an entity has been packed, or is no longer packed. */
+  packing(partition: PartitionId, name: EntityName, summary: EntitySummary, isPacked: boolean): void;
   ownersChanged(partition: PartitionId): void;
   forkMerged(partition: PartitionId, commits: number): void;
   reaped(count: number): void;

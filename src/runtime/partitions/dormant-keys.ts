@@ -1,0 +1,180 @@
+/**
+ * Wakes the packed keys of led partitions when something is due.
+ *
+ * A packed key with nothing due soon is *dormant*: the features forget it, so it costs only its
+ * summary. Shortly before its time, or when something unpacks it, it is announced to them as after
+ * a takeover. Due keys are found by scanning a partition's summaries, at most once a minute.
+ */
+import type { EntitySummary } from "../../model/entity-summary.ts";
+import type { EntityName, PartitionId } from "../../model/ids.ts";
+import type { Entity } from "../../state/entity.ts";
+import type { HookLists } from "../hooks.ts";
+import { PacedScan, type Pace } from "../scheduler/paced-scan.ts";
+import { newJob, type Job, type Scheduler } from "../scheduler/scheduler.ts";
+import type { Partitions } from "./partitions.ts";
+
+const scanPeriodMs = 60_000;
+/** Keys wake at least this early, so that pacing does not make their timers late. */
+const leadMs = 10_000;
+/** Counts summaries. */
+const scanPace: Pace = { sliceSize: 8_192, pauseMs: 1, firstPauseMs: 0 };
+/** Counts bytes, with `keyCostBytes` added for each key. */
+const announcePace: Pace = { sliceSize: 256 * 1024, pauseMs: 1, firstPauseMs: 0 };
+const keyCostBytes = 512;
+
+export interface DormantKeysOptions {
+  readonly scheduler: Scheduler;
+  readonly clusterNow: () => number;
+  readonly partitions: Pick<Partitions, "replica" | "partitionOf">;
+  readonly hooks: Pick<HookLists, "onDormant" | "wakeAt" | "upkeepAt">;
+}
+
+interface Led {
+  readonly partition: PartitionId;
+  /** The packed keys that are not dormant. */
+  readonly dueSoon: Set<EntityName>;
+  readonly nextScan: Job;
+  /** Is due with the first timer or task of a dormant key, so that a sleeping node wakes for it. */
+  readonly firstWork: Job;
+}
+
+export class DormantKeys {
+  readonly #options: DormantKeysOptions;
+  readonly #announce: (partition: PartitionId, entity: Entity) => void;
+  readonly #led = new Map<PartitionId, Led>();
+  readonly #scans: PacedScan<Led>;
+  readonly #announcements: PacedScan<EntityName>;
+
+  constructor(
+    options: DormantKeysOptions,
+    announce: (partition: PartitionId, entity: Entity) => void,
+  ) {
+    this.#options = options;
+    this.#announce = announce;
+    this.#scans = new PacedScan(options.scheduler, scanPace, (led) => this.#scan(led));
+    this.#announcements = new PacedScan(options.scheduler, announcePace, (name) => this.#read(name));
+  }
+
+  get isWaking(): boolean {
+    return !this.#scans.isIdle || !this.#announcements.isIdle;
+  }
+
+  /** Takes over the packed keys of a partition that this node leads. */
+  begin(partition: PartitionId): void {
+    const scan = (): void => this.#scans.add(led);
+    const led: Led = {
+      partition,
+      dueSoon: new Set(),
+      nextScan: { ...newJob(scan), isUpkeep: true },
+      firstWork: newJob(scan),
+    };
+    this.#led.set(partition, led);
+    for (const [name, summary] of this.#summaries(partition)) {
+      this.packed(partition, name, summary);
+    }
+    for (const name of led.dueSoon) this.#announcements.add(name);
+  }
+
+  end(partition: PartitionId): void {
+    const led = this.#led.get(partition);
+    if (led === undefined) return;
+    this.#led.delete(partition);
+    this.#scans.delete(led);
+    this.#cancelJobs(led);
+  }
+
+  packed(partition: PartitionId, name: EntityName, summary: EntitySummary): void {
+    const led = this.#led.get(partition);
+    if (led === undefined || !concernsFeatures(summary)) return;
+    if (this.#postpone(led, name, summary)) this.#tell(partition, name, summary, true);
+    else led.dueSoon.add(name);
+  }
+
+  unpacked(partition: PartitionId, name: EntityName, summary: EntitySummary): void {
+    const led = this.#led.get(partition);
+    if (led === undefined || !concernsFeatures(summary)) return;
+    if (!led.dueSoon.delete(name)) this.#wake(partition, name, summary);
+  }
+
+  /** Announces a key to the features again, unless it is dormant. A packed key stays packed. */
+  announceAgain(name: EntityName): void {
+    this.#announcements.add(name);
+  }
+
+  /** The packed keys of a led partition that concern features and are not dormant. */
+  *notDormant(partition: PartitionId): Iterable<readonly [EntityName, EntitySummary]> {
+    const led = this.#led.get(partition);
+    if (led === undefined) yield* this.#summaries(partition);
+    for (const name of led?.dueSoon ?? []) {
+      const summary = this.#options.partitions.replica(partition)?.summary(name);
+      if (summary !== undefined) yield [name, summary];
+    }
+  }
+
+  /** Schedules the scan that will wake a key. Returns false if it is too late for that. */
+  #postpone({ nextScan, firstWork }: Led, name: EntityName, summary: EntitySummary): boolean {
+    const { hooks, scheduler, clusterNow } = this.#options;
+    const workAt = summary.hasTasks ? summary.wakeAt : earliest(hooks.wakeAt, name, summary);
+    const dueAt = Math.min(workAt, earliest(hooks.upkeepAt, name, summary));
+    const scanAt = Math.floor((dueAt - leadMs) / scanPeriodMs) * scanPeriodMs;
+    if (scanAt <= clusterNow()) return false;
+    if (scanAt < nextScan.dueAt) scheduler.at(scanAt, nextScan);
+    if (workAt < firstWork.dueAt) scheduler.at(workAt, firstWork);
+    return true;
+  }
+
+  #scan(led: Led): number {
+    const { partition, dueSoon } = led;
+    this.#cancelJobs(led);
+    let count = 1;
+    for (const [name, summary] of this.#summaries(partition)) {
+      count += 1;
+      if (!concernsFeatures(summary) || dueSoon.has(name)) continue;
+      if (this.#postpone(led, name, summary)) continue;
+      dueSoon.add(name);
+      this.#wake(partition, name, summary);
+    }
+    return count;
+  }
+
+  #wake(partition: PartitionId, name: EntityName, summary: EntitySummary): void {
+    this.#tell(partition, name, summary, false);
+    this.#announcements.add(name);
+  }
+
+  /** Announces a key, and returns the cost of that in bytes. */
+  #read(name: EntityName): number {
+    const { partitions } = this.#options;
+    const partition = partitions.partitionOf(name);
+    const replica = partitions.replica(partition);
+    const led = this.#led.get(partition);
+    if (led === undefined || replica === undefined) return keyCostBytes;
+    const entity = led.dueSoon.has(name) ? replica.glance(name) : replica.awakeEntity(name);
+    if (entity !== undefined) this.#announce(partition, entity);
+    return keyCostBytes + replica.storedBytes(name);
+  }
+
+  #tell(partition: PartitionId, name: EntityName, summary: EntitySummary, is: boolean): void {
+    for (const onDormant of this.#options.hooks.onDormant) onDormant(partition, name, summary, is);
+  }
+
+  #summaries(partition: PartitionId): Iterable<readonly [EntityName, EntitySummary]> {
+    return this.#options.partitions.replica(partition)?.summaries() ?? [];
+  }
+
+  #cancelJobs({ nextScan, firstWork }: Led): void {
+    this.#options.scheduler.cancel(nextScan);
+    this.#options.scheduler.cancel(firstWork);
+  }
+}
+
+/** Whether a key has timers, an expiry, events or tasks. */
+function concernsFeatures({ wakeAt, expireAt, feedBytes, hasTasks }: EntitySummary): boolean {
+  return wakeAt < Infinity || expireAt < Infinity || feedBytes > 0 || hasTasks;
+}
+
+function earliest(hooks: HookLists["wakeAt"], name: EntityName, summary: EntitySummary): number {
+  let first = Infinity;
+  for (const timeOf of hooks) first = Math.min(first, timeOf(name, summary));
+  return first;
+}
