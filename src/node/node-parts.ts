@@ -224,7 +224,7 @@ export class NodeParts {
     this.calls = this.#makeCallServer();
     this.outbox = this.#makeOutbox();
     const { scheduler, clusterNow } = this;
-this.commits = new CommitNotifier({ scheduler, clusterNow, defects, partitions, hooks });
+    this.commits = new CommitNotifier({ scheduler, clusterNow, defects, partitions, hooks });
     this.clients = this.#makeClients();
     this.bootstrap = this.#makeBootstrap();
   }

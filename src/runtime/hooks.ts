@@ -91,7 +91,12 @@ interface Callbacks {
    * because `onCommit` announces it again. After `onPartition`, no key is dormant until it is
    * reported anew. This runs inside replication, so it must not use the replica.
    */
-  readonly onDormant: (partition: PartitionId, name: EntityName, summary: EntitySummary, isDormant: boolean) => void;
+  readonly onDormant: (
+    partition: PartitionId,
+    name: EntityName,
+    summary: EntitySummary,
+    isDormant: boolean,
+  ) => void;
   /** The cluster time by which `onCommit` must announce a packed key, or `Infinity`. */
   readonly wakeAt: (name: EntityName, summary: EntitySummary) => number;
   /** Like `wakeAt`, for housekeeping, for which a sleeping node need not be woken. */

@@ -40,7 +40,9 @@ export function timersWaiting(nodes: readonly LatticeNode[]): string | undefined
 /** Milliseconds until a timer or a task is due; 0 while a task runs. */
 export function idleMs(nodes: readonly LatticeNode[]): number {
   const idle = nodes.map(({ parts }) =>
-    parts.commits.isReplaying || parts.hooks.workBefore("leave") !== undefined ? 0 : parts.scheduler.nextAt - parts.clusterNow(),
+    parts.commits.isReplaying || parts.hooks.workBefore("leave") !== undefined
+      ? 0
+      : parts.scheduler.nextAt - parts.clusterNow(),
   );
   return Math.min(...idle);
 }

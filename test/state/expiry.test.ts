@@ -197,15 +197,15 @@ test("a turn may delete what has expired", () => {
   assert.deepEqual([entity.dead, entity.stateBytes], [true, 0]);
 });
 
-test("only what may expire is kept awake for it", () => {
+test("only what may expire is woken for it", () => {
   const entity = Entity.create("f/k");
   turn(entity, 1, (draft) => {
     draft.live.count.add(1);
     draft.expireAt(5);
   });
-  assert.equal(entity.mayBePacked, false);
+  assert.equal(entity.summary().wakeAt, 5);
   turn(entity, 1, (draft) => {
     draft.expireAt(Infinity);
   });
-  assert.equal(entity.mayBePacked, true);
+  assert.equal(entity.summary().wakeAt, Infinity);
 });

@@ -61,7 +61,13 @@ function commitOf(entity: Entity, steps: readonly Step[], usedUp = 0) {
   return draft.finish();
 }
 
-test("a first commit tells the digest of its entity, if that may be packed", () => {
+function isPlain(entity: Entity): boolean {
+  const { wakeAt, isDeleted, stateBytes } = entity.summary();
+  const isSmall = stateBytes <= 512 && entity.retryBytes === 0;
+  return entity.mayBePacked && isSmall && wakeAt === Infinity && !isDeleted;
+}
+
+test("a first commit tells the digest of its entity, if that is small and needs no attention", () => {
   for (const steps of changes.flatMap((one) =>
     [...changes, ...others].map((other) => [one, other]),
   )) {
@@ -76,7 +82,7 @@ test("a first commit tells the digest of its entity, if that may be packed", () 
       entity.apply(commit);
       assert.equal(
         packedDigestOf(commit),
-        entity.mayBePacked ? entity.digest : undefined,
+        isPlain(entity) ? entity.digest : undefined,
         steps.join(),
       );
     }

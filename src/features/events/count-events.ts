@@ -18,7 +18,12 @@ export class EventCounts {
     this.#runtime = runtime;
   }
 
-  countDormant(partition: PartitionId, name: EntityName, summary: EntitySummary, sign: 1 | -1): void {
+  countDormant(
+    partition: PartitionId,
+    name: EntityName,
+    summary: EntitySummary,
+    sign: 1 | -1,
+  ): void {
     const totals = this.#dormant.get(partition) ?? new Map<string, EventStats>();
     const owner = ownerOf(name);
     totals.set(owner, add(totals.get(owner) ?? none, statsOfPacked(summary), sign));
@@ -57,7 +62,10 @@ export class EventCounts {
       if (feedIfAny === undefined) continue;
       const feed = new Feed(feedIfAny);
       const { count: kept, missedCount: missed } = feed;
-      yield [ownerOf(name), { kept, bytes: feedIfAny.bytes, waiting: waitingCountOf(feed), missed }];
+      yield [
+        ownerOf(name),
+        { kept, bytes: feedIfAny.bytes, waiting: waitingCountOf(feed), missed },
+      ];
     }
   }
 }

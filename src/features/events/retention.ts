@@ -44,7 +44,11 @@ export function nextTrimAt(
 }
 
 /** The cluster time before which a packed key has no events to drop. Its tasks may keep them longer. */
-export function earliestTrimAt(name: EntityName, { eventCount, oldestEventAt }: EntitySummary, services: EventServices): number {
+export function earliestTrimAt(
+  name: EntityName,
+  { eventCount, oldestEventAt }: EntitySummary,
+  services: EventServices,
+): number {
   if (eventCount === 0) return Infinity;
   const { functionName } = splitEntityName(name);
   if (!services.registry.has(functionName)) return Infinity;

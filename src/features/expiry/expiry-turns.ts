@@ -57,7 +57,12 @@ export function timersOf(
 }
 
 /** Counts what `timersOf` would return for a packed entity. */
-export function timerCountOf(name: EntityName, { expireAt, lapsedAt }: EntitySummary, storedCount: number, services: TurnServices): number {
+export function timerCountOf(
+  name: EntityName,
+  { expireAt, lapsedAt }: EntitySummary,
+  storedCount: number,
+  services: TurnServices,
+): number {
   if (lapsedAt > 0) return 0;
   return storedCount + (expireAt < Infinity && hasOnExpire(name, services) ? 1 : 0);
 }

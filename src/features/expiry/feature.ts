@@ -6,13 +6,15 @@ import { expiryInTurns, timerCountOf, timersOf } from "./expiry-turns.ts";
 
 export const expiryFeature: Feature = (runtime) => {
   runtime.use(timersFeature).driver.addRule({
-timersOf: (entity, timers) => timersOf(entity, timers, runtime),
-countOf: (name, summary, count) => timerCountOf(name, summary, count, runtime)});
+    timersOf: (entity, timers) => timersOf(entity, timers, runtime),
+    countOf: (name, summary, count) => timerCountOf(name, summary, count, runtime),
+  });
   const sweep = new ExpirySweep(runtime);
   return {
     ...expiryInTurns(runtime),
     onCommit: (partition, entity, cause) => {
-      if (entity.expireAt !== undefined && cause !== "fork") sweep.note(partition, entity.name, entity);
+      if (entity.expireAt !== undefined && cause !== "fork")
+        sweep.note(partition, entity.name, entity);
     },
     onDormant: (partition, name, summary, isDormant) => {
       if (isDormant) sweep.note(partition, name, summary);

@@ -65,6 +65,7 @@ function checkRoomForRows(turn: Turn, { memory }: Runtime): void {
 
 function shortOfMemory(turn: Turn, node: NodeId, refused: string): LatticeError {
   const why = `${node} is short of memory, and takes no ${refused}`;
-  const advice = "give the nodes more memory, start more of them, or let idle keys move to disk with coldKeys (--cold-keys)";
+  const advice =
+    "give the nodes more memory, start more of them, or let idle keys move to disk with coldKeys (--cold-keys)";
   return turnError(turn, "overloaded", `${why}; ${nothing}: ${advice}`, { retryAfterMs });
 }

@@ -109,7 +109,12 @@ export class TimerDriver {
   }
 
   /** Keeps only the number of a key's timers while it is dormant. */
-  dormancyChanged(partition: PartitionId, name: EntityName, summary: EntitySummary, isDormant: boolean): void {
+  dormancyChanged(
+    partition: PartitionId,
+    name: EntityName,
+    summary: EntitySummary,
+    isDormant: boolean,
+  ): void {
     const change = (isDormant ? 1 : -1) * this.countOf(name, summary);
     this.#dormantCounts.set(partition, (this.#dormantCounts.get(partition) ?? 0) + change);
     if (!isDormant) return;

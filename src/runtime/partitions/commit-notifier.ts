@@ -31,7 +31,9 @@ export class CommitNotifier {
     this.dormantKeys = new DormantKeys(options, this.#announce);
     this.#takeoverScan = new PacedScan(options.scheduler, takeoverPace, (partition) => {
       this.#replay(partition);
-      return 1 + Math.floor((options.partitions.replica(partition)?.entityCount ?? 0) / keysPerUnit);
+      return (
+        1 + Math.floor((options.partitions.replica(partition)?.entityCount ?? 0) / keysPerUnit)
+      );
     });
   }
 

@@ -52,7 +52,9 @@ export class DormantKeys {
     this.#options = options;
     this.#announce = announce;
     this.#scans = new PacedScan(options.scheduler, scanPace, (led) => this.#scan(led));
-    this.#announcements = new PacedScan(options.scheduler, announcePace, (name) => this.#read(name));
+    this.#announcements = new PacedScan(options.scheduler, announcePace, (name) =>
+      this.#read(name),
+    );
   }
 
   get isWaking(): boolean {

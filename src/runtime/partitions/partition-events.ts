@@ -21,7 +21,12 @@ export interface PartitionEvents {
    */
   replaced(partition: PartitionId): void;
   /** Called from inside a replica when an entity has been packed, or is no longer packed. */
-  packing(partition: PartitionId, name: EntityName, summary: EntitySummary, isPacked: boolean): void;
+  packing(
+    partition: PartitionId,
+    name: EntityName,
+    summary: EntitySummary,
+    isPacked: boolean,
+  ): void;
   ownersChanged(partition: PartitionId): void;
   forkMerged(partition: PartitionId, commits: number): void;
   reaped(count: number): void;

@@ -628,7 +628,8 @@ export class Partitions implements Serving {
       replicas: this.#options.replicas,
       ...(disk && { journal: disk.journalOf(partition) }),
       ...(disk?.cold && { cold: disk.cold }),
-      onPacking: (name, summary, isPacked) => this.#options.events.packing(partition, name, summary, isPacked),
+      onPacking: (name, summary, isPacked) =>
+        this.#options.events.packing(partition, name, summary, isPacked),
       flow: {
         isSending: (to) => this.#isSending(to, partition),
         mayInvite: (to, isWhole) => this.#snapshots.mayInvite(to, partition, isWhole),

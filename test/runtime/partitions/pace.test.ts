@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Defects } from "../../../src/runtime/diagnostics/defects.ts";
+import { HookLists } from "../../../src/runtime/hooks.ts";
 import { CommitNotifier } from "../../../src/runtime/partitions/commit-notifier.ts";
 import {
   SnapshotFlow,
@@ -175,17 +176,18 @@ test("what is left to do in partitions that a node begins to lead is taken up a 
   const time = new VirtualTime({ seed: 1 });
   const taken: string[] = [];
   const replica = {
+    summaries: () => [],
     awakeEntities: () => ["f/a", "f/b"].map((name) => Entity.create(name)),
   };
   const timers = new Scheduler(time.timers, () => time.now);
+  const hooks = new HookLists();
+  hooks.add({ onCommit: (partition, { name }) => taken.push(`${partition} ${name}`) });
   const news = new CommitNotifier({
-    timers,
+    scheduler: timers,
+    clusterNow: () => time.now,
     defects: new Defects(time.clock, silentLogger),
     partitions: { replica: () => replica } as unknown as Partitions,
-    hooks: {
-      onCommit: [(partition, { name }) => taken.push(`${partition} ${name}`)],
-      onPartition: [],
-    },
+    hooks,
   });
   for (let partition = 0; partition < 9; partition++) news.reset(partition, true);
   news.reset(0, true);
