@@ -345,6 +345,12 @@ export class NodeParts {
     return { type: "functions", functions: this.registry.ofThisNode(this.#acksDefault) };
   }
 
+  /** Tells a node whether it should slow down its calls for this one. */
+  tellIfBehind(node: NodeId): void {
+    const { isBehind } = this.partitions.intake;
+    if (this.format.speaks(node, 10)) this.links.send(node, "data", { type: "behind", isBehind });
+  }
+
   catalogueChanged(): void {
     const hasChanged = this.routes.functionsChanged(this.registry.catalogue(this.#acksDefault));
     if (hasChanged) this.clients.tableChanged();
@@ -583,6 +589,14 @@ export class NodeParts {
         (peers.selfLeaving || !this.minCopies.holds(partition)) &&
         this.running.mayHandOver(partition),
       recovery: () => this.#recovery,
+      memory: {
+        disk: settings.coldKeys ? foundation.disk : undefined,
+        isShort: () => this.memory.isScarce,
+        pauseCalls: () => this.turns.pause(),
+        announce: () => {
+          for (const node of this.cluster.members.keys()) this.tellIfBehind(node);
+        },
+      },
       events: this.#wiring.partitionEvents(this),
       disk: foundation.disk,
     });

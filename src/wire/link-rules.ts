@@ -65,7 +65,7 @@ const answersToClients: readonly MessageType[] = [
 /** The protocol version that introduced each newer message between clients and nodes. */
 const newWithClients = { echo: 8, time: 8, credentials: 8, renew: 8 };
 /** The protocol version that introduced each newer message between nodes. */
-const newBetweenNodes = { format: 9, generation: 10 };
+const newBetweenNodes = { format: 9, generation: 10, behind: 10 };
 
 const betweenNodes = {
   messageBytesMax: limits.nodeFrameBytesMax - frameSlackBytes,

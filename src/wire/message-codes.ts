@@ -30,4 +30,5 @@ export const messageCodes: Readonly<Record<MessageType, number>> = {
   disk: 50,
   format: 51,
   generation: 52,
+  behind: 53,
 };

@@ -26,6 +26,7 @@ export type Message =
   | PrimariesMessage
   | FunctionsMessage
   | MemoryMessage
+  | BehindMessage
   | WatchMessage
   | UnwatchMessage
   | SnapshotMessage
@@ -376,6 +377,12 @@ export interface MemoryMessage {
   readonly level: MemoryLevel;
   /** The percentage of the sender's memory that is in use. */
   readonly percent: number;
+}
+
+/** Reports whether the sender receives data faster than it can store it. If so, others slow down. */
+interface BehindMessage {
+  readonly type: "behind";
+  readonly isBehind: boolean;
 }
 
 /** Describes a function to callers that know its name but do not have its definition. */

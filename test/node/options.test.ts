@@ -85,6 +85,7 @@ test("what is not said has its default", () => {
     replicas: 3,
     acks: undefined,
     dataDir: undefined,
+    coldKeys: false,
     exposeErrors: false,
     computeThreads: undefined,
     traceShare: 1,

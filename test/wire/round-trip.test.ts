@@ -269,5 +269,6 @@ test("every message keeps its number", () => {
     disk: 50,
     format: 51,
     generation: 52,
+    behind: 53,
   });
 });

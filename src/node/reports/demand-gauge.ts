@@ -37,7 +37,7 @@ export class DemandGauge {
       node: identity.id,
       busy: Math.min(1, (now.busyMs - before.busyMs) / Math.max(1, now.at - before.at)),
       hottest: Math.max(...calls) / Math.max(1, sum(calls, Number)),
-      memory: this.#parts.memory.keptShare,
+      memory: this.#parts.partitions.budget.neededShare(this.#parts.memory.keptShare),
     };
   }
 

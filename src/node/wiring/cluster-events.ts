@@ -38,6 +38,7 @@ export function clusterEvents(parts: NodeParts): ClusterEvents {
     secondPassed: () => {
       parts.clockWatch.look();
       parts.memory.look();
+      parts.partitions.intake.look();
       forgetPeers(parts);
       forgetFunctions(parts);
     },

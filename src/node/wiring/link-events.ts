@@ -29,6 +29,7 @@ export function linkEvents(parts: NodeParts): LinkEvents {
       parts.links.send(peer.id, "data", { type: "credentials", token });
       parts.links.send(peer.id, "data", parts.ownFunctions());
       parts.links.send(peer.id, "data", parts.memory.message);
+      if (parts.partitions.intake.isBehind) parts.tellIfBehind(peer.id);
       parts.hooks.tellNode({ type: "linked", node: peer.id });
       parts.partitions.linkUp(processId(peer.id, peer.boot));
       parts.calls.linksChanged();

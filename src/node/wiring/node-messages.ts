@@ -30,6 +30,8 @@ export function receive(parts: NodeParts, peer: NodeIdentity, message: Message):
       parts.primaries.receive(peer.id, message);
       return;
     case "disk":
+      // Earlier acknowledgements must be judged by the earlier state of the disk.
+      parts.partitions.intake.flush();
       parts.peers.diskTold(processId(peer.id, peer.boot), message);
       parts.partitions.peersChanged();
       return;
@@ -41,6 +43,9 @@ export function receive(parts: NodeParts, peer: NodeIdentity, message: Message):
       return;
     case "memory":
       parts.memory.heard(peer.id, message);
+      return;
+    case "behind":
+      parts.partitions.intake.heard(peer.id, message.isBehind);
       return;
     case "credentials":
       parts.foundation.access.trust(peer.id, message.token);

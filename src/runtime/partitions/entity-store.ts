@@ -16,8 +16,9 @@ import { timing } from "../../replication/timing.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import { Entity } from "../../state/entity.ts";
 import type { Commit } from "../../wire/replication-messages.ts";
-import { transactionOf } from "../../wire/transaction.ts";
+import { deltaBytesOf, transactionOf } from "../../wire/transaction.ts";
 import type { MinCopies } from "../cluster/min-copies.ts";
+import { wakeCost } from "./intake.ts";
 import type { Partitions } from "./partitions.ts";
 
 /** Placeholders for the fields that only writes need, used when an entity is opened for reading. */
@@ -62,6 +63,7 @@ export class EntityStore implements Store {
   openCopy(address: EntityAddress, seen: LogPosition | undefined): OpenEntity | undefined {
     const replica = this.#partitions.replica(address.partition);
     if (replica?.reads.canRead(seen) !== true) return undefined;
+    this.#partitions.intake.charge(wakeCost(replica, address.name));
     const heldBy = replica.reads.readableCopies;
     const entity = replica.committedEntity(address.name) ?? Entity.create(address.name);
     this.#partitions.parsed.note(entity);
@@ -86,6 +88,7 @@ export class EntityStore implements Store {
   commit(address: EntityAddress, commit: StateCommit, acks: Acks, turn: Confirmed): void {
     const { opened, partition } = address;
     if (acks !== "durable" && opened?.commitAlone(commit) === true) {
+      this.#partitions.intake.charge(commit.delta.length);
       this.#partitions.committedAlone(partition, opened.entity);
       turn.confirmed(alone);
       return;
@@ -103,6 +106,7 @@ export class EntityStore implements Store {
   }
 
   #append(address: EntityAddress, commit: Commit, acks: Acks, turn: Confirmed): void {
+    this.#partitions.intake.charge(deltaBytesOf(commit));
     const now = this.#clock.now();
     const waiter = { acks, token: turn, deadlineAt: now + timing.standstillMs };
     this.#partitions.perform(address.partition, this.#replica(address).commit(commit, waiter, now));
@@ -145,6 +149,7 @@ export class EntityStore implements Store {
     const { leadership } = replica;
     if (leadership === undefined || this.#minCopies.holds(address.partition)) return undefined;
     if (replica.isFull) throw tooManyUnconfirmed(address);
+    this.#partitions.intake.charge(wakeCost(replica, address.name));
     address.opened = replica.servedSlot(address.name);
     if (address.opened !== undefined) return address.opened;
     const entity = replica.tip(address.name, true);

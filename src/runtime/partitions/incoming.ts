@@ -19,10 +19,13 @@ import type { Delta } from "../../replication/steady.ts";
 import { stampOf } from "../../state/encoding/delta-stamp.ts";
 import { Entity } from "../../state/entity.ts";
 import type {
+  Commit,
   PartitionMessage,
   Receipt,
   ReplicationMessage,
 } from "../../wire/replication-messages.ts";
+import { deltaBytesOf } from "../../wire/transaction.ts";
+import { wakeCost } from "./intake.ts";
 import { ImageAssembly } from "./image-pieces.ts";
 import type { OpenBatches } from "./receipts.ts";
 
@@ -39,6 +42,8 @@ export interface IncomingOptions {
    */
   deliver(from: ProcessId, partition: PartitionId, message: PartitionMessage, now: number): void;
   perform(partition: PartitionId, effects: readonly ReplicationEffect[]): void;
+  /** Counts the work of applying a commit (`intake.ts`). */
+  charge?(bytes: number): void;
   /** Called when this node, as a follower, has accepted a delta for the partition. */
   followed(partition: PartitionId): void;
   /** Called when a piece of a long message has arrived. */
@@ -79,6 +84,7 @@ export class Incoming {
       const { partition, message } = entry;
       if (message.type === "delta") {
         latest = Math.max(latest, timeOf(message));
+        this.#charge(partition, message.commit);
         if (batch !== undefined && this.#follow(from, partition, message)) continue;
         except.push(index);
       }
@@ -99,6 +105,14 @@ export class Incoming {
     if (message.type === "piece")
       this.#options.receivedPiece?.(from, partition, whole !== undefined);
     if (whole !== undefined) this.#options.deliver(from, partition, whole, now);
+  }
+
+  #charge(partition: PartitionId, commit: Commit | undefined): void {
+    const replica = this.#options.replicas[partition];
+    if (replica === undefined || commit === undefined) return;
+    if (commit.parts === undefined) {
+      this.#options.charge?.(deltaBytesOf(commit) + wakeCost(replica, commit.entity));
+    } else for (const part of commit.parts) this.#charge(partition, part);
   }
 
   #follow(from: ProcessId, partition: PartitionId, delta: Delta): boolean {

@@ -20,6 +20,8 @@ import type { Announcer } from "../diagnostics/announcer.ts";
 export const tightShare = 0.8;
 export const fullShare = 0.85;
 export const ampleShare = 0.65;
+/** The fraction of memory with live data at which the budget for keys shrinks. */
+const scarceShare = 0.6;
 /**
  * The fraction of memory in use at which even caches refuse new keys. A cache normally makes room
  * by evicting other keys, but their memory is not freed immediately.
@@ -78,6 +80,11 @@ export class MemoryWatch {
   /** The estimated fraction of memory that holds live data, excluding garbage: 0 … 1. */
   get keptShare(): number {
     return this.#keptShare;
+  }
+
+  /** Whether fewer keys should be kept ready for use, before new ones have to be refused. */
+  get isScarce(): boolean {
+    return this.#keptShare >= scarceShare || this.level !== "ample";
   }
 
   get level(): MemoryLevel {

@@ -36,6 +36,8 @@ import { SnapshotFlow } from "./snapshot-flow.ts";
 import { CopyRounds } from "./copy-rounds.ts";
 import { ParsedState } from "./parsed-state.ts";
 import { Incoming } from "./incoming.ts";
+import { Intake, type IntakeOptions } from "./intake.ts";
+import { KeyBudget, type KeyBudgetOptions } from "./key-budget.ts";
 import { Outgoing } from "./outgoing.ts";
 import type { PartitionEvents } from "./partition-events.ts";
 import { OpenBatches, receiptsSince } from "./receipts.ts";
@@ -71,8 +73,9 @@ export interface PartitionsOptions {
   readonly mayHandOver: (partition: PartitionId) => boolean;
   /** Returns the recovery state that delays elections and copies after all nodes have restarted. */
   readonly recovery?: () => RestartRecovery | undefined;
-  /** Whether there is memory for more snapshots. If not, their senders are asked to pause. */
-  readonly hasRoom?: () => boolean;
+  /** What keeping the keys within the node's memory needs from the rest of the node. */
+  readonly memory: Pick<KeyBudgetOptions, "disk" | "isShort"> &
+    Pick<IntakeOptions, "pauseCalls" | "announce">;
   readonly buggify?: Buggify | undefined;
   /** The node's disk, which stores changes to the copies and holds those restored at startup. */
   readonly disk?: Pick<NodeDisk, "cold" | "journalOf" | "pin" | "restored"> | undefined;
@@ -100,6 +103,8 @@ const noNames: readonly EntityName[] = Object.freeze([]);
 
 export class Partitions implements Serving {
   readonly parsed: ParsedState;
+  readonly budget: KeyBudget;
+  readonly intake: Intake;
   readonly #options: PartitionsOptions;
   readonly #replicas: (Replica<Entity> | undefined)[];
   readonly #ticks: ReplicaTicks;
@@ -128,6 +133,18 @@ export class Partitions implements Serving {
     this.#replicas = new Array<Replica<Entity> | undefined>(options.partitionCount).fill(undefined);
     const { events, platform, partitionCount, buggify } = options;
     this.parsed = new ParsedState(options.timers);
+    const { memory, isBusy, timers, defects } = options;
+    const { clock, heapBytesMax } = platform;
+    const budget = new KeyBudget({
+      ...memory,
+      heapBytesMax,
+      replicas: this.#replicas,
+      isBusy,
+      buggify,
+    });
+    const coldKeys = memory.disk !== undefined;
+    this.budget = budget;
+    this.intake = new Intake({ ...memory, clock, timers, defects, budget, coldKeys, buggify });
     this.#ticks = new ReplicaTicks({
       clock: platform.clock,
       timers: platform.timers,
@@ -333,7 +350,11 @@ export class Partitions implements Serving {
   }
 
   receive(from: ProcessId, message: ReplicationMessage): void {
-    this.#incoming.receive(from, message, this.#now());
+    if (this.intake.mustWait) {
+      this.intake.postpone(nodeOf(from), () => {
+        if (!this.#stopped) this.#incoming.receive(from, message, this.#now());
+      });
+    } else this.#incoming.receive(from, message, this.#now());
   }
 
   placementChanged(placement: Placement): void {
@@ -352,6 +373,7 @@ export class Partitions implements Serving {
   linkDown(process: ProcessId): void {
     this.#outgoing.drop(process);
     this.#incoming.drop(process);
+    this.intake.lost(nodeOf(process));
     this.#batches.drop(process);
     this.#snapshots.drop(process);
     this.#brake.drop(process);
@@ -477,6 +499,7 @@ export class Partitions implements Serving {
         return;
       case "committed":
         events.committed(partition, effect.entities);
+        this.intake.charge(0);
         return;
       case "replaced":
         events.replaced(partition);
@@ -576,11 +599,11 @@ export class Partitions implements Serving {
   }
 
   #makeBrake(): SnapshotBrake {
-    const { platform, timers, hasRoom = () => true } = this.#options;
+    const { platform, timers } = this.#options;
     return new SnapshotBrake({
       clock: platform.clock,
       timers,
-      hasRoom,
+      hasRoom: () => !this.intake.isBehind,
       pause: (process, pauseMs) => {
         this.#send(process, { entries: [{ partition: 0, message: { type: "pause", pauseMs } }] });
       },
@@ -595,9 +618,11 @@ export class Partitions implements Serving {
       deliver: (from, partition, message, now) => {
         this.#replicas[partition] ??= Replica.absent(this.#replicaOptions(partition));
         this.#act(partition, (replica) => replica.receive(from, message, now), now);
+        if (message.type === "snapshot") this.intake.charge(imageBytes(message.copy));
         if (answers.has(message.type)) this.#snapshots.answered(from, partition);
       },
       perform: (partition, effects) => this.perform(partition, effects),
+      charge: (bytes) => this.intake.charge(bytes),
       followed: (partition) => {
         this.#noteRetries(partition, this.#replicas[partition]!.retryBytes);
         events.committed(partition, noNames);

@@ -203,17 +203,15 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   /**
-   * Stops turns from beginning or committing; they wait and keep their order. Do not call this
-   * inside a turn.
+   * Stops turns from beginning or committing; they wait and keep their order. If this is called
+   * inside a turn, it takes effect after the turns that are queued for the same entity.
    * @returns a function that resumes turns, which must be called once, and soon
    */
   pause(): () => void {
     this.#pauseCount += 1;
     this.#isBusy = true;
     return () => {
-      if (--this.#pauseCount > 0) return;
-      this.#takeUp();
-      for (const goOn of this.#returned.splice(0)) goOn();
+      if (--this.#pauseCount === 0) this.#takeUp();
     };
   }
 
@@ -337,20 +335,27 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   /**
-   * Runs pending calls: first those queued for an entity that has been released, then those that
-   * arrived while a turn was running.
+   * Runs pending work until turns are paused: first the calls queued for an entity that has been
+   * released, then the handlers that returned during a pause, then the calls that have arrived.
    */
   #takeUp(): void {
     try {
-      while (this.#freed.length > 0 || this.#arrivals.length > 0) {
-        const queue = this.#freed.shift();
-        const turn = queue === undefined ? this.#arrivals.shift() : undefined;
-        if (queue !== undefined) this.#runQueue(queue);
-        if (turn?.phase === "waiting") this.#place(turn, this.#now());
+      while (this.#pauseCount === 0) {
+        if (this.#freed.length > 0) this.#runQueue(this.#freed.shift()!);
+        else if (this.#returned.length > 0) this.#returned.shift()!();
+        else if (this.#arrivals.length > 0) this.#placeLate(this.#arrivals.shift()!);
+        else return;
       }
     } finally {
-      this.#isBusy = false;
+      this.#isBusy = this.#pauseCount > 0;
     }
+  }
+
+  #placeLate(turn: Turn): void {
+    if (turn.phase !== "waiting") return;
+    const now = this.#now();
+    if (turn.request.deadlineAt > now) this.#place(turn, now);
+    else this.settle(turn, failed(failures.expired(turn)));
   }
 
   /** Runs a turn, or queues it if its entity is busy. */
@@ -453,17 +458,25 @@ export class Turns implements TurnWatcher, TurnEnds {
   #enter(turn: Turn, goOn: () => void): void {
     if (turn.phase !== "running") return;
     if (this.#pauseCount > 0) {
-      this.#returned.push(() => this.#enter(turn, goOn));
+      this.#returned.push(() => this.#continue(turn, goOn));
       return;
     }
     this.#isBusy = true;
+    try {
+      this.#continue(turn, goOn);
+    } finally {
+      this.#takeUp();
+    }
+  }
+
+  #continue(turn: Turn, goOn: () => void): void {
+    if (turn.phase !== "running") return;
     this.#wheel.cancel(turn);
     this.meter.begin(turn, this.#now());
     try {
       goOn();
     } finally {
       this.#free(turn);
-      this.#takeUp();
     }
   }
 

@@ -9,7 +9,7 @@ import {
   writeFailure,
   writeReply,
 } from "./call-codec.ts";
-import { list, name, oneOf, since, varint } from "./field.ts";
+import { bool, list, name, oneOf, since, varint } from "./field.ts";
 import type { FrameLimits } from "./link-codec.ts";
 import { membershipField } from "./membership-fields.ts";
 import { sharedLayouts, tableOf, type Layouts } from "./message-codecs.ts";
@@ -28,6 +28,7 @@ export const nodeCodecs = tableOf({
   disk: { state: oneOf(["none", "works", "fails"]), lives: list(varint, livesMax) },
   format: { stage: oneOf(formatStages), stage10: since(10, oneOf(formatStages), "upgrading") },
   generation: { genesis: name, restoredAt: varint },
+  behind: { isBehind: bool },
   replication: { from: name, to: name, message: replicationField },
   functions: functionsFields,
 } satisfies Layouts);

@@ -1,0 +1,174 @@
+/**
+ * Paces the work that fills a node's memory: commits, waking keys and arriving copies. After each
+ * slice of such work, the node brings its keys back within their budget (`key-budget.ts`).
+ *
+ * With `coldKeys`, calls and replication wait between slices, in their order. That bounds the cold
+ * reads in one turn of the event loop. While this node or another is behind, calls wait longer
+ * (backpressure), but never indefinitely, so one stalled disk cannot stop the cluster.
+ */
+import type { EntityName, NodeId } from "../../model/ids.ts";
+import type { Clock, Timers } from "../../platform/platform.ts";
+import type { Replica } from "../../replication/replica.ts";
+import type { Entity } from "../../state/entity.ts";
+import type { Buggify } from "../buggify.ts";
+import type { Defects } from "../diagnostics/defects.ts";
+import type { KeyBudget } from "./key-budget.ts";
+
+const sliceBytesMax = 1024 * 1024;
+/** What waking or creating a key counts as, besides its bytes. So a slice has at most 256 reads. */
+const wakeBytes = 4 * 1024;
+/** The longest time that calls wait between two slices. */
+export const holdMsMax = 200;
+const pollMs = 2;
+/** A follower is behind once replication has been waiting here for this many slices in a row. */
+const lateSlicesMax = 4;
+
+/** The bytes to charge for opening a key. An awake key is free. */
+export function wakeCost(replica: Replica<Entity>, name: EntityName): number {
+  return replica.peek(name) === undefined ? wakeBytes + replica.storedBytes(name) : 0;
+}
+
+export interface IntakeOptions {
+  readonly clock: Clock;
+  /** Timers that are cancelled when the node stops. */
+  readonly timers: Timers;
+  readonly defects: Pick<Defects, "run">;
+  readonly budget: Pick<KeyBudget, "step" | "retry" | "isDiskBehind">;
+  readonly coldKeys: boolean;
+  /** Makes calls wait, and returns the function that resumes them. */
+  readonly pauseCalls: () => () => void;
+  /** Tells the other nodes whether this one is behind. */
+  readonly announce: (isBehind: boolean) => void;
+  readonly buggify?: Pick<Buggify, "evictAlways" | "keyBudgetBytes"> | undefined;
+}
+
+export class Intake {
+  readonly #options: IntakeOptions;
+  readonly #sliceBytes: number;
+  readonly #isEager: boolean;
+  readonly #othersBehind = new Set<NodeId>();
+  /** The replication messages that wait for a slice. */
+  #waiting: { readonly from: NodeId; readonly deliver: () => void }[] = [];
+  #hold: { readonly resume: () => void; readonly endsAt: number } | undefined = undefined;
+  #spentBytes = 0;
+  #lateSlices = 0;
+  #isDue = false;
+  #isBehind = false;
+
+  constructor(options: IntakeOptions) {
+    const { keyBudgetBytes = Infinity, evictAlways = false } = options.buggify ?? {};
+    this.#options = options;
+    this.#sliceBytes = Math.min(sliceBytesMax, Math.max(4 * wakeBytes, keyBudgetBytes / 8));
+    this.#isEager = evictAlways;
+  }
+
+  /** Whether this node takes in data faster than it can apply and store it. */
+  get isBehind(): boolean {
+    return this.#isBehind;
+  }
+
+  /** Whether a replication message has to be passed to `postpone`. */
+  get mustWait(): boolean {
+    return this.#waiting.length > 0 || (this.#options.coldKeys && this.#isSpent);
+  }
+
+  get #isSpent(): boolean {
+    return this.#spentBytes >= this.#sliceBytes;
+  }
+
+  /** Counts work towards the current slice. */
+  charge(bytes: number): void {
+    this.#spentBytes += bytes;
+    if (this.#isSpent) this.#endSlice();
+    else if (this.#isEager) this.#schedule();
+  }
+
+  /** Queues the delivery of a replication message for a later slice. */
+  postpone(from: NodeId, deliver: () => void): void {
+    this.#waiting.push({ from, deliver });
+  }
+
+  /** Delivers all postponed messages now, before an event that must not overtake them. */
+  flush(): void {
+    while (this.#waiting.length > 0) this.#deliverNext();
+  }
+
+  /** Records whether another node is behind. */
+  heard(node: NodeId, isBehind: boolean): void {
+    if (isBehind) this.#othersBehind.add(node);
+    else this.#othersBehind.delete(node);
+  }
+
+  /** Forgets a node whose link broke. Its postponed messages count as lost with the link. */
+  lost(node: NodeId): void {
+    this.#othersBehind.delete(node);
+    this.#waiting = this.#waiting.filter(({ from }) => from !== node);
+  }
+
+  /** Enforces the budget, since keys also wake and become idle without calls. Call it every second. */
+  look(): void {
+    this.#options.budget.retry();
+    if (!this.#isDue) this.#betweenSlices();
+  }
+
+  #endSlice(): void {
+    const { coldKeys, pauseCalls, clock } = this.#options;
+    if (coldKeys || this.#othersBehind.size > 0) {
+      this.#hold ??= { resume: pauseCalls(), endsAt: clock.now() + holdMsMax };
+    }
+    this.#schedule();
+  }
+
+  #schedule(delayMs = 0): void {
+    if (this.#isDue) return;
+    this.#isDue = true;
+    const { timers } = this.#options;
+    if (delayMs === 0) timers.afterPoll(this.#betweenSlices);
+    else timers.after(delayMs, this.#betweenSlices);
+  }
+
+  readonly #betweenSlices = (): void => {
+    const { budget, defects } = this.#options;
+    this.#isDue = false;
+    const isOverBudget = this.#step();
+    if (isOverBudget) this.#schedule();
+    else this.#deliverSlice();
+    this.#setBehind(budget.isDiskBehind || this.#lateSlices > lateSlicesMax);
+    defects.run(() => this.#resumeCalls(isOverBudget));
+    if (this.#isBehind || this.#hold !== undefined) this.#schedule(pollMs);
+  };
+
+  #step(): boolean {
+    const { budget, defects } = this.#options;
+    let isOverBudget = false;
+    defects.run(() => (isOverBudget = budget.step()));
+    return isOverBudget;
+  }
+
+  #deliverSlice(): void {
+    this.#spentBytes = 0;
+    while (this.#waiting.length > 0 && !this.#isSpent) this.#deliverNext();
+    this.#lateSlices = this.#waiting.length > 0 ? this.#lateSlices + 1 : 0;
+  }
+
+  #deliverNext(): void {
+    this.#options.defects.run(this.#waiting.shift()!.deliver);
+  }
+
+  #setBehind(isBehind: boolean): void {
+    if (isBehind === this.#isBehind) return;
+    this.#isBehind = isBehind;
+    this.#options.announce(isBehind);
+  }
+
+  #resumeCalls(isOverBudget: boolean): void {
+    const hold = this.#hold;
+    if (hold === undefined) return;
+    const shouldWait = isOverBudget || this.#isBehind || this.#othersBehind.size > 0;
+    if (shouldWait && this.#options.clock.now() < hold.endsAt) return;
+    this.#hold = undefined;
+    // Calls get a slice of their own, or replication could starve them.
+    this.#spentBytes = 0;
+    hold.resume();
+  }
+}

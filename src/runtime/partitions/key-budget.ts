@@ -1,0 +1,174 @@
+/**
+ * Keeps a node's keys within its memory. Awake keys that exceed their budget are packed, and with
+ * `coldKeys`, packed keys that exceed theirs are evicted to the log.
+ *
+ * The bytes are counted by the copies. The process's memory gauge would not do: it includes garbage,
+ * so it shows only much later what packing has freed.
+ */
+import type { EntityName } from "../../model/ids.ts";
+import type { Replica } from "../../replication/replica.ts";
+import type { Entity } from "../../state/entity.ts";
+import type { Buggify } from "../buggify.ts";
+
+type Keys = Pick<Replica<Entity>, "memory" | "pack" | "evict">;
+type KeyMemory = Keys["memory"];
+
+interface Budget {
+  readonly awakeBytes: number;
+  readonly packedBytes: number;
+}
+
+/** One step frees about this much at most, so that it does not block the event loop. */
+const stepBytes = 4 * 1024 * 1024;
+/** The fraction of its bytes that a partition gives up before it is the next one's turn. */
+const visitShare = 1 / 8;
+/** Writers are slowed down once this many bytes, or half the budget, wait for the disk. */
+const backlogBytesMax = 32 * 1024 * 1024;
+
+/**
+ * The memory for the keys of a node with `coldKeys`. The rest is for the names of cold keys, search
+ * indexes, calls, moving partitions and garbage.
+ */
+export function keyBudgetOf(heapBytesMax: number): Budget {
+  return { awakeBytes: heapBytesMax / 4, packedBytes: heapBytesMax / 4 };
+}
+
+export interface KeyBudgetOptions {
+  readonly heapBytesMax: number;
+  readonly replicas: readonly (Keys | undefined)[];
+  /** The disk that keys are evicted to. It is `undefined` without `coldKeys`. */
+  readonly disk: { readonly mayEvict: boolean; readonly backlogBytes: number } | undefined;
+  readonly isBusy: (entity: EntityName) => boolean;
+  /** Whether the process is short of memory, whatever takes it. The budget then shrinks. */
+  readonly isShort: () => boolean;
+  readonly buggify?: Pick<Buggify, "evictAlways" | "keyBudgetBytes"> | undefined;
+}
+
+export class KeyBudget {
+  readonly #options: KeyBudgetOptions;
+  readonly #awake: Tier;
+  readonly #packed: Tier;
+
+  constructor(options: KeyBudgetOptions) {
+    const { replicas, isBusy } = options;
+    this.#options = options;
+    this.#awake = new Tier(
+      replicas,
+      (memory) => memory.awakeBytes,
+      (keys, bytes) => keys.pack(bytes, isBusy),
+    );
+    this.#packed = new Tier(
+      replicas,
+      (memory) => memory.packedBytes - memory.evictingBytes,
+      (keys, bytes) => keys.evict(bytes),
+    );
+  }
+
+  /** Sums a figure over all copies on this node. */
+  total(figure: keyof KeyMemory): number {
+    return sumOver(this.#options.replicas, (memory) => memory[figure]);
+  }
+
+  /**
+   * Reduces the fraction of memory in use by what keys take only because it is there. Otherwise a
+   * cluster with `coldKeys` would never scale down.
+   */
+  neededShare(usedShare: number): number {
+    const { disk, heapBytesMax } = this.#options;
+    if (disk?.mayEvict !== true) return usedShare;
+    const awakeBytes = Math.min(this.total("awakeBytes"), this.#budget().awakeBytes);
+    // Packed keys lie outside the heap, and the gauge reports whichever part is fuller.
+    const spareBytes = Math.max(awakeBytes, this.total("packedBytes"));
+    const leastShare = Math.min(usedShare, this.total("indexBytes") / heapBytesMax);
+    return Math.max(leastShare, usedShare - spareBytes / heapBytesMax);
+  }
+
+  /** Whether data arrives faster than the disk takes it. Waiting does not help a failed disk. */
+  get isDiskBehind(): boolean {
+    const { disk } = this.#options;
+    if (disk?.mayEvict !== true) return false;
+    return disk.backlogBytes > Math.min(backlogBytesMax, this.#budget().packedBytes / 2);
+  }
+
+  /**
+   * Packs and evicts some of the keys that exceed the budget. Returns whether another step is
+   * needed. Do not call this during a turn or a replica's event.
+   */
+  step(): boolean {
+    const { disk, buggify } = this.#options;
+    const { awakeBytes, packedBytes } = buggify?.evictAlways ? keyBudgetOf(0) : this.#budget();
+    const packsMore = this.#awake.shrinkTo(awakeBytes);
+    if (disk?.mayEvict !== true) return packsMore;
+    // Evicting fills the disk's backlog, so a large excess has to leave bit by bit.
+    if (disk.backlogBytes > backlogBytesMax) return packsMore;
+    return this.#packed.shrinkTo(packedBytes) || packsMore;
+  }
+
+  /** Lets the next step look again at keys that could not be freed before. */
+  retry(): void {
+    this.#awake.stuckBytes = 0;
+    this.#packed.stuckBytes = 0;
+  }
+
+  #budget(): Budget {
+    const { heapBytesMax, disk, isShort, buggify } = this.#options;
+    const heap = 2 * (buggify?.keyBudgetBytes ?? heapBytesMax / 2);
+    const budget = keyBudgetOf(isShort() ? heap / 4 : heap);
+    // Without eviction, only the memory gauge limits packed keys, and awake keys get their part.
+    return disk ? budget : { awakeBytes: 2 * budget.awakeBytes, packedBytes: Infinity };
+  }
+}
+
+/**
+ * The awake or the packed keys of all partitions. Partitions take turns to give up their least
+ * recently used keys. As keys are spread by hash, those are also about the node's oldest.
+ */
+class Tier {
+  /** The size at which nothing more could be freed. Searching again is futile until it grows. */
+  stuckBytes = 0;
+  readonly #replicas: KeyBudgetOptions["replicas"];
+  readonly #bytesOf: (memory: KeyMemory) => number;
+  readonly #free: (keys: Keys, bytes: number) => number;
+  #next = 0;
+
+  constructor(
+    replicas: KeyBudgetOptions["replicas"],
+    bytesOf: (memory: KeyMemory) => number,
+    free: (keys: Keys, bytes: number) => number,
+  ) {
+    this.#replicas = replicas;
+    this.#bytesOf = bytesOf;
+    this.#free = free;
+  }
+
+  /** Frees one step's worth of the bytes above `bytesMax`. Returns whether more can be freed. */
+  shrinkTo(bytesMax: number): boolean {
+    const replicas = this.#replicas;
+    const total = sumOver(replicas, this.#bytesOf);
+    if (total <= bytesMax) this.stuckBytes = 0;
+    if (total <= Math.max(bytesMax, this.stuckBytes * (1 + visitShare))) return false;
+    const wanted = Math.min(stepBytes, total - bytesMax);
+    const share = Math.max(visitShare, 1 - bytesMax / total);
+    // A partition that is well below its part of the budget may hold nothing but hot keys.
+    const sparedBytes = bytesMax / replicas.length / 2;
+    let freed = 0;
+    for (let left = replicas.length; left > 0 && freed < wanted; left--) {
+      const keys = replicas[this.#next];
+      this.#next = (this.#next + 1) % replicas.length;
+      if (keys === undefined) continue;
+      const bytes = this.#bytesOf(keys.memory);
+      if (bytes > sparedBytes) freed += this.#free(keys, Math.min(stepBytes, share * bytes));
+    }
+    this.stuckBytes = freed === 0 && bytesMax > 0 ? total : 0;
+    return freed > 0 && total - freed > bytesMax;
+  }
+}
+
+function sumOver(
+  replicas: KeyBudgetOptions["replicas"],
+  figureOf: (memory: KeyMemory) => number,
+): number {
+  let sum = 0;
+  for (const keys of replicas) if (keys !== undefined) sum += figureOf(keys.memory);
+  return sum;
+}
