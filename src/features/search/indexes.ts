@@ -19,7 +19,7 @@ import { KeyList } from "./query/key-list.ts";
 import { shareOf } from "./query/page.ts";
 import type { Query } from "./query/query.ts";
 import type { Entity } from "../../state/entity.ts";
-import { PartitionIndex, type IndexEvents } from "./partition-index.ts";
+import { PartitionIndex, visibleUntil, type IndexEvents } from "./partition-index.ts";
 
 /**
  * The pace of background indexing: how many keys are indexed at a time, and the pauses in between.
@@ -219,9 +219,4 @@ export class Indexes {
     if (!index.isCurrent) this.#due.add(index);
     return count;
   };
-}
-
-function visibleUntil(replica: Replica<Entity>, name: EntityName): number {
-  // A packed entity never has an expiry time.
-  return replica.stateBytes(name) === 0 ? 0 : (replica.awakeEntity(name)?.expireAt ?? Infinity);
 }

@@ -7,6 +7,9 @@ import { IndexTable } from "./query/index-table.ts";
 import type { Row } from "./query/query.ts";
 import type { Entity } from "../../state/entity.ts";
 
+/** Decoding this many bytes of a packed key takes about as long as indexing a key. */
+const bytesPerKey = 512;
+
 export interface IndexEvents {
   changed(rows: readonly Row[]): void;
   /** Reports a key that is left out of the index because computing its values failed. */
@@ -16,7 +19,7 @@ export interface IndexEvents {
 export class PartitionIndex {
   readonly table: IndexTable;
   readonly #function: RegisteredFunction;
-  readonly #replica: Pick<Replica<Entity>, "entityNames" | "glance">;
+  readonly #replica: Replica<Entity>;
   readonly #events: IndexEvents;
   /** The prefix of the function's entity names: `function/`. */
   readonly #start: string;
@@ -62,7 +65,8 @@ export class PartitionIndex {
   }
 
   /**
-   * Indexes up to `most` new or changed keys, and returns how many it visited.
+   * Indexes up to `most` new or changed keys, and returns how many it visited. A packed key counts
+   * as several, by its size, and stays packed or cold.
    * @param now the cluster's time
    */
   update(now: number, most = Infinity): number {
@@ -72,34 +76,37 @@ export class PartitionIndex {
     for (; this.#unseen !== undefined && count < most; count++) {
       const next = this.#unseen.next();
       if (next.done === true) this.#unseen = undefined;
-      else if (next.value.startsWith(this.#start)) this.#compute(next.value, now);
+      else if (next.value.startsWith(this.#start)) count += this.#compute(next.value, now);
     }
     for (const name of this.#stale) {
       if (count >= most) break;
-      this.#compute(name, now);
-      count += 1;
+      count += 1 + this.#compute(name, now);
     }
     return count;
   }
 
-  #compute(name: EntityName, now: number): void {
+  /** Indexes one key, and returns the extra work of decoding it, in keys. */
+  #compute(name: EntityName, now: number): number {
+    const replica = this.#replica;
+    // A failed read must not pass for a failure of the user's index, so it is not caught.
+    const entity = visibleUntil(replica, name) > now ? replica.glance(name) : undefined;
     this.#stale.delete(name);
     this.#expiring.delete(name);
     const hadFailed = this.#failed.delete(name);
     let values: Row["values"] | undefined;
     try {
-      values = this.#valuesOf(name, now);
+      values = entity && this.#valuesOf(entity);
     } catch (error) {
       this.#failed.add(name);
       if (!hadFailed) this.#events.failed(name, error);
     }
     this.#events.changed(this.table.set(name.slice(this.#start.length), values));
+    const wasDecoded = entity !== undefined && replica.awakeEntity(name) === undefined;
+    return wasDecoded ? Math.floor(entity.byteSize / bytesPerKey) : 0;
   }
 
-  #valuesOf(name: EntityName, now: number): Row["values"] | undefined {
-    const entity = this.#replica.glance(name);
-    if (entity === undefined || entity.stateBytes === 0 || entity.hasExpired(now)) return undefined;
-    const { expireAt = Infinity } = entity;
+  #valuesOf(entity: Entity): Row["values"] | undefined {
+    const { name, expireAt = Infinity } = entity;
     if (expireAt < Infinity) this.#expiring.set(name, expireAt);
     this.#nextExpiryAt = Math.min(this.#nextExpiryAt, expireAt);
     const site = { entity: name, operation: "[index]" } as const;
@@ -113,4 +120,10 @@ export class PartitionIndex {
       else this.#nextExpiryAt = Math.min(this.#nextExpiryAt, at);
     }
   }
+}
+
+/** The cluster time at which a key's state expires, or 0 if it has none. It decodes nothing. */
+export function visibleUntil(replica: Replica<Entity>, name: EntityName): number {
+  const key = replica.awakeEntity(name) ?? replica.summary(name);
+  return key === undefined || key.stateBytes === 0 ? 0 : (key.expireAt ?? Infinity);
 }

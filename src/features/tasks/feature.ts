@@ -16,6 +16,7 @@ import { FailedTaskKeys } from "./failed-task-keys.ts";
 import { failedTaskOperations } from "./retry.ts";
 import { Runs } from "./runs.ts";
 import { StoredTask } from "./stored-task.ts";
+import { TakeoverScan } from "./takeover-scan.ts";
 import { TaskDriver } from "./task-driver.ts";
 import { outputMember, readOutput } from "./task-output.ts";
 import { TaskIndex } from "./task-index.ts";
@@ -34,7 +35,15 @@ export const tasksFeature = (runtime: Runtime) => {
   const runs = new Runs(runtime);
   const troubles = new TaskTroubles(runtime);
   const driver = new TaskDriver(runtime, turns, runs, troubles);
-  const index = new TaskIndex(runtime, driver);
+  const takeover: TakeoverScan = new TakeoverScan(runtime, {
+    isKnown: (partition, name) => index.has(partition, name),
+    found: (partition, entity) => {
+      driver.entityFound(partition, entity);
+      failedKeys.entityChanged(partition, entity);
+      index.entityFound(partition, entity);
+    },
+  });
+  const index = new TaskIndex(runtime, driver, takeover);
   const events = runtime.use(eventsFeature);
   events.addKeepRule(keepOutput);
   events.setOutputReader((turn, options) => readOutput(runtime, turn, options));
@@ -65,7 +74,8 @@ export const tasksFeature = (runtime: Runtime) => {
       runs.entityChanged(entity.name);
     },
     onPartition: (partition, leads) => {
-      if (leads) return;
+      if (leads) return takeover.begin(partition);
+      takeover.end(partition);
       driver.partitionEnded(partition);
       failedKeys.partitionEnded(partition);
       index.partitionEnded(partition);
@@ -75,10 +85,10 @@ export const tasksFeature = (runtime: Runtime) => {
       if (type === "leaving") runs.leave();
       else if (type === "reloaded") {
         runs.codeReplaced();
-        driver.codeReplaced();
+        for (const name of driver.codeReplaced()) index.invalidate(name);
       } else if (type === "stopped") runs.stop();
     },
-    pendingWork: (goal) => pendingTasks(goal, driver, runs),
+    pendingWork: (goal) => takeover.isDone || goal === "leave" ? pendingTasks(goal, driver, runs) : "looks for tasks",
     status: () => troubles.status(),
     metrics: () => [...troubles.metrics(), ...index.metrics()],
   } satisfies Hooks & { index: TaskIndex };

@@ -7,7 +7,9 @@ import { StoredTask } from "./stored-task.ts";
 import type { TaskTroubles } from "./task-troubles.ts";
 
 /** What a primary remembers of a task, to report it when its records are gone. */
-export interface SeenTask extends Pick<StoredTask, "token" | "start" | "isEnding"> {
+export interface SeenTask extends Pick<StoredTask, "token" | "isEnding"> {
+  readonly id: string;
+  readonly name: string;
   readonly expireAt: number | undefined;
 }
 
@@ -23,7 +25,7 @@ export function seenTasksOf(
   if (entity === undefined || (entity.lapsedAt > 0 && entity.hasExpired(now))) return [];
   const { contents, expireAt } = entity;
   const tasks = live.length > 0 ? live : StoredTask.all(TaskRecords.of(contents));
-  return tasks.map(({ token, start, isEnding }) => ({ token, start, isEnding, expireAt }));
+  return tasks.map(({ token, start: { id, name }, isEnding }) => ({ token, id, name, isEnding, expireAt }));
 }
 
 /** Logs the tasks that are in `before` but not in `after`. Those that expired count as failed. */
@@ -35,13 +37,13 @@ export function reportLostTasks(
 ): void {
   if (before.every(({ token }, index) => token === after[index]?.token)) return;
   const kept = new Set(after.map(({ token }) => token));
-  for (const { token, start, isEnding, expireAt = Infinity } of before) {
+  for (const { token, id, name, isEnding, expireAt = Infinity } of before) {
     if (kept.has(token)) continue;
-    const fields = { entity, task: start.name, id: start.id };
+    const fields = { entity, task: name, id };
     if (expireAt <= clusterNow()) {
       const message = "a task has expired with its key: raise ttlMs, or call ctx.expireIn";
       logger.warn(message, fields);
-      troubles.failed(entity, start.name, { code: "aborted", message });
+      troubles.failed(entity, name, { code: "aborted", message });
     } else if (!isEnding)
       logger.info("a task was removed, or its key was, before it ended", fields);
   }

@@ -157,7 +157,7 @@ export class Runs {
   #wakeIfNotified(run: Run): void {
     const { partitions, clusterNow } = this.#runtime;
     const { entity: name, token } = run.name;
-    const entity = partitions.replica(partitions.partitionOf(name))?.committedEntity(name);
+    const entity = partitions.replica(partitions.partitionOf(name))?.glance(name);
     const task = StoredTask.find(taskRecordsOf(entity, clusterNow()), token);
     if (task?.hasNote(run.awaited) === true) void run.flush();
   }

@@ -11,6 +11,7 @@ import { splitEntityName, type EntityName, type PartitionId } from "../../model/
 import type { Runtime } from "../../runtime/feature.ts";
 import { isFinal, retryDelayMs } from "../../runtime/outbox/redelivery.ts";
 import { notQueued } from "../../runtime/scheduler/due-queue.ts";
+import { PacedScan } from "../../runtime/scheduler/paced-scan.ts";
 import type { Job } from "../../runtime/scheduler/scheduler.ts";
 import { WorkQueue } from "../../runtime/scheduler/work-queue.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -30,6 +31,7 @@ import { missingCodeError, noteObstacle, stuckReason } from "./obstacles.ts";
 import { retire } from "./retry.ts";
 import { taskSite, type Runs } from "./runs.ts";
 import { taskRecordsOf, StoredTask, type Claim, type Outcome } from "./stored-task.ts";
+import { readingPace } from "./takeover-scan.ts";
 import type { TaskTroubles } from "./task-troubles.ts";
 import { errorOf, type TaskTurns } from "./task-turns.ts";
 
@@ -47,7 +49,10 @@ const comebackMs = 3_000;
 /** How many claims, calls and ends of tasks a node has under way, not counting stalled ones. */
 const actionsMax = 256;
 
-/** An entity with tasks. It doubles as its scheduler job, to save memory when many tasks sleep. */
+/**
+ * An entity with tasks. It doubles as its scheduler job, to save memory when many tasks sleep. It
+ * must not refer to the entity's records, or packing the entity would not free them.
+ */
 class EntityWithTasks implements Job {
   readonly name: EntityName;
   readonly #reconcile: (led: EntityWithTasks) => void;
@@ -105,6 +110,8 @@ export class TaskDriver {
   readonly #actions: WorkQueue<() => Promise<void>>;
   /** The `task.call`s that are queued or running, by claim id and step name. */
   readonly #calls = new Map<string, Promise<Outcome | null>>();
+  /** The packed entities that are due for a check, which has to decode them. */
+  readonly #packed: PacedScan<EntityWithTasks>;
   #isCounting = false;
 
   constructor(runtime: Runtime, turns: TaskTurns, runs: Runs, troubles: TaskTroubles) {
@@ -115,6 +122,7 @@ export class TaskDriver {
     this.#actions = new WorkQueue(runtime.scheduler, actionsMax, (action, ended) => {
       void action().then(ended);
     });
+    this.#packed = new PacedScan(runtime.scheduler, readingPace, (led) => this.#check(led));
   }
 
   /** The number of entities with tasks that this node leads. */
@@ -129,6 +137,7 @@ export class TaskDriver {
       [...claims.values()].some(({ silentCount }) => silentCount > 1);
     return (
       this.#busy.size > 0 ||
+      !this.#packed.isIdle ||
       [...this.#led.values()].some(({ dueAt }) => dueAt <= now) ||
       [...this.#watched.values()].some(isUnheard)
     );
@@ -158,11 +167,21 @@ export class TaskDriver {
   entityChanged(partition: PartitionId, entity: Entity): void {
     const { name, hasTasks } = entity;
     if (!hasTasks && this.#led.size === 0) return;
-    if (hasTasks && !this.#led.has(name)) {
-      this.#led.set(name, new EntityWithTasks(name, this.#guardedLook));
+    this.#lookSoon(hasTasks ? this.#lead(partition, name) : this.#led.get(name));
+  }
+
+  /** Checks the tasks of an inherited entity at once, so that it need not be read again. */
+  entityFound(partition: PartitionId, entity: Entity): void {
+    if (entity.hasTasks) this.#reconcile(this.#lead(partition, entity.name), entity);
+  }
+
+  #lead(partition: PartitionId, name: EntityName): EntityWithTasks {
+    let led = this.#led.get(name);
+    if (led === undefined) {
+      this.#led.set(name, (led = new EntityWithTasks(name, this.#look)));
       this.#byPartition.add(partition, name);
     }
-    this.#lookSoon(this.#led.get(name));
+    return led;
   }
 
   /**
@@ -183,11 +202,22 @@ export class TaskDriver {
 
   /**
    * Checks all tasks against new code at once, because `deploy` reports how many lack theirs. Those
-   * that have called a missing handler try again.
+   * that have called a missing handler try again. Returns the entities that may be affected. A packed
+   * one is affected only if it lacks code, before or after.
    */
-  codeReplaced(): void {
-    for (const led of this.#led.values()) this.#lookSoon(led);
+  codeReplaced(): EntityName[] {
+    const affected: EntityName[] = [];
+    for (const led of this.#led.values()) {
+      if (this.#isPacked(led.name)) {
+        const missing = led.seen.flatMap(({ name }) => this.#missingTask(led, name) ?? []);
+        if (missing.length === 0 && !this.#troubles.lacksCode(led.name)) continue;
+        this.#troubles.setMissing(led.name, missing);
+      }
+      this.#lookSoon(led);
+      affected.push(led.name);
+    }
     this.#missingCalls.clear();
+    return affected;
   }
 
   /**
@@ -255,7 +285,12 @@ export class TaskDriver {
 
   #entityOf(name: EntityName): Entity | undefined {
     const { partitions } = this.#runtime;
-    return partitions.replica(partitions.partitionOf(name))?.committedEntity(name);
+    return partitions.replica(partitions.partitionOf(name))?.glance(name);
+  }
+
+  #isPacked(name: EntityName): boolean {
+    const { partitions } = this.#runtime;
+    return partitions.replica(partitions.partitionOf(name))?.awakeEntity(name) === undefined;
   }
 
   #taskRecordsOf(name: EntityName): TaskRecords {
@@ -269,6 +304,7 @@ export class TaskDriver {
 
   #forget(led: EntityWithTasks): void {
     this.#runtime.scheduler.cancel(led);
+    this.#packed.delete(led);
     this.#led.delete(led.name);
     this.#missingCalls.delete(led);
     this.#troubles.setMissing(led.name, []);
@@ -276,13 +312,24 @@ export class TaskDriver {
     this.#watched.delete(led);
   }
 
-  readonly #guardedLook = (led: EntityWithTasks): void => {
-    this.#runtime.defects.run(() => this.#reconcile(led));
+  readonly #look = (led: EntityWithTasks): void => {
+    if (this.#isPacked(led.name)) this.#packed.add(led);
+    else this.#check(led);
   };
 
-  #reconcile(led: EntityWithTasks): void {
+  /** Checks an entity's tasks, and returns the entity's size. */
+  #check(led: EntityWithTasks): number {
+    let bytes = 0;
+    this.#runtime.defects.run(() => {
+      const entity = this.#entityOf(led.name);
+      bytes = entity?.byteSize ?? 0;
+      this.#reconcile(led, entity);
+    });
+    return bytes;
+  }
+
+  #reconcile(led: EntityWithTasks, entity: Entity | undefined): void {
     const { scheduler, partitions, clusterNow } = this.#runtime;
-    const entity = this.#entityOf(led.name);
     const taskRecords = taskRecordsOf(entity, clusterNow());
     const tokens = taskRecords.tokens();
     const tasks = StoredTask.all(taskRecords);
@@ -334,9 +381,14 @@ export class TaskDriver {
       return clusterNow() + heartbeatMs;
     } else if (claim === undefined || this.#isLost(this.#watched.get(led)!.get(claim.id)!)) {
       if (this.#hasCode(led, task) && !this.#runs.isLeaving)
-        this.#act(led, task.token, () => this.#claim(led, task.token, claim?.id));
+        this.#queueClaim(led, task.token, claim?.id);
     }
     return Infinity;
+  }
+
+  /** Queues a claim without holding on to the entity, since very many may be due at once. */
+  #queueClaim(led: EntityWithTasks, token: string, lost: string | undefined): void {
+    this.#act(led, token, () => this.#claim(led, token, lost));
   }
 
   /** Names the code that a task needs for its next run or for its end, if this node lacks it. */
@@ -349,10 +401,17 @@ export class TaskDriver {
       const isThere = onEnd === "" || registry.hasOperation(functionName, onEnd);
       return isThere ? undefined : `the handler ${functionName}.${onEnd}`;
     }
-    if (!registry.has(functionName) || codeOf(registry.find(functionName), name) === undefined)
-      return `the task ${functionName}.${name}`;
+    const lacks = this.#missingTask(led, name);
+    if (lacks !== undefined) return lacks;
     const call = this.#missingCalls.get(led)?.get(task.token);
     return call?.isRepeated === true ? `the handler ${functionName}.${call.handler}` : undefined;
+  }
+
+  #missingTask(led: EntityWithTasks, name: string): string | undefined {
+    const { registry } = this.#runtime;
+    const { functionName } = splitEntityName(led.name);
+    const code = registry.has(functionName) ? codeOf(registry.find(functionName), name) : undefined;
+    return code === undefined ? `the task ${functionName}.${name}` : undefined;
   }
 
   /** Whether a task that is due has its code. If not, this records that, and warns once per entity. */
@@ -364,8 +423,9 @@ export class TaskDriver {
     if (!led.hasWarned) this.#runtime.platform.logger.warn(message, fields);
     led.hasWarned = true;
     const error = missingCodeError(lacks);
+    const { token } = task;
     if (this.#runtime.format.current >= 10 && task.obstacle?.error.message !== error.message)
-      this.#act(led, task.token, () => this.#noteObstacle(led, task.token, error));
+      this.#act(led, token, () => this.#noteObstacle(led, token, error));
     return false;
   }
 

@@ -10,6 +10,7 @@ import type { Entity } from "../../state/entity.ts";
 import { LedEntities } from "../timers/led-entities.ts";
 import { failedTasksOf } from "./failed-tasks.ts";
 import { StoredTask, taskRecordsOf } from "./stored-task.ts";
+import type { TakeoverScan } from "./takeover-scan.ts";
 import type { TaskDriver } from "./task-driver.ts";
 import { failedSummaryOf, summaryOf, type TaskSummary } from "./task-summary.ts";
 
@@ -30,6 +31,7 @@ export class TaskIndex {
   readonly dropped = new Map<EntityName, number>();
   readonly #runtime: Runtime;
   readonly #driver: TaskDriver;
+  readonly #takeover: TakeoverScan;
   readonly #led = new LedEntities();
   readonly #groups = new Map<string, TaskGroup>();
   /** The entities whose summaries are out of date. */
@@ -37,9 +39,10 @@ export class TaskIndex {
   #refreshing = Promise.resolve();
   #isScheduled = false;
 
-  constructor(runtime: Runtime, driver: TaskDriver) {
+  constructor(runtime: Runtime, driver: TaskDriver, takeover: TakeoverScan) {
     this.#runtime = runtime;
     this.#driver = driver;
+    this.#takeover = takeover;
   }
 
   /** The groups as of the last refresh. None is empty. */
@@ -47,11 +50,27 @@ export class TaskIndex {
     return [...this.#groups.values()];
   }
 
+  has(partition: PartitionId, name: EntityName): boolean {
+    return this.#led.has(partition, name);
+  }
+
+  /** Summarises an inherited entity at once, so that it need not be read again. */
+  entityFound(partition: PartitionId, entity: Entity): void {
+    this.#led.add(partition, entity.name);
+    const work = this.#update(entity.name, entity);
+    while (work.next().done !== true);
+  }
+
+  /** Marks an entity's summaries as out of date. */
+  invalidate(name: EntityName): void {
+    this.#changed.add(name);
+    this.#refreshLater();
+  }
+
   entityChanged(partition: PartitionId, { name, hasTasks, hasFailedTasks }: Entity): void {
     if (hasTasks || hasFailedTasks) {
       this.#led.add(partition, name);
-      this.#changed.add(name);
-      this.#refreshLater();
+      this.invalidate(name);
     } else if (this.#led.has(partition, name)) {
       this.#led.delete(partition, name);
       this.#remove(name);
@@ -67,8 +86,14 @@ export class TaskIndex {
     return summaryOf(entity, task, this.#driver.whyStuck(entity, task));
   }
 
+  /** Resolves once the index shows all inherited tasks, and all changes until now. */
+  async refresh(): Promise<void> {
+    await this.#takeover.done();
+    await this.#refreshChanged();
+  }
+
   /** Summarises the entities that have changed until now. Refreshes run one after another. */
-  refresh(): Promise<void> {
+  #refreshChanged(): Promise<void> {
     this.#refreshing = this.#refreshing.then(() => this.#inSlices(this.#updateChanged()));
     return this.#refreshing;
   }
@@ -116,7 +141,7 @@ export class TaskIndex {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     this.#runtime.scheduler.after(refreshMs, () => {
-      void this.refresh().then(() => {
+      void this.#refreshChanged().then(() => {
         this.#isScheduled = false;
         if (this.#changed.size > 0) this.#refreshLater();
       });
@@ -132,11 +157,11 @@ export class TaskIndex {
   }
 
   /** Replaces an entity's summaries. It yields after each task, since one key may have thousands. */
-  *#update(name: EntityName): Generator<undefined> {
+  *#update(name: EntityName, given?: Entity): Generator<undefined> {
     const { partitions, clusterNow } = this.#runtime;
     const partition = partitions.partitionOf(name);
     if (!this.#led.has(partition, name)) return;
-    const entity = partitions.replica(partition)?.committedEntity(name);
+    const entity = given ?? partitions.replica(partition)?.glance(name);
     const { functionName } = splitEntityName(name);
     const found = new Map<string, TaskSummary[]>();
     const add = (task: TaskSummary): void => {

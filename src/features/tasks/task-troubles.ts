@@ -23,6 +23,10 @@ export class TaskTroubles {
     this.#runtime = runtime;
   }
 
+  lacksCode(entity: EntityName): boolean {
+    return this.#missing.has(entity);
+  }
+
   /** Replaces the list of what an entity's tasks lack, which has one item for each stuck task. */
   setMissing(entity: EntityName, missing: readonly string[]): void {
     for (const code of missing) {

@@ -54,7 +54,7 @@ export function taskDetailOf(parts: NodeParts, wanted: WantedTask): TaskDetailVi
   const name = wanted.entity;
   const replica = partitions.replica(partitions.partitionOf(name));
   if (replica?.serving !== "primary") throw new LatticeError("unavailable", `${name} has moved`);
-  const entity = replica.committedEntity(name);
+  const entity = replica.glance(name);
   const found = findUnfinished(parts, entity, wanted) ?? findFailed(parts, entity, wanted);
   if (found === undefined) return null;
   const { task, summary, warning } = found;
