@@ -62,6 +62,8 @@ export interface Runtime extends TurnServices {
   >;
   readonly dormantKeys: Pick<DormantKeys, "announceAgain" | "notDormant">;
   readonly memory: Pick<MemoryWatch, "fullOwner" | "isTight" | "level">;
+  /** Keeps the current images of cold keys readable until the returned function is called. */
+  readonly pinLog: () => (() => void) | undefined;
   readonly compute: Compute;
 
   /** Makes calls to any key, whichever node is its primary. */

@@ -53,6 +53,8 @@ const tightHeapShareMax = 0.02;
 interface Part extends FrozenPartition {
   readonly replica: Replica<Entity>;
   readonly leadership: object | undefined;
+  /** Lets the log delete the images of cold keys that only the frozen copy still needs. */
+  readonly unpin: (() => void) | undefined;
   bytes: number;
 }
 
@@ -162,7 +164,7 @@ export class HeldCuts {
       part.bytes += bytes;
       this.#bytes += bytes;
     });
-    return Object.assign(part, { copy });
+    return Object.assign(part, { copy, unpin: this.#runtime.pinLog() });
   }
 
   /**
@@ -240,6 +242,7 @@ export class HeldCuts {
     if (part === undefined) return;
     parts.delete(partition);
     part.copy.release();
+    part.unpin?.();
     this.#bytes -= part.bytes;
   }
 }

@@ -88,24 +88,24 @@ export class PartitionIndex {
   /** Indexes one key, and returns the extra work of decoding it, in keys. */
   #compute(name: EntityName, now: number): number {
     const replica = this.#replica;
+    const hasExpired = this.#expiring.delete(name) && visibleUntil(replica, name) <= now;
     // A failed read must not pass for a failure of the user's index, so it is not caught.
-    const entity = visibleUntil(replica, name) > now ? replica.glance(name) : undefined;
+    const entity = hasExpired ? undefined : replica.glance(name);
     this.#stale.delete(name);
-    this.#expiring.delete(name);
     const hadFailed = this.#failed.delete(name);
     let values: Row["values"] | undefined;
     try {
-      values = entity && this.#valuesOf(entity);
+      values = entity && this.#valuesOf(entity, now);
     } catch (error) {
       this.#failed.add(name);
       if (!hadFailed) this.#events.failed(name, error);
     }
     this.#events.changed(this.table.set(name.slice(this.#start.length), values));
-    const wasDecoded = entity !== undefined && replica.awakeEntity(name) === undefined;
-    return wasDecoded ? Math.floor(entity.byteSize / bytesPerKey) : 0;
+    return hasExpired ? 0 : Math.floor(replica.storedBytes(name) / bytesPerKey);
   }
 
-  #valuesOf(entity: Entity): Row["values"] | undefined {
+  #valuesOf(entity: Entity, now: number): Row["values"] | undefined {
+    if (entity.stateBytes === 0 || entity.hasExpired(now)) return undefined;
     const { name, expireAt = Infinity } = entity;
     if (expireAt < Infinity) this.#expiring.set(name, expireAt);
     this.#nextExpiryAt = Math.min(this.#nextExpiryAt, expireAt);
@@ -122,7 +122,7 @@ export class PartitionIndex {
   }
 }
 
-/** The cluster time at which a key's state expires, or 0 if it has none. It decodes nothing. */
+/** The cluster time at which a key's state expires, or 0 if it has none. It reads no cold key. */
 export function visibleUntil(replica: Replica<Entity>, name: EntityName): number {
   const key = replica.awakeEntity(name) ?? replica.summary(name);
   return key === undefined || key.stateBytes === 0 ? 0 : (key.expireAt ?? Infinity);

@@ -4,6 +4,7 @@
  * keys with tasks are read, once each, and they stay packed or cold.
  */
 import type { EntityName, PartitionId } from "../../model/ids.ts";
+import type { Replica } from "../../replication/replica.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { PacedScan, type Pace } from "../../runtime/scheduler/paced-scan.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -21,8 +22,8 @@ interface Finder {
 export class TakeoverScan {
   readonly #runtime: Runtime;
   readonly #finder: Finder;
-  /** The names that are still to be visited, by partition. */
-  readonly #unseen = new Map<PartitionId, Iterator<EntityName>>();
+  /** The unfinished scans. */
+  readonly #reads = new Map<PartitionId, Iterator<number, undefined>>();
   readonly #scan: PacedScan<PartitionId>;
   readonly #waiters: (() => void)[] = [];
 
@@ -33,7 +34,7 @@ export class TakeoverScan {
   }
 
   get isDone(): boolean {
-    return this.#unseen.size === 0;
+    return this.#reads.size === 0;
   }
 
   /** Resolves once no partition is left to scan. */
@@ -44,38 +45,36 @@ export class TakeoverScan {
   begin(partition: PartitionId): void {
     const replica = this.#runtime.partitions.replica(partition);
     if (replica === undefined || replica.entityCount === 0) return;
-    this.#unseen.set(partition, replica.entityNames()[Symbol.iterator]());
+    this.#reads.set(partition, this.#read(partition, replica));
     this.#scan.add(partition);
   }
 
   end(partition: PartitionId): void {
-    this.#unseen.delete(partition);
+    this.#reads.delete(partition);
     this.#scan.delete(partition);
     if (this.isDone) for (const resolve of this.#waiters.splice(0)) resolve();
   }
 
-  readonly #visit = (partition: PartitionId, budget: number): number => {
-    this.#scan.add(partition);
-    let bytes = 0;
-    this.#runtime.defects.run(() => {
-      while (bytes < budget) {
-        const next = this.#unseen.get(partition)?.next();
-        if (next === undefined || next.done === true) return this.end(partition);
-        bytes += skipBytes;
-        const entity = this.#readIfWanted(partition, next.value);
-        if (entity === undefined) continue;
-        bytes += entity.byteSize;
-        this.#finder.found(partition, entity);
-      }
-    });
-    return bytes;
+  readonly #visit = (partition: PartitionId): number => {
+    const bytes = this.#reads.get(partition)?.next().value;
+    if (bytes === undefined) this.end(partition);
+    else this.#scan.add(partition);
+    return bytes ?? 0;
   };
 
-  #readIfWanted(partition: PartitionId, name: EntityName): Entity | undefined {
-    const replica = this.#runtime.partitions.replica(partition);
-    if (replica === undefined || this.#finder.isKnown(partition, name)) return undefined;
-    const awake = replica.awakeEntity(name);
-    if (awake !== undefined) return awake.hasTasks || awake.hasFailedTasks ? awake : undefined;
-    return replica.summary(name)?.hasTasks === true ? replica.glance(name) : undefined;
+  /** Reads a partition's keys with tasks, and yields the cost of each step in bytes. */
+  *#read(partition: PartitionId, replica: Replica<Entity>): Generator<number, undefined> {
+    // The names are collected in one step, because keys are packed and unpacked between steps.
+    const names: EntityName[] = [];
+    for (const [name, { hasTasks }] of replica.summaries()) if (hasTasks) names.push(name);
+    for (const { name, hasTasks, hasFailedTasks } of replica.awakeEntities())
+      if (hasTasks || hasFailedTasks) names.push(name);
+    yield replica.entityCount * skipBytes;
+    for (const name of names) {
+      const entity = this.#finder.isKnown(partition, name) ? undefined : replica.glance(name);
+      if (entity === undefined || !(entity.hasTasks || entity.hasFailedTasks)) continue;
+      this.#runtime.defects.run(() => this.#finder.found(partition, entity));
+      yield entity.byteSize;
+    }
   }
 }

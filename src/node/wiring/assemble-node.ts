@@ -51,6 +51,7 @@ function runtimeOf(parts: NodeParts): Runtime {
     boot: identity.boot,
     // The disk learns the boot id of this process only after the node has been assembled.
     previousBoot: disk?.owner?.lives.at(-1),
+    pinLog: () => disk?.pin(),
     ownToken: access.ownToken,
     follow: watches.watch,
     replaceFunctions: (functions, releasedAt) => parts.replaceFunctions(functions, releasedAt),
