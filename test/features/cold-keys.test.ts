@@ -44,8 +44,8 @@ function release({ task = "work", isIndexed = false } = {}) {
 }
 
 async function started(ids: readonly string[], functions = release()) {
-  const buggify = { evictAlways: true, taskIdleMs: 100, segmentBytes: 16_384 };
-  const options = { functions, seed: 1, partitionCount: 6, verifyFrames: false, buggify };
+  const buggify = { evictAlways: true, taskIdleMs: 100 };
+  const options = { functions, seed: 1, partitionCount: 8, verifyFrames: false, buggify };
   const cluster = await SimulatedCluster.create({ ...options, hasDisks: true, coldKeys: true });
   const { time } = cluster;
   for (const id of ids) cluster.start(id, { join: id === "a" ? [] : ["a"] });

@@ -88,7 +88,8 @@ export const tasksFeature = (runtime: Runtime) => {
         for (const name of driver.codeReplaced()) index.invalidate(name);
       } else if (type === "stopped") runs.stop();
     },
-    pendingWork: (goal) => takeover.isDone || goal === "leave" ? pendingTasks(goal, driver, runs) : "looks for tasks",
+    pendingWork: (goal) =>
+      takeover.isDone || goal === "leave" ? pendingTasks(goal, driver, runs) : "looks for tasks",
     status: () => troubles.status(),
     metrics: () => [...troubles.metrics(), ...index.metrics()],
   } satisfies Hooks & { index: TaskIndex };

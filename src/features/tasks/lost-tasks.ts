@@ -25,7 +25,13 @@ export function seenTasksOf(
   if (entity === undefined || (entity.lapsedAt > 0 && entity.hasExpired(now))) return [];
   const { contents, expireAt } = entity;
   const tasks = live.length > 0 ? live : StoredTask.all(TaskRecords.of(contents));
-  return tasks.map(({ token, start: { id, name }, isEnding }) => ({ token, id, name, isEnding, expireAt }));
+  return tasks.map(({ token, start: { id, name }, isEnding }) => ({
+    token,
+    id,
+    name,
+    isEnding,
+    expireAt,
+  }));
 }
 
 /** Logs the tasks that are in `before` but not in `after`. Those that expired count as failed. */
