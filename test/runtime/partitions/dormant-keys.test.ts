@@ -14,10 +14,10 @@ const alarm = defineFunction({
   handlers: {
     set(ctx, bytes: number) {
       ctx.state.filler.set("x".repeat(bytes));
-      ctx.schedule("ring", { inMs: dueMs }, ctx.now + dueMs);
+      ctx.schedule("ring", { inMs: dueMs }, ctx.now() + dueMs);
     },
     ring({ state, now }, at: number) {
-      state.lateMs.set([...state.lateMs.value, now - at]);
+      state.lateMs.set([...state.lateMs.value, now() - at]);
     },
   },
   queries: { lateMs: ({ state }) => state.lateMs.value },
