@@ -79,7 +79,11 @@ export async function launchNode(settings: NodeSettings, world: NodeWorld): Prom
 
 function expectsPeers({ parts: { settings, foundation } }: LatticeNode): boolean {
   const known = foundation.disk?.owner?.members ?? [];
-  return settings.join.length + known.length > 0 || settings.minNodes > 1;
+  return known.length > 0 || isGivenPeers(settings);
+}
+
+function isGivenPeers({ join, minNodes }: NodeSettings): boolean {
+  return join.length > 0 || minNodes > 1;
 }
 
 /**
@@ -106,7 +110,9 @@ export async function beginNode(
   const failed = new Promise<LatticeError>((resolve) => (fail = resolve));
   let disk: NodeDisk | undefined;
   try {
-    if (world.folder !== undefined) disk = await NodeDisk.open({ folder: world.folder, platform });
+    const diskOptions = { platform, coldKeys: given.coldKeys, hasPeers: isGivenPeers(given) };
+    if (world.folder !== undefined)
+      disk = await NodeDisk.open({ ...diskOptions, folder: world.folder });
     const storedCount = given.takesStoredCount ? disk?.owner?.partitionCount : undefined;
     const settings = { ...given, partitionCount: storedCount ?? given.partitionCount };
     const auth = watched(settings.auth, () => node!);

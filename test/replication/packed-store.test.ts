@@ -140,7 +140,7 @@ test("a whole image goes into the packed store, which shrinks as its entities ar
 
 /** An empty copy, and a replay of all that it is told. */
 function replayed(factory: EntityFactory<Entity> = Entity) {
-  const [copy, replay] = [copyOf([]), new Replay(factory, packedDigestOf)];
+  const [copy, replay] = [copyOf([]), new Replay(factory, { packedDigest: packedDigestOf })];
   replay.take({ type: "image", image: copy.image(undefined), promised: undefined });
   copy.keepIn({ write: (entry) => replay.take(entry), mark: () => 0 });
   return { copy, again: replay.copy! };

@@ -1,9 +1,8 @@
 /** Replaying any prefix of a journal yields a copy that this process once had (rule 22). */
 import { compareTerms, type Term } from "../../model/term.ts";
-import { Copy } from "./copy.ts";
-import type { JournalEntry } from "./journal.ts";
+import { Copy, type ReplayOptions } from "./copy.ts";
+import type { ImageEntry, JournalEntry } from "./journal.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
-import type { PackedDigest } from "./slots.ts";
 
 /** The copy and the promised term of one partition, as read from disk. */
 export interface Restored<E extends ReplicatedEntity<E>> {
@@ -14,41 +13,30 @@ export interface Restored<E extends ReplicatedEntity<E>> {
 /** Rebuilds a partition's copy from its journal entries. */
 export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
   readonly #factory: EntityFactory<E>;
-  readonly #packedDigest: PackedDigest | undefined;
+  readonly #options: ReplayOptions;
   copy: Copy<E> | undefined;
   promised: Term | undefined;
 
-  /**
-   * @param packedDigest if given, entities stay undecoded where possible, and `Copy.endReplay` must
-   *   be called after the last entry
-   */
-  constructor(factory: EntityFactory<E>, packedDigest?: PackedDigest) {
+  constructor(factory: EntityFactory<E>, options: ReplayOptions = {}) {
     this.#factory = factory;
-    this.#packedDigest = packedDigest;
+    this.#options = options;
   }
 
   take(entry: JournalEntry): void {
     switch (entry.type) {
       case "image":
-        this.#note(entry.promised);
-        if (this.copy === undefined && entry.image.from !== undefined) {
-          // A partial image without its base would pass for a whole copy, and might win an
-          // election.
-          this.#note(entry.image.synced);
-          return;
-        }
-        if (this.copy !== undefined) this.copy.install(entry.image);
-        else
-          this.copy = Copy.fromImage(this.#factory, entry.image, {
-            packedDigest: this.#packedDigest,
-          });
+        this.#install(entry);
         return;
       case "position":
         this.copy?.replay(entry);
         return;
+      case "evicted":
+        this.copy?.replayEviction(entry);
+        return;
       case "begin":
-        this.copy?.advance(entry.committed, []);
-        this.copy?.inherit(entry.term, entry.owners);
+        if (this.copy === undefined) return;
+        this.copy.advance(entry.committed, []);
+        this.copy.inherit(entry.term, entry.owners);
         return;
       case "sets-dropped":
         this.copy?.dropSets(entry.position);
@@ -60,6 +48,15 @@ export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
       case "promised":
         this.#note(entry.term);
     }
+  }
+
+  #install({ image, promised }: ImageEntry): void {
+    this.#note(promised);
+    if (this.copy !== undefined) this.copy.install(image);
+    else if (image.from === undefined)
+      this.copy = Copy.fromImage(this.#factory, image, this.#options);
+    // A partial image without its base would pass for a whole copy, and might win an election.
+    else this.#note(image.synced);
   }
 
   #note(promised: Term | undefined): void {

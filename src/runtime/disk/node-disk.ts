@@ -7,8 +7,7 @@ import { encodeValue } from "../../codec/value-bytes.ts";
 import type { LatticeError } from "../../model/error.ts";
 import { bootOf, type BootId, type NodeId, type PartitionId } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
-import type { Folder } from "../../platform/folder.ts";
-import type { Platform, Timer } from "../../platform/platform.ts";
+import type { Timer } from "../../platform/platform.ts";
 import type { ColdPort } from "../../replication/copy/cold.ts";
 import type { Journal } from "../../replication/copy/journal.ts";
 import type { Replay } from "../../replication/copy/replay.ts";
@@ -22,7 +21,7 @@ import { ColdReader } from "./cold-reader.ts";
 import { PartPacer } from "./part-pacer.ts";
 import { PartitionJournal, type JournalHost } from "./partition-journal.ts";
 import { PendingPlaces } from "./pending-places.ts";
-import { readDisk, type DiskIdentity } from "./read-disk.ts";
+import { readDisk, type DiskIdentity, type ReadOptions } from "./read-disk.ts";
 
 /**
  * How long to batch writes that no caller is waiting for. Batching pays because one disk sync is as
@@ -70,9 +69,7 @@ export interface DiskEvents {
   changed(failure: LatticeError | undefined): void;
 }
 
-export interface NodeDiskOptions {
-  readonly folder: Folder;
-  readonly platform: Platform;
+export interface NodeDiskOptions extends Omit<ReadOptions, "cold"> {
   /** Whether idle keys may leave memory for the log. */
   readonly coldKeys?: boolean;
 }
@@ -331,7 +328,7 @@ export class NodeDisk {
   }
 
   async #read(): Promise<void> {
-    const found = await readDisk(this.#log, { ...this.#options, cold: this.#reader });
+    const found = await readDisk(this.#log, { ...this.#options, cold: this.cold });
     this.#owner = found.owner;
     this.#replays = found.replays;
     this.#hasEarlierLife = found.hasEarlierLife;

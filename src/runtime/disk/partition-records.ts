@@ -1,84 +1,105 @@
 /**
- * Rebuilds partition replicas from the records of a log. The records are grouped by partition and
- * replayed one partition at a time. This way, records that a later image supersedes are never
- * decoded, and the entities in use fit into the processor's cache. Most entities stay encoded as
- * bytes (`replication/copy/slots.ts`).
+ * Rebuilds one partition's copy from its log records. They are collected and then applied in
+ * batches, so that the entities in use fit into the processor's cache. Most entities stay encoded
+ * as bytes (`replication/copy/slots.ts`), and cold ones stay in the log.
  */
 import { ByteWriter } from "../../codec/byte-writer.ts";
+import { PlacedImage, type ColdPort } from "../../replication/copy/cold.ts";
+import type { JournalEntry } from "../../replication/copy/journal.ts";
 import { Replay } from "../../replication/copy/replay.ts";
 import { Entity } from "../../state/entity.ts";
 import { packedDigestOf } from "../../state/encoding/first-commit.ts";
-import type { RecordKind } from "../../storage/records.ts";
 import { JoinedContents } from "../partitions/image-contents.ts";
 import { decodeEntries, decodePart, type ImagePart, type LongEntry } from "./entry-codec.ts";
 import { withContents } from "./image-parts.ts";
+import { decodeStored, type StoredRecord } from "./stored-codec.ts";
 
 /**
  * Records are buffered in pieces of about this size, because growing one large buffer would copy it
  * repeatedly.
  */
 const pieceBytes = 2 * 1024;
-/** A replay pauses after this many bytes of entries, and after an image of several parts. */
+/** A replay pauses after this many bytes of entries, and after an eviction or a large image. */
 const stepBytes = 64 * 1024;
 
-/** The log records of one partition, starting with its last full image. */
 export class PartitionRecords {
+  readonly replay: Replay<Entity>;
+  /** The bytes of cold entities that had to be loaded, because there is no port to read them. */
+  loadedBytes = 0;
+  readonly #from: number;
+  readonly #cold: ColdPort | undefined;
   readonly #writer = new ByteWriter();
-  /**
-   * The partition's data read from the log so far: encoded entries, and images reassembled from
-   * their parts.
-   */
-  #pieces: (Uint8Array | LongEntry)[] = [];
-  /** The multi-part image being reassembled: what was read so far, and its index in `#pieces`. */
-  #begun:
-    | { readonly head: LongEntry; readonly contents: JoinedContents; readonly at: number }
-    | undefined;
+  /** The entries that wait to be applied, most of them still encoded. */
+  readonly #pieces: (Uint8Array | JournalEntry)[] = [];
+  /** The entry whose parts are being joined. */
+  #begun: { readonly head: LongEntry; readonly contents: JoinedContents } | undefined;
 
-  add(bytes: Uint8Array, kind: RecordKind): void {
-    const part = decodePart(bytes);
-    if (part !== undefined) {
-      this.#addPart(part);
-      return;
-    }
-    if (kind === "image") {
-      this.#begun = undefined;
-      this.#pieces = [];
-      this.#writer.truncate(0);
-    }
-    this.#writer.raw(bytes);
-    if (this.#writer.length > pieceBytes) this.#pieces.push(this.#writer.take());
+  /**
+   * @param from the address at which the partition's last complete, full image begins, or 0 if it
+   *   has none. Earlier records are ignored.
+   * @param cold reads cold entities. Without it, all entities are loaded into memory.
+   */
+  constructor(from = 0, cold?: ColdPort) {
+    this.#from = from;
+    this.#cold = cold;
+    this.replay = new Replay(Entity, { packedDigest: packedDigestOf, cold });
   }
 
-  /**
-   * Collects one part of an image. The completed image is placed where its first part was, ahead of
-   * the entries between its parts.
-   */
-  #addPart(part: ImagePart): void {
+  /** Whether `apply` has anything to do. Entries between the parts of an image wait for its end. */
+  get #isReady(): boolean {
+    if (this.#begun !== undefined && isFullImage(this.#begun.head)) return false;
+    return this.#pieces.length > 0 || this.#writer.length > 0;
+  }
+
+  /** Collects the partition's next record. */
+  add(bytes: Uint8Array, address: number): void {
+    if (address < this.#from) return;
+    const record = decodeStored(bytes, address) ?? decodePart(bytes);
+    if (record === undefined) {
+      this.#writer.raw(bytes);
+      if (this.#writer.length > pieceBytes) this.#pieces.push(this.#writer.take());
+    } else if (record.type === "stored" || record.type === "evicted") this.#addStored(record);
+    else this.#addPart(record, address);
+  }
+
+  #addStored(record: StoredRecord): void {
+    if (record.type === "stored" && this.#begun === undefined) return;
+    const cold = this.#cold;
+    const entities = record.entities.map(({ name, summary, image, place }) => {
+      if (cold !== undefined) return { name, summary, image: new PlacedImage(cold, place) };
+      this.loadedBytes += image.length;
+      return { name, summary, image: image.slice() };
+    });
+    if (record.type === "stored") this.#begun!.contents.add({ entities, log: [] });
+    else this.#pieces.push(this.#writer.take(), { ...record, entities });
+  }
+
+  #addPart(part: ImagePart, address: number): void {
     if (part.type === "first") {
-      this.#pieces.push(this.#writer.take());
-      this.#begun = { head: part.head, contents: new JoinedContents(), at: this.#pieces.length };
+      // A full image after the last complete one was never finished.
+      const isUnfinished = isFullImage(part.head) && address > this.#from;
+      this.#begun = isUnfinished ? undefined : { head: part.head, contents: new JoinedContents() };
     }
-    // The first part is not in this log, so a later image replaces this one.
     if (this.#begun === undefined) return;
-    const { head, contents, at } = this.#begun;
+    const { head, contents } = this.#begun;
     if (part.type === "middle") contents.add(part);
     if (part.type !== "last") return;
     this.#begun = undefined;
-    const entry = withContents(head, contents);
-    if (entry.type === "image" && entry.image.from === undefined) this.#pieces.splice(0, at, entry);
-    else this.#pieces.splice(at, 0, entry);
+    // Only a full image can have other entries between its parts, and they apply on top of it.
+    if (isFullImage(head)) this.#pieces.unshift(withContents(head, contents));
+    else this.#pieces.push(this.#writer.take(), withContents(head, contents));
   }
 
   /**
-   * Rebuilds the partition's copy from its records.
+   * Applies the collected records to `replay`, if they are ready.
    * @param pause lets the event loop run
    * @throws if a record cannot be read
    */
-  async replay(pause: () => Promise<void>): Promise<Replay<Entity>> {
-    const replay = new Replay(Entity, packedDigestOf);
-    const take = replay.take.bind(replay);
+  async apply(pause: () => Promise<void>): Promise<void> {
+    if (!this.#isReady) return;
+    const take = this.replay.take.bind(this.replay);
     let bytes = 0;
-    for (const piece of [...this.#pieces, this.#writer.take()]) {
+    for (const piece of [...this.#pieces.splice(0), this.#writer.take()]) {
       if (piece instanceof Uint8Array) decodeEntries(piece, take);
       else take(piece);
       bytes += piece instanceof Uint8Array ? piece.length : stepBytes;
@@ -86,7 +107,10 @@ export class PartitionRecords {
       bytes = 0;
       await pause();
     }
-    replay.copy?.endReplay();
-    return replay;
+    await pause();
   }
+}
+
+function isFullImage(entry: LongEntry): boolean {
+  return entry.type === "image" && entry.image.from === undefined;
 }

@@ -1,16 +1,18 @@
-/** Restores a node's identity and its copies of partitions from the log, at startup. */
+/**
+ * Restores a node's identity and its copies of partitions at startup. The log may be much larger
+ * than memory, so it is read twice: first to verify it and find each partition's last image, and
+ * then to apply the records from there on (`restored-copies.ts`).
+ */
 import { decodeValue } from "../../codec/value-bytes.ts";
 import { LatticeError } from "../../model/error.ts";
-import { nodeOf, type BootId, type NodeId, type PartitionId } from "../../model/ids.ts";
-import type { Folder } from "../../platform/folder.ts";
-import type { Platform } from "../../platform/platform.ts";
+import type { BootId, NodeId, PartitionId } from "../../model/ids.ts";
 import type { Replay } from "../../replication/copy/replay.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { DiskLog } from "../../storage/disk-log.ts";
 import { ofNode, type ReadOutcome } from "../../storage/records.ts";
 import type { MemberIdentity } from "../../wire/membership-messages.ts";
 import type { FormatStages, Generation } from "../../wire/messages.ts";
-import { PartitionRecords } from "./partition-records.ts";
+import { RestoredCopies, type RestoreOptions } from "./restored-copies.ts";
 
 /** How often a starting node logs its progress in reading the disk. */
 const progressMs = 2_000;
@@ -27,9 +29,9 @@ export interface DiskIdentity extends Partial<FormatStages> {
   readonly generation?: Generation;
 }
 
-interface ReadOptions {
-  readonly folder: Folder;
-  readonly platform: Platform;
+export interface ReadOptions extends RestoreOptions {
+  /** Whether the node is configured to expect other nodes. */
+  readonly hasPeers?: boolean | undefined;
 }
 
 interface DiskContents {
@@ -42,56 +44,57 @@ interface DiskContents {
 /**
  * Opens the log and restores what it holds.
  * @throws LatticeError `failed_precondition` if the folder is in use, unreadable, or from a later
- *   version
+ *   version; if it is damaged and no other node is known; or if its keys do not fit in memory
  */
 export async function readDisk(log: DiskLog, options: ReadOptions): Promise<DiskContents> {
-  const found = new Map<PartitionId, PartitionRecords>();
-  const replays = new Map<PartitionId, Replay<Entity>>();
-  let owner = undefined as DiskIdentity | undefined;
-  const outcome = await log.read(
-    (partition, bytes, kind) => {
-      if (partition === ofNode) {
-        owner = decodeValue(bytes) as unknown as DiskIdentity;
-        return;
-      }
-      let records = found.get(partition);
-      if (records === undefined) found.set(partition, (records = new PartitionRecords()));
-      records.add(bytes, kind);
-    },
-    progressOf("reading the data folder", options),
-  );
+  const { outcome, owner, images } = await survey(log, options);
   judge(outcome, options);
   // A damaged log may lack acknowledged writes, so this process must not answer for earlier
   // boots. It keeps the node id, or other nodes would keep waiting for that node.
   if (outcome.type === "damaged")
-    return { owner: owner && { ...owner, lives: [] }, hasEarlierLife: false, replays };
-  const { size } = found;
-  const progress = progressOf("restoring its keys", options);
-  const pause = (): Promise<void> =>
-    new Promise((resolve) => {
-      options.platform.timers.afterPoll(resolve);
-    });
-  for (const [partition, records] of found) {
-    found.delete(partition);
-    try {
-      const replay = await records.replay(pause);
-      // A former primary is likely to lead again, and reading its entities then would delay calls
-      // and heartbeats.
-      const { copy } = replay;
-      if (copy !== undefined && nodeOf(copy.synced.process) === owner?.node) copy.readPacked();
-      replays.set(partition, replay);
-    } catch (cause) {
+    return { owner: owner && { ...owner, lives: [] }, hasEarlierLife: false, replays: new Map() };
+  const copies = new RestoredCopies(images, options);
+  await log.reread({
+    visit(partition, bytes, _kind, address) {
+      if (partition !== ofNode) copies.add(partition, bytes, address);
+    },
+    endGroup: () => copies.applyFullBatch(),
+    progress: progressOf("restoring its keys", options),
+  });
+  const replays = await copies.finish(owner?.node, progressOf("preparing its partitions", options));
+  return { owner, hasEarlierLife: owner !== undefined, replays };
+}
+
+interface Survey {
+  readonly outcome: ReadOutcome;
+  readonly owner: DiskIdentity | undefined;
+  /** The address at which each partition's last complete, full image begins. */
+  readonly images: ReadonlyMap<PartitionId, number>;
+}
+
+async function survey(log: DiskLog, options: ReadOptions): Promise<Survey> {
+  const images = new Map<PartitionId, number>();
+  const begun = new Map<PartitionId, number>();
+  let owner: DiskIdentity | undefined;
+  const outcome = await log.read(
+    (partition, bytes, kind, address) => {
+      if (partition === ofNode) owner = decodeValue(bytes) as unknown as DiskIdentity;
+      if (kind === "plain") return;
+      if (kind !== "image-end") begun.set(partition, address);
+      if (kind !== "image-begin") images.set(partition, begun.get(partition) ?? 0);
+    },
+    progressOf("reading the data folder", options),
+    (problem) => {
+      if (options.hasPeers === true || (owner?.members.length ?? 0) > 0) return;
       throw new LatticeError(
         "failed_precondition",
-        `the data folder ${options.folder.path} holds state that this version cannot read ` +
-          `(partition ${partition}): start the version that wrote it, or use another folder`,
-        { cause },
+        `the data folder ${options.folder.path} is damaged (${problem}), and this node knows of ` +
+          "no other that has its keys. Nothing was changed. If it belongs to a cluster, name " +
+          "another node with join (--join). Otherwise start with an empty folder and restore a backup",
       );
-    }
-    progress(replays.size, size);
-    await pause();
-  }
-  return { owner, hasEarlierLife: owner !== undefined, replays };
+    },
+  );
+  return { outcome, owner, images };
 }
 
 function progressOf(

@@ -11,13 +11,13 @@ import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
 import { Copy } from "../../../src/replication/copy/copy.ts";
 import { Entity } from "../../../src/state/entity.ts";
 
-test("a damaged disk speaks for nobody, and is still that of its node", async () => {
+test("a damaged disk stops a lone node; with peers it keeps its node id, but speaks for nobody", async () => {
   const time = new VirtualTime({ seed: 3 });
   const disk = new VirtualDisk(time.random);
-  const open = (): Promise<NodeDisk> => {
+  const open = (hasPeers = true): Promise<NodeDisk> => {
     const node = time.node("a");
     const folder = new VirtualFolder(disk, node);
-    return time.settled(NodeDisk.open({ folder, platform: node }));
+    return time.settled(NodeDisk.open({ folder, platform: node, hasPeers }));
   };
   const owner = { node: "cellar", cluster: "default", partitionCount: 32, lives: [7], members: [] };
   const first = await open();
@@ -41,6 +41,9 @@ test("a damaged disk speaks for nobody, and is still that of its node", async ()
   await time.settled(first.close());
 
   file.bytes.fill(0, byteCount + 30, byteCount + 40);
+  // A supervisor's second attempt must not find an empty folder either.
+  for (let attempt = 0; attempt < 2; attempt++)
+    await assert.rejects(open(false), /0+1\.segment is damaged.*restore a backup/);
   const second = await open();
   assert.deepEqual(second.owner, { ...owner, lives: [] });
   await time.settled(second.close());
@@ -88,14 +91,14 @@ test("a start that takes long says how far it is, and how long the rest will tak
 });
 
 test("a whole image replaces all records before it, but not what was promised", async () => {
-  const records = new PartitionRecords();
-  records.add(new Uint8Array(2_000_000), "plain");
-  records.add(Uint8Array.of(0), "plain");
+  const records = new PartitionRecords(1);
+  records.add(Uint8Array.of(0), 0);
   const copy = new Copy(Entity, "genesis", { number: 1, process: "a#1" }, "a#1");
-  copy.keepIn({ write: (entry) => records.add(encodeEntry(entry), "image"), mark: () => 0 });
+  copy.keepIn({ write: (entry) => records.add(encodeEntry(entry), 1), mark: () => 0 });
   const promised = { number: 9, process: "b#2" };
   copy.install(copy.image(undefined), [], promised);
-  const restored = await records.replay(() => Promise.resolve());
+  await records.apply(() => Promise.resolve());
+  const restored = records.replay;
   assert.deepEqual([restored.copy?.genesis, restored.promised], ["genesis", promised]);
 });
 
@@ -103,19 +106,20 @@ test("an image of differences makes no copy where there is nothing that it could
   const term = { number: 3, process: "a#1" };
   const copy = new Copy(Entity, "genesis", term, "a#1");
   const records = new PartitionRecords();
-  records.add(encodeEntry({ type: "dropped", promised: undefined }), "image");
+  records.add(encodeEntry({ type: "dropped", promised: undefined }), 1);
   const image = copy.image(copy.at);
-  records.add(encodeEntry({ type: "image", image, promised: undefined }), "plain");
-  const restored = await records.replay(() => Promise.resolve());
+  records.add(encodeEntry({ type: "image", image, promised: undefined }), 2);
+  await records.apply(() => Promise.resolve());
+  const restored = records.replay;
   assert.deepEqual([restored.copy, restored.promised], [undefined, term]);
 });
 
 test("the replay of one partition's long log lets the event loop run", async () => {
   const records = new PartitionRecords();
   const entry = encodeEntry({ type: "dropped", promised: { number: 3, process: "a#1" } });
-  for (let bytes = 0; bytes < 500_000; bytes += entry.length) records.add(entry, "plain");
+  for (let bytes = 0; bytes < 500_000; bytes += entry.length) records.add(entry, bytes);
   let pauseCount = 0;
-  await records.replay(() => {
+  await records.apply(() => {
     pauseCount += 1;
     return Promise.resolve();
   });

@@ -27,9 +27,10 @@ const sample = [
 
 async function valuesAfter(recordCount: number): Promise<string[]> {
   const records = new PartitionRecords();
-  for (const [kind, text] of sample.slice(0, recordCount))
-    records.add(new Uint8Array(Buffer.from(text, "base64")), kind);
-  const entity = (await records.replay(() => Promise.resolve())).copy!.entity("f/k")!;
+  for (const [address, [, text]] of sample.slice(0, recordCount).entries())
+    records.add(new Uint8Array(Buffer.from(text, "base64")), address);
+  await records.apply(() => Promise.resolve());
+  const entity = records.replay.copy!.entity("f/k")!;
   const draft = new Draft({
     entity,
     shape: { rows: crdt.table<string>() },

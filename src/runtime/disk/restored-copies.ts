@@ -1,0 +1,136 @@
+/** Rebuilds all copies of a starting node from its log records, within the node's memory. */
+import { LatticeError } from "../../model/error.ts";
+import { nodeOf, type NodeId, type PartitionId } from "../../model/ids.ts";
+import type { Folder } from "../../platform/folder.ts";
+import type { NodePlatform } from "../../platform/platform.ts";
+import type { ColdPort } from "../../replication/copy/cold.ts";
+import type { Replay } from "../../replication/copy/replay.ts";
+import type { Entity } from "../../state/entity.ts";
+import { keyBudgetOf } from "../partitions/key-budget.ts";
+import { PartitionRecords } from "./partition-records.ts";
+
+/** Records are applied in batches that take this fraction of the heap limit. */
+const batchShare = 1 / 32;
+/** A node gives up loading cold keys when this fraction of its memory is in use. */
+const fullShare = 0.9;
+
+export interface RestoreOptions {
+  readonly folder: Folder;
+  readonly platform: NodePlatform;
+  /** Reads cold keys. Without it, they are loaded into memory. */
+  readonly cold?: ColdPort | undefined;
+}
+
+export class RestoredCopies {
+  readonly #images: ReadonlyMap<PartitionId, number>;
+  readonly #options: RestoreOptions;
+  readonly #partitions = new Map<PartitionId, PartitionRecords>();
+  #batchBytes = 0;
+  #awakeBytes = 0;
+
+  /** @param images the address at which each partition's last complete, full image begins */
+  constructor(images: ReadonlyMap<PartitionId, number>, options: RestoreOptions) {
+    this.#images = images;
+    this.#options = options;
+  }
+
+  add(partition: PartitionId, bytes: Uint8Array, address: number): void {
+    let records = this.#partitions.get(partition);
+    if (records === undefined) {
+      records = new PartitionRecords(this.#images.get(partition), this.#options.cold);
+      this.#partitions.set(partition, records);
+    }
+    try {
+      records.add(bytes, address);
+    } catch (cause) {
+      throw this.#unreadable(partition, cause);
+    }
+    this.#batchBytes += bytes.length;
+  }
+
+  /** Applies the records that were added, if they fill a batch. */
+  async applyFullBatch(): Promise<void> {
+    if (this.#batchBytes < batchShare * this.#options.platform.heapBytesMax) return;
+    this.#batchBytes = 0;
+    let loadedBytes = 0;
+    for (const [partition, records] of this.#partitions) {
+      await this.#apply(partition, records);
+      loadedBytes += records.loadedBytes;
+    }
+    if (loadedBytes > 0) this.#checkRoom();
+  }
+
+  /** Applies the remaining records, and returns the partitions of the node `node`. */
+  async finish(
+    node: NodeId | undefined,
+    progress: (done: number, all: number) => void,
+  ): Promise<Map<PartitionId, Replay<Entity>>> {
+    const replays = new Map<PartitionId, Replay<Entity>>();
+    for (const [partition, records] of this.#partitions) {
+      await this.#apply(partition, records, ({ copy }) => {
+        copy?.endReplay();
+        // A former primary is likely to lead again, and reading its entities then would delay
+        // calls and heartbeats.
+        if (copy !== undefined && nodeOf(copy.synced.process) === node) copy.readPacked();
+      });
+      replays.set(partition, records.replay);
+      progress(replays.size, this.#partitions.size);
+      await this.#pause();
+    }
+    return replays;
+  }
+
+  async #apply(
+    partition: PartitionId,
+    records: PartitionRecords,
+    complete?: (replay: Replay<Entity>) => void,
+  ): Promise<void> {
+    const { replay } = records;
+    const ownBytes = (): number => replay.copy?.memory.awakeBytes ?? 0;
+    const otherBytes = this.#awakeBytes - ownBytes();
+    const { awakeBytes: bytesMax } = keyBudgetOf(this.#options.platform.heapBytesMax);
+    try {
+      await records.apply(() => {
+        const excessBytes = otherBytes + ownBytes() - bytesMax;
+        if (excessBytes > 0) replay.copy?.pack(excessBytes);
+        return this.#pause();
+      });
+      complete?.(replay);
+    } catch (cause) {
+      throw this.#unreadable(partition, cause);
+    }
+    this.#awakeBytes = otherBytes + ownBytes();
+  }
+
+  #pause(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#options.platform.timers.afterPoll(resolve);
+    });
+  }
+
+  #checkRoom(): void {
+    const { folder, platform } = this.#options;
+    if (platform.memory.share() < fullShare) return;
+    let keyBytes = this.#awakeBytes;
+    for (const { replay } of this.#partitions.values())
+      keyBytes += replay.copy?.memory.packedBytes ?? 0;
+    // The gauge includes garbage, so it proves nothing unless the keys really are large.
+    if (keyBytes < platform.heapBytesMax / 2) return;
+    throw new LatticeError(
+      "failed_precondition",
+      `the data folder ${folder.path} holds more keys than fit in memory: start this node with ` +
+        "coldKeys (--cold-keys) again, or give it more memory",
+    );
+  }
+
+  #unreadable(partition: PartitionId, cause: unknown): LatticeError {
+    // A cold key could not be read from disk, and that error names the file.
+    if (cause instanceof LatticeError && cause.code === "failed_precondition") return cause;
+    return new LatticeError(
+      "failed_precondition",
+      `the data folder ${this.#options.folder.path} holds state that this version cannot read ` +
+        `(partition ${partition}): start the version that wrote it, or use another folder`,
+      { cause },
+    );
+  }
+}
