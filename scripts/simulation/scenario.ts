@@ -108,6 +108,7 @@ export interface Scenario {
   readonly buggify: Pick<
     Buggify,
     | "damping"
+    | "evictAlways"
     | "imagePieceBytes"
     | "snapshotsUnderWayMax"
     | "tombstoneMs"
@@ -125,6 +126,10 @@ export interface Scenario {
    * which happens more often then.
    */
   readonly hasDisks: boolean;
+  /** Keys leave memory for the disk after every commit. */
+  readonly coldKeys: boolean;
+  /** If set, the log's segments are this small, so that the log is cleaned many times in a run. */
+  readonly segmentBytes: number | undefined;
   /** Share of what replicas say that is lost without a link breaking. */
   readonly lostShare: number;
 }
@@ -152,7 +157,11 @@ const aimedShare = 0.5;
 /** Of all runs. */
 const standingShare = 0.05;
 const movingShare = 0.04;
-const diskShare = 0.25;
+const diskShare = 0.35;
+/** The share of the runs with disks in which keys go cold. */
+const coldShare = 0.6;
+/** The share of the other runs in which keys are packed after every commit. */
+const packingShare = 0.25;
 
 /** As in a deploy: nodes come and go in order, and nothing fails. */
 const onlyMoves: Partial<Scenario> = {
@@ -168,9 +177,23 @@ export function scenarioOf(seed: number): Scenario {
   const hasDisks = seededRandom(seed, "disks")() < diskShare;
   const scenario = drawScenario(seed);
   if (seededRandom(seed, "moving")() < movingShare) return { ...scenario, ...onlyMoves };
-  if (!hasDisks) return scenario;
-  const faults: FaultKind[] = [...scenario.faults, "wipe", "storm", ...diskFaults];
-  return { ...scenario, hasDisks, faults, acksOneShare: 0, acksAllShare: 0 };
+  return hasDisks ? withDisks(scenario) : scenario;
+}
+
+function withDisks(scenario: Scenario): Scenario {
+  const { seed, faults, buggify } = scenario;
+  const random = seededRandom(seed, "cold keys");
+  const coldKeys = random() < coldShare;
+  return {
+    ...scenario,
+    hasDisks: true,
+    coldKeys,
+    segmentBytes: random() < 0.2 ? undefined : 2 ** (11 + randomBelow(random, 5)),
+    buggify: coldKeys ? { ...buggify, evictAlways: true } : buggify,
+    faults: [...faults, "wipe", "storm", ...diskFaults],
+    acksOneShare: 0,
+    acksAllShare: 0,
+  };
 }
 
 function drawScenario(seed: number): Scenario {
@@ -222,6 +245,7 @@ function drawScenario(seed: number): Scenario {
     latencyMs: random() < 0.7 ? 0.2 : 1 + random() * 20,
     buggify: {
       damping: drawDamping(seededRandom(seed, "rest")),
+      evictAlways: seededRandom(seed, "packing")() < packingShare,
       imagePieceBytes: random() < 0.5 ? undefined : 2 ** (6 + random() * 6),
       snapshotsUnderWayMax: random() < 0.5 ? undefined : 1 + randomBelow(random, 4),
       tombstoneMs: drawTombstoneMs(seededRandom(seed, "tombstones")),
@@ -235,6 +259,8 @@ function drawScenario(seed: number): Scenario {
     },
     lostShare: random() < 0.85 ? 0 : random() * 0.1,
     hasDisks: false,
+    coldKeys: false,
+    segmentBytes: undefined,
   };
 }
 

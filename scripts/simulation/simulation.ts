@@ -8,6 +8,7 @@ import { entityName, type EntityName } from "../../src/model/ids.ts";
 import { recentLimits } from "../../src/replication/copy/recent-commits.ts";
 import type { Entity } from "../../src/state/entity.ts";
 import { treeLimits } from "../../src/state/tables/page.ts";
+import { logSizes } from "../../src/storage/disk-log.ts";
 import { jitteryLink } from "../../src/testing/simulated-network.ts";
 import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
 import { timersWaiting, whyBusy, viewsDiffer } from "../../src/testing/why-busy.ts";
@@ -68,6 +69,8 @@ const restLimitMs = 150_000;
 const successLimitMs = 30_000;
 const restPollMs = 50;
 const echoMs = 500; // for watchers and tables to follow
+const usualSegmentBytes = logSizes.segmentBytes;
+
 /** Runs a seed. Failures inside the run are part of the result, never thrown. */
 export async function simulate(
   seed: number,
@@ -77,6 +80,7 @@ export async function simulate(
   // In this whole process, a few dozen rows make a deep tree and are replicated like a large table.
   Object.assign(treeLimits, { pageBytes: 128, children: 3 });
   Object.assign(recentLimits, { tableBytesMin: 1, shareMax: Infinity, bytesMax: 4096 });
+  Object.assign(logSizes, { segmentBytes: scenario.segmentBytes ?? usualSegmentBytes });
   const run = await Simulation.create(scenario, options.isReadable ?? false);
   return run.perform();
 }
@@ -149,6 +153,7 @@ class Simulation {
       },
       logger: (node) => recordingLogger(node, records, () => cluster.time.now),
       ...(scenario.hasDisks ? { hasDisks: true, acks: "durable" } : {}),
+      coldKeys: scenario.coldKeys,
       verifyFrames: seed % 8 === 0,
       link: jitteryLink(latencyMs, 0.3),
     });
@@ -496,7 +501,7 @@ type Partitions = ReturnType<SimulatedCluster["running"]>[number]["parts"]["part
 function contentsOf(replica: ReturnType<Partitions["replica"]>): string {
   const parts: string[] = [];
   for (const name of replica?.entityNames() ?? []) {
-    const entity = replica?.committedEntity(name);
+    const entity = replica?.glance(name);
     if (entity !== undefined) {
       parts.push(`${name} ${entity.digest} ${entity.contentHash(replica?.forgottenBefore)}`);
     }

@@ -11,7 +11,7 @@ export function committedEntity(
   for (const { partitions } of nodes.map(({ parts }) => parts)) {
     const partition = partitions.partitionOf(name);
     if (partitions.isPrimary(partition))
-      return partitions.replica(partition)?.committedEntity(name);
+      return partitions.replica(partition)?.glance(name);
   }
   return undefined;
 }

@@ -180,7 +180,8 @@ export class Observer {
     let latest: HybridTime = 0;
     for (const [, replica] of node.parts.partitions.held()) {
       for (const name of replica.entityNames()) {
-        const entity = replica.committedEntity(name);
+        // A glance leaves packed and cold keys as they are.
+        const entity = replica.glance(name);
         if (entity === undefined) continue;
         latest = Math.max(latest, entity.hybridTime);
         if (entity.context.hasRetired) this.retired.add(name);
