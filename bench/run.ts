@@ -5,6 +5,7 @@
  */
 import { writeFileSync } from "node:fs";
 import { benchesAgainst, clusterBenches, profiledWorks, w1 } from "./cluster/benches.ts";
+import { coldKeysBench } from "./cluster/cold-keys/bench.ts";
 import { copiesBench, copiesName } from "./cluster/copies-bench.ts";
 import { tablesBench } from "./cluster/tables-bench.ts";
 import { taskStepsAgainst } from "./cluster/task-benches.ts";
@@ -169,10 +170,20 @@ async function runCluster(bench: ClusterBench, options: BenchArguments): Promise
   return { ...report, invalid: failures.concat(report.invalid ?? []).join("; ") };
 }
 
-/** Measures the targets of a bench that are not about calls. They have no smoke size. */
+/** Measures the targets of a bench that need nodes of their own. They have no smoke size. */
 async function moreTargets(bench: ClusterBench, { smoke }: BenchArguments) {
-  if (smoke || bench.name !== tablesBench.name) return [];
-  return (await import("./cluster/full-key.ts")).measureFullKey();
+  if (smoke) return [];
+  switch (bench.name) {
+    case tablesBench.name:
+      return (await import("./cluster/full-key.ts")).measureFullKey();
+    case coldKeysBench.name:
+      return [
+        ...(await (await import("./cluster/cold-keys/idle-carts.ts")).weighIdleCarts()),
+        ...(await (await import("./cluster/cold-keys/full-node.ts")).measureFullNode()),
+      ];
+    default:
+      return [];
+  }
 }
 
 function placesOf(bench: ClusterBench, { smoke }: BenchArguments): readonly Place[] {

@@ -27,6 +27,7 @@ interface Cluster {
   readonly auth?: Authenticate;
   /** Each node writes down what it holds. */
   readonly hasDisks?: boolean;
+  readonly coldKeys?: true;
   /** @default that of this tree */
   readonly product?: Product;
 }
@@ -63,6 +64,8 @@ export const replicated = subject(threeNodes, increment);
 export const replicated128 = subject({ ...threeNodes, partitions: 128 }, increment);
 export const logged = subject(threeDisks, increment);
 export const durable = subject({ ...threeDisks, acks: "durable" }, increment);
+export const oneLogged = subject({ ...oneNode, hasDisks: true }, increment);
+export const oneWithColdKeys = subject({ ...oneNode, hasDisks: true, coldKeys: true }, increment);
 export const oneDurable = subject({ ...oneNode, hasDisks: true, acks: "durable" }, increment);
 export const replicatedComposing = subject(threeNodes, compose);
 
@@ -153,7 +156,7 @@ function subject(cluster: Cluster, call: Call): Subject {
 }
 
 function start(cluster: Cluster, join: readonly string[]): Promise<Node<Functions>> {
-  const { acks, replicas, partitions, auth, hasDisks = false, product = own } = cluster;
+  const { acks, replicas, partitions, auth, coldKeys, hasDisks = false, product = own } = cluster;
   return product.startNode({
     functions: functionsWith(acks),
     replicas,
@@ -164,6 +167,7 @@ function start(cluster: Cluster, join: readonly string[]): Promise<Node<Function
     ...(auth && { auth }),
     ...(partitions && { partitions }),
     ...(hasDisks && { dataDir: ownFolder() }),
+    ...(coldKeys && { coldKeys }),
   });
 }
 

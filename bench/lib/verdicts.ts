@@ -61,6 +61,21 @@ export function judgeWorst(
   };
 }
 
+/** Judges ratios whose median must reach the limit. */
+export function judgeMedian(
+  target: Pick<JudgedTarget, "name" | "says" | "limit">,
+  ratios: readonly number[],
+): JudgedTarget {
+  const value = median(ratios);
+  return {
+    ...target,
+    value,
+    spread: [Math.min(...ratios), Math.max(...ratios)],
+    wanted: `≥ ${number(target.limit)} ×`,
+    verdict: value >= target.limit ? "met" : "missed",
+  };
+}
+
 /** Finds what was measured at a place, in the full or the smoke size. */
 export function cellAt<C extends Cell>([subject, load]: Place, cells: readonly C[]): C | undefined {
   return cells.find(
