@@ -88,6 +88,8 @@ function mechanismTotals(
     "owner changes": observer?.ownerChanges ?? 0,
     "entities with retired writers": observer?.retired.size ?? 0,
     "nodes damped after restarts": observer?.damped.size ?? 0,
+    // Only the reads that the nodes made by themselves count.
+    "cold keys read": -(observer?.coldReadCount ?? 0),
   };
   const add = (name: string, count: number): void => {
     totals[name] = (totals[name] ?? 0) + count;
@@ -111,6 +113,7 @@ function mechanismTotals(
     add("tombstones reaped", counts.reaped);
     add("late commits refused", counts.lateCommits);
     add("copies sent in pieces", partitions.cutImageCount);
+    add("cold keys read", node.parts.foundation.disk?.coldReadCount ?? 0);
     add("clocks told to be wrong", clockWatch.toldCount);
   }
   return totals;

@@ -109,6 +109,7 @@ export interface Scenario {
     Buggify,
     | "damping"
     | "evictAlways"
+    | "keyBudgetBytes"
     | "imagePieceBytes"
     | "snapshotsUnderWayMax"
     | "tombstoneMs"
@@ -126,7 +127,7 @@ export interface Scenario {
    * which happens more often then.
    */
   readonly hasDisks: boolean;
-  /** Keys leave memory for the disk after every commit. */
+  /** Keys leave memory for the disk: mostly after every commit, else when they exceed a tiny budget. */
   readonly coldKeys: boolean;
   /** If set, the log's segments are this small, so that the log is cleaned many times in a run. */
   readonly segmentBytes: number | undefined;
@@ -189,11 +190,15 @@ function withDisks(scenario: Scenario): Scenario {
     hasDisks: true,
     coldKeys,
     segmentBytes: random() < 0.2 ? undefined : 2 ** (11 + randomBelow(random, 5)),
-    buggify: coldKeys ? { ...buggify, evictAlways: true } : buggify,
+    buggify: coldKeys ? { ...buggify, ...drawEviction(random) } : buggify,
     faults: [...faults, "wipe", "storm", ...diskFaults],
     acksOneShare: 0,
     acksAllShare: 0,
   };
+}
+
+function drawEviction(random: Random): Scenario["buggify"] {
+  return random() < 0.8 ? { evictAlways: true } : { evictAlways: false, keyBudgetBytes: 64_000 };
 }
 
 function drawScenario(seed: number): Scenario {

@@ -26,6 +26,7 @@ const mechanisms = [
   "timers fired",
   "fork commits merged",
   "tombstones reaped",
+  "cold keys read",
   "entities with retired writers",
   "nodes damped after restarts",
   "clocks told to be wrong",

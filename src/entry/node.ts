@@ -53,7 +53,9 @@ export type { UsageData, UsageEvent, UsageOptions } from "../features/usage/usag
 export type { Demand, NodeDemand } from "../views/nodes-wanted.ts";
 export type {
   CodeStatus,
+  ColdReadStatus,
   DiskStatus,
+  KeysStatus,
   MemberState,
   NodeCounters,
   NodeStatus,

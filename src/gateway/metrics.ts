@@ -40,6 +40,17 @@ const ofNode: Metrics<NodeFigures> = {
   watches: ["watches served", ({ watches }) => watches],
   calls_in_flight: ["calls that wait or run", ({ callsInFlight }) => callsInFlight],
   entities: ["keys held", ({ entities }) => entities],
+  awake_keys: ["keys held as objects", ({ keys }) => keys?.awake.count ?? 0],
+  packed_keys: ["idle keys encoded in memory", ({ keys }) => keys?.packed.count ?? 0],
+  cold_keys: ["idle keys that are only on disk", ({ keys }) => keys?.cold.count ?? 0],
+  key_memory_bytes: ["estimated memory of all keys", ({ keys }) => keys?.memoryBytes ?? 0],
+  cold_bytes: ["encoded size of the cold keys", ({ keys }) => keys?.cold.bytes ?? 0],
+  cold_reads_total: ["reads of cold keys", ({ coldReads }) => coldReads?.count ?? 0],
+  cold_read_seconds_total: [
+    "time that reads of cold keys kept the node waiting",
+    ({ coldReads }) => (coldReads?.totalMs ?? 0) / 1_000,
+  ],
+  disk_bytes: ["size of the log in the data folder", ({ disk }) => disk?.bytes ?? 0],
   partitions_led: ["partitions led", ({ primaries }) => primaries.length],
   partitions_held: ["partitions held", ({ copies }) => copies],
   partitions_under_replicated: [

@@ -4,7 +4,7 @@ import { version } from "../model/version.ts";
 import { lostLinesOf } from "../platform/steady-logger.ts";
 import { newestFormat } from "../runtime/cluster/format-stage.ts";
 import type { NodeParts } from "./node-parts.ts";
-import type { NodeFigures, NodeStatus } from "./status.ts";
+import type { KeysStatus, NodeFigures, NodeStatus } from "./status.ts";
 import { underReplicated } from "./under-replicated.ts";
 
 // The public status has these numbers even if no feature reports them.
@@ -37,6 +37,7 @@ export function statusOf(
     })),
     partitionCount: parts.settings.partitionCount,
     ...partitionStatus(parts),
+    keys: keysStatus(parts),
     ...diskStatus(parts),
     outboxDepth: parts.outbox.depth,
     ...gather(parts.hooks.status, requiredFields),
@@ -74,11 +75,29 @@ function gather<T extends Record<string, number>>(hooks: readonly (() => object)
   return all as T;
 }
 
-function diskStatus({ foundation: { disk } }: NodeParts): Pick<NodeStatus, "disk"> {
+function keysStatus({ partitions: { budget } }: NodeParts): KeysStatus {
+  const awake = { count: budget.total("awakeKeys"), bytes: budget.total("awakeBytes") };
+  const packed = { count: budget.total("packedKeys"), bytes: budget.total("packedBytes") };
+  const cold = { count: budget.total("coldKeys"), bytes: budget.total("coldBytes") };
+  return {
+    awake,
+    packed,
+    cold,
+    memoryBytes: awake.bytes + packed.bytes + budget.total("indexBytes"),
+  };
+}
+
+function diskStatus({
+  foundation: { disk },
+  settings,
+}: NodeParts): Pick<NodeStatus, "disk" | "coldReads"> {
   if (disk === undefined) return {};
   const { failure, figures, path } = disk;
   const problem = failure === undefined ? {} : { problem: failure.message };
-  return { disk: { folder: path, bytes: figures.bytes, ...problem } };
+  return {
+    disk: { folder: path, bytes: figures.bytes, ...problem },
+    ...(settings.coldKeys && { coldReads: disk.coldReads }),
+  };
 }
 
 function partitionStatus(

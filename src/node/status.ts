@@ -86,6 +86,10 @@ export interface NodeStatus {
   readonly full: boolean;
   /** The number of entities that this node holds, as owner or primary. */
   readonly entities: number;
+  /** Where those entities are kept. Nodes before version 0.3.0 do not report it. */
+  readonly keys?: KeysStatus;
+  /** The node's reads of cold keys. It is absent unless the node has the option `coldKeys`. */
+  readonly coldReads?: ColdReadStatus;
   /**
    * Functions that this node does not define, although it leads keys of them: they were removed, or
    * only newer nodes have them. Their state is kept.
@@ -102,6 +106,27 @@ export interface DiskStatus {
   readonly bytes: number;
   /** Why the data folder cannot be written at present. */
   readonly problem?: string;
+}
+
+/** The number and size of a node's keys, including its copies of other primaries' keys. */
+export interface KeysStatus {
+  /** Keys in use, which are objects on the heap. Their size is an estimate. */
+  readonly awake: { readonly count: number; readonly bytes: number };
+  /** Idle keys that are encoded in memory. */
+  readonly packed: { readonly count: number; readonly bytes: number };
+  /** Idle keys that are only on disk. */
+  readonly cold: { readonly count: number; readonly bytes: number };
+  /** The estimated memory of all keys, including the names and summaries of the idle ones. */
+  readonly memoryBytes: number;
+}
+
+export interface ColdReadStatus {
+  /** The number of reads since the process started. */
+  readonly count: number;
+  /** The time that all these reads took together. */
+  readonly totalMs: number;
+  /** The mean time of the latest reads, or 0 before the first. */
+  readonly recentMs: number;
 }
 
 export interface CodeStatus {

@@ -16,6 +16,7 @@ import type {
   Percentiles,
   ReleaseView,
   RingView,
+  StorageView,
   TotalView,
   UsageRow,
   UsageView,
@@ -129,6 +130,39 @@ export function nodeRow(node: NodeView): Row {
     up: node.upMs === undefined ? "" : durationText(node.upMs),
     version: node.version ?? "",
   };
+}
+
+/** Shows where each node keeps its keys. The columns of cold keys appear if any node has them. */
+export function storageRows(nodes: readonly NodeView[]): readonly Row[] {
+  const withCold = usesColdKeys(nodes);
+  return nodes.flatMap(({ node, storage }) => {
+    if (storage === undefined) return [];
+    return {
+      node,
+      "awake keys": storage.awakeKeys,
+      "packed keys": storage.packedKeys,
+      "memory MiB": mebibytes(storage.memoryBytes),
+      "disk MiB": mebibytes(storage.diskBytes),
+      ...(withCold && coldCells(storage)),
+    };
+  });
+}
+
+export function usesColdKeys(nodes: readonly NodeView[]): boolean {
+  return nodes.some(({ storage }) => storage?.cold !== undefined);
+}
+
+function coldCells({ cold }: StorageView): Row {
+  return {
+    "cold keys": rounded(cold?.keys),
+    "cold MiB": mebibytes(cold?.bytes),
+    reads: rounded(cold?.reads),
+    "µs/read": cold === undefined || cold.reads === 0 ? "" : rounded(1_000 * cold.readMs),
+  };
+}
+
+function mebibytes(bytes: number | undefined): number | "" {
+  return rounded(bytes && bytes / 2 ** 20);
 }
 
 export function roundTripRows({ roundTrips }: NodesView): readonly Row[] {

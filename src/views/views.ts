@@ -153,6 +153,26 @@ export interface NodeView extends Partial<NodeNumbers> {
    * report that it may have failed, or announces a change.
    */
   readonly incarnation: number;
+  /** Where the node keeps its keys. Nodes before 0.3.0 do not report it. */
+  readonly storage?: StorageView;
+}
+
+export interface StorageView {
+  readonly awakeKeys: number;
+  readonly packedKeys: number;
+  /** The estimated memory that the node's keys take. */
+  readonly memoryBytes: number;
+  /** The size of the node's data folder, if it has one. */
+  readonly diskBytes?: number;
+  /** The keys that are only on disk. Absent unless the node has the option `coldKeys`. */
+  readonly cold?: {
+    readonly keys: number;
+    readonly bytes: number;
+    /** The number of reads since the node started. */
+    readonly reads: number;
+    /** The mean time of the latest reads. */
+    readonly readMs: number;
+  };
 }
 
 export interface NodeNumbers {

@@ -55,7 +55,7 @@ test("each view of the console is a command", async () => {
     ["keys cart c", /^c\n$/],
     ["state get cart/a", /"tea":1/],
     ["state diff cart/a", /primary +no .*\n.*copy +no /],
-    ["nodes", /alive .*\n.*alive .*\n\n +ms from/],
+    ["nodes", /alive .*\n.*alive .*\n\n +node +awake keys .*\n.+\n.+\n\n +ms from/],
     ["ring", /share %.*\n +127\.0\.0\.1:\d+ +\d/],
     ["timeline", /joined\n.*reloaded its functions/s],
     ["top cart", /\n +a +\d/],

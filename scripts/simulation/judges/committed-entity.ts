@@ -10,8 +10,7 @@ export function committedEntity(
 ): Entity | undefined {
   for (const { partitions } of nodes.map(({ parts }) => parts)) {
     const partition = partitions.partitionOf(name);
-    if (partitions.isPrimary(partition))
-      return partitions.replica(partition)?.glance(name);
+    if (partitions.isPrimary(partition)) return partitions.replica(partition)?.glance(name);
   }
   return undefined;
 }

@@ -63,6 +63,8 @@ export class Observer {
   /** Times a partition got another primary after the first. */
   takeovers = 0;
   ownerChanges = 0;
+  /** The reads of cold keys that this observer has caused. */
+  coldReadCount = 0;
   /** Entities some of whose writers are known to be retired. */
   readonly retired = new Set<EntityName>();
   /** Processes that were damped after too many restarts. */
@@ -180,6 +182,7 @@ export class Observer {
     let latest: HybridTime = 0;
     for (const [, replica] of node.parts.partitions.held()) {
       for (const name of replica.entityNames()) {
+        if (replica.isCold(name)) this.coldReadCount += 1;
         // A glance leaves packed and cold keys as they are.
         const entity = replica.glance(name);
         if (entity === undefined) continue;

@@ -1,5 +1,5 @@
 /** `latticework nodes`: shows each node's metrics, and the round-trip times between nodes. */
-import { nodeRow, roundTripRows } from "../../views/rows.ts";
+import { nodeRow, roundTripRows, storageRows } from "../../views/rows.ts";
 import { givenNode } from "../given-node.ts";
 import { tablesOf } from "../table.ts";
 import type { RunVerb } from "../verb.ts";
@@ -7,6 +7,8 @@ import { Operator } from "./operator.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
   const view = await (await Operator.reach(invocation)).view("nodes");
-  terminal.result(view, () => tablesOf(view.nodes.map(nodeRow), roundTripRows(view)));
+  terminal.result(view, () =>
+    tablesOf(view.nodes.map(nodeRow), storageRows(view.nodes), roundTripRows(view)),
+  );
   terminal.next(["ring", ...givenNode(invocation)]);
 };

@@ -1,7 +1,13 @@
 /**
  * `latticework status`: lists the nodes and any problems. Exits with code 5 if there are problems.
  */
-import { briefNodeRows, connectorRow, releaseRow } from "../../views/rows.ts";
+import {
+  briefNodeRows,
+  connectorRow,
+  releaseRow,
+  storageRows,
+  usesColdKeys,
+} from "../../views/rows.ts";
 import { taskRemarks, uncountedNotes } from "../../views/task-rows.ts";
 import type { Overview, Remark } from "../../views/views.ts";
 import { counted, undefinedFunctionText } from "../../views/wording.ts";
@@ -43,5 +49,6 @@ export const run: RunVerb = async (invocation, terminal) => {
 
 function tablesText({ nodes, releases = [], connectors = [] }: Overview): string {
   const latest = releases.slice(0, releasesShown).map((each) => releaseRow(each, timeText));
-  return tablesOf(briefNodeRows(nodes), connectors.map(connectorRow), latest);
+  const storage = usesColdKeys(nodes) ? storageRows(nodes) : [];
+  return tablesOf(briefNodeRows(nodes), storage, connectors.map(connectorRow), latest);
 }

@@ -1,6 +1,6 @@
 /** The page that shows each node's load and round-trip times, and lets operators drain a node. */
 import { useState } from "preact/hooks";
-import { nodeRow, roundTripRows } from "../../views/rows.ts";
+import { nodeRow, roundTripRows, storageRows } from "../../views/rows.ts";
 import type { NodeView } from "../../views/views.ts";
 import type { PageProps } from "../page.ts";
 import { Card } from "../parts/card.tsx";
@@ -47,6 +47,13 @@ export function NodesPage({ visitor }: PageProps) {
                   ),
               }}
             />
+          </Card>
+          <Card title="Memory and disk">
+            <Table label="Memory and disk" by="node" rows={storageRows(view.nodes)} />
+            <p class="quiet">
+              Keys in use are awake, and idle keys are packed in memory. With{" "}
+              <code>--cold-keys</code>, they move to disk when memory is tight.
+            </p>
           </Card>
           <Card title="Round trips">
             <Table label="Round trips" rows={roundTripRows(view)} />

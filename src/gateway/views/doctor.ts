@@ -8,6 +8,7 @@ import { quarantineRemarks } from "../../views/quarantine-text.ts";
 import { taskRemarks, uncountedNotes } from "../../views/task-rows.ts";
 import type { DoctorView, Finding, RefusedView } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
+import { slowReadRemarks } from "./cold-reads.ts";
 import { connectorsOf } from "./connectors.ts";
 import { fullOutboxesOf } from "./full-outboxes.ts";
 import { quarantineOf } from "./quarantine.ts";
@@ -34,6 +35,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
   ]);
   const troubles = troublesOf(members, health).map((trouble) => ({ isGood: false, ...trouble }));
   const well = { isGood: true, what: "all nodes answer, and every key has its copies" };
+  const slow = slowReadRemarks([...health.values()].map(({ status }) => status));
   const findings = [
     ...(troubles.length === 0 ? [well] : troubles),
     ...quarantineRemarks(quarantine).map((remark) => ({ isGood: false, ...remark })),
@@ -42,7 +44,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     upgradeFindingOf(node.parts.format.stages, health),
     ...uncountedNotes(counts.tasksNotReported).map((what) => ({ isGood: true, what })),
     refusedSends(refused),
-    ...[...lost, ...full, ...taskRemarks(counts.tasks)].map((remark) => ({
+    ...[...lost, ...full, ...slow, ...taskRemarks(counts.tasks)].map((remark) => ({
       isGood: false,
       ...remark,
     })),

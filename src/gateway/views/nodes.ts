@@ -1,6 +1,7 @@
 /** Builds the view of each node's health and load, and of the round-trip times between nodes. */
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { reportOf } from "../../node/reports/reports.ts";
+import type { NodeStatus } from "../../node/status.ts";
 import { sum } from "../../views/sum.ts";
 import type { NodesView, NodeView } from "../../views/views.ts";
 import type { MemberUpdate } from "../../wire/membership-messages.ts";
@@ -48,6 +49,26 @@ export function nodeViewOf(
     callsInFlight: status.callsInFlight,
     loopDelayMs,
     memory: status.memory,
+    ...storageOf(status),
+  };
+}
+
+function storageOf({ keys, disk, coldReads }: NodeStatus): Pick<NodeView, "storage"> {
+  if (keys === undefined) return {};
+  const cold = coldReads && {
+    keys: keys.cold.count,
+    bytes: keys.cold.bytes,
+    reads: coldReads.count,
+    readMs: coldReads.recentMs,
+  };
+  return {
+    storage: {
+      awakeKeys: keys.awake.count,
+      packedKeys: keys.packed.count,
+      memoryBytes: keys.memoryBytes,
+      ...(disk && { diskBytes: disk.bytes }),
+      ...(cold && { cold }),
+    },
   };
 }
 

@@ -93,7 +93,9 @@ function troublesOfNode(
     [
       status.full,
       "is low on memory and refuses new keys",
-      "give it more memory, or start another node",
+      status.coldReads === undefined
+        ? "give it more memory, start another node, or let idle keys move to disk with --cold-keys"
+        : "give it more memory, or start another node",
     ],
     [
       status.counters.defects > 0,

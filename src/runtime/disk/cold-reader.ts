@@ -3,14 +3,16 @@ import type { LatticeError } from "../../model/error.ts";
 import type { Clock } from "../../platform/platform.ts";
 import type { ColdPort, Place } from "../../replication/copy/cold.ts";
 import type { DiskLog } from "../../storage/disk-log.ts";
-import { latencyBoundsMs, type Latency } from "../metering/latencies.ts";
+
+/** The moving average of the read times covers about this many reads. */
+const recentReadCount = 1_000;
 
 export class ColdReader implements ColdPort {
   readonly #log: DiskLog;
   readonly #clock: Clock;
   readonly #onFailed: (error: LatticeError) => void;
-  readonly #counts = [...latencyBoundsMs, Infinity].map(() => 0);
-  #sumMs = 0;
+  #totalMs = 0;
+  #recentMs = 0;
   readCount = 0;
   readBytes = 0;
 
@@ -21,8 +23,8 @@ export class ColdReader implements ColdPort {
     this.#onFailed = onFailed;
   }
 
-  get latency(): Latency {
-    return { counts: [...this.#counts], sumMs: this.#sumMs };
+  get times() {
+    return { count: this.readCount, totalMs: this.#totalMs, recentMs: this.#recentMs };
   }
 
   read(place: Place): Uint8Array {
@@ -39,11 +41,9 @@ export class ColdReader implements ColdPort {
   }
 
   #note(byteCount: number, ms: number): void {
-    let bucket = 0;
-    while (ms > (latencyBoundsMs[bucket] ?? Infinity)) bucket += 1;
-    this.#counts[bucket]! += 1;
-    this.#sumMs += ms;
     this.readCount += 1;
     this.readBytes += byteCount;
+    this.#totalMs += ms;
+    this.#recentMs += (ms - this.#recentMs) / Math.min(this.readCount, recentReadCount);
   }
 }

@@ -16,7 +16,6 @@ import { DiskLog, type LogFigures } from "../../storage/disk-log.ts";
 import { isFull } from "../../storage/failure.ts";
 import { ofNode } from "../../storage/records.ts";
 import { formatDemandedAt, stagesOf } from "../cluster/format-stage.ts";
-import type { Latency } from "../metering/latencies.ts";
 import { ColdReader } from "./cold-reader.ts";
 import { PartPacer } from "./part-pacer.ts";
 import { PartitionJournal, type JournalHost } from "./partition-journal.ts";
@@ -226,8 +225,8 @@ export class NodeDisk {
   }
 
   /** The durations of all reads of cold keys since the start. */
-  get coldReads(): Latency {
-    return this.#reader.latency;
+  get coldReads(): ColdReader["times"] {
+    return this.#reader.times;
   }
 
   get coldReadCount(): number {

@@ -133,6 +133,7 @@ async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
 const uses: Readonly<Record<string, (page: Page, shop: Shop) => Promise<void>>> = {
   Nodes: async (page) => {
     await row(page, "Nodes", /^node-2 dead/);
+    await row(page, "Memory and disk", /^node-1 \d/);
     await row(page, "Round trips", /^node-1 – [\d.]+/);
   },
   Timeline: async (page) => {
