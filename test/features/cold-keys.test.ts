@@ -2,13 +2,16 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { isActive } from "../../src/cli/state/restore-plan.ts";
+import { searcherOf } from "../../src/client/searcher.ts";
 import { crdt, defineFunction, internal, type Task } from "../../src/entry/main.ts";
 import type { ImageEntry } from "../../src/features/backup/state-entry.ts";
 import type { Cut } from "../../src/features/backup/take-cut.ts";
+import { PartitionIndex } from "../../src/features/search/partition-index.ts";
 import { lineOf } from "../../src/gateway/admin/state-lines.ts";
 import type { LatticeNode } from "../../src/node/lattice-node.ts";
 import { taskCountsOf } from "../../src/node/reports/task-list.ts";
 import { undefinedFunctionsOf } from "../../src/node/undefined-functions.ts";
+import { logSizes } from "../../src/storage/disk-log.ts";
 import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
 import { sum } from "../../src/views/sum.ts";
 import { collect } from "../support/collect.ts";
@@ -42,6 +45,8 @@ function release({ task = "work", isIndexed = false } = {}) {
   });
   return { order };
 }
+
+const search = ({ reader }: LatticeNode) => searcherOf<ReturnType<typeof release>>(reader);
 
 async function started(ids: readonly string[], functions = release()) {
   const buggify = { evictAlways: true, taskIdleMs: 100 };
@@ -137,25 +142,36 @@ describe("searches of cold keys", () => {
     await each(keys, (order) => order.write(1_000));
     await each(keys.slice(6), (order) => order.expire());
     await failOver();
-    assert.equal((await time.settled(node().total("order"))).count, 12);
+    assert.equal((await time.settled(search(node()).total("order"))).count, 12);
     assertCold();
     await time.sleep(napMs);
-    assert.equal((await time.settled(node().total("order"))).count, 6);
-    assert.deepEqual(await time.settled(collect(node().keys("order"))), keys.slice(0, 6));
+    assert.equal((await time.settled(search(node()).total("order"))).count, 6);
+    assert.deepEqual(await time.settled(collect(search(node()).keys("order"))), keys.slice(0, 6));
   });
 
   it("read each key once for a new index, and none for lists and reports", async () => {
     const { time, node, each, assertCold, readCount } = await started(["a"]);
     await each(keys, (order) => order.write(1_000));
     const before = readCount();
-    assert.deepEqual(await time.settled(collect(node().keys("order"))), keys);
+    assert.deepEqual(await time.settled(collect(search(node()).keys("order"))), keys);
     await time.settled(node().reload({ other: release().order }));
     assert.deepEqual(undefinedFunctionsOf(node().parts), [{ name: "order", entities: 12 }]);
     assert.equal(readCount(), before);
     await time.settled(node().reload(release({ isIndexed: true })));
-    assert.equal((await time.settled(node().total("order"))).count, 12);
+    assert.equal((await time.settled(search(node()).total("order"))).count, 12);
     assert.equal(readCount(), before + 12);
     assertCold();
+  });
+
+  it("index few large keys in one slice", async () => {
+    const { node, each, readCount } = await started(["a"], release({ isIndexed: true }));
+    await each(keys, (order) => order.write(300_000));
+    const { registry, partitions } = node().parts;
+    const [, replica] = [...partitions.held()].find(([, { entityCount }]) => entityCount > 1)!;
+    const events = { changed: () => undefined, failed: () => assert.fail() };
+    const before = readCount();
+    new PartitionIndex(registry.find("order"), replica, events).update(0, 512);
+    assert.equal(readCount(), before + 1);
   });
 });
 
@@ -179,7 +195,10 @@ describe("a backup of cold keys", () => {
     assert.deepEqual(new Set(await each(keys, (order) => order.length())), new Set([1_000]));
   });
 
-  it("stays readable while its partitions move away and the log is cleaned", async () => {
+  it("stays readable while its partitions move away and the log is cleaned", async (t) => {
+    const { segmentBytes } = logSizes;
+    t.after(() => Object.assign(logSizes, { segmentBytes }));
+    Object.assign(logSizes, { segmentBytes: 16_384 });
     const { cluster, time, node, each, read } = await started(["a"]);
     await each(keys, (order) => order.write(1_000));
     const expected = await read(await time.settled(node().backups.takeCut()));
