@@ -18,6 +18,8 @@ export interface ReplicatedEntity<Self> {
    * @param watermark records of calls that expired before this time are left out
    */
   stateHash(watermark: number): number;
+  /** The last watermark at which `stateHash` is still the same as at this one. */
+  nextCallExpiry(watermark: number): number;
   /**
    * The estimated size of the call records that the entity keeps for retries, beyond a small
    * constant.

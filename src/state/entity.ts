@@ -269,6 +269,11 @@ export class Entity implements EntityParts {
     return this.dedupeIfAny?.bytes ?? 0;
   }
 
+  /** When the next of the call records that are live at `watermark` expires; `Infinity` for none. */
+  nextCallExpiry(watermark: number): number {
+    return this.dedupe.records(watermark).reduce((at, { until }) => Math.min(at, until), Infinity);
+  }
+
   /** Drops the records of calls that can no longer be retried at the time `watermark`. */
   expireCalls(watermark: number): void {
     this.dedupeIfAny?.expire(watermark);

@@ -22,6 +22,10 @@ class Named implements ReplicatedEntity<Named> {
   summary(): EntitySummary {
     return { ...blankSummary, digest: this.digest, hash: this.digest };
   }
+  nextCallExpiry(): number {
+return Infinity;
+}
+
   expireCalls(): void {
     return;
   }

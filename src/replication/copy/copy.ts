@@ -307,19 +307,10 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     let sum = 0;
     for (const name of this.#slots.names()) {
       if (hashText(name) % limits.contentShares !== share) continue;
-      const hash = this.#stateHash(name);
+      const hash = this.#slots.stateHash(name);
       if (hash !== undefined) sum = addModulo(sum, digestPart(name, hash));
     }
     return sum;
-  }
-
-  #stateHash(name: EntityName): number | undefined {
-    const watermark = this.calls.committed;
-    const summary = this.#slots.knownSummary(name);
-    if (summary !== undefined && watermark >= summary.hashFrom) return summary.hash;
-    // The hash covers the live call records, so only a later watermark saves this read.
-    if (this.isCold(name)) this.calls.isDue = true;
-    return this.glance(name)?.stateHash(watermark);
   }
 
   /** Packs a limited number of the entities that have not been used since the last call. */

@@ -3,7 +3,7 @@
  * several times the memory and burden the garbage collector. A record is identified by its offset.
  *
  *     touched at f64 · touched in u32 · length u32 · flags u8 · summary length u8 ·
- *       an image:  version f64 · address f64 · CRC u32 · summary · bytes
+ *       an image:  version f64 · address f64 · CRC u32 · summary · interim hash · bytes
  *       a commit:  writer f64 · sequence f64 · below u32 · bytes
  *
  * The bytes are left out if they are large, and so held by reference, or if the entity is cold.
@@ -23,11 +23,18 @@ import type { Commit } from "../../wire/replication-messages.ts";
 import { byteCountAt, type Place } from "./cold.ts";
 import type { Touched } from "./slot.ts";
 
+/** The `stateHash` of an entity that has live call records. It holds up to the watermark `until`. */
+interface InterimHash {
+  readonly hash: number;
+  readonly until: number;
+}
+
 /** An entity's image, with either its bytes or its place. */
 export interface ImageRecord {
   /** Tells this image from all others that the copy has stored. */
   readonly version: number;
   readonly summary: EntitySummary | undefined;
+  readonly interim?: InterimHash;
   readonly bytes?: Chunked;
   readonly place?: Place;
 }
@@ -46,7 +53,10 @@ const at = {
   sequence: 26,
   below: 34,
   summary: 38,
+  interimHash: 38 + summaryBytes,
+  interimUntil: 46 + summaryBytes,
 } as const;
+const interimBytes = 16;
 const flags = { commit: 1, inline: 2, placed: 4, cold: 8, evicting: 16 } as const;
 /** Larger contents get an array of their own, which costs about 250 bytes but is never moved. */
 export const inlineBytesMax = 2048;
@@ -78,8 +88,14 @@ export class PackedStore {
     return this.#freedBytes > this.#end / 4;
   }
 
-  putImage({ version, summary, bytes, place }: ImageRecord, touched: Touched): number {
-    const offset = this.#put(touched, summary, bytes);
+  putImage({ version, summary, interim, bytes, place }: ImageRecord, touched: Touched): number {
+const summaryLength = (summary ? summaryBytes : 0) + (interim ? interimBytes : 0);
+const offset = this.#put(touched, summaryLength, bytes);
+    if (summary !== undefined) writeSummary(this.#view, offset + at.summary, summary);
+if (interim !== undefined) {
+this.#view.setFloat64(offset + at.interimHash, interim.hash);
+this.#view.setFloat64(offset + at.interimUntil, interim.until);
+}
     this.#view.setFloat64(offset + at.version, version);
     if (place !== undefined) this.setPlace(offset, place);
     return offset;
@@ -87,7 +103,7 @@ export class PackedStore {
 
   /** @param below the entity's previous record, to which the commit applies */
   putCommit({ writer, sequence, delta }: CommitRecord, touched: Touched, below?: number): number {
-    const offset = this.#put(touched, undefined, delta);
+    const offset = this.#put(touched, 0, delta);
     this.#bytes[offset + at.flags]! |= flags.commit;
     this.#view.setFloat64(offset + at.writer, writer);
     this.#view.setFloat64(offset + at.sequence, sequence);
@@ -127,6 +143,15 @@ export class PackedStore {
 
   summary(offset: number): EntitySummary | undefined {
     return this.hasSummary(offset) ? readSummary(this.#view, offset + at.summary) : undefined;
+  }
+
+  /** The entity's `stateHash` at a watermark, if the record tells it. */
+  stateHash(offset: number, watermark: number): number | undefined {
+    const summary = this.summary(offset);
+    if (summary !== undefined && watermark >= summary.hashFrom) return summary.hash;
+    if (this.#summaryEnd(offset) <= offset + at.interimHash) return undefined;
+    const holds = watermark <= this.#view.getFloat64(offset + at.interimUntil);
+    return holds ? this.#view.getFloat64(offset + at.interimHash) : undefined;
   }
 
   /** The version of an image; 0 for a commit. */
@@ -226,8 +251,7 @@ export class PackedStore {
     return offset;
   }
 
-  #put({ touchedIn, touchedAt }: Touched, summary?: EntitySummary, bytes?: Chunked): number {
-    const summaryLength = summary === undefined ? 0 : summaryBytes;
+  #put({ touchedIn, touchedAt }: Touched, summaryLength: number, bytes?: Chunked): number {
     const isInline = bytes instanceof Uint8Array && bytes.length <= inlineBytesMax;
     const offset = this.#allocate(at.summary + summaryLength + (isInline ? bytes.length : 0));
     let term = this.#terms.lastIndexOf(touchedIn);
@@ -236,7 +260,6 @@ export class PackedStore {
     this.#view.setUint32(offset + at.term, term);
     this.#view.setUint32(offset + at.length, lengthOf(bytes ?? noBytes));
     this.#bytes[offset + at.summaryLength] = summaryLength;
-    if (summary !== undefined) writeSummary(this.#view, offset + at.summary, summary);
     if (isInline) {
       this.#bytes[offset + at.flags] = flags.inline;
       this.#bytes.set(bytes, this.#summaryEnd(offset));

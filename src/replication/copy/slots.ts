@@ -133,7 +133,28 @@ export class Slots<E extends ReplicatedEntity<E>> {
 
   /** The size of the entity's committed state. This does not wake it. */
   stateBytes(name: EntityName): number {
-    return (this.knownSummary(name) ?? this.glance(name))?.stateBytes ?? 0;
+    return (this.#knownSummary(name) ?? this.glance(name))?.stateBytes ?? 0;
+  }
+
+  /**
+   * The hash of the entity's committed state. It covers the live call records, which a summary's
+   * hash does not. A cold entity with such records is read once for each set of them.
+   */
+  stateHash(name: EntityName): number | undefined {
+    const watermark = this.#calls.committed;
+    const entry = this.#entries.get(name);
+    if (typeof entry !== "number") return entry?.committed?.stateHash(watermark);
+    const known = this.#store.stateHash(entry, watermark);
+    if (known !== undefined) return known;
+    const entity = this.#build(name, entry);
+    const interim = { hash: entity.stateHash(watermark), until: entity.nextCallExpiry(watermark) };
+    const cold = this.#coldImage(entry);
+    if (cold !== undefined) {
+      this.#put(name, { ...cold, interim }, this.#store.touched(entry));
+      // A later watermark may save reading the others.
+      this.#calls.isDue = true;
+    }
+    return interim.hash;
   }
 
   /** How many bytes must be decoded to wake the entity. */
@@ -153,7 +174,7 @@ export class Slots<E extends ReplicatedEntity<E>> {
   }
 
   /** The summary of a stored entity, unless a replay has left it without one. */
-  knownSummary(name: EntityName): EntitySummary | undefined {
+  #knownSummary(name: EntityName): EntitySummary | undefined {
     const entry = this.#entries.get(name);
     return typeof entry === "number" ? this.#store.summary(entry) : undefined;
   }
@@ -390,7 +411,7 @@ export class Slots<E extends ReplicatedEntity<E>> {
     const entry = this.#entries.get(name);
     if (typeof entry === "number") {
       // An unread store computes its sum later, so nothing has to be decoded for it.
-      const old = this.#isUnread ? undefined : (this.knownSummary(name) ?? this.glance(name));
+      const old = this.#isUnread ? undefined : (this.#knownSummary(name) ?? this.glance(name));
       this.#free(name, entry, old?.digest ?? 0);
     } else if (entry !== undefined) {
       entry.committed = undefined;
@@ -404,6 +425,12 @@ export class Slots<E extends ReplicatedEntity<E>> {
     this.#store.free(offset);
     this.#evictable?.delete(name);
     this.#storedSum = withoutModulo(this.#storedSum, digestPart(name, digest));
+  }
+
+  #coldImage(offset: number): Slot<E>["clean"] {
+    const store = this.#store;
+    const summary = store.isCold(offset) ? store.summary(offset) : undefined;
+    return summary && { version: store.version(offset), summary, place: store.place(offset) };
   }
 
   #imageAt(offset: number): Chunked | PlacedImage {
@@ -429,9 +456,7 @@ export class Slots<E extends ReplicatedEntity<E>> {
     const slot = new Slot<E>(touchedIn, touchedAt);
     slot.committed = entity;
     const summary = store.summary(offset);
-    if (summary !== undefined && store.isCold(offset)) {
-      slot.clean = { version: store.version(offset), summary, place: store.place(offset) };
-    }
+    slot.clean = this.#coldImage(offset);
     this.#free(name, offset, entity.digest);
     this.#calls.catchUp(name, slot);
     this.set(name, slot);

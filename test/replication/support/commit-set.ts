@@ -77,6 +77,10 @@ export class CommitSet implements ReplicatedEntity<CommitSet> {
   /** It remembers no calls. */
   readonly retryBytes = 0;
 
+  nextCallExpiry(): number {
+return Infinity;
+}
+
   expireCalls(): void {
     return;
   }

@@ -1,0 +1,258 @@
+/** A copy with cold entities behaves like one without, and reads them only when it must. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { crdt } from "../../src/definition/kinds.ts";
+import type { Chunked } from "../../src/model/chunked.ts";
+import { byteCountOf, bytesOf } from "../../src/model/cold-image.ts";
+import { PlacedImage, type Place, type StoredEntity } from "../../src/replication/copy/cold.ts";
+import { Copy } from "../../src/replication/copy/copy.ts";
+import type { JournalEntry, LazyImage } from "../../src/replication/copy/journal.ts";
+import { Replay } from "../../src/replication/copy/replay.ts";
+import { limits } from "../../src/replication/timing.ts";
+import { Draft } from "../../src/state/draft.ts";
+import { packedDigestOf } from "../../src/state/encoding/first-commit.ts";
+import { Entity } from "../../src/state/entity.ts";
+import type { Commit } from "../../src/wire/replication-messages.ts";
+
+const shape = { text: crdt.register("") };
+const names = ["a", "b", "c", "d"].map((key) => `note/${key}`);
+
+function emptyCopy(): Copy<Entity> {
+  return new Copy(Entity, "g", { number: 1, process: "a#1" }, "a#1");
+}
+
+/** A commit that writes `length` characters, and records its call if `until` is given. */
+function writing(copy: Copy<Entity>, name: string, length: number, until?: number): Commit {
+  const entity = copy.glance(name) ?? Entity.create(name);
+  const draft = new Draft({ entity, shape, writer: 7, hybridTime: entity.hybridTime + 1 });
+  draft.live.text.set(String(entity.hybridTime).padEnd(length, "x"));
+  if (until !== undefined) {
+    const call = { until, number: 1, path: "", received: 0, settled: 0, digest: 0 };
+    const outcome = { type: "ok", value: new Uint8Array(0) } as const;
+    draft.recordResult({ ...call, caller: `caller ${entity.hybridTime}`, outcome });
+  }
+  return draft.finish()!;
+}
+
+function moveWatermark(copy: Copy<Entity>, time: number): void {
+  copy.appendWatermark({ time, deliveryDeadline: 0 });
+  copy.advance(copy.position + 1, []);
+}
+
+function checksums(copy: Copy<Entity>): number[] {
+  const contents = Array.from({ length: limits.contentShares }, (_, at) => copy.contentOf(at));
+  return [copy.digest(), ...contents];
+}
+
+/** A copy with a journal in memory, whose cleaning makes earlier places unreadable. */
+class Journaled {
+  readonly copy = emptyCopy();
+  readonly images: Chunked[] = [];
+  readonly unsynced: (() => void)[] = [];
+  readonly #entries: JournalEntry[] = [];
+  #cleaning: { readonly image: LazyImage; readonly from: number } | undefined;
+  readableFrom = 0;
+  readCount = 0;
+
+  constructor() {
+    this.write({ type: "image", image: this.copy.image(undefined), promised: undefined });
+    this.copy.keepIn({ write: (entry) => this.write(entry), mark: () => 0 }, { cold: this });
+  }
+
+  read({ address }: Place): Chunked {
+    if (address < this.readableFrom) throw new Error("the segment is gone");
+    this.readCount += 1;
+    return this.images[address]!;
+  }
+
+  write(entry: JournalEntry): void {
+    if (entry.type === "image") this.#append(entry.image.entities);
+    const isEviction = entry.type === "evicted";
+    this.#entries.push(isEviction ? { ...entry, entities: this.#append(entry.entities) } : entry);
+  }
+
+  #append(entities: readonly StoredEntity[]): StoredEntity[] {
+    return entities.map(({ name, image, summary, placed }) => {
+      const address = this.images.push(bytesOf(image)) - 1;
+      const place = { address, byteCount: byteCountOf(image), crc: 0 };
+      this.unsynced.push(() => placed?.(place));
+      return { name, summary, image: new PlacedImage(this, place) };
+    });
+  }
+
+  sync(): void {
+    for (const report of this.unsynced.splice(0)) report();
+  }
+
+  evictAll(): void {
+    this.copy.pack(Infinity);
+    this.copy.evict(Infinity);
+    this.sync();
+  }
+
+  /** Begins a full image, or finishes the one that has begun. */
+  clean(): void {
+    if (this.#cleaning === undefined) {
+      this.#cleaning = { image: this.copy.lazyImage(undefined), from: this.images.length };
+      return;
+    }
+    const { image, from } = this.#cleaning;
+    this.#append([...image.entities]);
+    image.release();
+    this.sync();
+    this.readableFrom = from;
+    this.#cleaning = undefined;
+  }
+
+  /** Replays the whole journal, as if nothing had been cleaned. */
+  replayed(): Copy<Entity> {
+    this.readableFrom = 0;
+    const replay = new Replay(Entity, { packedDigest: packedDigestOf, cold: this });
+    for (const entry of this.#entries) replay.take(entry);
+    replay.copy!.endReplay();
+    return replay.copy!;
+  }
+}
+
+function filled(): Journaled {
+  const log = new Journaled();
+  for (const name of names) log.copy.appendCommitted(writing(log.copy, name, 3_000));
+  return log;
+}
+
+test("checksums, sizes, images and a replay read no cold entity", () => {
+  const [log, { copy: awake }] = [filled(), filled()];
+  log.evictAll();
+  for (const copy of [log.copy, log.replayed()]) {
+    assert.deepEqual(checksums(copy), checksums(awake));
+    assert.equal(copy.stateBytes("note/a"), awake.stateBytes("note/a"));
+    assert.equal(copy.image(undefined).entities.length, 4);
+    const { coldKeys, packedBytes, awakeBytes } = copy.memory;
+    assert.deepEqual([coldKeys, packedBytes, awakeBytes, log.readCount], [4, 0, 0, 0]);
+  }
+});
+
+test("the least recently used entity is packed first, and the first packed is evicted first", () => {
+  const log = filled();
+  const { copy } = log;
+  copy.pack(1);
+  copy.entity("note/a");
+  copy.entity("note/b");
+  copy.pack(1);
+  assert.deepEqual(names.filter((name) => !copy.peek(name)), ["note/c"]);
+  copy.pack(Infinity);
+  assert.equal(copy.evict(1), copy.memory.evictingBytes);
+  assert.equal(copy.memory.coldKeys, 0, "its bytes stay until they are synced");
+  log.sync();
+  assert.deepEqual(names.filter((name) => copy.isCold(name)), ["note/c"]);
+});
+
+test("an entity that was only read, or came in an image, goes cold without another write", () => {
+  const log = new Journaled();
+  log.copy.install(filled().copy.image(undefined));
+  log.sync();
+  log.evictAll();
+  log.copy.entity("note/a");
+  log.evictAll();
+  assert.deepEqual([log.copy.memory.coldKeys, log.images.length], [4, 4]);
+});
+
+test("an entity that cannot be read throws every time, and stays as it was", () => {
+  const log = filled();
+  log.evictAll();
+  log.readableFrom = Infinity;
+  for (const use of ["entity", "place", "glance"] as const) {
+    assert.throws(() => log.copy[use]("note/a"), /segment is gone/);
+  }
+  log.readableFrom = 0;
+  assert.equal(log.copy.entity("note/a")?.digest, filled().copy.entity("note/a")?.digest);
+});
+
+test("comparing contents reads a cold entity once for each set of live call records", () => {
+  const [log, awake] = [new Journaled(), emptyCopy()];
+  for (const copy of [log.copy, awake]) {
+    for (const until of [10, 20]) copy.appendCommitted(writing(copy, "note/a", 5, until));
+  }
+  log.evictAll();
+  const readCounts = [1, 10, 11, 20, 21].map((time) => {
+    for (const copy of [log.copy, awake]) moveWatermark(copy, time);
+    assert.deepEqual(checksums(log.copy), checksums(awake));
+    return log.readCount;
+  });
+  assert.deepEqual(readCounts, [1, 1, 2, 2, 2]);
+});
+
+test("an entity that is read and forgets a call during cleaning learns its new place", () => {
+  const log = new Journaled();
+  const { copy } = log;
+  for (const until of [10, 20]) copy.appendCommitted(writing(copy, "note/a", 5, until));
+  log.evictAll();
+  const { digest } = copy.entity("note/a")!;
+  log.clean();
+  moveWatermark(copy, 15);
+  log.clean();
+  log.evictAll();
+  assert.equal(copy.entity("note/a")?.digest, digest);
+});
+
+test("a frozen copy shows a cold entity as it was, and keeps only its place", () => {
+  const log = filled();
+  const { digest } = log.copy.entity("note/a")!;
+  log.evictAll();
+  const frozen = log.copy.freeze((bytes) => assert.ok(bytes < 1_000));
+  log.copy.appendCommitted(writing(log.copy, "note/a", 5));
+  assert.equal(frozen.glance("note/a")?.digest, digest);
+});
+
+test("no order of changes, evictions, cleaning and snapshots makes a difference", () => {
+  const step = fc.tuple(fc.nat(999), fc.constantFrom(...names), fc.constantFrom(5, 900, 3_000));
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 80, size: "max" }), (steps) => {
+      const [log, model] = [new Journaled(), emptyCopy()];
+      const { copy } = log;
+      const both = (act: (each: Copy<Entity>) => void): void => [copy, model].forEach(act);
+      both((each) => each.advance(1, []));
+      for (const [choice, name, size] of steps) {
+        const commit = writing(model, name, size, model.calls.time + (choice % 5));
+        const actions = [
+          () => both((each) => each.appendCommitted(commit)),
+          () => {
+            both((each) => each.append(commit));
+            log.evictAll();
+            both((each) => each.advance(each.position + 1, []));
+          },
+          () => {
+            model.appendCommitted(commit);
+            copy.install(model.image(size === 5 ? undefined : copy.at));
+          },
+          () => both((each) => moveWatermark(each, each.calls.time + 1)),
+          () => assert.equal(copy.entity(name)?.digest, model.entity(name)?.digest),
+          () => assert.deepEqual(checksums(copy), checksums(model)),
+          () => copy.pack(10 * size),
+          () => copy.evict(size),
+          () => log.sync(),
+          () => log.clean(),
+          () => {
+            log.unsynced.length = 0;
+            copy.abandonEvictions();
+          },
+        ];
+        actions[choice % actions.length]!();
+      }
+      log.evictAll();
+      const { coldKeys, awakeBytes, packedBytes, evictingBytes } = copy.memory;
+      assert.deepEqual([coldKeys, awakeBytes, packedBytes, evictingBytes], [model.entityCount, 0, 0, 0]);
+      const check = (each: Copy<Entity>): void => {
+        assert.deepEqual(checksums(each), checksums(model));
+        for (const name of names) each.entity(name);
+        assert.deepEqual(checksums(each), checksums(model));
+        assert.equal(each.memory.coldBytes, 0);
+      };
+      check(copy);
+      copy.appendBarrier();
+      check(log.replayed());
+    }),
+    { numRuns: 200, seed: 1 },
+  );
+});
