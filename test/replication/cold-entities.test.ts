@@ -140,12 +140,18 @@ test("the least recently used entity is packed first, and the first packed is ev
   copy.entity("note/a");
   copy.entity("note/b");
   copy.pack(1);
-  assert.deepEqual(names.filter((name) => !copy.peek(name)), ["note/c"]);
+  assert.deepEqual(
+    names.filter((name) => !copy.peek(name)),
+    ["note/c"],
+  );
   copy.pack(Infinity);
   assert.equal(copy.evict(1), copy.memory.evictingBytes);
   assert.equal(copy.memory.coldKeys, 0, "its bytes stay until they are synced");
   log.sync();
-  assert.deepEqual(names.filter((name) => copy.isCold(name)), ["note/c"]);
+  assert.deepEqual(
+    names.filter((name) => copy.isCold(name)),
+    ["note/c"],
+  );
 });
 
 test("an entity that was only read, or came in an image, goes cold without another write", () => {
@@ -242,7 +248,10 @@ test("no order of changes, evictions, cleaning and snapshots makes a difference"
       }
       log.evictAll();
       const { coldKeys, awakeBytes, packedBytes, evictingBytes } = copy.memory;
-      assert.deepEqual([coldKeys, awakeBytes, packedBytes, evictingBytes], [model.entityCount, 0, 0, 0]);
+      assert.deepEqual(
+        [coldKeys, awakeBytes, packedBytes, evictingBytes],
+        [model.entityCount, 0, 0, 0],
+      );
       const check = (each: Copy<Entity>): void => {
         assert.deepEqual(checksums(each), checksums(model));
         for (const name of names) each.entity(name);

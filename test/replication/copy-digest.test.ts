@@ -23,8 +23,8 @@ class Named implements ReplicatedEntity<Named> {
     return { ...blankSummary, digest: this.digest, hash: this.digest };
   }
   nextCallExpiry(): number {
-return Infinity;
-}
+    return Infinity;
+  }
 
   expireCalls(): void {
     return;

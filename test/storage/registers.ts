@@ -7,7 +7,7 @@ import { crc32 } from "node:zlib";
 import { randomBelow, type Random } from "../../src/model/random.ts";
 import type { Folder } from "../../src/platform/folder.ts";
 import type { Platform } from "../../src/platform/platform.ts";
-import type { Extent } from "../../src/replication/copy/cold.ts";
+import type { Place } from "../../src/replication/copy/cold.ts";
 import { DiskLog, type LogSizes } from "../../src/storage/disk-log.ts";
 import type { ReadOutcome, RecordKind } from "../../src/storage/records.ts";
 
@@ -26,8 +26,8 @@ export class Registers {
   /** What was told to be on the disk. */
   synced = new Map<number, number>();
   /** Where the last synced record of each partition lies. */
-  readonly places = new Map<number, Extent>();
-  readonly #unplaced: (Extent & { readonly mark: number; readonly partition: number })[] = [];
+  readonly places = new Map<number, Place>();
+  readonly #unplaced: (Place & { readonly mark: number; readonly partition: number })[] = [];
   readonly failures: string[] = [];
   readonly #random: Random;
   readonly #pending: {
@@ -95,7 +95,7 @@ export class Registers {
   }
 
   /** Reads records back, and throws if one is missing or has changed. */
-  readPlaces(places: Iterable<Extent> = this.places.values()): void {
+  readPlaces(places: Iterable<Place> = this.places.values()): void {
     for (const { address, byteCount, crc } of places)
       assert.equal(crc32(this.log.readSync(address, byteCount, crc)), crc);
   }
@@ -157,7 +157,7 @@ export class Registers {
   }
 }
 
-export function extentOf(bytes: Uint8Array, address: number): Extent {
+export function extentOf(bytes: Uint8Array, address: number): Place {
   return { address, byteCount: bytes.length, crc: crc32(bytes) };
 }
 

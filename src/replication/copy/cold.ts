@@ -3,18 +3,11 @@ import type { Chunked } from "../../model/chunked.ts";
 import type { ColdImage } from "../../model/cold-image.ts";
 import type { ImageEntity } from "../../wire/replication-messages.ts";
 
-/** A run of bytes in the log on disk. */
-export interface Extent {
+/** Where an image lies in the log on disk. */
+export interface Place {
   readonly address: number;
   readonly byteCount: number;
   readonly crc: number;
-}
-
-/** Where an image lies in the log. Only an image that spans records has several extents. */
-export type Place = readonly Extent[];
-
-export function byteCountAt(place: Place): number {
-  return place.reduce((sum, { byteCount }) => sum + byteCount, 0);
 }
 
 /** Reads images from the log. The driver implements it. */
@@ -33,7 +26,7 @@ export class PlacedImage implements ColdImage {
   }
 
   get byteCount(): number {
-    return byteCountAt(this.place);
+    return this.place.byteCount;
   }
 
   read(): Chunked {

@@ -20,7 +20,7 @@ import {
 } from "../../model/entity-summary.ts";
 import type { Term } from "../../model/term.ts";
 import type { Commit } from "../../wire/replication-messages.ts";
-import { byteCountAt, type Place } from "./cold.ts";
+import type { Place } from "./cold.ts";
 import type { Touched } from "./slot.ts";
 
 /** The `stateHash` of an entity that has live call records. It holds up to the watermark `until`. */
@@ -75,8 +75,6 @@ export class PackedStore {
   #freedBytes = 0;
   #inlineBytes = 0;
   readonly #large = new Map<number, Chunked>();
-  /** The places that have several extents, and so do not fit into their record. */
-  readonly #scattered = new Map<number, Place>();
 
   /** The memory that the store takes in addition to `packedBytes`. */
   get overheadBytes(): number {
@@ -89,13 +87,13 @@ export class PackedStore {
   }
 
   putImage({ version, summary, interim, bytes, place }: ImageRecord, touched: Touched): number {
-const summaryLength = (summary ? summaryBytes : 0) + (interim ? interimBytes : 0);
-const offset = this.#put(touched, summaryLength, bytes);
+    const summaryLength = (summary ? summaryBytes : 0) + (interim ? interimBytes : 0);
+    const offset = this.#put(touched, summaryLength, bytes);
     if (summary !== undefined) writeSummary(this.#view, offset + at.summary, summary);
-if (interim !== undefined) {
-this.#view.setFloat64(offset + at.interimHash, interim.hash);
-this.#view.setFloat64(offset + at.interimUntil, interim.until);
-}
+    if (interim !== undefined) {
+      this.#view.setFloat64(offset + at.interimHash, interim.hash);
+      this.#view.setFloat64(offset + at.interimUntil, interim.until);
+    }
     this.#view.setFloat64(offset + at.version, version);
     if (place !== undefined) this.setPlace(offset, place);
     return offset;
@@ -116,7 +114,6 @@ this.#view.setFloat64(offset + at.interimUntil, interim.until);
     this.#count(offset, -1);
     this.#freedBytes += this.#sizeOf(offset);
     this.#large.delete(offset);
-    this.#scattered.delete(offset);
     const below = this.below(offset);
     if (below !== undefined) this.free(below);
   }
@@ -189,19 +186,15 @@ this.#view.setFloat64(offset + at.interimUntil, interim.until);
   place(offset: number): Place {
     const address = this.#view.getFloat64(offset + at.address);
     const crc = this.#view.getUint32(offset + at.crc);
-    return this.#scattered.get(offset) ?? [{ address, byteCount: this.byteCount(offset), crc }];
+    return { address, byteCount: this.byteCount(offset), crc };
   }
 
   /** Notes where the image lies in the log, and completes its eviction if one is under way. */
-  setPlace(offset: number, place: Place): void {
-    const [first] = place;
-    if (first !== undefined && place.length === 1) {
-      this.#scattered.delete(offset);
-      this.#view.setFloat64(offset + at.address, first.address);
-      this.#view.setUint32(offset + at.crc, first.crc);
-    } else this.#scattered.set(offset, place);
+  setPlace(offset: number, { address, byteCount, crc }: Place): void {
+    this.#view.setFloat64(offset + at.address, address);
+    this.#view.setUint32(offset + at.crc, crc);
     this.#count(offset, -1);
-    this.#view.setUint32(offset + at.length, byteCountAt(place));
+    this.#view.setUint32(offset + at.length, byteCount);
     this.#bytes[offset + at.flags]! |= flags.placed;
     this.#count(offset, 1);
     if (this.#is(offset, flags.evicting)) this.evict(offset);
@@ -245,8 +238,6 @@ this.#view.setFloat64(offset + at.interimUntil, interim.until);
     if (this.#is(offset, flags.commit)) this.#view.setUint32(offset + at.below, below ?? offset);
     const large = old.#large.get(from);
     if (large !== undefined) this.#large.set(offset, large);
-    const scattered = old.#scattered.get(from);
-    if (scattered !== undefined) this.#scattered.set(offset, scattered);
     this.#count(offset, 1);
     return offset;
   }

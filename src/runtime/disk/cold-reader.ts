@@ -27,8 +27,7 @@ export class ColdReader implements ColdPort {
     return { count: this.readCount, totalMs: this.#totalMs, recentMs: this.#recentMs };
   }
 
-  read(place: Place): Uint8Array {
-    const { address, byteCount, crc } = place[0]!;
+  read({ address, byteCount, crc }: Place): Uint8Array {
     const startedAt = this.#clock.now();
     try {
       return this.#log.readSync(address, byteCount, crc);

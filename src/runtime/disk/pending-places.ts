@@ -48,5 +48,5 @@ export class PendingPlaces {
 
 function report({ address, placements }: Appended): void {
   for (const { offset, byteCount, crc, placed } of placements)
-    placed([{ address: address + offset, byteCount, crc }]);
+    placed({ address: address + offset, byteCount, crc });
 }

@@ -97,7 +97,7 @@ export function decodeStored(record: Uint8Array, address: number): StoredRecord 
     summary.set(reader.raw(summaryBytes));
     const crc = reader.u32();
     const byteCount = reader.varint();
-    const place = [{ address: address + reader.position, byteCount, crc }];
+    const place = { address: address + reader.position, byteCount, crc };
     const image = reader.raw(byteCount);
     entities.push({ name, summary: readSummary(summaryView, 0), image, place });
   }

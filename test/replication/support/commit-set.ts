@@ -78,8 +78,8 @@ export class CommitSet implements ReplicatedEntity<CommitSet> {
   readonly retryBytes = 0;
 
   nextCallExpiry(): number {
-return Infinity;
-}
+    return Infinity;
+  }
 
   expireCalls(): void {
     return;
