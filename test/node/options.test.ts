@@ -108,3 +108,9 @@ test("a logger is a level, silence, or an object of one's own", () => {
   const loggers: NodeOptions["logger"][] = ["debug", "error", "silent", silentLogger];
   for (const logger of loggers) checkNodeOptions({ functions, ...(logger && { logger }) });
 });
+
+test("coldKeys needs a data folder", () => {
+  const refusal = { code: "invalid_argument", message: /coldKeys needs dataDir/ };
+  assert.throws(() => checkNodeOptions({ functions, coldKeys: true }), refusal);
+  assert.equal(checkNodeOptions({ functions, coldKeys: true, dataDir: "data" }).coldKeys, true);
+});

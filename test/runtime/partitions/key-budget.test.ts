@@ -1,0 +1,125 @@
+/** Nodes keep their keys within a budget, and slow their writers down to do so. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { crdt, defineFunction } from "../../../src/entry/main.ts";
+import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
+
+const functions = {
+  note: defineFunction({
+    state: { text: crdt.register(""), visits: crdt.counter() },
+    handlers: {
+      write: (ctx, text: string) => ctx.state.text.set(text),
+      async visit(ctx) {
+        await ctx.sleep(1);
+        ctx.state.visits.add(1);
+        return ctx.state.visits.value;
+      },
+    },
+    queries: { read: (ctx) => ctx.state.text.value },
+  }),
+};
+const keyBudgetBytes = 400_000;
+const keyBytes = 10_000;
+const keys = Array.from({ length: 300 }, (_, n) => `k${n}`);
+const textOf = (key: string): string => key.padEnd(keyBytes, ".");
+
+async function start(ids: readonly string[], coldKeys = true) {
+  const options = { functions, seed: 1, partitionCount: 4, hasDisks: coldKeys, coldKeys };
+  const cluster = await SimulatedCluster.create({ ...options, buggify: { keyBudgetBytes } });
+  for (const id of ids) cluster.start(id, { join: id === "a" ? [] : ["a"] });
+  const { time } = cluster;
+  await time.sleep(10_000);
+  const client = await time.settled(cluster.connect<typeof functions>(ids));
+  const note = (key: string) => client.get("note", key).with({ timeoutMs: 60_000 });
+  const parts = (id: string) => cluster.life(id).node!.parts;
+  /** Writes all keys, eight at a time, and returns the most memory that a node needed for them. */
+  const fill = async (afterEach?: () => Promise<unknown>): Promise<number> => {
+    const left = [...keys];
+    let peak = 0;
+    const writer = async (): Promise<void> => {
+      for (let key = left.shift(); key !== undefined; key = left.shift()) {
+        await note(key).write(textOf(key));
+        await afterEach?.();
+        for (const { budget } of ids.map((id) => parts(id).partitions))
+          peak = Math.max(peak, budget.total("awakeBytes") + budget.total("packedBytes"));
+      }
+    };
+    await time.settled(Promise.all(Array.from({ length: 8 }, writer)));
+    return peak;
+  };
+  const checkAll = async (): Promise<void> => {
+    const texts = await time.settled(Promise.all(keys.map((key) => note(key).read())));
+    assert.ok(texts.every((text, at) => text === textOf(keys[at]!)));
+    for (const id of ids) assert.equal(parts(id).foundation.defects.count, 0);
+  };
+  return { cluster, time, note, parts, fill, checkAll };
+}
+
+test("without a disk, a burst of new keys is packed at once", async () => {
+  const { parts, fill, checkAll } = await start(["a"], false);
+  await fill();
+  const { budget } = parts("a").partitions;
+  assert.ok(budget.total("awakeBytes") < 1.5 * keyBudgetBytes);
+  assert.equal(budget.total("coldKeys"), 0);
+  assert.equal(budget.neededShare(0.5), 0.5);
+  await checkAll();
+});
+
+test("a key that is read often stays in memory while others go cold", async () => {
+  const { time, note, parts, fill, checkAll } = await start(["a"]);
+  await time.settled(note("hot").write("tea"));
+  await fill(() => note("hot").read());
+  const { budget } = parts("a").partitions;
+  assert.ok(budget.total("coldKeys") > 200);
+  assert.equal(parts("a").foundation.disk!.coldReadCount, 0);
+  assert.ok(budget.neededShare(0.5) < 0.5);
+  await checkAll();
+});
+
+test("a slow disk slows down the writers on all nodes, instead of filling its node", async () => {
+  const { cluster, fill, checkAll } = await start(["a", "b", "c"]);
+  cluster.disks.get("c")!.callMsMax = 100;
+  const peak = await fill();
+  assert.ok(peak < 2.5 * keyBudgetBytes, `${peak} bytes`);
+  await checkAll();
+});
+
+test("a disk that hangs does not stop the cluster", async () => {
+  const { cluster, parts, fill } = await start(["a", "b", "c"]);
+  cluster.disks.get("c")!.callMsMax = 1e9;
+  await fill();
+  assert.ok(parts("c").partitions.intake.isBehind);
+});
+
+test("a burst of calls to cold keys is spread over turns of the event loop, in order", async () => {
+  const ids = ["a", "b", "c"];
+  const { time, note, parts, fill } = await start(ids);
+  await fill();
+  await time.sleep(2_000);
+  const readCount = (): number =>
+    ids.reduce((sum, id) => sum + parts(id).foundation.disk!.coldReadCount, 0);
+  const visits = Promise.all([...keys, ...keys].map((key) => note(key).visit()));
+  let before = readCount();
+  let mostAtOnce = 0;
+  await time.run({
+    condition: () => {
+      mostAtOnce = Math.max(mostAtOnce, readCount() - before);
+      before = readCount();
+      return before > 600;
+    },
+  });
+  assert.deepEqual(await time.settled(visits), [...keys.map(() => 1), ...keys.map(() => 2)]);
+  assert.ok(mostAtOnce <= 30, `${mostAtOnce} reads`);
+});
+
+test("the budget shrinks when something else takes the memory", async () => {
+  const { cluster, time, parts, fill } = await start(["a"]);
+  await fill();
+  await time.sleep(2_000);
+  const { budget } = parts("a").partitions;
+  const held = (): number => budget.total("awakeBytes") + budget.total("packedBytes");
+  assert.ok(held() > keyBudgetBytes / 2);
+  cluster.life("a").platform.memory.used = 0.82;
+  await time.sleep(3_000);
+  assert.ok(held() <= keyBudgetBytes / 4);
+});
