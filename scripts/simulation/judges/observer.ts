@@ -54,6 +54,7 @@ export class Observer {
   readonly #violations: Violations;
   /** What somebody knew to be committed, by entity. */
   readonly #known = new Map<EntityName, KnownEntity>();
+  readonly #digests = new WeakMap<Replica<Entity>, Map<EntityName, number>>();
   readonly #partitions: PartitionRecord[];
   readonly #incarnations = new Map<Life, readonly [number, number]>();
   /** Filled by the loggers of the nodes. */
@@ -182,6 +183,7 @@ export class Observer {
     let latest: HybridTime = 0;
     for (const [, replica] of node.parts.partitions.held()) {
       for (const name of replica.entityNames()) {
+        if (this.#isUnchanged(replica, name)) continue;
         if (replica.isCold(name)) this.coldReadCount += 1;
         // A glance leaves packed and cold keys as they are.
         const entity = replica.glance(name);
@@ -192,6 +194,16 @@ export class Observer {
       }
     }
     return latest;
+  }
+
+  /** Whether a packed or cold key is as it was at an earlier look, which saves decoding it. */
+  #isUnchanged(replica: Replica<Entity>, name: EntityName): boolean {
+    const digest = replica.summary(name)?.digest;
+    if (digest === undefined) return false;
+    const digests = this.#digests.get(replica) ?? new Map<EntityName, number>();
+    if (digests.get(name) === digest) return true;
+    this.#digests.set(replica, digests.set(name, digest));
+    return false;
   }
 
   #learn(name: EntityName, mark: number, pairs: readonly number[]): void {

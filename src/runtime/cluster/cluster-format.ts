@@ -31,6 +31,7 @@ export const unlockedBy = {
   9: ["consistent backups", "tasks", "transactions", "deploys"],
   10: [
     "tables",
+    "cold keys",
     "very large keys and partitions",
     "delivering sends in batches",
     "events that pass a stuck follower",
