@@ -591,7 +591,8 @@ export class NodeParts {
       recovery: () => this.#recovery,
       memory: {
         disk: settings.coldKeys ? foundation.disk : undefined,
-        isShort: () => this.memory.isScarce,
+        watch: () => this.memory,
+        giveUp: (error) => foundation.fatal(error),
         pauseCalls: () => this.turns.pause(),
         announce: () => {
           for (const node of this.cluster.members.keys()) this.tellIfBehind(node);

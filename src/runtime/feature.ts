@@ -58,7 +58,14 @@ export interface Runtime extends TurnServices {
   /** Read access to the partition replicas on this node. */
   readonly partitions: Pick<
     Partitions,
-    "replica" | "held" | "visible" | "isPrimary" | "isServing" | "partitionOf" | "confirmTerm"
+    | "replica"
+    | "held"
+    | "visible"
+    | "isPrimary"
+    | "isServing"
+    | "partitionOf"
+    | "confirmTerm"
+    | "budget"
   >;
   readonly dormantKeys: Pick<DormantKeys, "announceAgain" | "notDormant">;
   readonly memory: Pick<MemoryWatch, "fullOwner" | "isTight" | "level">;

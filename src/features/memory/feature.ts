@@ -21,7 +21,8 @@ export const memoryFeature = (runtime: Runtime) => {
   const caches = new Caches(runtime);
   return {
     caches,
-    admit: (turn, entity) => refusalOfNewKey(turn, entity, runtime),
+    admit: (turn, entity) =>
+      refusalOfNewKey(turn, entity, runtime) ?? refusalOfColdKey(turn, runtime),
     beforeCommit: (turn) => {
       if (turn.draft!.writesRows) checkRoomForRows(turn, runtime);
     },
@@ -53,6 +54,17 @@ function refusalOfNewKey(turn: Turn, entity: Entity, { memory }: Runtime): Admis
   const node = memory.fullOwner(request.address.partition, operation.function.settings.cache);
   if (node === undefined) return undefined;
   return { type: "refused", error: shortOfMemory(turn, node, "new keys") };
+}
+
+/** Refuses to change a key that came from the disk, if it could neither go back nor stay in memory. */
+function refusalOfColdKey(turn: Turn, { memory, partitions }: Runtime): Admission | undefined {
+  if (memory.level !== "full" || !partitions.budget.isExhausted) return undefined;
+  const slot = partitions.replica(turn.request.address.partition)?.peek(turn.name);
+  if (!turn.operation.mayCreate || slot?.clean === undefined) return undefined;
+  const why =
+    "the node is short of memory and cannot write to its disk, so cold keys are read-only";
+  const text = `${why}; ${nothing}: free up space on the disk, or repair it`;
+  return { type: "refused", error: turnError(turn, "overloaded", text, { retryAfterMs }) };
 }
 
 /** Refuses to grow a table on a full node, which a few existing keys could otherwise exhaust. */

@@ -18,7 +18,7 @@ const sliceBytesMax = 1024 * 1024;
 /** What waking or creating a key counts as, besides its bytes. So a slice has at most 256 reads. */
 const wakeBytes = 4 * 1024;
 /** The longest time that calls wait between two slices. */
-export const holdMsMax = 200;
+const holdMsMax = 200;
 const pollMs = 2;
 /** A follower is behind once replication has been waiting here for this many slices in a row. */
 const lateSlicesMax = 4;
@@ -37,8 +37,8 @@ export interface IntakeOptions {
   readonly coldKeys: boolean;
   /** Makes calls wait, and returns the function that resumes them. */
   readonly pauseCalls: () => () => void;
-  /** Tells the other nodes whether this one is behind. */
-  readonly announce: (isBehind: boolean) => void;
+  /** Tells the other nodes that `isBehind` has changed. */
+  readonly announce: () => void;
   readonly buggify?: Pick<Buggify, "evictAlways" | "keyBudgetBytes"> | undefined;
 }
 
@@ -158,7 +158,7 @@ export class Intake {
   #setBehind(isBehind: boolean): void {
     if (isBehind === this.#isBehind) return;
     this.#isBehind = isBehind;
-    this.#options.announce(isBehind);
+    this.#options.announce();
   }
 
   #resumeCalls(isOverBudget: boolean): void {

@@ -5,10 +5,12 @@
  * The bytes are counted by the copies. The process's memory gauge would not do: it includes garbage,
  * so it shows only much later what packing has freed.
  */
+import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { Buggify } from "../buggify.ts";
+import type { MemoryWatch } from "./memory-watch.ts";
 
 type Keys = Pick<Replica<Entity>, "memory" | "pack" | "evict">;
 type KeyMemory = Keys["memory"];
@@ -24,6 +26,8 @@ const stepBytes = 4 * 1024 * 1024;
 const visitShare = 1 / 8;
 /** Writers are slowed down once this many bytes, or half the budget, wait for the disk. */
 const backlogBytesMax = 32 * 1024 * 1024;
+/** The fraction of memory in use at which a node that cannot evict stops, if its keys keep growing. */
+const lastShare = 0.95;
 
 /**
  * The memory for the keys of a node with `coldKeys`. The rest is for the names of cold keys, search
@@ -39,8 +43,10 @@ export interface KeyBudgetOptions {
   /** The disk that keys are evicted to. It is `undefined` without `coldKeys`. */
   readonly disk: { readonly mayEvict: boolean; readonly backlogBytes: number } | undefined;
   readonly isBusy: (entity: EntityName) => boolean;
-  /** Whether the process is short of memory, whatever takes it. The budget then shrinks. */
-  readonly isShort: () => boolean;
+  /** Returns the watch over the process's whole memory. */
+  readonly watch: () => Pick<MemoryWatch, "look" | "isScarce" | "level" | "share">;
+  /** Stops the node. */
+  readonly giveUp: (error: LatticeError) => void;
   readonly buggify?: Pick<Buggify, "evictAlways" | "keyBudgetBytes"> | undefined;
 }
 
@@ -48,6 +54,8 @@ export class KeyBudget {
   readonly #options: KeyBudgetOptions;
   readonly #awake: Tier;
   readonly #packed: Tier;
+  /** The size of the packed keys when memory ran out, or `undefined` unless `isExhausted`. */
+  #exhaustedBytes: number | undefined = undefined;
 
   constructor(options: KeyBudgetOptions) {
     const { replicas, isBusy } = options;
@@ -90,6 +98,12 @@ export class KeyBudget {
     return disk.backlogBytes > Math.min(backlogBytesMax, this.#budget().packedBytes / 2);
   }
 
+  /** Whether memory is full and the disk takes no writes, so that a changed cold key has no room. */
+  get isExhausted(): boolean {
+    const { disk, watch } = this.#options;
+    return disk?.mayEvict === false && watch().level === "full";
+  }
+
   /**
    * Packs and evicts some of the keys that exceed the budget. Returns whether another step is
    * needed. Do not call this during a turn or a replica's event.
@@ -98,6 +112,7 @@ export class KeyBudget {
     const { disk, buggify } = this.#options;
     const { awakeBytes, packedBytes } = buggify?.evictAlways ? keyBudgetOf(0) : this.#budget();
     const packsMore = this.#awake.shrinkTo(awakeBytes);
+    this.#stopIfOverrun();
     if (disk?.mayEvict !== true) return packsMore;
     // Evicting fills the disk's backlog, so a large excess has to leave bit by bit.
     if (disk.backlogBytes > backlogBytesMax) return packsMore;
@@ -110,10 +125,32 @@ export class KeyBudget {
     this.#packed.stuckBytes = 0;
   }
 
+  /**
+   * A follower cannot refuse changes to its cold keys. If they can no longer leave memory, it stops
+   * with an explanation before the system kills it.
+   */
+  #stopIfOverrun(): void {
+    const { disk, watch, giveUp } = this.#options;
+    if (disk?.mayEvict === false) watch().look();
+    if (!this.isExhausted || this.total("coldKeys") === 0) {
+      this.#exhaustedBytes = undefined;
+      return;
+    }
+    const bytes = this.total("packedBytes");
+    this.#exhaustedBytes ??= bytes;
+    // The gauge alone may show mere garbage, such as that of reads.
+    const hasGrown = bytes - this.#exhaustedBytes > this.#budget().packedBytes;
+    if (!hasGrown || watch().share < lastShare) return;
+    const why =
+      "the node stops: its memory is full of changed keys that its disk does not take; " +
+      "free up space on the disk or repair it, and start the node again";
+    giveUp(new LatticeError("unavailable", why));
+  }
+
   #budget(): Budget {
-    const { heapBytesMax, disk, isShort, buggify } = this.#options;
+    const { heapBytesMax, disk, watch, buggify } = this.#options;
     const heap = 2 * (buggify?.keyBudgetBytes ?? heapBytesMax / 2);
-    const budget = keyBudgetOf(isShort() ? heap / 4 : heap);
+    const budget = keyBudgetOf(watch().isScarce ? heap / 4 : heap);
     // Without eviction, only the memory gauge limits packed keys, and awake keys get their part.
     return disk ? budget : { awakeBytes: 2 * budget.awakeBytes, packedBytes: Infinity };
   }

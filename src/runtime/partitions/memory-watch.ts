@@ -88,6 +88,7 @@ export class MemoryWatch {
   }
 
   get level(): MemoryLevel {
+    if (this.#short.size === 0) return "ample";
     return this.#short.get(this.#options.self)?.level ?? "ample";
   }
 

@@ -74,7 +74,7 @@ export interface PartitionsOptions {
   /** Returns the recovery state that delays elections and copies after all nodes have restarted. */
   readonly recovery?: () => RestartRecovery | undefined;
   /** What keeping the keys within the node's memory needs from the rest of the node. */
-  readonly memory: Pick<KeyBudgetOptions, "disk" | "isShort"> &
+  readonly memory: Pick<KeyBudgetOptions, "disk" | "watch" | "giveUp"> &
     Pick<IntakeOptions, "pauseCalls" | "announce">;
   readonly buggify?: Buggify | undefined;
   /** The node's disk, which stores changes to the copies and holds those restored at startup. */

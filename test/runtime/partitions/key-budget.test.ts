@@ -123,3 +123,35 @@ test("the budget shrinks when something else takes the memory", async () => {
   await time.sleep(3_000);
   assert.ok(held() <= keyBudgetBytes / 4);
 });
+
+/** Starts nodes with cold keys, and then fills the disk and the memory of node `a`. */
+async function startExhausted(ids: readonly string[]) {
+  const started = await start(ids);
+  const { cluster, time, note, fill } = started;
+  await fill();
+  cluster.disks.get("a")!.problem = "ENOSPC";
+  await time.settled(note("last").write("straw"));
+  await time.sleep(2_000);
+  cluster.life("a").platform.memory.used = 0.96;
+  await time.sleep(2_000);
+  return started;
+}
+
+test("with a full disk and full memory, cold keys are read-only until the disk has room", async () => {
+  const { cluster, time, note, checkAll } = await startExhausted(["a"]);
+  const visit = (key: string) => time.settled(note(key).with({ timeoutMs: 2_000 }).visit());
+  await assert.rejects(visit("k0"), { code: "overloaded", message: /cannot write to its disk/ });
+  assert.equal(await visit("last"), 1);
+  await checkAll();
+  cluster.disks.get("a")!.problem = undefined;
+  await time.sleep(90_000);
+  assert.equal(await visit("k0"), 1);
+});
+
+test("a follower with a full disk stops and says why, before changes overrun its memory", async () => {
+  const { cluster, time, note } = await startExhausted(["a", "b", "c"]);
+  const node = cluster.life("a").node!;
+  const visits = await time.settled(Promise.all(keys.map((key) => note(key).visit())));
+  assert.deepEqual(new Set(visits), new Set([1]));
+  assert.match(String(node.failure), /memory is full of changed keys that its disk does not take/);
+});
