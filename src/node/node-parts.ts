@@ -317,6 +317,8 @@ export class NodeParts {
       // The disk names no other member to wait for.
       if (disk.owner?.members.length === 0) this.cluster.created();
       this.partitions.restore();
+      // A cold key that cannot be read stops the node.
+      if (this.#isStopped) return;
     }
     this.cluster.start();
     this.bootstrap.start();

@@ -34,7 +34,7 @@ test("there are data folders of the first format", () => {
   assert.ok(kindFormats.includes("format-1") && eventFormats.includes("format-1"));
 });
 
-for (const format of [...kindFormats, "image-parts/format-3"]) {
+for (const format of [...kindFormats, "image-parts/format-3", "cold-keys/format-3"]) {
   test(`a cluster goes on with its data folders of ${format}`, async (t) => {
     const nodes = await open(t, format, functionsThat({ isOpen: true }));
     // The fifth is there once what was sent before has arrived.
@@ -59,7 +59,7 @@ for (const format of [...kindFormats, "image-parts/format-3"]) {
     const hasGeneration = nodes[0]!.parts.fence.features.some((each) =>
       each.startsWith("restored="),
     );
-    assert.equal(hasGeneration, format === "format-3");
+    assert.equal(hasGeneration, ["format-3", "cold-keys/format-3"].includes(format));
   });
 }
 
@@ -147,7 +147,11 @@ async function open(t: TestContext, from: string, functions: Functions): Promise
   const start = async (id: string, join: readonly string[]): Promise<string> => {
     const dataDir = path.join(folder, id);
     const options = { functions, dataDir, join, listen: { port: 0 }, logger: "silent" } as const;
-    const node = await launchInspectable(options, { ways: new Map(), partitionCount });
+    const coldKeys = from.startsWith("cold-keys");
+    const node = await launchInspectable(
+      { ...options, coldKeys },
+      { ways: new Map(), partitionCount },
+    );
     assert.equal(node.identity.id, id);
     nodes.push(node);
     return node.identity.address;

@@ -2,7 +2,7 @@
  * Writes what the disks of a cluster of two hold after a power cut:
  * `node --import tsx test/node/data-folders/write.ts format-3`, and the same with
  * `events-and-texts/format-3`, `tables/format-3`, `tasks/format-3`,
- * `task-outcomes/format-3` and `transactions/format-3`.
+ * `cold-keys/format-3`, `task-outcomes/format-3` and `transactions/format-3`.
  * Every format that was released has its folders, which are never written again.
  */
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
@@ -33,6 +33,7 @@ const samples = {
   "events-and-texts": { functionsThat: eventFunctionsThat, fill },
   tasks: { functionsThat: taskFunctionsThat, fill: fillTasks },
   "task-outcomes": { functionsThat: outcomes.functionsThat, fill: outcomes.fill },
+  "cold-keys": { functionsThat, fill: fillCold },
   transactions,
   tables,
 };
@@ -51,7 +52,8 @@ for (const [index, nodeId] of ids.entries()) {
   const functions = sample.functionsThat({ isOpen: false });
   const join = addresses.slice(0, index);
   const options = { ...place, functions, nodeId, dataDir, join, acks: "durable" } as const;
-  nodes.push(await launchInspectable(options, { ways, partitionCount }));
+  const coldKeys = sample.fill === fillCold;
+  nodes.push(await launchInspectable({ ...options, coldKeys }, { ways, partitionCount }));
 }
 await until("both have all copies", 30_000, () =>
   nodes.every((node) => node.status().copies === partitionCount),
@@ -74,4 +76,22 @@ async function fillKinds(all: readonly LatticeNode[]): Promise<void> {
     await node.get<Known["thing"]>("thing", `key-${number}`).fill(number);
   }
   await node.get<Known["sender"]>("sender", "of-one").post("one");
+}
+
+/** Leaves the cold keys of the first node in images, and those of the second in evictions. */
+async function fillCold(all: readonly LatticeNode[]): Promise<void> {
+  await fillKinds(all);
+  for (const { parts } of all) {
+    const held = [...parts.partitions.held()];
+    await until("the things are cold", 30_000, () => {
+      for (const [, replica] of held) {
+        replica.pack(Infinity, () => false);
+        replica.evict(Infinity);
+      }
+      return held.reduce((sum, [, { memory }]) => sum + memory.coldKeys, 0) >= 3;
+    });
+    if (parts === all[0]!.parts)
+      for (const [partition] of held) parts.partitions.writeImage(partition);
+    await until("all is synced", 30_000, () => parts.foundation.disk!.backlogBytes === 0);
+  }
 }

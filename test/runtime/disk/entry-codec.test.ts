@@ -28,7 +28,10 @@ test("the replay of a journal is the copy that wrote it, whatever had happened",
   fc.assert(
     fc.property(fc.array(event, { maxLength: 40 }), (events) => {
       const bytes: Uint8Array[] = [];
-      const write = (entry: JournalEntry): void => void bytes.push(encodeEntry(entry).slice());
+      const write = (entry: JournalEntry): void => {
+        assert.ok(entry.type !== "evicted");
+        bytes.push(encodeEntry(entry).slice());
+      };
       const copy = new Copy(commitSets, "g", first, "a#1");
       write({ type: "image", image: copy.image(undefined), promised: undefined });
       copy.keepIn({ write, mark: () => 0 });
