@@ -80,6 +80,7 @@ export class RestoredCopies {
     return replays;
   }
 
+  /** Applies the collected records of a partition, and packs the keys that exceed the budget. */
   async #apply(
     partition: PartitionId,
     records: PartitionRecords,
@@ -90,11 +91,9 @@ export class RestoredCopies {
     const otherBytes = this.#awakeBytes - ownBytes();
     const { awakeBytes: bytesMax } = keyBudgetOf(this.#options.platform.heapBytesMax);
     try {
-      await records.apply(() => {
-        const excessBytes = otherBytes + ownBytes() - bytesMax;
-        if (excessBytes > 0) replay.copy?.pack(excessBytes);
-        return this.#pause();
-      });
+      await records.apply(() => this.#pause());
+      // Packing more often than once a batch would decode a busy key again and again.
+      replay.copy?.pack(otherBytes + ownBytes() - bytesMax);
       complete?.(replay);
     } catch (cause) {
       throw this.#unreadable(partition, cause);

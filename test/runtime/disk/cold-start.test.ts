@@ -1,0 +1,91 @@
+/** Starting from a log with cold keys, with and without the option, and with little memory. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { crdt, defineFunction } from "../../../src/entry/main.ts";
+import { VirtualFolder } from "../../../src/platform/virtual/virtual-folder.ts";
+import { Copy } from "../../../src/replication/copy/copy.ts";
+import { NodeDisk } from "../../../src/runtime/disk/node-disk.ts";
+import { Entity } from "../../../src/state/entity.ts";
+import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
+
+const cart = defineFunction({
+  acks: "durable",
+  state: { lines: crdt.map<string>() },
+  handlers: {
+    put(ctx, sku: string) {
+      ctx.state.lines.set(sku, note);
+    },
+  },
+});
+const functions = { cart };
+const keys = Array.from({ length: 40 }, (_, index) => `c${index}`);
+const note = "n".repeat(2_000);
+/** The keys take several times this much, so that the log is applied in many batches. */
+const heapBytesMax = 64_000;
+
+/** Writes each cart `rounds` times on a lone node, and cuts the power. */
+async function written(coldKeys: boolean, rounds = 3) {
+  const cluster = await SimulatedCluster.create({
+    functions,
+    seed: 1,
+    partitionCount: 1,
+    hasDisks: true,
+    coldKeys,
+    buggify: { evictAlways: coldKeys },
+  });
+  const { time } = cluster;
+  cluster.start("a", { join: [] });
+  await time.sleep(3_000);
+  const client = await time.settled(cluster.connect<typeof functions>(["a"]));
+  for (let round = 0; round < rounds; round++)
+    await time.settled(Promise.all(keys.map((key) => client.get("cart", key).put(`s${round}`))));
+  await time.sleep(3_000);
+  cluster.powerOff("a");
+  return async (options: { readonly coldKeys: boolean; readonly usedShare?: number }) => {
+    const platform = Object.assign(time.node("a"), { heapBytesMax });
+    platform.memory.used = options.usedShare ?? 0;
+    const folder = new VirtualFolder(cluster.disks.get("a")!, platform);
+    const disk = await time.settled(NodeDisk.open({ folder, platform, ...options }));
+    await time.settled(disk.close());
+    return { disk, copy: disk.restored.get(0)!.copy! };
+  };
+}
+
+function assertComplete(copy: Copy<Entity>, rounds = 3): void {
+  for (const key of keys) assert.ok(copy.glance(`cart/${key}`)!.stateBytes > rounds * note.length);
+}
+
+test("a start neither reads nor decodes cold keys", async (t) => {
+  const open = await written(true);
+  const decode = t.mock.method(Entity, "decode");
+  const { disk, copy } = await open({ coldKeys: true });
+  assert.deepEqual([disk.coldReadCount, decode.mock.callCount()], [0, 0]);
+  assert.ok(keys.every((key) => copy.isCold(`cart/${key}`)));
+  assertComplete(copy);
+});
+
+test("without the option, a start loads the cold keys or says that they do not fit", async () => {
+  const open = await written(true);
+  await assert.rejects(open({ coldKeys: false, usedShare: 0.95 }), {
+    code: "failed_precondition",
+    message: /more keys than fit in memory.*--cold-keys/,
+  });
+  const loaded = await open({ coldKeys: false });
+  const cold = await open({ coldKeys: true, usedShare: 0.95 });
+  assert.equal(loaded.copy.memory.coldKeys, 0);
+  assert.equal(loaded.copy.digest(), cold.copy.digest());
+  assertComplete(loaded.copy);
+});
+
+test("a start packs the keys that it had to decode as it goes", async (t) => {
+  // With this many commits, a key's changes cannot all stay undecoded.
+  const rounds = 20;
+  const open = await written(false, rounds);
+  const awakeBytes: number[] = [];
+  t.mock.method(Copy.prototype, "endReplay", function (this: Copy) {
+    awakeBytes.push(this.memory.awakeBytes);
+  });
+  const { copy } = await open({ coldKeys: true });
+  assert.ok(awakeBytes[0]! < (keys.length * rounds * note.length) / 4, `${awakeBytes[0]} bytes`);
+  assertComplete(copy, rounds);
+});
