@@ -110,7 +110,8 @@ export async function beginNode(
   const failed = new Promise<LatticeError>((resolve) => (fail = resolve));
   let disk: NodeDisk | undefined;
   try {
-    const diskOptions = { platform, coldKeys: given.coldKeys, hasPeers: isGivenPeers(given) };
+    const { coldKeys, replicas } = given;
+    const diskOptions = { platform, coldKeys, replicas, hasPeers: isGivenPeers(given) };
     if (world.folder !== undefined)
       disk = await NodeDisk.open({ ...diskOptions, folder: world.folder });
     const storedCount = given.takesStoredCount ? disk?.owner?.partitionCount : undefined;

@@ -32,6 +32,8 @@ export interface DiskIdentity extends Partial<FormatStages> {
 export interface ReadOptions extends RestoreOptions {
   /** Whether the node is configured to expect other nodes. */
   readonly hasPeers?: boolean | undefined;
+  /** The number of copies that the cluster keeps of each key. */
+  readonly replicas?: number | undefined;
 }
 
 interface DiskContents {
@@ -44,7 +46,7 @@ interface DiskContents {
 /**
  * Opens the log and restores what it holds.
  * @throws LatticeError `failed_precondition` if the folder is in use, unreadable, or from a later
- *   version; if it is damaged and no other node is known; or if its keys do not fit in memory
+ *   version; or if it holds cold keys that do not fit in memory, or whose only copy is damaged
  */
 export async function readDisk(log: DiskLog, options: ReadOptions): Promise<DiskContents> {
   const { outcome, owner, images } = await survey(log, options);
@@ -85,16 +87,29 @@ async function survey(log: DiskLog, options: ReadOptions): Promise<Survey> {
     },
     progressOf("reading the data folder", options),
     (problem) => {
-      if (options.hasPeers === true || (owner?.members.length ?? 0) > 0) return;
-      throw new LatticeError(
-        "failed_precondition",
-        `the data folder ${options.folder.path} is damaged (${problem}), and this node knows of ` +
-          "no other that has its keys. Nothing was changed. If it belongs to a cluster, name " +
-          "another node with join (--join). Otherwise start with an empty folder and restore a backup",
-      );
+      refuseIfOnlyCopy(problem, owner, options);
     },
   );
   return { outcome, owner, images };
+}
+
+/**
+ * Keeps a node with cold keys from starting empty if no other node has its keys. A failed read stops
+ * such a node, and the restart that follows must not make all its keys look empty.
+ */
+function refuseIfOnlyCopy(
+  problem: string,
+  owner: DiskIdentity | undefined,
+  { folder, cold, hasPeers, replicas }: ReadOptions,
+): void {
+  const knowsPeers = hasPeers === true || (owner?.members.length ?? 0) > 0;
+  if (cold === undefined || (knowsPeers && replicas !== 1)) return;
+  throw new LatticeError(
+    "failed_precondition",
+    `the data folder ${folder.path} is damaged (${problem}), and this node knows of no other ` +
+      "that has its keys. Nothing was changed. Start with an empty folder and restore a backup" +
+      (replicas === 1 ? "" : ", or name another node of its cluster with join (--join)"),
+  );
 }
 
 function progressOf(

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeEntry } from "../../../src/runtime/disk/entry-codec.ts";
-import { NodeDisk } from "../../../src/runtime/disk/node-disk.ts";
+import { NodeDisk, type NodeDiskOptions } from "../../../src/runtime/disk/node-disk.ts";
 import { PartitionRecords } from "../../../src/runtime/disk/partition-records.ts";
 import { silentLogger } from "../../../src/platform/silent-logger.ts";
 import { StoredFile, VirtualDisk } from "../../../src/platform/virtual/virtual-disk.ts";
@@ -11,13 +11,14 @@ import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
 import { Copy } from "../../../src/replication/copy/copy.ts";
 import { Entity } from "../../../src/state/entity.ts";
 
-test("a damaged disk stops a lone node; with peers it keeps its node id, but speaks for nobody", async () => {
+/** Damages a disk, and returns its former owner and a function that opens it. */
+async function damaged() {
   const time = new VirtualTime({ seed: 3 });
   const disk = new VirtualDisk(time.random);
-  const open = (hasPeers = true): Promise<NodeDisk> => {
+  const open = (options: Partial<NodeDiskOptions> = {}): Promise<NodeDisk> => {
     const node = time.node("a");
     const folder = new VirtualFolder(disk, node);
-    return time.settled(NodeDisk.open({ folder, platform: node, hasPeers }));
+    return time.settled(NodeDisk.open({ folder, platform: node, ...options }));
   };
   const owner = { node: "cellar", cluster: "default", partitionCount: 32, lives: [7], members: [] };
   const first = await open();
@@ -41,12 +42,20 @@ test("a damaged disk stops a lone node; with peers it keeps its node id, but spe
   await time.settled(first.close());
 
   file.bytes.fill(0, byteCount + 30, byteCount + 40);
-  // A supervisor's second attempt must not find an empty folder either.
-  for (let attempt = 0; attempt < 2; attempt++)
-    await assert.rejects(open(false), /0+1\.segment is damaged.*restore a backup/);
-  const second = await open();
-  assert.deepEqual(second.owner, { ...owner, lives: [] });
-  await time.settled(second.close());
+  return { owner, open };
+}
+
+test("a damaged disk speaks for nobody, and is still that of its node", async () => {
+  for (const options of [{}, { coldKeys: true, hasPeers: true }]) {
+    const { owner, open } = await damaged();
+    assert.deepEqual((await open(options)).owner, { ...owner, lives: [] });
+  }
+});
+
+test("a node with the only copy of cold keys refuses a damaged disk at every attempt", async () => {
+  const { open } = await damaged();
+  for (const options of [{}, {}, { hasPeers: true, replicas: 1 }])
+    await assert.rejects(open({ coldKeys: true, ...options }), /1\.segment is damaged.*a backup/);
 });
 
 test("a start that takes long says how far it is, and how long the rest will take", async () => {
