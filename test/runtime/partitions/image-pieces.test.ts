@@ -8,37 +8,26 @@ import { bytesOf } from "../../../src/model/cold-image.ts";
 import { imageBytes } from "../../../src/runtime/partitions/image-contents.ts";
 import { cutImage, ImageAssembly } from "../../../src/runtime/partitions/image-pieces.ts";
 import type {
-  CopyImage,
   ImageMessage,
   ImagePiece,
   LongMessage,
 } from "../../../src/wire/replication-messages.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
+import { snapshotOf } from "./support/messages.ts";
 
-const term = { number: 3, process: "a#1" };
 const from = "a#1";
 
 /** A snapshot with entities and log commits of these sizes. */
 function snapshot(entities: readonly number[], log: readonly number[]): ImageMessage {
-  const copy: CopyImage = {
-    genesis: "g",
-    synced: term,
-    position: 7,
-    committed: 5,
-    owners: { processes: [from], position: 0, previous: [] },
-    newIncarnation: 0,
-    watermark: { time: 0, deliveryDeadline: 0, position: 0 },
-    entities: entities.map((size, index) => ({
+  return snapshotOf(entities.map((size, index) => ({
       name: `ledger/${index}`,
       image: new Uint8Array(size),
     })),
-    log: log.map((size, index) => ({
+    log.map((size, index) => ({
       position: index,
       commit: { entity: "ledger/0", writer: 1, sequence: index, delta: new Uint8Array(size) },
     })),
-    from: undefined,
-  };
-  return { type: "snapshot", term, copy };
+);
 }
 
 /** Gives the parts to an assembly, and returns what comes out of it, each entity in one array. */

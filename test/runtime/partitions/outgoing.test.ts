@@ -5,7 +5,7 @@ import { messageBytes } from "../../../src/runtime/partitions/send-queue.ts";
 import { Outgoing, type LinkRoom } from "../../../src/runtime/partitions/outgoing.ts";
 import { CopyRounds, roundMs } from "../../../src/runtime/partitions/copy-rounds.ts";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
-import type { PartitionMessage } from "../../../src/wire/replication-messages.ts";
+import { delta } from "./support/messages.ts";
 
 interface Stage {
   readonly time: VirtualTime;
@@ -46,19 +46,6 @@ function makeStage(): Stage {
     }),
   };
   return stage;
-}
-
-function delta(bytes: number): PartitionMessage {
-  return {
-    type: "delta",
-    term: { number: 1, process: "a#1" },
-    position: 1,
-    committed: 1,
-    commit: { entity: "ledger/k", writer: 1, sequence: 1, delta: new Uint8Array(bytes) },
-    owners: undefined,
-    watermark: undefined,
-    sync: false,
-  };
 }
 
 void test("what is said in one turn leaves in one message, in order", async () => {

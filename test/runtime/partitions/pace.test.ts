@@ -6,6 +6,7 @@ import { HookLists } from "../../../src/runtime/hooks.ts";
 import { CommitNotifier } from "../../../src/runtime/partitions/commit-notifier.ts";
 import {
   SnapshotFlow,
+  snapshotBytesUnderWayMax,
   snapshotsUnderWayMax,
 } from "../../../src/runtime/partitions/snapshot-flow.ts";
 import { Scheduler } from "../../../src/runtime/scheduler/scheduler.ts";
@@ -47,6 +48,22 @@ test("no copy goes to a newcomer while elections are waited for, and none is for
   isHeld = false;
   await time.sleep(2_000);
   assert.deepEqual(looked, [0, 1, 2]);
+});
+
+test("a large copy goes to a newcomer alone, however long it is queued", async () => {
+  const time = new VirtualTime({ seed: 1 });
+  const sent: number[] = [];
+  const look = (partition: number): void => {
+    if (!flow.mayInvite(newcomer, partition)) return;
+    flow.sent(newcomer, partition, snapshotBytesUnderWayMax);
+    sent.push(partition);
+  };
+  const flow = new SnapshotFlow({ clock: time.clock, timers: time.timers, isQueued: () => true, look });
+  for (const partition of [0, 1, 2]) look(partition);
+  await time.sleep(20_000);
+  assert.deepEqual(sent, [0]);
+  flow.answered(newcomer, 0);
+  assert.deepEqual(sent, [0, 1]);
 });
 
 test("what an older copy lacks passes whole copies that have to wait", async () => {
