@@ -2,7 +2,8 @@
  * Measures the memory that a full key takes, and how long a join or a restart with it blocks the
  * event loop. Each figure is that of the worst of three durable nodes.
  */
-import { ChatCluster, lobby } from "../../test/proof/support/long-chat/chat-cluster.ts";
+import type { DurableCluster } from "../../test/proof/support/durable-cluster.ts";
+import { primaryOf, startChat, withRoom, lobby } from "../../test/proof/support/long-chat/chat-cluster.ts";
 import { fill } from "../../test/proof/support/long-chat/chat.ts";
 import { judgeWorst, number, type JudgedTarget } from "../lib/verdicts.ts";
 import { rowCounts } from "./table-sizes.ts";
@@ -14,22 +15,22 @@ const memoryRatioMax = 1.5;
 const blockMsMax = 100;
 
 export async function measureFullKey(): Promise<JudgedTarget[]> {
-  await using chat = await ChatCluster.start({});
+  await using chat = await startChat({});
   const takeLoads = () => Promise.all(chat.nodes.map((node) => node.load()));
   const empty = await takeLoads();
-  await chat.withRoom((room) => fill(room, 0, rowCount));
+  await withRoom(chat, (room) => fill(room, 0, rowCount));
   await chat.atRest();
   const written = await takeLoads();
   const loadsAfter = async (step: Promise<void>) => {
     await step;
     // Work that a node puts off until the key's first call counts too.
-    await chat.withRoom((room) => fill(room, rowCount - 1, rowCount));
+    await withRoom(chat, (room) => fill(room, rowCount - 1, rowCount));
     await chat.atRest();
     return takeLoads();
   };
   const moved = [
-    ["a join", await loadsAfter(chat.replace(await chat.primary()))],
-    ["a restart", await loadsAfter(chat.restart([await chat.primary()]))],
+    ["a join", await loadsAfter(chat.replace(await primaryOf(chat)))],
+    ["a restart", await loadsAfter(chat.restart([await primaryOf(chat)]))],
   ] as const;
   // Encoding takes time and memory, so it comes last.
   const bytes = await chat.nodes[0]!.encodedBytes(lobby);

@@ -117,6 +117,9 @@ export const promises = {
     "once and in order, and a client that was away goes on without a gap",
   "write-together":
     "y-websocket, client.open in Chromium and a handler type in one text, through a kill and time offline",
+  "cold-keys":
+    "three nodes with heaps of 256 MB each hold ten times that, through a kill, a join and a restart: " +
+    "totals are exact, no process exceeds 512 MB, and no running node is suspected",
   "long-chat":
     "400,000 messages in one key go through a kill, joins, a restart, a backup and an export: " +
     "every row stays as written, and no running node is suspected",
@@ -206,6 +209,7 @@ export const targets = {
     findMsMax: 10,
   },
   follow: { events: 100_000, sources: 1_000, kills: 4 },
+  coldKeys: { heapMb: 256, dataMb: 2_700, keyBytes: 20_000, partitions: 256, residentMbMax: 512 },
   longChat: { messages: 400_000 },
   longDocuments: { edits: 100_000, editors: 20, ratioMax: 3 },
   slowReaders: { readers: 100, stallMs: 60_000, runs: 5, p99RatioMax: 1.1, growthMibMax: 16 },

@@ -15,7 +15,8 @@ import { CliProcess } from "../../cli/cli-process.ts";
 import { Plant } from "../../support/plant.ts";
 import { smokeCluster } from "../../support/real-cluster.ts";
 import { none, type Figure, type Proof, type ProofOptions, type Verdict } from "../proof.ts";
-import { ChatCluster, lobby, type ChatClusterOptions } from "../support/long-chat/chat-cluster.ts";
+import type { DurableCluster } from "../support/durable-cluster.ts";
+import { primaryOf, startChat, withRoom, lobby, type ChatClusterOptions } from "../support/long-chat/chat-cluster.ts";
 import { countWrongRows, fill } from "../support/long-chat/chat.ts";
 import { targets } from "../targets.ts";
 
@@ -36,7 +37,7 @@ async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
     );
     const bytes = await writeAndSave(options, files, judge);
     for (const [verb, file] of Object.entries(files)) {
-      await using chat = await ChatCluster.start(options);
+      await using chat = await startChat(options);
       await stateCommand(chat, verb, file);
       await chat.atRest();
       await judge.readRows(chat, `the ${verb}`);
@@ -61,12 +62,12 @@ async function writeAndSave(
   files: Readonly<Record<"restore" | "import", string>>,
   judge: Judge,
 ): Promise<number> {
-  await using chat = await ChatCluster.start(options);
+  await using chat = await startChat(options);
   const earlyCount = Math.floor(0.9 * judge.count);
-  await chat.withRoom((room) => fill(room, 0, earlyCount));
+  await withRoom(chat, (room) => fill(room, 0, earlyCount));
   await judge.noteSuspects(chat);
-  const primary = await chat.primary();
-  await chat.withRoom((room) =>
+  const primary = await primaryOf(chat);
+  await withRoom(chat, (room) =>
     Promise.all([fill(room, earlyCount, judge.count), chat.nodes[primary]!.kill()]),
   );
   await judge.readRows(chat, "the kill");
@@ -85,7 +86,7 @@ async function writeAndSave(
   return await chat.nodes[0]!.encodedBytes(lobby);
 }
 
-async function stateCommand({ nodes }: ChatCluster, verb: string, file: string): Promise<void> {
+async function stateCommand({ nodes }: DurableCluster, verb: string, file: string): Promise<void> {
   const command = new CliProcess(["state", verb, file, "--node", nodes[0]!.address]);
   const { how, stderr } = await command.ended;
   if (how !== 0) throw new Error(`state ${verb} ended with ${how}: ${stderr}`);
@@ -103,23 +104,14 @@ class Judge {
     this.#say = say;
   }
 
-  async readRows(chat: ChatCluster, step: string): Promise<void> {
+  async readRows(chat: DurableCluster, step: string): Promise<void> {
     this.#say(`reading every row after ${step}`);
-    const wrongCount = await chat.withRoom((room) => countWrongRows(room, this.count));
+    const wrongCount = await withRoom(chat, (room) => countWrongRows(room, this.count));
     this.figures.push(none(`wrong rows after ${step}`, wrongCount));
   }
 
-  /**
-   * A running node that was ever suspected either still is, or has logged its refutation. Unlike
-   * events, the log covers the node's start. Call this before each kill, while all nodes run.
-   */
-  async noteSuspects({ nodes }: ChatCluster): Promise<void> {
-    const members = (await Promise.all(nodes.map((node) => node.members()))).flat();
-    const doubted = members.filter((one) => one.status !== "alive");
-    for (const node of nodes) {
-      const hasRefuted = node.output.includes("refuted a suspicion");
-      if (hasRefuted || doubted.some(({ id }) => id === node.id)) this.suspects.add(node.pid);
-    }
+  async noteSuspects(chat: DurableCluster): Promise<void> {
+    for (const pid of await chat.suspects()) this.suspects.add(pid);
   }
 }
 
