@@ -14,6 +14,8 @@ export interface Place {
 export interface ColdPort {
   /** Throws if the bytes cannot be read or are damaged. */
   read(place: Place): Chunked;
+  /** Keeps all current and later places readable, until the returned function is called. */
+  pin?(): () => void;
 }
 
 export class PlacedImage implements ColdImage {

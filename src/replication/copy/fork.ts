@@ -3,9 +3,11 @@
  * on top of the committed state. It keeps them until a primary has merged them into its stream, and
  * is lost if its process dies.
  */
+import { isCold, type ColdImage } from "../../model/cold-image.ts";
 import type { EntityName, WriterId } from "../../model/ids.ts";
 import type { Commit } from "../../wire/replication-messages.ts";
 import { deltaBytesOf, withDelta } from "../../wire/transaction.ts";
+import type { ColdPort } from "./cold.ts";
 import { addCommit, refitCommit, type Copy } from "./copy.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import { limits } from "../timing.ts";
@@ -28,6 +30,9 @@ export class Fork<E extends ReplicatedEntity<E>> {
   #bytes = 0;
   #byEntity = new Map<EntityName, Commit[]>();
   readonly #tips = new Map<EntityName, E>();
+  /** The images of the commits that stand for cold entities. Those commits hold no bytes. */
+  readonly #cold = new Map<Commit, ColdImage>();
+  #unpin: (() => void) | undefined = undefined;
 
   constructor(factory: EntityFactory<E>, writer: WriterId) {
     this.#factory = factory;
@@ -71,9 +76,10 @@ export class Fork<E extends ReplicatedEntity<E>> {
    * Queues a whole copy, including its log, for merging into the separately bootstrapped cluster
    * that this process is joining (rule 20). Each entity becomes one commit, placed before the
    * existing commits, which build on it. Size limits are not checked, because these commits replace
-   * a copy that used as much memory. `writer` must be a fresh id.
+   * a copy that used as much memory. Cold entities stay in the log, which is pinned until they are
+   * merged. `writer` must be a fresh id.
    */
-  addCopy(copy: Copy<E>, writer: WriterId): void {
+  addCopy(copy: Copy<E>, writer: WriterId, port?: ColdPort): void {
     const logs = new Map<EntityName, Commit[]>();
     for (const { commit } of copy.log()) {
       const known = logs.get(commit.entity);
@@ -83,15 +89,34 @@ export class Fork<E extends ReplicatedEntity<E>> {
     const later = this.#takeAll();
     let sequence = 0;
     for (const name of copy.entityNames()) {
-      const entity = copy.entity(name)?.clone() ?? this.#factory.create(name);
-      for (const commit of logs.get(name) ?? []) addCommit(entity, commit);
-      sequence++;
-      this.#push(
-        withDelta({ entity: name, writer, sequence, kind: "whole" }, entity.encodeChunked()),
-      );
+      const id = { entity: name, writer, sequence: ++sequence, kind: "whole" } as const;
+      this.#push(this.#wholeCommit(copy, id, logs.get(name)));
     }
+    if (this.#cold.size > 0) this.#unpin ??= port?.pin?.();
     for (const commit of later) this.#push(commit);
     this.dropTips();
+  }
+
+  #wholeCommit(copy: Copy<E>, id: Omit<Commit, "delta">, log: readonly Commit[] = []): Commit {
+    const slots = copy.slots();
+    // An entity with commits in the log is awake.
+    const image = slots.peek(id.entity) === undefined ? slots.image(id.entity) : undefined;
+    if (image !== undefined && isCold(image)) {
+      const commit = withDelta(id, []);
+      this.#cold.set(commit, image);
+      return commit;
+    }
+    const entity = copy.glance(id.entity)?.clone() ?? this.#factory.create(id.entity);
+    for (const commit of log) addCommit(entity, commit);
+    return withDelta(id, entity.encodeChunked());
+  }
+
+  /** Returns the commit with its bytes, which are read if it stands for a cold entity. */
+  #load(commit: Commit): Commit {
+    const image = this.#cold.get(commit);
+    if (image === undefined) return commit;
+    // Encoding it again puts the pages of tables in chunks, so that it can be sent in pieces.
+    return withDelta(commit, this.#factory.decode(commit.entity, image.read()).encodeChunked());
   }
 
   /** Drops the cached entity states when degraded service ends. They are rebuilt on demand. */
@@ -104,9 +129,9 @@ export class Fork<E extends ReplicatedEntity<E>> {
     const chunk: Commit[] = [];
     let bytes = 0;
     for (const commit of this.#commits) {
-      bytes += deltaBytesOf(commit);
+      bytes += this.#cold.get(commit)?.byteCount ?? deltaBytesOf(commit);
       if (chunk.length > 0 && bytes > limits.forkChunkBytes) break;
-      chunk.push(commit);
+      chunk.push(this.#load(commit));
       if (chunk.length === limits.forkChunkCommits) break;
     }
     return chunk;
@@ -118,11 +143,16 @@ export class Fork<E extends ReplicatedEntity<E>> {
    */
   merged(ids: readonly CommitId[]): number {
     const gone = new Set(ids.map(commitKey));
-    const left = this.#commits.filter((commit) => !gone.has(commitKey(commit)));
-    const count = this.#commits.length - left.length;
-    this.#takeAll();
-    for (const commit of left) this.#push(commit);
-    return count;
+    const all = this.#takeAll();
+    for (const commit of all) {
+      if (gone.has(commitKey(commit))) this.#cold.delete(commit);
+      else this.#push(commit);
+    }
+    if (this.#cold.size === 0) {
+      this.#unpin?.();
+      this.#unpin = undefined;
+    }
+    return all.length - this.#commits.length;
   }
 
   #takeAll(): readonly Commit[] {
@@ -143,7 +173,7 @@ export class Fork<E extends ReplicatedEntity<E>> {
 
   #build(committed: E | undefined, name: EntityName, own: readonly Commit[]): E {
     const tip = committed?.clone() ?? this.#factory.create(name);
-    for (const commit of own) addCommit(tip, refitCommit(tip, commit));
+    for (const commit of own) addCommit(tip, refitCommit(tip, this.#load(commit)));
     this.#tips.set(name, tip);
     return tip;
   }

@@ -113,7 +113,7 @@ function switchGenesis(s: PartitionState, genesis: string, now: number): void {
   s.endDegraded(now);
   if (s.copy !== undefined) {
     s.fork ??= s.newFork();
-    s.fork.addCopy(s.copy, forkWriter(s.options.random));
+    s.fork.addCopy(s.copy, forkWriter(s.options.random), s.options.cold);
     s.forkAt = now;
     s.drop();
     s.outlet.emit({ type: "replaced" });

@@ -39,6 +39,10 @@ export class ColdReader implements ColdPort {
     }
   }
 
+  pin(): () => void {
+    return this.#log.pin();
+  }
+
   #note(byteCount: number, ms: number): void {
     this.readCount += 1;
     this.readBytes += byteCount;
