@@ -303,21 +303,11 @@ export interface ImagePiece {
   readonly rest: LongMessage | undefined;
 }
 
-/**
- * Asks the receiver not to begin sending snapshots in pieces, of any partition, because this
- * message's sender is short of memory. Since protocol 10.
- */
-export interface SnapshotPause {
-  readonly type: "pause";
-  /** The length of the pause. It replaces an earlier one, so 0 ends that. */
-  readonly pauseMs: number;
-}
-
 /** A batch of replication messages, for any of the partitions that two nodes share. */
 export interface ReplicationMessage {
   readonly entries: readonly {
     readonly partition: PartitionId;
-    readonly message: PartitionMessage | ImagePiece | SnapshotPause;
+    readonly message: PartitionMessage | ImagePiece;
   }[];
   /**
    * The batch's sequence number. If it is present, the receiver is asked to acknowledge the batch

@@ -18,7 +18,6 @@ import type {
   Commit,
   CopyImage,
   ImagePiece,
-  SnapshotPause,
   Owners,
   PartitionMessage,
   Standing,
@@ -178,7 +177,7 @@ const copy: fc.Arbitrary<CopyImage> = record<CopyImage>(
   {},
 );
 
-type AnyOf = PartitionMessage | ImagePiece | SnapshotPause;
+type AnyOf = PartitionMessage | ImagePiece;
 type PartitionMessageOf<T> = Extract<AnyOf, { readonly type: T }>;
 type Partitions = {
   readonly [T in AnyOf["type"]]: fc.Arbitrary<Omit<PartitionMessageOf<T>, "type">>;
@@ -219,7 +218,6 @@ const partitionMessages: Partitions = {
     commits: listOf(plain({ entity: text, writer: count, sequence: count })),
   }),
   hello: plain({ standing }),
-  pause: plain({ pauseMs: count }),
   piece: plain({
     image: count,
     index: count,

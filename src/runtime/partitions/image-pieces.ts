@@ -95,7 +95,6 @@ interface Begun {
   readonly image: number;
   readonly contents: JoinedContents;
   pieceCount: number;
-  byteCount: number;
   summarizedCount: number;
 }
 
@@ -110,13 +109,6 @@ export class ImageAssembly {
 
   constructor(summarize?: Summarize) {
     this.#summarize = summarize;
-  }
-
-  /** The size of the pieces of all unfinished images. */
-  get heldBytes(): number {
-    let bytes = 0;
-    for (const { byteCount } of this.#begun.values()) bytes += byteCount;
-    return bytes;
   }
 
   /**
@@ -138,7 +130,7 @@ export class ImageAssembly {
   #add(from: ProcessId, partition: PartitionId, piece: ImagePiece): LongMessage | undefined {
     const { image, index, rest } = piece;
     if (index === 0) {
-      const counts = { pieceCount: 0, byteCount: 0, summarizedCount: 0 };
+      const counts = { pieceCount: 0, summarizedCount: 0 };
       this.#begun.set(from, { partition, image, contents: new JoinedContents(), ...counts });
     }
     const begun = this.#begun.get(from);
@@ -148,7 +140,6 @@ export class ImageAssembly {
     }
     begun.contents.add(piece);
     begun.pieceCount += 1;
-    begun.byteCount += imageBytes(piece);
     // The last entity may continue in the next piece.
     this.#summarizeUpTo(begun, begun.contents.entities.length - (rest === undefined ? 1 : 0));
     if (rest === undefined) return undefined;

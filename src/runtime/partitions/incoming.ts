@@ -46,10 +46,8 @@ export interface IncomingOptions {
   charge?(bytes: number): void;
   /** Called when this node, as a follower, has accepted a delta for the partition. */
   followed(partition: PartitionId): void;
-  /** Called when a piece of a long message has arrived. */
-  receivedPiece?(from: ProcessId, partition: PartitionId, isLast: boolean): void;
-  /** Called when a process asks for a pause in the snapshots that it is sent. */
-  paused?(by: ProcessId, pauseMs: number): void;
+  /** Called when a piece of a long message has arrived, and more are to come. */
+  receivedPiece?(partition: PartitionId): void;
   failed(partition: PartitionId, error: unknown): void;
   send(to: ProcessId, message: ReplicationMessage): void;
   /** Called with the newest timestamp among the commits of a received message. */
@@ -67,11 +65,6 @@ export class Incoming {
 
   constructor(options: IncomingOptions) {
     this.#options = options;
-  }
-
-  /** The size of the snapshots that have partly arrived. */
-  get heldBytes(): number {
-    return this.#images.heldBytes;
   }
 
   receive(from: ProcessId, { entries, batch, receipt }: ReplicationMessage, now: number): void {
@@ -99,12 +92,10 @@ export class Incoming {
     this.#images.drop(process);
   }
 
-  #take(from: ProcessId, { partition, message }: Entries[number], now: number): void {
-    if (message.type === "pause") return this.#options.paused?.(from, message.pauseMs);
-    const whole = this.#images.take(from, { partition, message });
-    if (message.type === "piece")
-      this.#options.receivedPiece?.(from, partition, whole !== undefined);
-    if (whole !== undefined) this.#options.deliver(from, partition, whole, now);
+  #take(from: ProcessId, entry: Entries[number], now: number): void {
+    const whole = this.#images.take(from, entry);
+    if (whole === undefined) this.#options.receivedPiece?.(entry.partition);
+    else this.#options.deliver(from, entry.partition, whole, now);
   }
 
   #charge(partition: PartitionId, commit: Commit | undefined): void {

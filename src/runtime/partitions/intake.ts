@@ -93,6 +93,10 @@ export class Intake {
     while (this.#waiting.length > 0) this.#deliverNext();
   }
 
+  isOtherBehind(node: NodeId): boolean {
+    return this.#othersBehind.has(node);
+  }
+
   /** Records whether another node is behind. */
   heard(node: NodeId, isBehind: boolean): void {
     if (isBehind) this.#othersBehind.add(node);

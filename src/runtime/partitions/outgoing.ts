@@ -10,7 +10,7 @@
  */
 import type { LatticeError } from "../../model/error.ts";
 import type { PartitionId, ProcessId } from "../../model/ids.ts";
-import type { Timer, Timers } from "../../platform/platform.ts";
+import type { Timers } from "../../platform/platform.ts";
 import type {
   LongMessage,
   PartitionMessage,
@@ -33,6 +33,9 @@ import { SendQueue, type OutgoingEntry } from "./send-queue.ts";
 const largePerFlush = 32;
 /** So many entities in pieces count as one more batch, because each may need a read from disk. */
 const entitiesPerBatch = 8;
+/** A snapshot waits at most this long for a node that is behind, so that copies still get repaired. */
+export const pauseMsMax = 5_000;
+const pausePollMs = 10;
 
 export interface OutgoingOptions {
   readonly timers: Timers;
@@ -47,6 +50,11 @@ export interface OutgoingOptions {
   roomFor(to: ProcessId): LinkRoom;
   /** Sends a message to a process, or returns the error that prevents it. */
   send(to: ProcessId, message: ReplicationMessage): LatticeError | undefined;
+  /**
+   * Whether the process receives data faster than it can store it. Snapshots in pieces then wait.
+   * One that has begun is finished, because the receiver cannot free its memory before that.
+   */
+  isBehind?(to: ProcessId): boolean;
   /** Keeps all cold entities readable where they are now, until the result is called. */
   pin?(): (() => void) | undefined;
   /** Called when a cold entity could not be read. The queue that it was in has been dropped. */
@@ -63,8 +71,6 @@ export type LinkRoom = "room" | "full" | "gone";
 export class Outgoing {
   readonly #options: OutgoingOptions;
   readonly #queues = new Map<ProcessId, SendQueue>();
-  /** The processes that have asked for a pause in snapshots, each with the timer that ends it. */
-  readonly #pauses = new Map<ProcessId, Timer>();
   /** The processes whose large messages continue in the next turn of the event loop. */
   readonly #yielded = new Set<ProcessId>();
   #flushDue = false;
@@ -119,28 +125,15 @@ export class Outgoing {
     else if (queue.isEmpty && !queue.isFull) this.#queues.delete(to);
   }
 
-  /** Begins no snapshot in pieces for a process during this time. It replaces an earlier pause. */
-  pause(to: ProcessId, pauseMs: number): void {
-    if (this.#isClosed) return;
-    this.#pauses.get(to)?.cancel();
-    const timer = this.#options.timers.after(pauseMs, () => {
-      this.#pauses.delete(to);
-      this.flush(to);
-    });
-    this.#pauses.set(to, timer);
-  }
-
   /** Discards the messages queued for a process whose link has broken. */
   drop(to: ProcessId): void {
     this.#queues.get(to)?.clear();
     this.#queues.delete(to);
-    this.#pauses.get(to)?.cancel();
-    this.#pauses.delete(to);
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const process of [...this.#queues.keys(), ...this.#pauses.keys()]) this.drop(process);
+    for (const process of this.#queues.keys()) this.drop(process);
   }
 
   #queueTo(to: ProcessId): SendQueue {
@@ -184,9 +177,20 @@ export class Outgoing {
     });
   }
 
+  #retryLater(to: ProcessId, queue: SendQueue): void {
+    queue.retry ??= this.#options.timers.after(pausePollMs, () => {
+      queue.retry = undefined;
+      queue.pausedMs += pausePollMs;
+      this.flush(to);
+    });
+  }
+
   #takeLarge(to: ProcessId, queue: SendQueue): readonly OutgoingEntry[] {
     try {
-      return queue.takeLarge(this.#pauses.has(to));
+      const isPaused = queue.pausedMs < pauseMsMax && this.#options.isBehind?.(to) === true;
+      const entries = queue.takeLarge(isPaused);
+      if (entries.length === 0) this.#retryLater(to, queue);
+      return entries;
     } catch (error) {
       // The last piece is never sent, so the receiver cannot install an image that lacks an entity.
       queue.clear();

@@ -31,7 +31,6 @@ import type { RestartRecovery } from "../cluster/restart-recovery.ts";
 import type { Defects } from "../diagnostics/defects.ts";
 import type { NodeDisk } from "../disk/node-disk.ts";
 import { imageBytes } from "./image-contents.ts";
-import { pauseMsMax, pausesSince, SnapshotBrake } from "./snapshot-brake.ts";
 import { SnapshotFlow } from "./snapshot-flow.ts";
 import { CopyRounds } from "./copy-rounds.ts";
 import { ParsedState } from "./parsed-state.ts";
@@ -113,7 +112,6 @@ export class Partitions implements Serving {
   readonly #batches = new OpenBatches();
   readonly #rounds: CopyRounds;
   readonly #snapshots: SnapshotFlow;
-  readonly #brake: SnapshotBrake;
   readonly #sweep: Sweep;
   /** The bytes that each partition keeps to answer retried calls. */
   readonly #retryBytes: Float64Array;
@@ -162,6 +160,7 @@ export class Partitions implements Serving {
         const hasReceipts = events.protocolOf(to) >= receiptsSince;
         return this.#send(to, hasReceipts ? this.#batches.open(to, entries) : { entries });
       },
+      isBehind: (to) => this.intake.isOtherBehind(nodeOf(to)),
       pin: () => options.disk?.pin(),
       failed: (error) => options.defects.note(error),
       sentPiece: (to, partition) => this.#notePiece(partition, to),
@@ -170,7 +169,6 @@ export class Partitions implements Serving {
         platform.logger.error("a copy cannot be sent: it is too large for one message", why);
       },
     });
-    this.#brake = this.#makeBrake();
     this.#incoming = this.#makeIncoming();
     this.#told = new Array<Placement | undefined>(partitionCount).fill(undefined);
     this.#retryBytes = new Float64Array(partitionCount);
@@ -309,11 +307,6 @@ export class Partitions implements Serving {
     return this.#retryBytesSum < this.#options.retryBytesMax;
   }
 
-  /** The size of the snapshots that have partly arrived. */
-  get arrivingBytes(): number {
-    return this.#incoming.heldBytes;
-  }
-
   /** The number of partition images that were sent in pieces. */
   get cutImageCount(): number {
     return this.#outgoing.cutCount;
@@ -376,7 +369,6 @@ export class Partitions implements Serving {
     this.intake.lost(nodeOf(process));
     this.#batches.drop(process);
     this.#snapshots.drop(process);
-    this.#brake.drop(process);
     this.#pieceSentAt.delete(process);
     this.peersChanged();
   }
@@ -598,18 +590,6 @@ export class Partitions implements Serving {
     return buggify?.losesBatch?.(message, to) === true ? undefined : events.send(to, message);
   }
 
-  #makeBrake(): SnapshotBrake {
-    const { platform, timers } = this.#options;
-    return new SnapshotBrake({
-      clock: platform.clock,
-      timers,
-      hasRoom: () => !this.intake.isBehind,
-      pause: (process, pauseMs) => {
-        this.#send(process, { entries: [{ partition: 0, message: { type: "pause", pauseMs } }] });
-      },
-    });
-  }
-
   #makeIncoming(): Incoming {
     const { events } = this.#options;
     return new Incoming({
@@ -627,11 +607,7 @@ export class Partitions implements Serving {
         this.#noteRetries(partition, this.#replicas[partition]!.retryBytes);
         events.committed(partition, noNames);
       },
-      receivedPiece: (from, partition, isLast) => {
-        if (!isLast) this.#notePiece(partition);
-        if (events.protocolOf(from) >= pausesSince) this.#brake.received(from);
-      },
-      paused: (by, pauseMs) => this.#outgoing.pause(by, Math.min(pauseMs, pauseMsMax)),
+      receivedPiece: (partition) => this.#notePiece(partition),
       failed: (partition, error) => this.#failed(partition, error),
       send: (to, message) => {
         if (!this.#stopped) this.#send(to, message);

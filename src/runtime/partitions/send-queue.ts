@@ -5,6 +5,7 @@
  * few, and not reach a majority in time.
  */
 import type { PartitionId } from "../../model/ids.ts";
+import type { Timer } from "../../platform/platform.ts";
 import type {
   Commit,
   ImagePiece,
@@ -45,6 +46,10 @@ const streamTypes: ReadonlySet<Held["message"]["type"]> = new Set([
 export class SendQueue {
   /** Whether the link's send buffer was full at the last check. */
   isFull = false;
+  /** How long the next snapshot has waited for a receiver that is behind. */
+  pausedMs = 0;
+  /** The timer that checks again whether that snapshot may leave. */
+  retry: Timer | undefined = undefined;
   #small: OutgoingEntry[] = [];
   /** Each partition's first large message or transfer, and all its later messages. */
   readonly #held = new Map<PartitionId, Held[]>();
@@ -101,6 +106,7 @@ export class SendQueue {
   clear(): void {
     for (const held of this.#held.values())
       for (const item of held) if (isTransfer(item)) this.#end(item);
+    this.retry?.cancel();
     this.#held.clear();
     this.#small = [];
   }
@@ -143,6 +149,7 @@ export class SendQueue {
   #takePieces(isPaused: boolean): readonly OutgoingEntry[] {
     const transfer = (this.#begun ??= this.#nextTransfer(isPaused));
     if (transfer === undefined) return [];
+    if (!isPaused) this.pausedMs = 0;
     const { partition, pieces } = transfer;
     const batch = [];
     for (let bytes = 0; bytes < messageBytes;) {

@@ -29,7 +29,6 @@ import type {
   WatermarkEntry,
   ImageBasis,
   ImagePiece,
-  SnapshotPause,
   Owners,
   PartitionMessage,
   PreviousOwners,
@@ -226,7 +225,7 @@ const longCodes = {
   forked: { code: 15, fields: { commits } },
 } as const;
 
-const partitionMessage = union<PartitionMessage | ImagePiece | SnapshotPause>({
+const partitionMessage = union<PartitionMessage | ImagePiece>({
   prepare: { code: 1, fields: { term, handover: bool, leap: bool, genesis } },
   promise: {
     code: 2,
@@ -249,7 +248,6 @@ const partitionMessage = union<PartitionMessage | ImagePiece | SnapshotPause>({
   hello: { code: 17, fields: { standing } },
   synced: { code: 19, field: progress("synced") },
   "sets-dropped": { code: 20, fields: { term, position: varint } },
-  pause: { code: 21, fields: { pauseMs: varint } },
   piece: {
     code: 18,
     fields: {

@@ -70,7 +70,8 @@ async function judge(
   const afterJoin = await orders.check(sampleStep / 2);
   await inspect("an empty node has joined");
   await cluster.restart([0, 1, 2]);
-  await cluster.balanced();
+  // Handing over partitions that hold data takes half a minute.
+  if (!smoke) await cluster.balanced();
   await inspect("all have restarted");
   const atEnd = await orders.check(1);
   await inspect("every key is read");

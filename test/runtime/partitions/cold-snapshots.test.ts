@@ -4,9 +4,8 @@ import { test } from "node:test";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
 import { ImageAssembly } from "../../../src/runtime/partitions/image-pieces.ts";
 import { Incoming } from "../../../src/runtime/partitions/incoming.ts";
-import { Outgoing } from "../../../src/runtime/partitions/outgoing.ts";
+import { Outgoing, pauseMsMax } from "../../../src/runtime/partitions/outgoing.ts";
 import type { OutgoingEntry } from "../../../src/runtime/partitions/send-queue.ts";
-import { pauseMsMax, SnapshotBrake } from "../../../src/runtime/partitions/snapshot-brake.ts";
 import { Entity } from "../../../src/state/entity.ts";
 import type { ImageEntity, PartitionMessage } from "../../../src/wire/replication-messages.ts";
 import { delta, snapshotOf } from "./support/messages.ts";
@@ -20,6 +19,7 @@ class Sender {
   readonly failures: unknown[] = [];
   readCount = 0;
   pinCount = 0;
+  isBehind = false;
   /** The number of batches that the link still takes. */
   #room = 0;
   readonly outgoing = new Outgoing({
@@ -30,6 +30,7 @@ class Sender {
       this.sent.push(...entries);
       return undefined;
     },
+    isBehind: () => this.isBehind,
     pin: () => {
       this.pinCount += 1;
       return () => void (this.pinCount -= 1);
@@ -122,28 +123,21 @@ test("a snapshot with an unreadable key is reported, and never completed", async
   }
 });
 
-for (const [end, hasRoomLater, waitMs] of [
-  ["it has room", true, 100],
+for (const [end, catchesUp, waitMs] of [
+  ["it catches up", true, 100],
   ["the pause runs out", false, pauseMsMax],
 ] as const) {
-  test(`a receiver that is short of memory is sent no new snapshot until ${end}`, async () => {
+  test(`a receiver that is behind is sent no new snapshot until ${end}`, async () => {
     const sender = new Sender();
-    let hasRoom = false;
-    const brake = new SnapshotBrake({
-      clock: sender.time.clock,
-      timers: sender.time.timers,
-      hasRoom: () => hasRoom,
-      pause: (_process, pauseMs) => sender.outgoing.pause(peer, pauseMs),
-    });
     sender.push(1);
     sender.push(2);
     sender.push(3, { ...snapshotOf(sender.coldKeys(10)), type: "copy" });
     await sender.allow(1);
-    brake.received("a#1");
+    sender.isBehind = true;
     await sender.allow();
     assert.deepEqual(sender.finished, [1, 3], "an election does not wait");
     assert.ok(sender.outgoing.isSending(peer, 2));
-    hasRoom = hasRoomLater;
+    sender.isBehind = !catchesUp;
     await sender.time.sleep(waitMs);
     assert.deepEqual(sender.finished, [1, 3, 2]);
   });
@@ -157,8 +151,7 @@ test("each key is summarized as soon as all of it has arrived", async () => {
   const assembly = new ImageAssembly(() => void (count += 1));
   const counts = sender.sent.map(({ partition, message }) => {
     assert.ok(message.type === "piece");
-    const whole = assembly.take(peer, { partition, message });
-    assert.equal(assembly.heldBytes > 0, whole === undefined);
+    assembly.take(peer, { partition, message });
     return count;
   });
   assert.deepEqual(counts, [0, 0, 1, 1, 2, 2, 3, 3, 4, 5]);
