@@ -3,7 +3,12 @@
  * event loop. Each figure is that of the worst of three durable nodes.
  */
 import type { DurableCluster } from "../../test/proof/support/durable-cluster.ts";
-import { primaryOf, startChat, withRoom, lobby } from "../../test/proof/support/long-chat/chat-cluster.ts";
+import {
+  primaryOf,
+  startChat,
+  withRoom,
+  lobby,
+} from "../../test/proof/support/long-chat/chat-cluster.ts";
 import { fill } from "../../test/proof/support/long-chat/chat.ts";
 import { judgeWorst, number, type JudgedTarget } from "../lib/verdicts.ts";
 import { rowCounts } from "./table-sizes.ts";

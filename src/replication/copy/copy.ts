@@ -226,7 +226,10 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    * A read-only view of the entities' slots. Using it does not decode entities that are stored as
    * bytes.
    */
-  slots(): Pick<Slots<E>, "peek" | "image" | "awake" | "summary" | "summaries" | "storedBytes" | "reapable"> {
+  slots(): Pick<
+    Slots<E>,
+    "peek" | "image" | "awake" | "summary" | "summaries" | "storedBytes" | "reapable"
+  > {
     this.readPacked();
     return this.#slots;
   }

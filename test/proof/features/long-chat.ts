@@ -16,7 +16,13 @@ import { Plant } from "../../support/plant.ts";
 import { smokeCluster } from "../../support/real-cluster.ts";
 import { none, type Figure, type Proof, type ProofOptions, type Verdict } from "../proof.ts";
 import type { DurableCluster } from "../support/durable-cluster.ts";
-import { primaryOf, startChat, withRoom, lobby, type ChatClusterOptions } from "../support/long-chat/chat-cluster.ts";
+import {
+  primaryOf,
+  startChat,
+  withRoom,
+  lobby,
+  type ChatClusterOptions,
+} from "../support/long-chat/chat-cluster.ts";
 import { countWrongRows, fill } from "../support/long-chat/chat.ts";
 import { targets } from "../targets.ts";
 

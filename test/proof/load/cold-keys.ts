@@ -22,9 +22,9 @@ async function run(options: ProofOptions): Promise<Verdict> {
   const plant = options.control ? Plant.create() : undefined;
   try {
     plant?.change(
-"src/replication/copy/slots.ts",
-"slot.committed = entity;",
-"slot.committed = store.isCold(offset) ? this.#factory.create(name) : entity;",
+      "src/replication/copy/slots.ts",
+      "slot.committed = entity;",
+      "slot.committed = store.isCold(offset) ? this.#factory.create(name) : entity;",
     );
     await using cluster = await DurableCluster.start({
       functionsFile: "test/proof/load/cold-keys/functions.ts",

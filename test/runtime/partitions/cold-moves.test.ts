@@ -45,7 +45,8 @@ async function stage() {
     assertLeadsAll: async (id: string) => {
       assert.equal(replica(id).role, "primary");
       assert.equal(replica(id).memory.coldKeys, keys.length);
-      for (const key of keys) assert.ok((await time.settled(noteAt(id, key).read())) === textOf(key), key);
+      for (const key of keys)
+        assert.ok((await time.settled(noteAt(id, key).read())) === textOf(key), key);
     },
   };
 }
@@ -85,8 +86,8 @@ test("the cold keys of the younger of two clusters are read as they are merged",
   await start(["b"], ["a"]);
   await fill("b");
   const before = readCount("b");
-  cluster.network.paths.setAllLinks({ delayMs: () => 1, bytesPerMs: 2_000 });
   cluster.network.heal();
+  cluster.network.paths.setAllLinks({ delayMs: () => 1, bytesPerMs: 2_000 });
   for (let step = 0; step < 6_000 && replica("b").forkCommits === 0; step++) await time.sleep(10);
   assert.equal(replica("b").forkCommits, keys.length);
   assert.ok(readCount("b") - before < 0.75 * keys.length);

@@ -52,7 +52,10 @@ class Sender {
       this.readCount += 1;
       return new Uint8Array(byteCount);
     };
-    return Array.from({ length: count }, (_, n) => ({ name: `cart/${n}`, image: { byteCount, read } }));
+    return Array.from({ length: count }, (_, n) => ({
+      name: `cart/${n}`,
+      image: { byteCount, read },
+    }));
   }
 
   push(partition: number, message: PartitionMessage = snapshotOf(this.coldKeys(100))): void {
@@ -94,7 +97,10 @@ test("a large commit passes the snapshot of another partition, but not of its ow
   sender.push(1);
   for (const partition of [1, 2]) sender.push(partition, delta(keyBytes));
   await sender.allow(2);
-  assert.deepEqual(deltas().map(({ partition }) => partition), [2]);
+  assert.deepEqual(
+    deltas().map(({ partition }) => partition),
+    [2],
+  );
   await sender.allow();
   assert.equal(sender.sent.at(-1), deltas()[1]);
 });
@@ -160,7 +166,10 @@ test("each key is summarized as soon as all of it has arrived", async () => {
 test("a replica gets a summary with each readable key, and none with a malformed one", async () => {
   const sender = new Sender();
   const entity = Entity.create("cart/good");
-  sender.push(0, snapshotOf([{ name: entity.name, image: entity.encode() }, ...sender.coldKeys(1)]));
+  sender.push(
+    0,
+    snapshotOf([{ name: entity.name, image: entity.encode() }, ...sender.coldKeys(1)]),
+  );
   await sender.allow();
   const summaries: unknown[] = [];
   const unused = (): never => assert.fail();

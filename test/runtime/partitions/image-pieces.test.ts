@@ -19,7 +19,8 @@ const from = "a#1";
 
 /** A snapshot with entities and log commits of these sizes. */
 function snapshot(entities: readonly number[], log: readonly number[]): ImageMessage {
-  return snapshotOf(entities.map((size, index) => ({
+  return snapshotOf(
+    entities.map((size, index) => ({
       name: `ledger/${index}`,
       image: new Uint8Array(size),
     })),
@@ -27,7 +28,7 @@ function snapshot(entities: readonly number[], log: readonly number[]): ImageMes
       position: index,
       commit: { entity: "ledger/0", writer: 1, sequence: index, delta: new Uint8Array(size) },
     })),
-);
+  );
 }
 
 /** Gives the parts to an assembly, and returns what comes out of it, each entity in one array. */

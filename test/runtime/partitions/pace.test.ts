@@ -58,7 +58,12 @@ test("a large copy goes to a newcomer alone, however long it is queued", async (
     flow.sent(newcomer, partition, snapshotBytesUnderWayMax);
     sent.push(partition);
   };
-  const flow = new SnapshotFlow({ clock: time.clock, timers: time.timers, isQueued: () => true, look });
+  const flow = new SnapshotFlow({
+    clock: time.clock,
+    timers: time.timers,
+    isQueued: () => true,
+    look,
+  });
   for (const partition of [0, 1, 2]) look(partition);
   await time.sleep(20_000);
   assert.deepEqual(sent, [0]);

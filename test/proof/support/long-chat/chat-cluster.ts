@@ -9,10 +9,16 @@ export const lobby = { functionName: "room", key: "lobby" } as const;
 export type ChatClusterOptions = Pick<DurableClusterOptions, "partitions" | "root">;
 
 export function startChat(options: ChatClusterOptions): Promise<DurableCluster> {
-  return DurableCluster.start({ ...options, functionsFile: "test/proof/support/long-chat/functions.ts" });
+  return DurableCluster.start({
+    ...options,
+    functionsFile: "test/proof/support/long-chat/functions.ts",
+  });
 }
 
-export async function withRoom<T>(chat: DurableCluster, use: (room: Room) => Promise<T>): Promise<T> {
+export async function withRoom<T>(
+  chat: DurableCluster,
+  use: (room: Room) => Promise<T>,
+): Promise<T> {
   await using client = await connect<Functions>({ nodes: chat.addresses });
   return await use(roomOf(client, lobby.key));
 }

@@ -1,5 +1,9 @@
 /** Replication messages with given contents. */
-import type { CopyImage, ImageMessage, PartitionMessage } from "../../../../src/wire/replication-messages.ts";
+import type {
+  CopyImage,
+  ImageMessage,
+  PartitionMessage,
+} from "../../../../src/wire/replication-messages.ts";
 
 const term = { number: 1, process: "a#1" };
 
@@ -16,7 +20,10 @@ export function delta(bytes: number): PartitionMessage {
   };
 }
 
-export function snapshotOf(entities: CopyImage["entities"], log: CopyImage["log"] = []): ImageMessage {
+export function snapshotOf(
+  entities: CopyImage["entities"],
+  log: CopyImage["log"] = [],
+): ImageMessage {
   const copy: CopyImage = {
     genesis: "g",
     synced: term,
@@ -25,7 +32,8 @@ export function snapshotOf(entities: CopyImage["entities"], log: CopyImage["log"
     owners: { processes: [term.process], position: 0, previous: [] },
     newIncarnation: 0,
     watermark: { time: 0, deliveryDeadline: 0, position: 0 },
-    entities, log,
+    entities,
+    log,
     from: undefined,
   };
   return { type: "snapshot", term, copy };
