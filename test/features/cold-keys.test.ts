@@ -47,6 +47,7 @@ function release({ task = "work", isIndexed = false } = {}) {
 }
 
 const search = ({ reader }: LatticeNode) => searcherOf<ReturnType<typeof release>>(reader);
+const indexedCount = async (node: LatticeNode) => (await search(node).total("order")).count;
 
 async function started(ids: readonly string[], functions = release()) {
   const buggify = { evictAlways: true, taskIdleMs: 100 };
@@ -142,10 +143,10 @@ describe("searches of cold keys", () => {
     await each(keys, (order) => order.write(1_000));
     await each(keys.slice(6), (order) => order.expire());
     await failOver();
-    assert.equal((await time.settled(search(node()).total("order"))).count, 12);
+    assert.equal(await time.settled(indexedCount(node())), 12);
     assertCold();
     await time.sleep(napMs);
-    assert.equal((await time.settled(search(node()).total("order"))).count, 6);
+    assert.equal(await time.settled(indexedCount(node())), 6);
     assert.deepEqual(await time.settled(collect(search(node()).keys("order"))), keys.slice(0, 6));
   });
 
@@ -158,7 +159,7 @@ describe("searches of cold keys", () => {
     assert.deepEqual(undefinedFunctionsOf(node().parts), [{ name: "order", entities: 12 }]);
     assert.equal(readCount(), before);
     await time.settled(node().reload(release({ isIndexed: true })));
-    assert.equal((await time.settled(search(node()).total("order"))).count, 12);
+    assert.equal(await time.settled(indexedCount(node())), 12);
     assert.equal(readCount(), before + 12);
     assertCold();
   });
