@@ -15,7 +15,7 @@ import {
 } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { hybridTicksPerMs } from "../../model/time.ts";
-import type { Platform, Timer, Timers } from "../../platform/platform.ts";
+import type { NodePlatform, Timer, Timers } from "../../platform/platform.ts";
 import type { ReplicationEffect } from "../../replication/effect.ts";
 import type { Peers } from "../../replication/peers.ts";
 import type { ReplicaOptions } from "../../replication/options.ts";
@@ -44,7 +44,7 @@ import { ReplicaTicks } from "./replica-ticks.ts";
 import { Sweep } from "./sweep.ts";
 
 export interface PartitionsOptions {
-  readonly platform: Platform;
+  readonly platform: NodePlatform;
   /** Timers that are cancelled when the node stops. */
   readonly timers: Timers;
   readonly defects: Defects;
