@@ -56,6 +56,8 @@ export interface ReplicatedEntity<Self> {
   readonly byteSize: number;
   /** Whether the entity needs no attention for now, so that it may be kept as bytes. */
   readonly mayBePacked: boolean;
+  /** Whether the entity may be packed, and holds nothing that ever needs background work. */
+  readonly isPlain: boolean;
   /** Describes the entity for the time that it is kept as bytes. */
   summary(): EntitySummary;
   /**

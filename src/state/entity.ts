@@ -324,6 +324,13 @@ export class Entity implements EntityParts {
     return this.#wakeAt > -Infinity;
   }
 
+  /** Whether the entity holds state, and nothing that ever needs background work. */
+  get isPlain(): boolean {
+    if (this.dead || this.hasTasks || this.hasFailedTasks) return false;
+    if (this.feedIfAny !== undefined || this.expireAt !== undefined) return false;
+    return this.contents.get(timersField) === undefined && this.mayBePacked;
+  }
+
   /** Describes the entity for the time that it is kept as bytes. */
   summary(): EntitySummary {
     const { expireAt = Infinity } = this;

@@ -173,6 +173,22 @@ test("a replay leaves all to the first who asks about all, and then misses nothi
   assert.equal(again.digest(), copy.digest());
 });
 
+test("a replay summarizes a small image only if its entity needs background work", () => {
+  const { copy, again } = replayed();
+  const other = copyOf(names);
+  const draft = new Draft({ entity: other.entity("counter/b")!, shape, writer: 7, hybridTime: 9 });
+  draft.delete();
+  other.appendCommitted(draft.finish()!);
+  copy.install(other.image(undefined));
+  again.endReplay();
+  assert.deepEqual(
+    [...again.slots().summaries()].map(([name]) => name),
+    ["counter/b"],
+  );
+  assert.deepEqual(again.slots().summary("counter/a"), other.entity("counter/a")!.summary());
+  assert.equal(again.digest(), other.digest());
+});
+
 test("a replay applies the commits of a busy entity, so that no later call has to", (t) => {
   const { copy, again } = replayed();
   for (let count = 0; count < 100; count++) {

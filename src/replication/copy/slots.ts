@@ -34,6 +34,8 @@ export type PackedDigest = (commit: Commit) => number | undefined;
  * overwritten state takes little memory.
  */
 const heightMax = { small: 16, large: 2 };
+/** A replay leaves plain entities up to this size without a summary, as computing one is slow. */
+const plainBytesMax = 512;
 /** The estimated memory of an entity's name and its entry in a map. */
 const nameBytes = 80;
 
@@ -351,10 +353,15 @@ export class Slots<E extends ReplicatedEntity<E>> {
     this.tidy();
   }
 
+  /** The entity's digest, if its record can stay as it is. */
   #knownDigest(name: EntityName, offset: number, ofCommit: PackedDigest): number | undefined {
-    const commit = this.#store.commit(offset);
-    if (commit === undefined) return this.#store.summary(offset)?.digest;
-    return this.#store.height(offset) > 1 ? undefined : ofCommit({ entity: name, ...commit });
+    const store = this.#store;
+    if (store.hasSummary(offset)) return store.summary(offset)?.digest;
+    if (store.height(offset) > 1 || store.byteCount(offset) > plainBytesMax) return undefined;
+    const commit = store.commit(offset);
+    if (commit !== undefined) return ofCommit({ entity: name, ...commit });
+    const entity = this.#build(name, offset);
+    return entity.isPlain ? entity.digest : undefined;
   }
 
   /** Wakes an entity. If it may be packed, packs it again and returns its digest. */
