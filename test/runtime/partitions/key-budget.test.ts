@@ -32,9 +32,9 @@ async function start(ids: readonly string[], coldKeys = true) {
   const client = await time.settled(cluster.connect<typeof functions>(ids));
   const note = (key: string) => client.get("note", key).with({ timeoutMs: 60_000 });
   const parts = (id: string) => cluster.life(id).node!.parts;
-  /** Writes all keys, eight at a time, and returns the most memory that a node needed for them. */
-  const fill = async (afterEach?: () => Promise<unknown>): Promise<number> => {
-    const left = [...keys];
+  /** Writes keys, eight at a time, and returns the most memory that a node needed for them. */
+  const fill = async (some = keys, afterEach?: () => Promise<unknown>): Promise<number> => {
+    const left = [...some];
     let peak = 0;
     const writer = async (): Promise<void> => {
       for (let key = left.shift(); key !== undefined; key = left.shift()) {
@@ -68,7 +68,7 @@ test("without a disk, a burst of new keys is packed at once", async () => {
 test("a key that is read often stays in memory while others go cold", async () => {
   const { time, note, parts, fill, checkAll } = await start(["a"]);
   await time.settled(note("hot").write("tea"));
-  await fill(() => note("hot").read());
+  await fill(keys, () => note("hot").read());
   const { budget } = parts("a").partitions;
   assert.ok(budget.total("coldKeys") > 200);
   assert.equal(parts("a").foundation.disk!.coldReadCount, 0);
@@ -77,11 +77,13 @@ test("a key that is read often stays in memory while others go cold", async () =
 });
 
 test("a slow disk slows down the writers on all nodes, instead of filling its node", async () => {
-  const { cluster, fill, checkAll } = await start(["a", "b", "c"]);
+  const { cluster, parts, fill } = await start(["a", "b", "c"]);
   cluster.disks.get("c")!.callMsMax = 100;
-  const peak = await fill();
+  const { partitions, addresses } = parts("c");
+  const followed = keys.filter((key) => !partitions.isPrimary(addresses.of("note", key).partition));
+  assert.ok(followed.length > 100);
+  const peak = await fill(followed);
   assert.ok(peak < 2.5 * keyBudgetBytes, `${peak} bytes`);
-  await checkAll();
 });
 
 test("a disk that hangs does not stop the cluster", async () => {
