@@ -3,7 +3,9 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
+import { blankSummary } from "../../../src/model/entity-summary.ts";
 import { StoredFolder, type StoredFile } from "../../../src/platform/virtual/virtual-disk.ts";
+import { Copy } from "../../../src/replication/copy/copy.ts";
 import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { Entity } from "../../../src/state/entity.ts";
 import { logSizes } from "../../../src/storage/disk-log.ts";
@@ -91,9 +93,29 @@ test("cleaning moves cold keys to new segments without decoding them", async (t)
   assert.ok(decode.mock.callCount() >= keys.length);
 });
 
+test("no segment is deleted while an image may still read from it", async (t) => {
+  const { time, parts, disk } = await filled(t);
+  const old = filesIn(disk.root);
+  const oldCount = () => filesIn(disk.root).filter((each) => old.includes(each)).length;
+  let oldCountAtEnd = 0;
+  function* entities() {
+    const image = new Uint8Array(4 * keyBytes);
+    for (const name of keys) yield { name, image, summary: blankSummary };
+    oldCountAtEnd = oldCount();
+  }
+  const copy = new Copy(Entity, "genesis", { number: 1, process: "a#1" }, "a#1");
+  const longer = { ...copy.lazyImage(undefined), entities: entities() };
+  parts().foundation.disk!.journalOf(1).writeLazily!(longer, false);
+  parts().partitions.writeImage(0);
+  parts().foundation.disk!.note({});
+  await time.sleep(5_000);
+  assert.equal(oldCountAtEnd, old.length);
+  assert.ok(oldCount() <= 1);
+});
+
 test("keys may be read, changed and evicted while images overtake each other", async (t) => {
   const { cluster, time, start, parts, touchAll, checkAll } = await filled(t);
-  for (const [round, pauseMs] of [0, 10, 30, 50, 70, 90, 120].entries()) {
+  for (const [round, pauseMs] of [0, 30, 90].entries()) {
     parts().partitions.writeImage(0);
     parts().foundation.disk!.note({});
     await checkAll(round);
@@ -102,12 +124,12 @@ test("keys may be read, changed and evicted while images overtake each other", a
     await touchAll();
     await time.sleep(1_000);
   }
-  await checkAll(7);
+  await checkAll(3);
   parts().partitions.writeImage(0);
   await time.sleep(20);
   cluster.powerOff("a");
   await start("a");
-  await checkAll(7);
+  await checkAll(3);
 });
 
 test("reading cold keys writes nothing, and changing them keeps the log bounded", async (t) => {

@@ -103,7 +103,13 @@ test("a whole image replaces all records before it, but not what was promised", 
   const records = new PartitionRecords(1);
   records.add(Uint8Array.of(0), 0);
   const copy = new Copy(Entity, "genesis", { number: 1, process: "a#1" }, "a#1");
-  copy.keepIn({ write: (entry) => records.add(encodeEntry(entry), 1), mark: () => 0 });
+  copy.keepIn({
+    write: (entry) => {
+      assert.ok(entry.type !== "evicted");
+      records.add(encodeEntry(entry), 1);
+    },
+    mark: () => 0,
+  });
   const promised = { number: 9, process: "b#2" };
   copy.install(copy.image(undefined), [], promised);
   await records.apply(() => Promise.resolve());
