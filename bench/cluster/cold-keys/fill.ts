@@ -5,15 +5,17 @@ import type { CartSize, Functions } from "./functions.ts";
 
 const concurrency = 64;
 
-/** Fills the carts from number `from` up to, but not including, number `to`. */
-export async function fill(
-  client: Client<Functions>,
-  [from, to]: readonly [number, number],
-  size: CartSize,
-): Promise<void> {
+/** The numbers of some keys, from the first up to but not including the second. */
+type Range = readonly [from: number, to: number];
+
+export function fill(client: Client<Functions>, range: Range, size: CartSize): Promise<void> {
+  return eachKey(range, (key) => client.get("cart", key).fill(size));
+}
+
+export async function eachKey([from, to]: Range, call: (key: string) => Promise<unknown>): Promise<void> {
   let next = from;
   const work = async (): Promise<void> => {
-    while (next < to) await client.get("cart", keyOf(next++)).fill(size);
+    while (next < to) await call(keyOf(next++));
   };
   await Promise.all(Array.from({ length: concurrency }, work));
 }

@@ -22,7 +22,7 @@ const size = { lineCount: 40, lineBytes: 500 };
 const keyCount = Math.round((gigabytes * 1e9) / (size.lineCount * size.lineBytes));
 const heapMb = Math.max(128, Math.round(gigabytes * 100));
 /** This many keys stay awake in the smallest heap. */
-const hotKeyCount = 250;
+const hotKeyCount = 100;
 const repetitions = 5;
 const timing = { warmUpMs: 500, measureMs: 1_000 };
 /** A start whose time is linear in the data gives 1. The rest allows for noise. */

@@ -10,15 +10,17 @@ import { encodedBytes } from "../../../scripts/cluster/reports/copy-report.ts";
 import { liveBytes } from "../../../scripts/cluster/reports/live-bytes.ts";
 import { until } from "../../../scripts/cluster/until.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
-import { keyOf } from "../../lib/load.ts";
+import { meteredKeysMax } from "../../../src/runtime/metering/metering.ts";
+import { keyOf, newKeysFrom } from "../../lib/load.ts";
 import { ownFolder } from "../../lib/own-folder.ts";
 import { judgeWorst, number, type JudgedTarget } from "../../lib/verdicts.ts";
 import { coldKeysBench } from "./bench.ts";
-import { fill } from "./fill.ts";
+import { eachKey, fill } from "./fill.ts";
 import { functions, type Functions } from "./functions.ts";
 
 const { name } = coldKeysBench;
-const batchSize = 25_000;
+/** The meter drops this many keys at a time, so it is equally full before and after a batch. */
+const batchSize = meteredKeysMax / 2;
 const size = { lineCount: 30, lineBytes: 40 };
 const packedRatioMax = 1.5;
 const coldBytesMax = 200;
@@ -32,6 +34,8 @@ export async function weighIdleCarts(): Promise<JudgedTarget[]> {
     // A cart that has been idle for a minute no longer remembers its calls for retries.
     const options = { nodes: [node.identity.address], protection: false };
     await using client = await connect<Functions>(options);
+    // Fill the bounded tables of recently called keys, so that they do not grow with the carts.
+    await eachKey([newKeysFrom, newKeysFrom + 2 * meteredKeysMax], (key) => client.get("cart", key).read());
     await fill(client, [0, batchSize], size);
     const before = await weigh(node, "cold");
     await fill(client, [batchSize, 2 * batchSize], size);
@@ -53,6 +57,7 @@ async function weigh(node: LatticeNode, form: "packed" | "cold"): Promise<number
   await until(`all carts are ${form}`, patienceMs, () => {
     for (const [, replica] of node.parts.partitions.held()) {
       replica.pack(Infinity, () => false);
+      replica.passivate(() => false);
       if (form === "cold") replica.evict(Infinity);
     }
     const { awake, packed } = node.figures().keys!;
