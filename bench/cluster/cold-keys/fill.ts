@@ -12,7 +12,10 @@ export function fill(client: Client<Functions>, range: Range, size: CartSize): P
   return eachKey(range, (key) => client.get("cart", key).fill(size));
 }
 
-export async function eachKey([from, to]: Range, call: (key: string) => Promise<unknown>): Promise<void> {
+export async function eachKey(
+  [from, to]: Range,
+  call: (key: string) => Promise<unknown>,
+): Promise<void> {
   let next = from;
   const work = async (): Promise<void> => {
     while (next < to) await call(keyOf(next++));

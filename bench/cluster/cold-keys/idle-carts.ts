@@ -35,7 +35,9 @@ export async function weighIdleCarts(): Promise<JudgedTarget[]> {
     const options = { nodes: [node.identity.address], protection: false };
     await using client = await connect<Functions>(options);
     // Fill the bounded tables of recently called keys, so that they do not grow with the carts.
-    await eachKey([newKeysFrom, newKeysFrom + 2 * meteredKeysMax], (key) => client.get("cart", key).read());
+    await eachKey([newKeysFrom, newKeysFrom + 2 * meteredKeysMax], (key) =>
+      client.get("cart", key).read(),
+    );
     await fill(client, [0, batchSize], size);
     const before = await weigh(node, "cold");
     await fill(client, [batchSize, 2 * batchSize], size);
