@@ -109,8 +109,8 @@ async function replay(
       synced.add(log, firstGroup, address);
       cleaning.addSegment(firstGroup, bytes);
     },
-    record(partition, bytes, kind, group, address) {
-      cleaning.note(partition, bytes.length, kind, group);
+    record(partition, bytes, kind, address) {
+      cleaning.note(partition, bytes.length, kind, reader.group);
       visit(partition, bytes, kind, address);
     },
     endGroup(group) {
@@ -135,10 +135,8 @@ export async function reread(
   const segments = await findSegments(folder, oldest.log);
   const allBytes = segments.reduce((sum, { bytes }) => sum + bytes, 0);
   const reader = new Replay(folder, platform, {
-    beginSegment() {},
-    record(partition, bytes, kind, _group, address) {
-      visit(partition, bytes, kind, address);
-    },
+    beginSegment: () => {},
+    record: visit,
     endGroup,
     progress(readBytes) {
       progress(readBytes, allBytes);

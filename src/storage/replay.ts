@@ -22,7 +22,7 @@ import {
   segmentHeaderBytes,
   type GroupFound,
 } from "./format.ts";
-import { recordKinds, type RecordKind } from "./records.ts";
+import { recordKinds, type RecordVisitor } from "./records.ts";
 
 export interface SegmentFile extends StoredFile {
   readonly firstGroup: number;
@@ -31,13 +31,7 @@ export interface SegmentFile extends StoredFile {
 export interface ReplayVisitor {
   /** Called at the start of each segment, once its first group has been verified. */
   readonly beginSegment: (segment: SegmentFile, address: number) => void;
-  readonly record: (
-    partition: number,
-    bytes: Uint8Array,
-    kind: RecordKind,
-    group: number,
-    address: number,
-  ) => void;
+  readonly record: RecordVisitor;
   /** Called after all records of a group have been visited. The replay waits for it. */
   readonly endGroup: (number: number) => Promise<void> | void;
   readonly progress: (readBytes: number) => void;
@@ -87,6 +81,11 @@ export class Replay {
     this.#platform = platform;
     this.#visitor = visitor;
     this.#window = new FileWindow(folder);
+  }
+
+  /** The number of the group whose records are being visited. */
+  get group(): number {
+    return this.#nextGroup;
   }
 
   /**
@@ -222,7 +221,7 @@ export class Replay {
       const kind = recordKinds[code % recordKinds.length]!;
       const partition = Math.floor(code / recordKinds.length) - 1;
       const address = this.#nextAddress + records.length - reader.remaining;
-      this.#visitor.record(partition, reader.raw(length), kind, this.#nextGroup, address);
+      this.#visitor.record(partition, reader.raw(length), kind, address);
       this.#recordCount += 1;
       if (this.#recordCount % recordsPerLook !== 0) continue;
       if (clock.now() >= this.#sliceEndsAt) await this.#pause();

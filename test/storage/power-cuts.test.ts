@@ -57,7 +57,7 @@ async function readAgain({ log, places }: Registers): Promise<void> {
   const found = new Map();
   await log.reread({
     visit: (partition, bytes, _kind, address) => found.set(partition, extentOf(bytes, address)),
-    progress() {},
+    progress: () => {},
     endGroup: () => undefined,
   });
   assert.deepEqual(found, places);

@@ -189,8 +189,8 @@ test("a segment of format 1 reads as it was written", async () => {
   const records: string[] = [];
   const visitor = {
     beginSegment: () => {},
-    record(partition: number, bytes: Uint8Array, kind: string, group: number) {
-      records.push([group, partition, kind, Buffer.from(bytes).toString()].join(" "));
+    record(partition: number, bytes: Uint8Array, kind: string) {
+      records.push([replay.group, partition, kind, Buffer.from(bytes).toString()].join(" "));
     },
     endGroup: () => {},
     progress: () => {},
@@ -198,7 +198,8 @@ test("a segment of format 1 reads as it was written", async () => {
   const read = (_path: string, position: number, into: Uint8Array): Promise<number> =>
     Promise.resolve(segment.copy(into, 0, position));
   const file = { firstGroup: 7, path: "", bytes: segment.length };
-  await new Replay({ read }, platform, visitor).run([file]);
+  const replay: Replay = new Replay({ read }, platform, visitor);
+  await replay.run([file]);
   assert.deepEqual(records, [
     "7 -1 image node",
     "7 300 image-begin begin",
