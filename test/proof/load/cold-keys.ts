@@ -14,7 +14,7 @@ import { Orders } from "./cold-keys/orders.ts";
 
 const megabyte = 1e6;
 /** Even in the smoke, most keys do not fit the share of memory that keys may take. */
-const smokeSize = { heapMb: 96, dataMb: 120, partitions: 32 };
+const smokeSize = { heapMb: 64, dataMb: 60, partitions: 32 };
 const sampleStep = 50;
 
 async function run(options: ProofOptions): Promise<Verdict> {

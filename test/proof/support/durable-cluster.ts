@@ -77,7 +77,8 @@ export class DurableCluster {
   }
 
   atRest(): Promise<void> {
-    return this.#cluster.atRest(patienceMs);
+    // A join may have to copy gigabytes.
+    return this.#cluster.atRest(3 * patienceMs);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
