@@ -158,7 +158,12 @@ export class Draft<S extends Shape = Shape> {
 
   /** Whether this turn has written to the state, deleted it, sent a call or emitted an event. */
   get hasChanges(): boolean {
-    return this.#scope.isWritten || this.#scope.isDeleted || this.#envelope?.hasOutput === true;
+    return this.#scope.isWritten || this.#scope.isDeleted || this.hasOutput;
+  }
+
+  /** Whether this turn has sent a call or emitted an event. */
+  get hasOutput(): boolean {
+    return this.#envelope?.hasOutput === true;
   }
 
   /** Whether this turn writes a row of a table, which requires cluster format 10. */

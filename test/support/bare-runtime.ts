@@ -27,6 +27,7 @@ export function bareRuntime(
     turns: new Turns(services, hooks),
     addresses: new Addresses(64),
     defects: new Defects(clock, logger),
+    partitions: { held: () => [] },
     memory: { fullOwner: () => undefined },
     use: (feature: Feature) => features.get(feature),
     ...more,

@@ -9,6 +9,7 @@ import type { Admission, Hooks } from "../../runtime/hooks.ts";
 import { nothing, turnError } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Entity } from "../../state/entity.ts";
+import { Backlog } from "./backlog.ts";
 import { Caches } from "./caches.ts";
 
 /**
@@ -18,6 +19,7 @@ import { Caches } from "./caches.ts";
 const retryAfterMs = 10_000;
 
 export const memoryFeature = (runtime: Runtime) => {
+  const backlog = new Backlog(runtime);
   const caches = new Caches(runtime);
   return {
     caches,
@@ -25,6 +27,7 @@ export const memoryFeature = (runtime: Runtime) => {
       refusalOfNewKey(turn, entity, runtime) ?? refusalOfColdKey(turn, runtime),
     beforeCommit: (turn) => {
       if (turn.draft!.writesRows) checkRoomForRows(turn, runtime);
+      if (turn.draft!.hasOutput && backlog.refuses(turn)) throw tooManyAwake(turn);
     },
     afterTurn: ({ operation, request, heldBy }) => {
       if (!operation.function.settings.cache || operation.isInternal || heldBy > 0) return;
@@ -73,6 +76,13 @@ function checkRoomForRows(turn: Turn, { memory }: Runtime): void {
   const node = memory.fullOwner(request.address.partition, operation.function.settings.cache);
   if (node !== undefined && turn.draft!.tableGrowth() > 0)
     throw shortOfMemory(turn, node, "more rows");
+}
+
+function tooManyAwake(turn: Turn): LatticeError {
+  const why =
+    "memory is full of keys that must stay awake, usually for undelivered or failed sends, so handlers cannot send or emit";
+  const advice = "repair the receivers, and retry or drop the failed sends";
+  return turnError(turn, "overloaded", `${why}; ${nothing}: ${advice}`, { retryAfterMs });
 }
 
 function shortOfMemory(turn: Turn, node: NodeId, refused: string): LatticeError {

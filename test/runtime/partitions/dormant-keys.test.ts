@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction, event, on } from "../../../src/entry/main.ts";
+import type { EventStats } from "../../../src/features/events/event-stats.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
@@ -49,6 +50,7 @@ const cart = defineFunction({
   ttlMs: dueMs,
   state: { count: crdt.counter() },
   handlers: { add: ({ state }) => state.count.add(1) },
+  queries: { count: ({ state }) => state.count.value },
 });
 
 const hold = defineFunction({
@@ -88,7 +90,9 @@ async function start(form: "packed" | "cold", ids = ["a", "b", "c"]) {
     get: <N extends Name>(name: N, key: string) => primary().get<(typeof functions)[N]>(name, key),
     each: <T>(call: (key: string) => Promise<T>) => time.settled(Promise.all(keys.map(call))),
     eventCount: () =>
-      primary().parts.hooks.stats.flatMap((of) => of(["order"])[0]?.events?.kept ?? [])[0],
+      primary().parts.hooks.stats.flatMap(
+        (of) => (of(["order"])[0] as { events?: EventStats } | undefined)?.events?.kept ?? [],
+      )[0],
     assertIdle: (...names: Name[]): void => {
       for (const name of names.flatMap((one) => keys.map((key) => `${one}/${key}`))) {
         assert.notEqual(replica().summary(name), undefined, `${name} is awake`);
@@ -172,6 +176,21 @@ for (const form of ["packed", "cold"] as const) {
     assertIdle("cart");
     await time.sleep(3 * minuteMs);
     assert.equal(await time.settled(get("tally", "expired").count()), 6);
+  });
+
+  test(`a new follower and a new ttlMs apply to ${form} keys from their next change`, async () => {
+    const { time, get, each, primary, assertIdle } = await start(form, ["a"]);
+    primary().parts.replaceFunctions({ order, tally });
+    await each((key) => get("order", key).pay());
+    await each((key) => get("tally", key).add());
+    await time.sleep(3 * minuteMs);
+    primary().parts.replaceFunctions({ order, audit, tally: cart });
+    await time.sleep(1_000);
+    assertIdle("order", "tally");
+    await time.settled(Promise.all([get("order", "a").pay(), get("tally", "a").add()]));
+    await time.sleep(dueMs + 1_000);
+    assert.equal(await time.settled(get("audit", "all").count()), 1);
+    assert.deepEqual(await each((key) => get("tally", key).count()), [0, 1, 1, 1, 1, 1]);
   });
 
   test(`a node that sleeps wakes for the timers of ${form} keys, but not for upkeep`, async () => {

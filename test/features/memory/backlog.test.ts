@@ -1,0 +1,59 @@
+/** Keys that their sends keep awake must not exhaust a node's memory. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { crdt, defineFunction } from "../../../src/entry/main.ts";
+import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
+
+test("a full node refuses sends only while undelivered ones keep many keys awake", async () => {
+  let gate = Promise.resolve();
+  let open = (): void => undefined;
+  const mailer = defineFunction({
+    state: { count: crdt.counter() },
+    handlers: {
+      async mail({ state }) {
+        await gate;
+        state.count.add(1);
+      },
+    },
+  });
+  const order = defineFunction({
+    state: { text: crdt.register("") },
+    handlers: {
+      write: ({ state }) => state.text.set("x".repeat(20_000)),
+      ship: (ctx) => ctx.send(mailer, "main").mail(),
+    },
+  });
+  const cluster = await SimulatedCluster.create({
+    functions: { order, mailer },
+    seed: 1,
+    partitionCount: 1,
+    hasDisks: true,
+    coldKeys: true,
+    buggify: { keyBudgetBytes: 800_000 },
+  });
+  const { time } = cluster;
+  const { platform } = cluster.start("a", { join: [] });
+  await time.sleep(20_000);
+  Object.assign(cluster.running()[0]!.parts.turnServices.platform, { heapBytesMax: 1_600_000 });
+  const orders = Array.from({ length: 30 }, (_, at) =>
+    cluster.running()[0]!.get<typeof order>("order", `o${at}`).with({ timeoutMs: 2_000 }),
+  );
+  const shipAll = async (): Promise<void> => {
+    for (const one of orders) {
+      await time.settled(one.ship());
+      await time.sleep(300);
+    }
+  };
+  for (const one of orders) await time.settled(one.write());
+  await shipAll();
+  platform.memory.used = 0.87;
+  await time.sleep(3_000);
+  await shipAll();
+
+  gate = new Promise((resolve) => (open = resolve));
+  await assert.rejects(shipAll(), { code: "overloaded", message: /undelivered or failed sends/ });
+  await time.settled(orders.at(-1)!.write());
+  open();
+  await time.sleep(10_000);
+  await shipAll();
+});
