@@ -2,7 +2,6 @@
  * Measures the memory that a full key takes, and how long a join or a restart with it blocks the
  * event loop. Each figure is that of the worst of three durable nodes.
  */
-import type { DurableCluster } from "../../test/proof/support/durable-cluster.ts";
 import {
   primaryOf,
   startChat,

@@ -26,13 +26,13 @@ test("a node that cannot read a cold key exits and names the file, and the key n
   const node = start();
   const [, address = ""] = await node.said(/(ws:\S+) {2}cluster/);
   const get = await project.connect([{ address }]);
-  for (let at = 0; at < 500; at++) await get("file", `k${at}`).put!();
-  assert.equal(await get("file", "k1").read!(), "text of k1.");
+  for (let at = 0; at < 500; at++) await get("file", `k${at}`)["put"]!();
+  assert.equal(await get("file", "k1")["read"]!(), "text of k1.");
 
   for (const name of readdirSync(project.at("data/log-1"))) {
     if (name.endsWith(".segment")) damage(project.at(`data/log-1/${name}`), "text of k0.");
   }
-  const answer = get("file", "k0").read!().catch(() => "none");
+  const answer = get("file", "k0")["read"]!().catch(() => "none");
   assert.equal(await Promise.race([answer, node.ended.then(() => "none")]), "none");
   assert.equal((await node.ended).how, 1);
   assert.match(node.output, /data\/log-1\/\d+\.segment cannot be read.*damaged/);
