@@ -4,7 +4,7 @@ import { test, type TestContext } from "node:test";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { blankSummary } from "../../../src/model/entity-summary.ts";
-import { StoredFolder, type StoredFile } from "../../../src/platform/virtual/virtual-disk.ts";
+import { StoredFile, StoredFolder } from "../../../src/platform/virtual/virtual-disk.ts";
 import { Copy } from "../../../src/replication/copy/copy.ts";
 import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { Entity } from "../../../src/state/entity.ts";
@@ -66,9 +66,11 @@ async function filled(t: TestContext, ids = ["a"], format?: 9) {
 }
 
 function filesIn(folder: StoredFolder): StoredFile[] {
-  return [...folder.names.values()].flatMap((entry) =>
-    entry instanceof StoredFolder ? filesIn(entry) : [entry as StoredFile],
-  );
+  return [...folder.names.values()].flatMap((entry) => {
+    if (entry instanceof StoredFolder) return filesIn(entry);
+    assert.ok(entry instanceof StoredFile);
+    return [entry];
+  });
 }
 
 /** Flips a bit wherever the text of `key` is stored. */

@@ -74,8 +74,9 @@ test("cold keys are read once, and no faster than the link takes them", async ()
   sender.push(1);
   sender.push(2);
   await sender.allow(0);
-  assert.equal(sender.readCount, 0);
+  const readsWithoutRoom = sender.readCount;
   await sender.allow(1);
+  assert.equal(readsWithoutRoom, 0);
   assert.ok(sender.readCount <= 10);
   await sender.allow();
   assert.deepEqual([sender.finished, sender.readCount, sender.pinCount], [[1, 2], 200, 0]);
@@ -176,7 +177,11 @@ test("a replica gets a summary with each readable key, and none with a malformed
   new Incoming({
     replicas: [undefined],
     batches: { close: unused },
-    ...{ perform: unused, followed: unused, failed: unused, send: unused, stamped: unused },
+    perform: unused,
+    followed: unused,
+    failed: unused,
+    send: unused,
+    stamped: unused,
     deliver: (_from, _partition, message) => {
       assert.ok(message.type === "snapshot");
       summaries.push(...message.copy.entities.map(({ summary }) => summary));
