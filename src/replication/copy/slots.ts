@@ -283,6 +283,7 @@ export class Slots<E extends ReplicatedEntity<E>> {
       summary: entity.summary(),
       bytes: entity.encodeChunked(),
     };
+    if (entity.retryBytes > 0) this.#calls.notePacked(record.summary.hashFrom);
     this.#put(name, record, slot);
     if (!this.#isUnread) this.#ports.onPacking?.(name, record.summary, true);
   }

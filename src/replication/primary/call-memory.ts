@@ -22,6 +22,8 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
   #committed = 0;
   #committedDeliveryDeadline = 0;
   #retryBytes = 0;
+  /** The watermark at which the call records of all packed entities have expired. */
+  #packedUntil = -Infinity;
   /**
    * Whether advancing the watermark, the expiry cutoff for calls, could free a deduplication record
    * or a deleted entity.
@@ -109,7 +111,12 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
       slot.tip?.expireCalls(time);
       this.note(name, slot);
     }
-    if (this.#retryBytes > 0) this.isDue = true;
+    if (this.#retryBytes > 0 || time < this.#packedUntil) this.isDue = true;
+  }
+
+  /** Keeps the watermark moving up to `until`, so that a packed entity's call records expire. */
+  notePacked(until: number): void {
+    this.#packedUntil = Math.max(this.#packedUntil, until);
   }
 
   /** Resets the accounting of call records, because a full image replaces all entities. */
