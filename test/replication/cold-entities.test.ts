@@ -189,6 +189,17 @@ test("comparing contents reads a cold entity once for each set of live call reco
   assert.deepEqual(readCounts, [1, 1, 2, 2, 2]);
 });
 
+test("the watermark keeps moving until the call records in an installed image have expired", () => {
+  const source = emptyCopy();
+  source.appendCommitted(writing(source, names[0]!, 10, 100));
+  const copy = Copy.fromImage(Entity, source.image(undefined));
+  assert.deepEqual([copy.memory.packedKeys, copy.calls.isDue], [1, true]);
+  moveWatermark(copy, 100);
+  assert.equal(copy.calls.isDue, true);
+  moveWatermark(copy, 101);
+  assert.equal(copy.calls.isDue, false);
+});
+
 test("an entity that is read and forgets a call during cleaning learns its new place", () => {
   const log = new Journaled();
   const { copy } = log;

@@ -151,11 +151,7 @@ export class Slots<E extends ReplicatedEntity<E>> {
     const entity = this.#build(name, entry);
     const interim = { hash: entity.stateHash(watermark), until: entity.nextCallExpiry(watermark) };
     const cold = this.#coldImage(entry);
-    if (cold !== undefined) {
-      this.#put(name, { ...cold, interim }, this.#store.touched(entry));
-      // A later watermark may save reading the others.
-      this.#calls.isDue = true;
-    }
+    if (cold !== undefined) this.#put(name, { ...cold, interim }, this.#store.touched(entry));
     return interim.hash;
   }
 
@@ -283,7 +279,6 @@ export class Slots<E extends ReplicatedEntity<E>> {
       summary: entity.summary(),
       bytes: entity.encodeChunked(),
     };
-    if (entity.retryBytes > 0) this.#calls.notePacked(record.summary.hashFrom);
     this.#put(name, record, slot);
     if (!this.#isUnread) this.#ports.onPacking?.(name, record.summary, true);
   }
@@ -410,6 +405,7 @@ export class Slots<E extends ReplicatedEntity<E>> {
       this.#isUnread = true;
       return;
     }
+    this.#calls.notePacked(summary.hashFrom);
     this.#storedSum = addModulo(this.#storedSum, digestPart(name, summary.digest));
     this.#reapableAfter = Math.min(this.#reapableAfter, summary.reapableAfter);
   }

@@ -24,11 +24,8 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
   #retryBytes = 0;
   /** The watermark at which the call records of all packed entities have expired. */
   #packedUntil = -Infinity;
-  /**
-   * Whether advancing the watermark, the expiry cutoff for calls, could free a deduplication record
-   * or a deleted entity.
-   */
-  isDue = false;
+  /** Whether a deleted entity waits for a later watermark before it can be removed. */
+  isAwaited = false;
   /** The entities that keep retry records for more than their last call. */
   readonly #remembering = new Map<EntityName, Slot<E>>();
 
@@ -66,9 +63,14 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
     return this.#retryBytes;
   }
 
+  /** Whether advancing the watermark could free a call record or a deleted entity. */
+  get isDue(): boolean {
+    return this.isAwaited || this.#retryBytes > 0 || this.time < this.#packedUntil;
+  }
+
   set(watermark: WatermarkEntry): void {
     this.#watermark = watermark;
-    this.isDue = false;
+    this.isAwaited = false;
   }
 
   /** Recounts the size of an entity's call records after its committed state has changed. */
@@ -77,10 +79,8 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
     if (bytes === slot.retryBytes) return;
     this.#retryBytes += bytes - slot.retryBytes;
     slot.retryBytes = bytes;
-    if (bytes > 0) {
-      this.#remembering.set(name, slot);
-      this.isDue = true;
-    } else this.#remembering.delete(name);
+    if (bytes > 0) this.#remembering.set(name, slot);
+    else this.#remembering.delete(name);
   }
 
   /** Drops the deduplication records that expired while the entity was idle and stored as bytes. */
@@ -111,7 +111,6 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
       slot.tip?.expireCalls(time);
       this.note(name, slot);
     }
-    if (this.#retryBytes > 0 || time < this.#packedUntil) this.isDue = true;
   }
 
   /** Keeps the watermark moving up to `until`, so that a packed entity's call records expire. */

@@ -40,7 +40,7 @@ export function reap(
     const entity = deletedIn(slot, deletedBefore);
     if (entity === undefined || isBusy(name)) continue;
     if (entity.mayComeAgain(copy.calls.committed)) {
-      copy.calls.isDue = true;
+      copy.calls.isAwaited = true;
       continue;
     }
     leadership.usedUp = Math.max(leadership.usedUp, entity.sequenceOf(writer));
@@ -56,7 +56,7 @@ export function reap(
 function wakeDeleted(copy: Copy, before: HybridTime, countMax: number): void {
   const deleted = copy.slots().reapable(before);
   const ready = deleted.filter(([, { hashFrom }]) => hashFrom <= copy.calls.committed);
-  if (ready.length < deleted.length) copy.calls.isDue = true;
+  if (ready.length < deleted.length) copy.calls.isAwaited = true;
   for (const [name] of ready.slice(0, countMax)) copy.slot(name);
 }
 
