@@ -100,6 +100,7 @@ exports.layers = {
       ...["runtime/turns", "runtime/context", "runtime/registry", "runtime/calls"],
       ...["runtime/context/call-id", "runtime/outbox/outbox-caller", "runtime/outbox/redelivery"],
       ...["runtime/clients/access", "runtime/clients/connected-client"],
+      "runtime/partitions/memory-watch",
       "features/tasks/step-names",
     ],
     globals: ["Buffer"],
@@ -108,9 +109,9 @@ exports.layers = {
   "features/deploy": { imports: ["platform/node"], builtins: ["*"] },
   "features/tasks/step-names": { imports: [], builtins: ["*"] },
   "features/usage": { imports: [], builtins: ["*"] },
-  /** The watchdog's thread opens its own connections; the leak watch uses the memory thresholds. */
+  /** The watchdog's thread opens its own connections. */
   "features/quarantine": {
-    imports: ["platform/node", "transport", "transport/node", "runtime/partitions/memory-watch"],
+    imports: ["platform/node", "transport", "transport/node"],
     builtins: ["*"],
   },
   "features/search/query": { imports: [], ...pure },

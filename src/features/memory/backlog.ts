@@ -3,6 +3,7 @@
  * key that sends to it stays awake, so existing keys alone could exhaust the memory.
  */
 import type { Runtime } from "../../runtime/feature.ts";
+import { tightShare } from "../../runtime/partitions/memory-watch.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 
 /** Measuring visits every partition, so its result is used for this long. */
@@ -16,7 +17,7 @@ const awakeShareMax = { ample: 0.65, tight: 0.65, full: 0.3 };
 export class Backlog {
   readonly #runtime: Runtime;
   #measuredAt = -Infinity;
-  #share = 0;
+  #isTooLarge = false;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -25,17 +26,14 @@ export class Backlog {
   /** Whether a turn that sends or emits must be refused. Deliveries never are: they free their senders. */
   refuses({ operation, request }: Turn): boolean {
     if (operation.isInternal || request.metadata.outbox) return false;
-    return this.#awakeShare() > awakeShareMax[this.#runtime.memory.level];
-  }
-
-  #awakeShare(): number {
-    const { platform, partitions } = this.#runtime;
+    const { platform, partitions, memory } = this.#runtime;
     const now = platform.clock.now();
-    if (now < this.#measuredAt + measureMs) return this.#share;
-    let bytes = 0;
-    for (const [, replica] of partitions.held()) bytes += replica.memory.awakeBytes;
+    if (now < this.#measuredAt + measureMs) return this.#isTooLarge;
     this.#measuredAt = now;
-    this.#share = bytes / platform.heapBytesMax;
-    return this.#share;
+    const awakeShare = partitions.budget.total("awakeBytes") / platform.heapBytesMax;
+    // The size of awake keys is an estimate, which can be four times too high.
+    this.#isTooLarge =
+      awakeShare > awakeShareMax[memory.level] && platform.memory.share() >= tightShare;
+    return this.#isTooLarge;
   }
 }

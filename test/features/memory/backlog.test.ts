@@ -45,7 +45,11 @@ test("a full node refuses sends only while undelivered ones keep many keys awake
     }
   };
   for (const one of orders) await time.settled(one.write());
+  // Sends pile up, but the gauge shows that the keys are smaller than estimated.
+  gate = new Promise((resolve) => (open = resolve));
   await shipAll();
+  open();
+  await time.sleep(10_000);
   platform.memory.used = 0.87;
   await time.sleep(3_000);
   await shipAll();
