@@ -102,13 +102,14 @@ function refuseIfOnlyCopy(
   owner: DiskIdentity | undefined,
   { folder, cold, hasPeers, replicas }: ReadOptions,
 ): void {
-  const knowsPeers = hasPeers === true || (owner?.members.length ?? 0) > 0;
+  // The log's own list comes first, because a join address may be this node's.
+  const knowsPeers = owner === undefined ? hasPeers === true : owner.members.length > 0;
   if (cold === undefined || (knowsPeers && replicas !== 1)) return;
   throw new LatticeError(
     "failed_precondition",
     `the data folder ${folder.path} is damaged (${problem}), and this node knows of no other ` +
-      "that has its keys. Nothing was changed. Start with an empty folder and restore a backup" +
-      (replicas === 1 ? "" : ", or name another node of its cluster with join (--join)"),
+      "that has its keys. Nothing was changed. Start with an empty folder, and restore a backup" +
+      (replicas === 1 ? "" : " unless other nodes of the cluster have copies"),
   );
 }
 

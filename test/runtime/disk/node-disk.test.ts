@@ -10,9 +10,12 @@ import { VirtualFolder } from "../../../src/platform/virtual/virtual-folder.ts";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
 import { Copy } from "../../../src/replication/copy/copy.ts";
 import { Entity } from "../../../src/state/entity.ts";
+import type { MemberIdentity } from "../../../src/wire/membership-messages.ts";
+
+const peer = { id: "attic", boot: 1, address: "ws://attic:1", zone: "", weight: 1 };
 
 /** Damages a disk, and returns its former owner and a function that opens it. */
-async function damaged() {
+async function damaged(members: readonly MemberIdentity[] = []) {
   const time = new VirtualTime({ seed: 3 });
   const disk = new VirtualDisk(time.random);
   const open = (options: Partial<NodeDiskOptions> = {}): Promise<NodeDisk> => {
@@ -20,7 +23,7 @@ async function damaged() {
     const folder = new VirtualFolder(disk, node);
     return time.settled(NodeDisk.open({ folder, platform: node, ...options }));
   };
-  const owner = { node: "cellar", cluster: "default", partitionCount: 32, lives: [7], members: [] };
+  const owner = { node: "cellar", cluster: "default", partitionCount: 32, lives: [7], members };
   const first = await open();
   const nothing = {
     synced: () => {},
@@ -36,7 +39,7 @@ async function damaged() {
   assert.ok(file instanceof StoredFile);
   const { byteCount } = file;
   for (let group = 0; group < 2; group++) {
-    first.note({ members: [] });
+    first.note({ members });
     await time.sleep(100);
   }
   await time.settled(first.close());
@@ -46,16 +49,19 @@ async function damaged() {
 }
 
 test("a damaged disk speaks for nobody, and is still that of its node", async () => {
-  for (const options of [{}, { coldKeys: true, hasPeers: true }]) {
-    const { owner, open } = await damaged();
+  for (const options of [{}, { coldKeys: true }]) {
+    const { owner, open } = await damaged([peer]);
     assert.deepEqual((await open(options)).owner, { ...owner, lives: [] });
   }
 });
 
 test("a node with the only copy of cold keys refuses a damaged disk at every attempt", async () => {
+  const refusal = /1\.segment is damaged.*a backup/;
   const { open } = await damaged();
-  for (const options of [{}, {}, { hasPeers: true, replicas: 1 }])
-    await assert.rejects(open({ coldKeys: true, ...options }), /1\.segment is damaged.*a backup/);
+  // A lone node's join address may be its own.
+  for (const options of [{}, {}, { hasPeers: true }])
+    await assert.rejects(open({ coldKeys: true, ...options }), refusal);
+  await assert.rejects((await damaged([peer])).open({ coldKeys: true, replicas: 1 }), refusal);
 });
 
 test("a start that takes long says how far it is, and how long the rest will take", async () => {
