@@ -17,3 +17,10 @@ export function pause(
     if (signal.aborted) end();
   });
 }
+
+/** Resolves once pending I/O has been handled, so that long work does not block the event loop. */
+export function letOthersRun({ timers }: { readonly timers: Timers }): Promise<void> {
+  return new Promise((resolve) => {
+    timers.afterPoll(resolve);
+  });
+}

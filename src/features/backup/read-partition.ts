@@ -9,6 +9,7 @@ import type { Shape } from "../../definition/kinds.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
+import { letOthersRun } from "../../platform/pause.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { Entity } from "../../state/entity.ts";
 import { writtenOf } from "../../state/plain.ts";
@@ -22,7 +23,7 @@ import { checkWhole, cutEntryOf } from "./cut-entry.ts";
 import type { HeldCuts } from "./held-cuts.ts";
 import { restorableImageOf } from "./key-size.ts";
 import type { AnyEntry, ImageEntry, LazyEntry, StateTimer } from "./state-entry.ts";
-import { exportedRows, letOthersRun } from "./table-rows.ts";
+import { exportedRows } from "./table-rows.ts";
 
 export interface ReadOptions {
   /** The functions whose keys are read, or `undefined` for all. */

@@ -1,6 +1,7 @@
 /** Reads the rows of tables in batches, so that no step takes long, however large a table is. */
 import type { EntityName } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
+import { letOthersRun } from "../../platform/pause.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { valueBytes } from "../../state/crdt/stored-value.ts";
 import { decoding } from "../../state/encoding/damage.ts";
@@ -41,12 +42,6 @@ export async function* batchesOf<R extends readonly [Value, Value]>(
     await letOthersRun(platform);
   }
   if (batch.length > 0) yield batch;
-}
-
-export function letOthersRun({ timers }: Pick<Platform, "timers">): Promise<void> {
-  return new Promise((resolve) => {
-    timers.afterPoll(resolve);
-  });
 }
 
 /**

@@ -21,6 +21,7 @@ import type { LatticeNode } from "../../node/lattice-node.ts";
 import { bodyText } from "../../transport/http-body.ts";
 import type { HttpAnswer } from "../../transport/http.ts";
 import { isoTime, parseIsoTime } from "../../platform/iso-time.ts";
+import { letOthersRun } from "../../platform/pause.ts";
 import type { Adoption } from "../../state/whole-state.ts";
 import { demand, type AdmittedRequest } from "../authorization.ts";
 import { deleteKey } from "./delete-key.ts";
@@ -144,16 +145,13 @@ export async function writeLines(
   apply: Apply,
 ): Promise<WrittenLines> {
   const { clusterClock, foundation } = node.parts;
-  const { clock, timers } = foundation.platform;
-  const time = isoTime(clusterClock.read(clock.now()));
+  const time = isoTime(clusterClock.read(foundation.platform.clock.now()));
   const lines = bodyText(await http.readBody(bodyBytesMax)).split("\n");
   const ends: (Adoption | FailedLine | undefined)[] = [];
   for (let from = 0; from < lines.length; from += atOnce) {
     const some = lines.slice(from, from + atOnce);
     ends.push(...(await Promise.all(some.map((text, at) => write(text, from + at + 1, apply)))));
-    await new Promise<void>((resolve) => {
-      timers.afterPoll(resolve);
-    });
+    await letOthersRun(foundation.platform);
   }
   return {
     time,

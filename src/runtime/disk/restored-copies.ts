@@ -2,6 +2,7 @@
 import { LatticeError } from "../../model/error.ts";
 import { nodeOf, type NodeId, type PartitionId } from "../../model/ids.ts";
 import type { Folder } from "../../platform/folder.ts";
+import { letOthersRun } from "../../platform/pause.ts";
 import type { NodePlatform } from "../../platform/platform.ts";
 import type { ColdPort } from "../../replication/copy/cold.ts";
 import type { Replay } from "../../replication/copy/replay.ts";
@@ -75,7 +76,7 @@ export class RestoredCopies {
       });
       replays.set(partition, records.replay);
       progress(replays.size, this.#partitions.size);
-      await this.#pause();
+      await letOthersRun(this.#options.platform);
     }
     return replays;
   }
@@ -91,7 +92,7 @@ export class RestoredCopies {
     const otherBytes = this.#awakeBytes - ownBytes();
     const { awakeBytes: bytesMax } = keyBudgetOf(this.#options.platform.heapBytesMax);
     try {
-      await records.apply(() => this.#pause());
+      await records.apply(() => letOthersRun(this.#options.platform));
       // Packing more often than once a batch would decode a busy key again and again.
       replay.copy?.pack(otherBytes + ownBytes() - bytesMax);
       complete?.(replay);
@@ -99,12 +100,6 @@ export class RestoredCopies {
       throw this.#unreadable(partition, cause);
     }
     this.#awakeBytes = otherBytes + ownBytes();
-  }
-
-  #pause(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#options.platform.timers.afterPoll(resolve);
-    });
   }
 
   #checkRoom(): void {
