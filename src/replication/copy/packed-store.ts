@@ -6,6 +6,7 @@
  *       an image:  version f64 · address f64 · CRC u32 · summary · interim hash · bytes
  *       a commit:  writer f64 · sequence f64 · below u32 · bytes
  *
+ * A plain entity's summary is short: digest f64 · hash f64 · hash from f64 · state bytes u32.
  * The bytes are left out if they are large, and so held by reference, or if the entity is cold.
  * Only a replay stores commits: each lies on the record `below` it, or refers to itself if it is
  * the entity's first. Bytes are never overwritten, so views of them stay valid.
@@ -13,6 +14,7 @@
 import { lengthOf, type Chunked } from "../../model/chunked.ts";
 import { noBytes } from "../../model/empty.ts";
 import {
+  blankSummary,
   readSummary,
   summaryBytes,
   writeSummary,
@@ -53,9 +55,8 @@ const at = {
   sequence: 26,
   below: 34,
   summary: 38,
-  interimHash: 38 + summaryBytes,
-  interimUntil: 46 + summaryBytes,
 } as const;
+const shortSummaryBytes = 28;
 const interimBytes = 16;
 const flags = { commit: 1, inline: 2, placed: 4, cold: 8, evicting: 16 } as const;
 /** Larger contents get an array of their own, which costs about 250 bytes but is never moved. */
@@ -87,12 +88,14 @@ export class PackedStore {
   }
 
   putImage({ version, summary, interim, bytes, place }: ImageRecord, touched: Touched): number {
-    const summaryLength = (summary ? summaryBytes : 0) + (interim ? interimBytes : 0);
-    const offset = this.#put(touched, summaryLength, bytes);
-    if (summary !== undefined) writeSummary(this.#view, offset + at.summary, summary);
+    const isShort = summary !== undefined && isPlain(summary);
+    const ownBytes = summary === undefined ? 0 : isShort ? shortSummaryBytes : summaryBytes;
+    const offset = this.#put(touched, ownBytes + (interim ? interimBytes : 0), bytes);
+    if (summary !== undefined)
+      (isShort ? writeShortSummary : writeSummary)(this.#view, offset + at.summary, summary);
     if (interim !== undefined) {
-      this.#view.setFloat64(offset + at.interimHash, interim.hash);
-      this.#view.setFloat64(offset + at.interimUntil, interim.until);
+      this.#view.setFloat64(offset + at.summary + ownBytes, interim.hash);
+      this.#view.setFloat64(offset + at.summary + ownBytes + 8, interim.until);
     }
     this.#view.setFloat64(offset + at.version, version);
     if (place !== undefined) this.setPlace(offset, place);
@@ -139,16 +142,20 @@ export class PackedStore {
   }
 
   summary(offset: number): EntitySummary | undefined {
-    return this.hasSummary(offset) ? readSummary(this.#view, offset + at.summary) : undefined;
+    const length = this.#bytes[offset + at.summaryLength]!;
+    if (length === 0) return undefined;
+    const read = length < summaryBytes ? readShortSummary : readSummary;
+    return read(this.#view, offset + at.summary);
   }
 
   /** The entity's `stateHash` at a watermark, if the record tells it. */
   stateHash(offset: number, watermark: number): number | undefined {
     const summary = this.summary(offset);
     if (summary !== undefined && watermark >= summary.hashFrom) return summary.hash;
-    if (this.#summaryEnd(offset) <= offset + at.interimHash) return undefined;
-    const holds = watermark <= this.#view.getFloat64(offset + at.interimUntil);
-    return holds ? this.#view.getFloat64(offset + at.interimHash) : undefined;
+    const ownBytes = this.#bytes[offset + at.summaryLength]! - interimBytes;
+    if (ownBytes !== shortSummaryBytes && ownBytes !== summaryBytes) return undefined;
+    const start = offset + at.summary + ownBytes;
+    return watermark <= this.#view.getFloat64(start + 8) ? this.#view.getFloat64(start) : undefined;
   }
 
   /** The version of an image; 0 for a commit. */
@@ -303,6 +310,32 @@ export class PackedStore {
     this.#bytes = bytes;
     this.#view = new DataView(bytes.buffer);
   }
+}
+
+/** The fields that a short summary leaves out. */
+const rareFields = (Object.keys(blankSummary) as (keyof EntitySummary)[]).filter(
+  (field) => !["digest", "hash", "hashFrom", "stateBytes"].includes(field),
+);
+
+function isPlain(summary: EntitySummary): boolean {
+  return rareFields.every((field) => summary[field] === blankSummary[field]);
+}
+
+function writeShortSummary(view: DataView, start: number, summary: EntitySummary): void {
+  view.setFloat64(start, summary.digest);
+  view.setFloat64(start + 8, summary.hash);
+  view.setFloat64(start + 16, summary.hashFrom);
+  view.setUint32(start + 24, summary.stateBytes);
+}
+
+function readShortSummary(view: DataView, start: number): EntitySummary {
+  return {
+    ...blankSummary,
+    digest: view.getFloat64(start),
+    hash: view.getFloat64(start + 8),
+    hashFrom: view.getFloat64(start + 16),
+    stateBytes: view.getUint32(start + 24),
+  };
 }
 
 /** Copies a view, which would otherwise keep its whole buffer alive. */
