@@ -334,11 +334,11 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    */
   evict(bytes: number): number {
     if (this.#journal === undefined || this.#ports.cold === undefined) return 0;
+    // An image that is being written gives its entities places, which saves writing them again.
+    if (this.#journal.hasUnsyncedNews === true) return 0;
     this.readPacked();
     const entities: StoredEntity[] = [];
     const evicted = this.#slots.evict(bytes, entities);
-    if (entities.some(({ summary }) => summary!.hashFrom > this.calls.time))
-      this.calls.isDue = true;
     if (entities.length > 0) {
       this.#journal.write({ type: "evicted", committed: this.#committed, entities });
     }
@@ -616,6 +616,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     return {
       head: { type: "image", image: this.#imageWith([], undefined), promised },
       entities: frozen.takeImages([...this.#slots.names()]),
+      packedBytes: this.memory.packedBytes,
       release: () => frozen.release(),
     };
   }

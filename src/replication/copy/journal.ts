@@ -65,6 +65,8 @@ export interface LazyImage {
   /** The image without its entities. */
   readonly head: ImageEntry;
   readonly entities: IterableIterator<StoredEntity>;
+  /** The size of the packed entities, which cannot leave memory before the image is written. */
+  readonly packedBytes: number;
   /**
    * Releases the image. Until then, the copy keeps the old state of each entity that changes before
    * it is read.
@@ -80,6 +82,8 @@ export interface Journal {
    * @param isNews false if the image only repeats what the journal already holds
    */
   writeLazily?(image: LazyImage, isNews: boolean): void;
+  /** Whether new data, such as a copy from another node, is still on its way to the disk. */
+  readonly hasUnsyncedNews?: boolean;
   /**
    * Returns a marker for all entries written so far. Once they are on disk, `Replica.onDisk` is
    * called with this marker or a later one.

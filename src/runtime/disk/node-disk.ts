@@ -128,6 +128,7 @@ export class NodeDisk {
       log: this.#log,
       places: this.#places,
       hasColdKeys: options.coldKeys === true,
+      isSynced: (mark) => mark <= this.#syncedMark,
       pin: () => this.pin(),
       allowParts: () => this.#events?.allowParts() === true,
       ask: this.#ask,

@@ -9,6 +9,8 @@ import type { PartitionJournal } from "./partition-journal.ts";
 
 const roundBytesMin = 1024 * 1024;
 const roundBytesMax = 16 * 1024 * 1024;
+/** A round takes at least this share of the queued new data, so that a joining node keeps up. */
+const queueShare = 1 / 8;
 const pollMs = 1;
 
 export class PartPacer {
@@ -72,8 +74,8 @@ export class PartPacer {
 
   #writeRound(): void {
     // Images get as much of a busy disk as changes do, or the log would outgrow its cleaning.
-    const { waitingBytes } = this.#log.figures;
-    let left = Math.min(Math.max(waitingBytes, roundBytesMin), roundBytesMax);
+    const dueBytes = Math.max(this.#log.figures.waitingBytes, this.waitingBytes * queueShare);
+    let left = Math.min(Math.max(dueBytes, roundBytesMin), roundBytesMax);
     for (const journal of this.#journals) {
       left -= journal.writeQueued(left);
       this.#journals.delete(journal);

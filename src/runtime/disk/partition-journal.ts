@@ -41,6 +41,7 @@ export interface JournalHost {
   readonly log: DiskLog;
   readonly places: PendingPlaces;
   readonly hasColdKeys: boolean;
+  isSynced(mark: number): boolean;
   /** Keeps all current places readable until the returned function is called. */
   pin(): () => void;
   /** Whether records of cluster format 10 may be written. Called only when one is about to be. */
@@ -99,6 +100,10 @@ export class PartitionJournal implements Journal {
     return this.#barrier === undefined;
   }
 
+  get hasUnsyncedNews(): boolean {
+    return this.#barrier === undefined || !this.#host.isSynced(this.#barrier);
+  }
+
   get waitingBytes(): number {
     return this.#waitingBytes;
   }
@@ -113,8 +118,7 @@ export class PartitionJournal implements Journal {
     if (isWhole(entry)) this.#dropQueue();
     if (entry.type === "evicted") this.#writeEviction(entry);
     else if (mayBeLong(entry) && this.#isLong(contentsOf(entry))) {
-      // One huge image says nothing about the speed of the disk.
-      const bytes = Math.min(imageBytes(contentsOf(entry)), logSizes.behindBytes);
+      const bytes = backlogOf(imageBytes(contentsOf(entry)));
       const records = cutIntoParts(entry, undefined, this.#host.hasColdKeys);
       this.#enqueue({ records, bytes, release: this.#host.pin() }, true);
     } else if (isWhole(entry)) {
@@ -126,7 +130,7 @@ export class PartitionJournal implements Journal {
     } else this.#written = log.append(this.partition, encodeEntry(entry));
   }
 
-  writeLazily({ head, entities, release }: LazyImage, isNews: boolean): void {
+  writeLazily({ head, entities, packedBytes, release }: LazyImage, isNews: boolean): void {
     // The size of the image is known only by encoding it.
     const encoded: ImageEntity[] = [];
     let bytes = 0;
@@ -141,7 +145,8 @@ export class PartitionJournal implements Journal {
         release();
         unpin();
       };
-      this.#enqueue({ records, bytes: 0, release: releaseBoth }, isNews);
+      const newBytes = isNews ? backlogOf(packedBytes) : 0;
+      this.#enqueue({ records, bytes: newBytes, release: releaseBoth }, isNews);
       return;
     }
     release();
@@ -186,11 +191,9 @@ export class PartitionJournal implements Journal {
 
   #writeEviction(eviction: Eviction): void {
     assert(this.#host.allowParts(), "keys are evicted before the upgrade is finished");
-    const records = cutEviction(eviction);
-    // If a full image drops this entry from the queue, that image gives the entities their places.
-    if (this.hasQueuedNews) this.#enqueue({ records, bytes: 0 }, true);
-    else
-      for (const record of records) this.#host.places.add(this.partition, [this.#append(record)]);
+    assert(!this.hasQueuedNews, "an eviction overtakes the data that it repeats");
+    for (const record of cutEviction(eviction))
+      this.#host.places.add(this.partition, [this.#append(record)]);
   }
 
   #isLong(contents: ImageContents): boolean {
@@ -232,6 +235,11 @@ export class PartitionJournal implements Journal {
       release?.();
     }
   }
+}
+
+/** What an image counts as in the backlog. One huge image says nothing about the speed of the disk. */
+function backlogOf(bytes: number): number {
+  return Math.min(bytes, logSizes.behindBytes);
 }
 
 function mayBeLong(entry: JournalEntry): entry is LongEntry {

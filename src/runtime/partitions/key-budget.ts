@@ -116,13 +116,14 @@ export class KeyBudget {
     if (disk?.mayEvict !== true) return packsMore;
     // Evicting fills the disk's backlog, so a large excess has to leave bit by bit.
     if (disk.backlogBytes > backlogBytesMax) return packsMore;
+    // Packed keys wait for a write at most, so they are never stuck.
+    this.#packed.stuckBytes = 0;
     return this.#packed.shrinkTo(packedBytes) || packsMore;
   }
 
   /** Lets the next step look again at keys that could not be freed before. */
   retry(): void {
     this.#awake.stuckBytes = 0;
-    this.#packed.stuckBytes = 0;
   }
 
   /**

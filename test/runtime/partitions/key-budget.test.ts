@@ -23,8 +23,8 @@ const keyBytes = 10_000;
 const keys = Array.from({ length: 300 }, (_, n) => `k${n}`);
 const textOf = (key: string): string => key.padEnd(keyBytes, ".");
 
-async function start(ids: readonly string[], coldKeys = true) {
-  const options = { functions, seed: 1, partitionCount: 4, hasDisks: coldKeys, coldKeys };
+async function start(ids: readonly string[], coldKeys = true, partitionCount = 4) {
+  const options = { functions, seed: 1, partitionCount, hasDisks: coldKeys, coldKeys };
   const cluster = await SimulatedCluster.create({ ...options, buggify: { keyBudgetBytes } });
   for (const id of ids) cluster.start(id, { join: id === "a" ? [] : ["a"] });
   const { time } = cluster;
@@ -84,6 +84,24 @@ test("a slow disk slows down the writers on all nodes, instead of filling its no
   assert.ok(followed.length > 100);
   const peak = await fill(followed);
   assert.ok(peak < 2.5 * keyBudgetBytes, `${peak} bytes`);
+});
+
+test("a node that joins takes copies no faster than its disk does, and writes them once", async () => {
+  const { cluster, time, parts, fill } = await start(["a"], true, 32);
+  const many = Array.from({ length: 2_000 }, (_, n) => `k${n}`);
+  const dataBytes = many.length * keyBytes;
+  await fill(many);
+  const life = cluster.start("b", { join: ["a"] });
+  cluster.disks.get("b")!.callMsMax = 100;
+  let peak = 0;
+  for (let step = 0; step < 6_000; step++) {
+    await time.sleep(10);
+    peak = Math.max(peak, life.node?.parts.partitions.budget.total("packedBytes") ?? 0);
+  }
+  assert.ok(parts("b").partitions.budget.total("coldKeys") > 0.9 * many.length);
+  assert.ok(peak < dataBytes / 4, `${peak} bytes`);
+  const { bytes } = parts("b").foundation.disk!.figures;
+  assert.ok(bytes < 1.2 * dataBytes, `${bytes} bytes on disk`);
 });
 
 test("a disk that hangs does not stop the cluster", async () => {
