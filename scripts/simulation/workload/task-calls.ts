@@ -167,7 +167,10 @@ export class TaskCalls {
         cancel: (ctx, id: string) => ctx.cancelTask(id),
         count: (ctx, what: string) => ctx.state.effects.at(what).add(1),
         retry(ctx, id: string): void {
-          ctx.state.effects.at(`${id} ${ctx.retryTask(id) ? "retried" : "not kept"}`).add(1);
+          // A task that fails while an upgrade is being finished may lack a part of its record.
+          const isPartial = ctx.failedTasks().some((task) => task.id === id && task.warning);
+          const isRetried = !isPartial && ctx.retryTask(id);
+          ctx.state.effects.at(`${id} ${isRetried ? "retried" : "not kept"}`).add(1);
         },
         end(ctx, { id, status, result }: TaskEnd<number>): void {
           const { effects } = ctx.state;
