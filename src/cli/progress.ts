@@ -26,12 +26,12 @@ export class Progress {
    * Shows the progress, unless it was shown very recently.
    * @param share the fraction done, 0 to 1, or `undefined` if the total is unknown
    */
-  show(keys: number, share: number | undefined): void {
+  show(keys: number, share: number | undefined, label = ""): void {
     const { isInteractive } = this.#terminal;
     const now = performance.now();
     if (now < this.#saidAt + (isInteractive ? redrawMs : lineMs)) return;
     this.#saidAt = now;
-    const text = this.#textOf(keys, share, now - this.#startedAt);
+    const text = label + this.#textOf(keys, share, now - this.#startedAt);
     if (isInteractive) this.#terminal.progress(text);
     else this.#terminal.comment(text);
   }

@@ -12,6 +12,8 @@ export interface CopyingIn extends LineWriterOptions {
   /** How many bytes of the file to read. The default is all of them. */
   readonly bytes?: number;
   readonly terminal: Terminal;
+  /** Precedes the progress, if this is one of several passes over the file. */
+  readonly label?: string | undefined;
   /** Transforms a line before it is written. Returning "" skips the line. */
   readonly edit?: (text: string) => string;
 }
@@ -24,18 +26,19 @@ export async function copyIn(copying: CopyingIn): Promise<Pick<LineWriter, "writ
   const size = bytes ?? (await sizeOf(path));
   const writer = new LineWriter(copying);
   const progress = new Progress(terminal);
-  let hasRecords = false;
+  let lineCount = 0;
   for await (const { first, texts, bytesRead } of linesOf(path, bytes)) {
     const lines: Line[] = [];
     for (const [at, text] of texts.entries()) {
       const line = { number: first + at, text: text === undefined ? "" : edit(text) };
       if (text === undefined) refused(line, noText);
-      else if (line.text === "{" && !hasRecords) throw spreadOut(path, line.number);
+      else if (line.text === "{" && lineCount + lines.length === 0)
+        throw spreadOut(path, line.number);
       else if (line.text !== "") lines.push(line);
-      hasRecords ||= lines.length > 0;
     }
     await writer.write(lines);
-    progress.show(writer.written + writer.same, size && bytesRead / size);
+    lineCount += lines.length;
+    progress.show(lineCount, size && bytesRead / size, copying.label);
   }
   await writer.end();
   return writer;

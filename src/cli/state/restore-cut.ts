@@ -103,7 +103,9 @@ class Passes {
   async #pass(step: string, isWanted: (text: string) => boolean): Promise<void> {
     if (this.isStopped) return;
     const { backup, terminal, withCode } = this.#restoring;
+    const hasTwoPasses = this.#plan.firstActive !== undefined;
     const { written } = await copyIn({
+      label: hasTwoPasses ? `pass ${step === "fill" ? 2 : 1} of 2  ` : undefined,
       ...this.#writing(step),
       terminal,
       path: backup.file,
