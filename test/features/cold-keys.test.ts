@@ -214,3 +214,20 @@ describe("a backup of cold keys", () => {
     assert.deepEqual((await read(cut)).map(lineOf), expected.map(lineOf));
   });
 });
+
+it("sleeping tasks keep only as many keys awake as the heap has room for", async () => {
+  const functions = release();
+  const cluster = await SimulatedCluster.create({ functions, seed: 1, partitionCount: 1 });
+  const { time } = cluster;
+  cluster.start("a", { join: [] });
+  await time.sleep(1_000);
+  const node = cluster.life("a").node!;
+  Object.assign(node.parts.foundation.platform, { heapBytesMax: 32 * 250_000 });
+  for (const key of keys) {
+    const order = node.get<typeof functions.order>("order", key);
+    await time.settled(Promise.all([order.write(100_000), order.start("sleep")]));
+  }
+  await time.sleep(3_000);
+  const entities = [...node.parts.partitions.replica(0)!.awakeEntities()];
+  assert.equal(entities.filter(({ mayBePacked }) => !mayBePacked).length, 2);
+});

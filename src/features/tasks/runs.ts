@@ -27,6 +27,8 @@ import { StoredTask, taskRecordsOf } from "./stored-task.ts";
 
 /** How many runs that only wait a node keeps in memory. Beyond that, the oldest is suspended. */
 export const idleRunsMax = 1_024;
+/** A run keeps its key awake, so the encoded size of these keys is limited to this share of the heap. */
+const idleHeapShareMax = 1 / 32;
 
 /**
  * Returns the name that identifies a task's code to the watchdog, which detects code that blocks
@@ -40,8 +42,9 @@ export class Runs {
   readonly #runtime: Runtime;
   /** The task runs on this node, by claim id. */
   readonly #runs = new Map<string, Run>();
-  /** The runs that only wait, the one that has waited longest first. */
-  readonly #idle = new Set<Run>();
+  /** The runs that only wait, the one that has waited longest first, each with the size of its key. */
+  readonly #idle = new Map<Run, number>();
+  #idleBytes = 0;
   readonly #idleByEntity = new Map<EntityName, Set<Run>>();
   readonly #places: StepPlaces;
   #isLeaving = false;
@@ -139,16 +142,25 @@ export class Runs {
 
   #addIdle(run: Run): void {
     const { entity } = run.name;
-    this.#idle.add(run);
-    this.#idleByEntity.set(entity, (this.#idleByEntity.get(entity) ?? new Set<Run>()).add(run));
+    const { partitions, platform } = this.#runtime;
+    const ofEntity = this.#idleByEntity.get(entity) ?? new Set<Run>();
+    const key = partitions.replica(partitions.partitionOf(entity))?.awakeEntity(entity);
+    // The runs of one key share it, and a table takes no more memory awake than packed.
+    const bytes = key === undefined || ofEntity.size > 0 ? 0 : key.byteSize - key.tableBytes;
+    this.#idle.set(run, bytes);
+    this.#idleBytes += bytes;
+    this.#idleByEntity.set(entity, ofEntity.add(run));
     this.#wakeIfNotified(run);
-    if (this.#idle.size <= idleRunsMax) return;
-    const [oldest] = this.#idle;
-    oldest!.evict();
+    const bytesMax = idleHeapShareMax * platform.heapBytesMax;
+    for (const oldest of this.#idle.keys()) {
+      if (this.#idle.size <= idleRunsMax && this.#idleBytes <= bytesMax) break;
+      oldest.evict();
+    }
   }
 
   #deleteIdle(run: Run): void {
     const ofEntity = this.#idleByEntity.get(run.name.entity)!;
+    this.#idleBytes -= this.#idle.get(run) ?? 0;
     this.#idle.delete(run);
     ofEntity.delete(run);
     if (ofEntity.size === 0) this.#idleByEntity.delete(run.name.entity);
