@@ -29,6 +29,8 @@ export interface EntitySummary {
   readonly isDeleted: boolean;
   /** Whether the entity has sleeping, waiting or failed tasks. */
   readonly hasTasks: boolean;
+  /** Whether the entity keeps failed sends for an operator, or has dropped some. */
+  readonly hasFailedSends: boolean;
 }
 
 /** The summary of an entity that holds nothing. Most entities differ from it in few fields. */
@@ -48,15 +50,16 @@ export const blankSummary: EntitySummary = {
   oldestEventAt: Infinity,
   isDeleted: false,
   hasTasks: false,
+  hasFailedSends: false,
 };
 
 /** The size of an encoded summary. The encoding is a stored format. */
 export const summaryBytes = 75;
 
-const flags = { isDeleted: 1, hasTasks: 2 } as const;
+const flags = { isDeleted: 1, hasTasks: 2, hasFailedSends: 4 } as const;
 
 export function writeSummary(view: DataView, at: number, summary: EntitySummary): void {
-  const { isDeleted, hasTasks } = summary;
+  const { isDeleted, hasTasks, hasFailedSends } = summary;
   view.setFloat64(at, summary.digest, true);
   view.setFloat64(at + 8, summary.hash, true);
   view.setFloat64(at + 16, summary.hashFrom, true);
@@ -70,7 +73,8 @@ export function writeSummary(view: DataView, at: number, summary: EntitySummary)
   view.setUint32(at + 64, summary.eventCount, true);
   view.setUint32(at + 68, Math.min(summary.missedEventCount, 0xffff_ffff), true);
   view.setUint16(at + 72, summary.timerCount, true);
-  view.setUint8(at + 74, (isDeleted ? flags.isDeleted : 0) | (hasTasks ? flags.hasTasks : 0));
+  const bits = (isDeleted ? flags.isDeleted : 0) | (hasTasks ? flags.hasTasks : 0);
+  view.setUint8(at + 74, bits | (hasFailedSends ? flags.hasFailedSends : 0));
 }
 
 export function readSummary(view: DataView, at: number): EntitySummary {
@@ -93,5 +97,6 @@ export function readSummary(view: DataView, at: number): EntitySummary {
     oldestEventAt: view.getFloat64(at + 48, true),
     isDeleted,
     hasTasks: (bits & flags.hasTasks) !== 0,
+    hasFailedSends: (bits & flags.hasFailedSends) !== 0,
   };
 }

@@ -314,19 +314,19 @@ export class Entity implements EntityParts {
   }
 
   /**
-   * Whether the entity can be kept as bytes: nobody is editing it, it has no sends to deliver or to
-   * show to an operator, and its other work can wait for a call or for a time in its summary.
+   * Whether the entity can be kept as bytes: nobody is editing it, it has no sends to deliver, and
+   * its other work can wait for a call or for a time in its summary.
    */
   get mayBePacked(): boolean {
     if (this.postponed !== undefined || this.documentsIfAny?.isInUse === true) return false;
-    if (hasSends(this.outbox) || this.outbox.failures.shown.length > 0) return false;
+    if (this.outbox.count > 0) return false;
     if (this.feedIfAny !== undefined && !new Feed(this.feedIfAny).isIdle) return false;
     return this.#wakeAt > -Infinity;
   }
 
   /** Whether the entity holds state, and nothing that ever needs background work. */
   get isPlain(): boolean {
-    if (this.dead || this.hasTasks || this.hasFailedTasks) return false;
+    if (this.dead || this.hasTasks || this.hasFailedTasks || this.hasFailedSends) return false;
     if (this.feedIfAny !== undefined || this.expireAt !== undefined) return false;
     return this.contents.get(timersField) === undefined && this.mayBePacked;
   }
@@ -347,6 +347,7 @@ export class Entity implements EntityParts {
       timerCount: this.timers.filter(({ at }) => at < expireAt).length,
       isDeleted: this.dead,
       hasTasks: this.hasTasks || this.hasFailedTasks,
+      hasFailedSends: this.hasFailedSends,
       ...(this.feedIfAny && summaryOfFeed(this.feedIfAny)),
     };
   }
@@ -443,6 +444,11 @@ export class Entity implements EntityParts {
 
   get hasFailedTasks(): boolean {
     return this.contents.get(failedTasksField) !== undefined;
+  }
+
+  get hasFailedSends(): boolean {
+    const { parked, failures } = this.outbox;
+    return parked.needsOperator || failures.shown.length > 0;
   }
 
   /** A read-only view of the entity's call records, which only commits add to. */

@@ -46,6 +46,7 @@ test("a stored summary keeps its meaning", () => {
     reapableAfter: Infinity,
     isDeleted: false,
     hasTasks: true,
+    hasFailedSends: false,
   });
 });
 

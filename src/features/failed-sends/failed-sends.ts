@@ -46,6 +46,8 @@ function* ledEntities(
   for (const [, replica] of partitions.held()) {
     if (replica.serving !== "primary") continue;
     for (const entity of replica.awakeEntities()) if (isWanted(entity.name, filter)) yield entity;
+    for (const [name, { hasFailedSends }] of replica.summaries())
+      if (hasFailedSends && isWanted(name, filter)) yield replica.glance(name)!;
   }
 }
 

@@ -37,6 +37,8 @@ export const failedSendsFeature = (runtime: Runtime) => {
     onPartition: (partition, leads) => {
       if (!leads) index.partitionEnded(partition);
     },
+    // A packed key's failed sends must be in the index, so a new primary reads it at once.
+    upkeepAt: (_, { hasFailedSends }) => (hasFailedSends ? -Infinity : Infinity),
     reports: { refusedCount: () => index.count, lostSendCount: () => index.lostCount },
     metrics: () => [
       {

@@ -1,5 +1,5 @@
 /**
- * Keys with undelivered or failed sends cannot be packed. If a receiver hangs, every packed or cold
+ * Keys with undelivered sends cannot be packed. If a receiver hangs, every packed or cold
  * key that sends to it stays awake, so existing keys alone could exhaust the memory.
  */
 import type { Runtime } from "../../runtime/feature.ts";

@@ -17,6 +17,8 @@ import { Caches } from "./caches.ts";
  * slowly.
  */
 const retryAfterMs = 10_000;
+/** A backlog of sends may be gone much sooner. */
+const backlogRetryMs = 500;
 
 export const memoryFeature = (runtime: Runtime) => {
   const backlog = new Backlog(runtime);
@@ -80,9 +82,11 @@ function checkRoomForRows(turn: Turn, { memory }: Runtime): void {
 
 function tooManyAwake(turn: Turn): LatticeError {
   const why =
-    "memory is full of keys that must stay awake, usually for undelivered or failed sends, so handlers cannot send or emit";
-  const advice = "repair the receivers, and retry or drop the failed sends";
-  return turnError(turn, "overloaded", `${why}; ${nothing}: ${advice}`, { retryAfterMs });
+    "memory is full of keys whose sends or events are not delivered yet, so handlers cannot send or emit";
+  const advice = "try again; if this lasts, look for a receiver that is slow or hangs";
+  return turnError(turn, "overloaded", `${why}; ${nothing}: ${advice}`, {
+    retryAfterMs: backlogRetryMs,
+  });
 }
 
 function shortOfMemory(turn: Turn, node: NodeId, refused: string): LatticeError {

@@ -170,9 +170,10 @@ export class DormantKeys {
   }
 }
 
-/** Whether a key has timers, an expiry, events or tasks. */
-function concernsFeatures({ wakeAt, expireAt, feedBytes, hasTasks }: EntitySummary): boolean {
-  return wakeAt < Infinity || expireAt < Infinity || feedBytes > 0 || hasTasks;
+/** Whether a key has timers, an expiry, events, tasks or failed sends. */
+function concernsFeatures(summary: EntitySummary): boolean {
+  const { wakeAt, expireAt, feedBytes, hasTasks, hasFailedSends } = summary;
+  return wakeAt < Infinity || expireAt < Infinity || feedBytes > 0 || hasTasks || hasFailedSends;
 }
 
 function earliest(hooks: HookLists["wakeAt"], name: EntityName, summary: EntitySummary): number {

@@ -165,7 +165,7 @@ export function cancelled(turn: Turn): LatticeError {
 }
 
 export function unconfirmed(turn: Turn): LatticeError {
-  const why = `it ran, but too few copies confirmed it in time`;
+  const why = `it ran, but too few copies${turn.acks === "durable" ? " or disks" : ""} confirmed it in time`;
   return turnError(turn, "indeterminate", `${why}; its outcome is unknown`);
 }
 

@@ -55,7 +55,7 @@ test("a full node refuses sends only while undelivered ones keep many keys awake
   await shipAll();
 
   gate = new Promise((resolve) => (open = resolve));
-  await assert.rejects(shipAll(), { code: "overloaded", message: /undelivered or failed sends/ });
+  await assert.rejects(shipAll(), { code: "overloaded", message: /not delivered yet/ });
   await time.settled(orders.at(-1)!.write());
   open();
   await time.sleep(10_000);

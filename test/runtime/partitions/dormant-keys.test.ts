@@ -62,7 +62,15 @@ const hold = defineFunction({
   },
 });
 
-const functions = { alarm, order, tally, cart, hold, audit };
+const typo = defineFunction({
+  state: { count: crdt.counter() },
+  handlers: {
+    set: (ctx) => ctx.schedule("ring", { inMs: 1_000 }),
+    ring: () => assert.fail("a bad release"),
+  },
+});
+
+const functions = { typo, alarm, order, tally, cart, hold, audit };
 type Name = keyof typeof functions;
 
 /** Starts a cluster with one partition, in which idle keys take the given form. */
@@ -247,3 +255,26 @@ test("the timers of cold keys wait while there is no majority, and then fire onc
     [1, 1, 1, 1, 1, 1],
   );
 });
+
+for (const [incident, befall] of Object.entries(incidents)) {
+  test(`keys with failed sends go cold, and their sends are still listed, ${incident}`, async () => {
+    const stage = await start("cold");
+    const { time, each, get, primary, assertIdle } = stage;
+    await each((key) => get("typo", key).set());
+    await time.sleep(minuteMs);
+    befall(stage);
+    await time.sleep(minuteMs);
+    assertIdle("typo");
+    assert.deepEqual(
+      primary()
+        .failedSends({})
+        .map(({ sender }) => sender.slice(-1))
+        .sort(),
+      keys,
+    );
+    assert.equal(primary().parts.hooks.reports.refusedCount!(), keys.length);
+    const [first] = primary().failedSends({ key: "a" });
+    await time.settled(primary().discardFailed(first!.sender, first!.id));
+    assert.equal(primary().parts.hooks.reports.refusedCount!(), keys.length - 1);
+  });
+}
