@@ -18,7 +18,7 @@ import type { LogPosition } from "../model/log-position.ts";
 import { compareTerms, sameTerm, type Term } from "../model/term.ts";
 import type { DiskState } from "../wire/messages.ts";
 import type { Commit, Owners, PartitionMessage, Standing } from "../wire/replication-messages.ts";
-import { Copy } from "./copy/copy.ts";
+import { Copy, type SavedPart } from "./copy/copy.ts";
 import { noMemory, type CopyMemory } from "./copy/copy-memory.ts";
 import type { Users } from "./copy/packing.ts";
 import type { FrozenCopy } from "./copy/frozen-copy.ts";
@@ -69,14 +69,35 @@ export class Replica<E extends ReplicatedEntity<E>> {
     genesis: string,
     now: number,
   ): Replica<E> {
+    const replica = Replica.unopened(options, genesis);
+    replica.open(now);
+    return replica;
+  }
+
+  /**
+   * The first half of `bootstrap`. The copy may be filled with `load`, packed and evicted, and must
+   * get no other event before `open`.
+   */
+  static unopened<E extends ReplicatedEntity<E>>(
+    options: ReplicaOptions<E>,
+    genesis: string,
+  ): Replica<E> {
     const replica = new Replica(options);
     const s = replica.#state;
     s.genesis = genesis;
-    const term = { number: 1, process: s.self };
-    const copy = s.adopt(new Copy(options.entities, genesis, term, s.self));
-    leading.beginLeadership(s, copy, now);
-    leading.lead(s, now);
+    s.adopt(new Copy(options.entities, genesis, { number: 1, process: s.self }, s.self));
     return replica;
+  }
+
+  load(part: SavedPart): void {
+    this.#state.copy!.load(part);
+  }
+
+  /** The second half of `bootstrap`: this process becomes the partition's first primary. */
+  open(now: number): void {
+    const s = this.#state;
+    leading.beginLeadership(s, s.copy!, now);
+    leading.lead(s, now);
   }
 
   /**
@@ -332,6 +353,16 @@ export class Replica<E extends ReplicatedEntity<E>> {
     const { serving, copy } = this.#state;
     assert(serving === "primary" && copy !== undefined, "only a primary's copy is frozen");
     return copy.freeze(grew);
+  }
+
+  /** Tells what has changed in the copy since an earlier position; `undefined` without a copy. */
+  get history():
+    | Pick<
+        Copy<E>,
+        "at" | "includes" | "hasChangedSince" | "changedSince" | "commitsSince" | "newIncarnation"
+      >
+    | undefined {
+    return this.#state.copy;
   }
 
   /** The estimated size of the user's state in an entity that is served here. */

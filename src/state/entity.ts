@@ -21,6 +21,7 @@ import { CausalVector } from "./crdt/causal-vector.ts";
 import { StateCommit } from "./commit.ts";
 import type { CommitLike } from "./commit-like.ts";
 import { Contents } from "./crdt/contents.ts";
+import type { CallRecord } from "./envelope/call-record.ts";
 import { DedupeTable } from "./envelope/dedupe.ts";
 import { asCell } from "./crdt/dict-node.ts";
 import { entityDigest } from "./encoding/digest.ts";
@@ -277,6 +278,22 @@ export class Entity implements EntityParts {
   /** Drops the records of calls that can no longer be retried at the time `watermark`. */
   expireCalls(watermark: number): void {
     this.dedupeIfAny?.expire(watermark);
+  }
+
+  /**
+   * Keeps the call records of some callers at least until a time, and returns whether there were
+   * any to extend. All copies must start from the result.
+   */
+  extendCalls(callers: ReadonlySet<string>, until: number): boolean {
+    const records = this.dedupe.records();
+    const isDue = (record: CallRecord): boolean =>
+      callers.has(record.caller) && record.until < until;
+    if (!records.some(isDue)) return false;
+    const parts: EntityParts = this;
+    parts.dedupeIfAny = DedupeTable.of(
+      records.map((record) => (isDue(record) ? { ...record, until } : record)),
+    );
+    return true;
   }
 
   /** The estimated encoded size of the whole entity. */

@@ -46,6 +46,16 @@ export interface Logged<E> extends LogEntry {
 /** An entity of an image that is being installed: still encoded, or decoded if it will be awake. */
 type Arrival<E> = ImageEntity | { readonly name: EntityName; readonly entity: E };
 
+/** A part of the state with which a new partition begins. */
+export interface SavedPart {
+  /** These replace any entities of the same names. */
+  readonly entities?: readonly ImageEntity[];
+  /** Commits of the kind `missed`, for entities that were loaded earlier. */
+  readonly commits?: readonly Commit[];
+  readonly watermark?: number;
+  readonly newIncarnation?: number;
+}
+
 /** How a copy is read from disk. */
 export interface ReplayOptions {
   /** If given, entities stay undecoded where possible, until `endReplay`. */
@@ -69,6 +79,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   #isReplaying = false;
   /** The term and position of the most recently changed entity. */
   #latest: Touched | undefined = undefined;
+  /** The latest change of any entity that has been reaped since. */
+  #latestReaped: Touched | undefined = undefined;
   #log: Logged<E>[] = [];
   #logHead = 0;
   #synced: Term;
@@ -408,6 +420,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   #enter(commit: Commit, slot: Slot<E> = this.place(commit.entity)): void {
+    if (commit.kind === "reap") this.#noteReaping(slot);
     this.#touch(slot);
     slot.pending++;
     this.#log.push({ position: this.#position, commit, slot });
@@ -422,6 +435,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     const known = this.#slots.get(name);
     const slot = known ?? new Slot<E>(this.#synced, this.#position + 1);
     if (commit.kind === "reap") {
+      this.#noteReaping(slot);
       this.#position++;
       this.#reap(name, slot, this.#position);
       this.#slots.delete(name);
@@ -572,6 +586,41 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     return { ...image, log: [...entries, ...image.log] };
   }
 
+  /** Whether this copy's history is known to lead through `at`. */
+  includes(at: StreamPosition): boolean {
+    return this.#lineage.includes(at, this.#position);
+  }
+
+  /** Whether the entities may differ from what they were at a position. This costs no pass. */
+  hasChangedSince(at: StreamPosition): boolean {
+    return !this.includes(at) || (this.#latest !== undefined && touchedAfter(this.#latest, at));
+  }
+
+  /**
+   * The entities that may have changed after a position, including deleted ones. Returns `undefined`
+   * if this copy cannot tell, because its history does not reach back or one of them was reaped.
+   */
+  changedSince(at: StreamPosition): EntityName[] | undefined {
+    if (!this.hasChangedSince(at)) return [];
+    const reaped = this.#latestReaped;
+    if (!this.includes(at) || (reaped && touchedAfter(reaped, at))) return undefined;
+    return [...this.#slots.touchedAfter(at)];
+  }
+
+  /** The commits of an entity with tables that may come after a position, if all are kept. */
+  commitsSince(name: EntityName, at: StreamPosition): readonly Commit[] | undefined {
+    return this.#recent?.get(name)?.after(at);
+  }
+
+  /** Adds saved state to the copy of a partition that has not begun to serve (rule 19). */
+  load({ entities = [], commits = [], ...counters }: SavedPart): void {
+    const image = this.#imageWith(entities, { ...this.at, committed: 0 });
+    const { watermark: time = image.watermark.time, newIncarnation = image.newIncarnation } =
+      counters;
+    const log = commits.map((commit) => ({ position: 0, commit }));
+    this.install({ ...image, log, newIncarnation, watermark: { ...image.watermark, time } });
+  }
+
   /**
    * The commits that a copy at `from` may lack, for entities of which all those are kept. The
    * receiver applies them in one step, so their total size is limited.
@@ -691,6 +740,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
       // Frozen views keep the old slots, which no longer change.
       this.#frozen = undefined;
       this.#recent = undefined;
+      this.#latest = undefined;
+      this.#latestReaped = undefined;
       this.calls.clear();
       this.#lineage.restart(image.synced, image.position);
     } else {
@@ -710,7 +761,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
       this.#installEntity(arrival);
       touched.push(arrival.name);
     }
-    if (arrivals.length > 0) this.#slots.tidy();
+    if (from === undefined) this.#slots.tidy();
+    else this.#slots.compact();
     const journaled = this.#withPlacers(image);
     this.#installLog(image.log, touched);
     if (mayHaveEmpty) this.#dropEmptySlots();
@@ -727,6 +779,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     for (const { position, commit } of log) {
       const slot = this.place(commit.entity);
       this.#touch(slot);
+      if (commit.kind === "reap") this.#noteReaping(slot);
       if (commit.kind === "missed") {
         this.#applyLogged(slot, commit);
         if (touched.at(-1) !== commit.entity) touched.push(commit.entity);
@@ -782,6 +835,12 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   /** Drops entities whose only commits were discarded. */
   #dropEmptySlots(): void {
     for (const [name, slot] of this.#slots.awake) if (isEmpty(slot)) this.#slots.delete(name);
+  }
+
+  #noteReaping({ touchedIn, touchedAt }: Touched): void {
+    const latest = this.#latestReaped;
+    if (latest && touchedAfter(latest, { synced: touchedIn, position: touchedAt })) return;
+    this.#latestReaped = { touchedIn, touchedAt };
   }
 
   #touch(slot: Slot<E>): void {
@@ -854,9 +913,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /**
-   * Permanently removes a deleted entity. Incremental snapshots cannot express removals, so this
-   * also resets the copy's history: any copy that may still hold the entity then gets a full
-   * snapshot.
+   * Permanently removes a deleted entity. Incremental snapshots cannot express removals, so any
+   * copy that may still hold the entity then gets a full snapshot.
    */
   #reap(name: EntityName, slot: Slot<E>, position: number): void {
     this.#preserve(name);
@@ -865,7 +923,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.#noteChange(name, slot);
     this.calls.note(name, slot);
     slot.endService();
-    this.#lineage.restart(this.#synced, position);
+    this.#lineage.shareFrom(position);
   }
 }
 

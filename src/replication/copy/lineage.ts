@@ -8,8 +8,10 @@ import { limits } from "../timing.ts";
 
 interface Stretch {
   readonly synced: Term;
-  /** The earliest position in this term from which another copy can be updated incrementally. */
+  /** The position in this term at which the copy's knowledge of its history begins. */
   readonly since: number;
+  /** The earliest position in this term from which another copy can be updated incrementally. */
+  sharedSince: number;
   /** The last position of this term that the next term inherited; unused for the newest term. */
   end: number;
   /** How many positions of this term are known to be committed; unused for the newest term. */
@@ -20,12 +22,25 @@ export class Lineage {
   #stretches: Stretch[];
 
   constructor(synced: Term, since: number) {
-    this.#stretches = [{ synced, since, end: 0, committed: 0 }];
+    this.#stretches = [{ synced, since, sharedSince: since, end: 0, committed: 0 }];
   }
 
   /** Forgets the history before position `since` of term `synced`. */
   restart(synced: Term, since: number): void {
-    this.#stretches = [{ synced, since, end: 0, committed: 0 }];
+    this.#stretches = [{ synced, since, sharedSince: since, end: 0, committed: 0 }];
+  }
+
+  /** Makes every copy that ends before this position of the newest term need a full image. */
+  shareFrom(position: number): void {
+    for (const stretch of this.#stretches) stretch.sharedSince = Infinity;
+    this.#stretches.at(-1)!.sharedSince = position;
+  }
+
+  /** Whether the history of a copy that ends at `position` is known to lead through `at`. */
+  includes(at: StreamPosition, position: number): boolean {
+    const stretch = this.#stretches.find(({ synced }) => sameTerm(synced, at.synced));
+    if (stretch === undefined || at.position < stretch.since) return false;
+    return at.position <= (stretch === this.#stretches.at(-1) ? position : stretch.end);
   }
 
   /**
@@ -36,7 +51,7 @@ export class Lineage {
     const newest = this.#stretches[this.#stretches.length - 1]!;
     newest.end = end;
     newest.committed = committed;
-    this.#stretches.push({ synced, since: 0, end: 0, committed: 0 });
+    this.#stretches.push({ synced, since: 0, sharedSince: 0, end: 0, committed: 0 });
     if (this.#stretches.length > limits.lineage) this.#stretches.shift();
   }
 
@@ -56,7 +71,7 @@ export class Lineage {
   sharedWith(at: StreamPosition, newestCommitted: number): ImageBasis | undefined {
     const index = this.#stretches.findIndex(({ synced }) => sameTerm(synced, at.synced));
     const stretch = this.#stretches[index];
-    if (stretch === undefined || at.position < stretch.since) return undefined;
+    if (stretch === undefined || at.position < stretch.sharedSince) return undefined;
     const isNewest = index === this.#stretches.length - 1;
     return {
       synced: at.synced,

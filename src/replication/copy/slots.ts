@@ -171,6 +171,14 @@ export class Slots<E extends ReplicatedEntity<E>> {
     return typeof entry === "number" ? this.#store.touched(entry) : entry;
   }
 
+  /** The entities that may have changed after a position. */
+  *touchedAfter(at: StreamPosition): Generator<EntityName> {
+    for (const [name, entry] of this.#entries) {
+      const touched = typeof entry === "number" ? this.#store.touched(entry) : entry;
+      if (touchedAfter(touched, at)) yield name;
+    }
+  }
+
   /** The summary of a stored entity, unless a replay has left it without one. */
   #knownSummary(name: EntityName): EntitySummary | undefined {
     const entry = this.#entries.get(name);
@@ -223,8 +231,8 @@ export class Slots<E extends ReplicatedEntity<E>> {
     except: ReadonlyMap<EntityName, unknown>,
   ): ImageEntity[] {
     const images = [];
-    for (const name of this.#entries.keys()) {
-      if (except.has(name) || (from && !touchedAfter(this.touched(name)!, from))) continue;
+    for (const name of from ? this.touchedAfter(from) : this.names()) {
+      if (except.has(name)) continue;
       const image = this.image(name);
       if (image !== undefined) images.push({ name, image });
     }
