@@ -14,6 +14,7 @@ import type { NodeRequests } from "./calls/node-requests.ts";
 import type { ClientSessions } from "./clients/client-sessions.ts";
 import type { ClusterDriver } from "./cluster/cluster-driver.ts";
 import type { ClusterFormat } from "./cluster/cluster-format.ts";
+import type { GenerationFence } from "./cluster/generation.ts";
 import type { Routes } from "./cluster/routes.ts";
 import type { Announcer } from "./diagnostics/announcer.ts";
 import type { Defects } from "./diagnostics/defects.ts";
@@ -46,6 +47,13 @@ export interface Runtime extends TurnServices {
    * time stays meaningful after the primary changes.
    */
   readonly clusterNow: () => number;
+  /**
+   * Whether the cluster is a copy of another, and must not begin any work by itself: no timers,
+   * tasks, sends or events. When that ends, `onPartition` is called for all partitions.
+   */
+  readonly isHeld: () => boolean;
+  /** The cluster time by which expiry is judged. It stands still while the cluster is held. */
+  readonly expiryNow: () => number;
   /** Schedules delayed work. Its jobs are canceled when the node stops. */
   readonly scheduler: Scheduler;
 
@@ -87,6 +95,11 @@ export interface Runtime extends TurnServices {
   readonly operations: Pick<Operations, "isForClients" | "authorize">;
   readonly routes: Pick<Routes, "primaryOf" | "partitionCount">;
   readonly cluster: Pick<ClusterDriver, "members">;
+  /** Whether this node has created or found its cluster. */
+  readonly hasCluster: () => boolean;
+  /** Looks for a node of the cluster at an address. */
+  readonly dial: (address: string) => void;
+  readonly fence: Pick<GenerationFence, "generation" | "heldAt" | "begin" | "resume">;
   /**
    * The cluster's format version. It restricts what may be stored and sent, so that members running
    * an older release can still read it.

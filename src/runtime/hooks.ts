@@ -1,5 +1,5 @@
 /**
- * The hooks by which features plug into the runtime. All but `finish` are synchronous, and they run
+ * The hooks by which features plug into the runtime. Only those of starting and stopping may wait. They run
  * in the order of the list of features. The hooks of turns and commits run for every call, so they
  * must return at once if they have nothing to do.
  */
@@ -8,8 +8,9 @@ import type { LatticeError } from "../model/error.ts";
 import type { EntitySummary } from "../model/entity-summary.ts";
 import type { EntityName, NodeId, PartitionId } from "../model/ids.ts";
 import type { Entity } from "../state/entity.ts";
-import type { Message } from "../wire/messages.ts";
+import type { Message, RefusedMessage } from "../wire/messages.ts";
 import type { ConnectedClient } from "./clients/connected-client.ts";
+import type { Founding } from "./cluster/founding.ts";
 import { contextClass, type ContextMember } from "./context/turn-context.ts";
 import { Operations, type InternalOperation } from "./operations.ts";
 import type { EntityAddress } from "./turns/entity-address.ts";
@@ -31,6 +32,27 @@ export interface Hooks extends Partial<Callbacks> {
    * feature may have this hook.
    */
   readonly aroundHandler?: AroundHandler;
+  /** Saves the cluster's state outside its nodes. Only one feature may have this hook. */
+  readonly keeper?: Keeper;
+}
+
+/** Decides with which state a cluster begins, which nodes belong to it, and how it ends. */
+export interface Keeper {
+  /** The feature strings that it adds to the node's handshakes. */
+  readonly features: readonly string[];
+  /** Returns a refusal if this node must not link with one that states these feature strings. */
+  refuse(features: readonly string[]): RefusedMessage | undefined;
+  /**
+   * Called whenever this node would create a cluster, and resolves to whether it may. It never
+   * rejects.
+   */
+  found(founding: Founding): Promise<boolean>;
+  /**
+   * Called when a leaving node has finished its work, and no other node stays. Resolves to "stay" if
+   * one has joined meanwhile, and to an error if state is lost. It never rejects.
+   * @param until when the node should have left, on the monotonic clock
+   */
+  close(until: number): Promise<"closed" | "stay" | LatticeError>;
 }
 
 /** The signature of each report topic. A feature declares its topics by augmenting this interface. */
@@ -277,6 +299,7 @@ export class HookLists {
   readonly metrics: Callbacks["metrics"][] = [];
   readonly reports: Partial<FeatureReports> = {};
   aroundHandler: AroundHandler | undefined = undefined;
+  keeper: Keeper | undefined = undefined;
 
   add(hooks: Hooks): void {
     const { context = {}, operations = {} } = hooks;
@@ -285,6 +308,7 @@ export class HookLists {
     Object.assign(this.reports, hooks.reports);
     assert(!this.aroundHandler || !hooks.aroundHandler, "only one feature can wrap handlers");
     this.aroundHandler ??= hooks.aroundHandler;
+    this.keeper ??= hooks.keeper;
     for (const name of callbackNames) {
       if (hooks[name] !== undefined) (this[name] as unknown[]).push(hooks[name]);
     }

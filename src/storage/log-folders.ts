@@ -53,6 +53,16 @@ export async function removeLeftovers(folder: Folder, leftovers: readonly string
   for (const leftover of leftovers) await folder.remove(leftover);
 }
 
+/** Marks the current log as incomplete, so that the next reader deletes it and starts empty. */
+export async function discardLog(folder: Folder): Promise<void> {
+  const { current } = await findLogs(folder);
+  if (current === undefined) return;
+  // Sync the removal of older logs first, or one of them could count again after a crash.
+  await folder.syncFolder("");
+  await folder.rename(current, partOf(current));
+  await folder.syncFolder("");
+}
+
 /** Deletes the partly created segment files that a killed process left in the log's folder. */
 export async function removeUnnamed(folder: Folder, log: string): Promise<void> {
   for (const { name } of await folder.list(log)) {

@@ -86,7 +86,7 @@ export interface FormatMessage extends FormatStages {
 }
 
 /**
- * Identifies a cluster that was restored from a backup or an export
+ * Identifies a cluster that has a bucket, or was restored from a backup or an export
  * (`runtime/cluster/generation.ts`).
  */
 export interface Generation {
@@ -94,6 +94,11 @@ export interface Generation {
   readonly genesis: string;
   /** When the restore began, in milliseconds since the epoch. */
   readonly restoredAt: number;
+  /**
+   * The time of the instant from which the cluster was copied, while it holds all that would run
+   * by itself. It is 0 for any other cluster, and never rises.
+   */
+  readonly heldAt: number;
 }
 
 /**

@@ -20,6 +20,8 @@ export function bareRuntime(
   const runtime = {
     ...services,
     clusterNow,
+    isHeld: () => false,
+    expiryNow: clusterNow,
     boot: 1,
     buggify: {},
     routes: { partitionCount: 0 },

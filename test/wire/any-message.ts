@@ -260,7 +260,7 @@ function flagsOf({ flags, seen }: Omit<MessageOf<"reply">, "type">): number {
 const fields: Fields = {
   disk: plain({ state: fc.constantFrom("none", "works", "fails"), lives: listOf(count) }),
   behind: plain({ isBehind: fc.boolean() }),
-  generation: plain({ genesis: name, restoredAt: count }),
+  generation: plain({ genesis: name, restoredAt: count, heldAt: count }),
   format: plain({
     stage: fc.constantFrom(...formatStages),
     stage10: fc.constantFrom(...formatStages),

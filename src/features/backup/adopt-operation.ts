@@ -20,7 +20,7 @@ import {
 import type { Adoption, WholeState } from "../../state/whole-state.ts";
 import { followAgain } from "../events/pump.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
-import { clusterMs, type TurnServices } from "../../runtime/turns/turn-services.ts";
+import { isReserved } from "./cut-entry.ts";
 import { stateBounds } from "./key-size.ts";
 import { adoptState, type LoadStep } from "./load-rows.ts";
 
@@ -40,6 +40,8 @@ export interface AdoptInput {
    * call keys that are still missing.
    */
   readonly isOneOfMany: boolean;
+  /** Whether any visible state counts as a later change, however old it is. */
+  readonly isOnlyIfEmpty?: boolean;
   readonly load?: LoadStep;
 }
 
@@ -63,12 +65,11 @@ export function adoptionOperation(
     turn.hasRun = true;
     // Only nodes send this operation, so its input is trusted.
     const input = decodeValue(turn.request.input, depthMax, nodesMax) as Value & AdoptInput;
+    const { entity } = draft;
+    const isTaken = entity.stateBytes > 0 && !entity.hasExpired(services.expiryNow());
+    if (input.isOnlyIfEmpty === true && isTaken && !isReserved(entity)) return "later";
     try {
-      const adoption = adoptState(
-        draft,
-        replacingExpired(input.state, draft.entity, services),
-        input,
-      );
+      const adoption = adoptState(draft, replacingExpired(input.state, entity, services), input);
       if (adoption === "written" && !input.isDryRun && input.load?.isLast !== false)
         finish(turn, input);
       return adoption;
@@ -83,8 +84,8 @@ export function adoptionOperation(
  * Makes an imported state replace all fields of an expired entity. A live entity keeps the fields
  * that the import does not cover.
  */
-function replacingExpired(state: WholeState, entity: Entity, services: TurnServices): WholeState {
-  if (state.about === undefined || !entity.hasExpired(clusterMs(services))) return state;
+function replacingExpired(state: WholeState, entity: Entity, services: Runtime): WholeState {
+  if (state.about === undefined || !entity.hasExpired(services.expiryNow())) return state;
   const held = Array.from(entity.contents.entries(false), ([field]) => field);
   return { ...state, about: [...state.about, ...held] };
 }

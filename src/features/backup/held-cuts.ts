@@ -9,6 +9,7 @@ import type { Replica } from "../../replication/replica.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { RequestName } from "../../runtime/operations.ts";
+import type { StreamPosition } from "../../wire/replication-messages.ts";
 
 export const cutOperation: RequestName<CutRequest, LedPartitions> = "(cut)";
 
@@ -35,6 +36,10 @@ export interface LedPartitions {
 /** One partition as it was at the instant of a backup. */
 export interface FrozenPartition {
   readonly copy: ReturnType<Replica<Entity>["freeze"]>;
+  /** The position of the partition's stream at which it was frozen. */
+  readonly at: StreamPosition;
+  /** The incarnation with which new entities begin. */
+  readonly newIncarnation: number;
   /** Deduplication records that expired before this cluster time no longer count. */
   readonly watermark: number;
 }
@@ -159,7 +164,8 @@ export class HeldCuts {
 
   #partFrom(replica: Replica<Entity>): Part {
     const { leadership, forgottenBefore: watermark } = replica;
-    const part = { replica, leadership, watermark, bytes: 0 };
+    const { at, newIncarnation } = replica.history!;
+    const part = { replica, leadership, at, newIncarnation, watermark, bytes: 0 };
     const copy = replica.freeze((bytes) => {
       part.bytes += bytes;
       this.#bytes += bytes;
@@ -178,8 +184,8 @@ export class HeldCuts {
       throw new LatticeError("unavailable", message);
     }
     const unchanged = [...cut.parts].filter(([, { copy }]) => copy.isCurrent);
-    const confirming = unchanged.map(([partition, part]) => this.#confirmTerm(partition, part));
     resume(cut);
+    const confirming = unchanged.map(([partition, part]) => this.#confirmTerm(partition, part));
     const confirmed = await Promise.all(confirming);
     return unchanged.filter((_, at) => confirmed[at]).map(([partition]) => partition);
   }

@@ -45,8 +45,7 @@ export interface Reading {
   readonly partitions: Runtime["partitions"];
   readonly cuts: Pick<HeldCuts, "partOf" | "release">;
   readonly registry: Registry;
-  /** The cluster's time, in milliseconds since the epoch. */
-  readonly now: () => number;
+  readonly expiryNow: Runtime["expiryNow"];
 }
 
 /** Reading yields to the event loop after this many keys, or after `sliceBytes` of state. */
@@ -165,7 +164,11 @@ function holdsNothing({ stateBytes, outbox }: Entity): boolean {
   return stateBytes === 0 && outbox.entries.length === 0;
 }
 
-function entryOf(entity: Entity, { registry, now }: Reading): LazyEntry | undefined {
+/** Returns an entity as an export shows it, or `undefined` if it holds nothing or has expired. */
+export function entryOf(
+  entity: Entity,
+  { registry, expiryNow }: Pick<Reading, "registry" | "expiryNow">,
+): LazyEntry | undefined {
   checkWhole(entity);
   const { functionName, key } = splitEntityName(entity.name);
   const shape = registry.has(functionName) ? registry.find(functionName).shape : undefined;
@@ -173,7 +176,7 @@ function entryOf(entity: Entity, { registry, now }: Reading): LazyEntry | undefi
   const state = writtenOf(entity, shape);
   const { timers, expireAt } = entity;
   if (Object.keys(state).length + timers.length === 0 && expireAt === undefined) return undefined;
-  if (entity.hasExpired(now())) return undefined;
+  if (entity.hasExpired(expiryNow())) return undefined;
   return {
     function: functionName,
     key,

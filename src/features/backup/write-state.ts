@@ -12,14 +12,15 @@ import type { RegisteredFunction, Registry } from "../../runtime/registry/regist
 import { noBytes } from "../../model/empty.ts";
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
-import { entityName, type EntityName } from "../../model/ids.ts";
+import { entityName, splitEntityName, type EntityName } from "../../model/ids.ts";
 import { checkFunctionName, checkKey } from "../../model/names.ts";
 import { shownForNumber } from "../../model/shown.ts";
 import { hybridTicksPerMs } from "../../model/time.ts";
 import { checkOptionalValue, checkValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
 import { expiryValue } from "../../state/envelope/expiry.ts";
-import { expiryField, timersField } from "../../state/crdt/field-tag.ts";
+import { expiryField, timersField, versionField } from "../../state/crdt/field-tag.ts";
+import type { Entity } from "../../state/entity.ts";
 import { fieldKeysOf, fieldsFromPlain } from "../../state/fields-from-plain.ts";
 import { stateShape, type StateShape } from "../../state/drafts/state-shape.ts";
 import {
@@ -98,6 +99,35 @@ export async function writeState(
     return "same";
   const before = replaceBefore * hybridTicksPerMs;
   return adopt(writing, name, key, { before, isOneOfMany, isDryRun });
+}
+
+/**
+ * Replaces the state fields of the key `name` with those of a saved entity, whenever the key was
+ * last changed. Its timers, expiry, tasks and subscriptions stay as they are.
+ * @param isOnlyIfEmpty whether a key that has state is left alone, with the result `later`
+ */
+export async function writeFields(
+  writing: Writing,
+  name: EntityName,
+  saved: Entity,
+  { isOnlyIfEmpty }: { readonly isOnlyIfEmpty: boolean },
+): Promise<Adoption> {
+  const { shape } = writing.registry.find(splitEntityName(name).functionName);
+  const { rest, tables } = await splitImage(name, saved.encode(), writing.platform);
+  const whole = wholeStateOf(rest, stateShape(shape).fields);
+  // The saved code version is kept, so that old state is migrated again.
+  const isState = (field: string): boolean => !field.endsWith("/") || field === versionField;
+  const fields = Object.fromEntries(
+    Object.entries(whole.fields).filter(([field]) => isState(field)),
+  );
+  const about = [
+    ...fieldKeysOf(shape),
+    ...Object.keys(fields),
+    ...tables.map(({ field }) => field),
+  ];
+  const before = Math.floor(writing.now() + aheadMsMax) * hybridTicksPerMs;
+  const how = { before, isOnlyIfEmpty, isOneOfMany: false, isDryRun: false };
+  return adopt(writing, name, { state: { ...whole, fields, about }, tables }, how);
 }
 
 /** An imported key: its tables, and the rest of its state. */

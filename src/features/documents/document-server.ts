@@ -213,7 +213,7 @@ export class DocumentServer {
     return {
       entity,
       degraded,
-      hasExpired: entity.hasExpired(this.#runtime.clusterNow()),
+      hasExpired: entity.hasExpired(this.#runtime.expiryNow()),
     };
   }
 

@@ -40,7 +40,7 @@ export const eventsFeature = (runtime: Runtime) => {
       if (turn.draft!.usesFeed) pump(turn, services, driver.owns(turn.draft!));
     },
     onCommit: (_, { name, feedIfAny }, cause) => {
-      if (feedIfAny !== undefined && cause !== "fork") driver.changed(name);
+      if (feedIfAny !== undefined && cause !== "fork" && !runtime.isHeld()) driver.changed(name);
     },
     onPartition: (partition, leads) => {
       counts.reset(partition);

@@ -58,6 +58,7 @@ export class ExpirySweep {
 
   /** Schedules a sweep for an entity that this node leads and that has an expiry time. */
   note(partition: PartitionId, name: EntityName, expiry: Expiry): void {
+    if (this.#runtime.isHeld()) return;
     // A sweep that comes before this expiry will find the entity anyway.
     if (expiry.expireAt! >= (this.#jobs.get(partition)?.dueAt ?? Infinity)) return;
     this.#lookAt(partition, this.#nextStepAt(partition, name, expiry));

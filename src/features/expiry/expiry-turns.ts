@@ -8,6 +8,7 @@ import type { LatticeError } from "../../model/error.ts";
 import type { EntitySummary } from "../../model/entity-summary.ts";
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import { writing } from "../../runtime/context/member-checks.ts";
+import type { Runtime } from "../../runtime/feature.ts";
 import type { Admission, Hooks } from "../../runtime/hooks.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
@@ -20,7 +21,7 @@ import { callOfTimer } from "../timers/timer-turn.ts";
 
 const empty: Admission = { type: "empty" };
 
-export function expiryInTurns(services: TurnServices): Hooks {
+export function expiryInTurns(services: Runtime): Hooks {
   return {
     context: {
       expireIn: (turn) => (ms: number) => {
@@ -31,7 +32,7 @@ export function expiryInTurns(services: TurnServices): Hooks {
     },
     admit: (turn, entity, isFork) => {
       if (entity.expireAt === undefined || isInternalName(turn.operation.name)) return undefined;
-      if (!entity.hasExpired(clusterMs(services))) return undefined;
+      if (!entity.hasExpired(services.expiryNow())) return undefined;
       // Without a majority `onExpire` waits, like all timers, and calls do not.
       return isFork ? empty : (onExpireBefore(turn, entity) ?? empty);
     },

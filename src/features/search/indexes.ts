@@ -150,7 +150,7 @@ export class Indexes {
   changesOf(functionName: string): ChangeLog | undefined {
     const indexed = this.#indexed.get(functionName);
     if (indexed === undefined) return undefined;
-    const now = this.#runtime.clusterNow();
+    const now = this.#runtime.expiryNow();
     for (const index of indexed.partitions.values()) if (index.isBuilt) index.update(now);
     return (indexed.log ??= new ChangeLog(randomBelow(this.#runtime.platform.random, 2 ** 52)));
   }

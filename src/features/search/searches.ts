@@ -152,7 +152,7 @@ export class Searches {
 
   /** Runs a search on the requested partitions of this node, and returns the partial result. */
   async scan({ functionName, input, isWanted }: NodeRequest<Scan>): Promise<Scanned> {
-    const { registry, platform, clusterNow } = this.#runtime;
+    const { registry, platform, expiryNow } = this.#runtime;
     const { clock, timers } = platform;
     const { search, partitions } = input;
     const registered = registry.find(functionName);
@@ -160,7 +160,7 @@ export class Searches {
     const answer = answerTo(query);
     const left: PartitionId[] = [];
     let isBuilding = false;
-    const now = clusterNow();
+    const now = expiryNow();
     // The scan yields first, so that requests to other nodes go out and all nodes work in parallel.
     let sliceEndsAt = -Infinity;
     for (const partition of partitions) {

@@ -86,11 +86,11 @@ export function cancellation(
   runtime: Runtime,
   { skipsOnEnd }: { readonly skipsOnEnd: boolean },
 ): TurnOperation {
-  const { registry, clusterNow } = runtime;
+  const { registry, expiryNow } = runtime;
   return draftOperation(registry, (draft, { request }) => {
     const { entity, taskRecords } = draft;
     const id = decoded(request.input);
-    const tasks = entity.hasExpired(clusterNow()) ? [] : StoredTask.all(taskRecords);
+    const tasks = entity.hasExpired(expiryNow()) ? [] : StoredTask.all(taskRecords);
     const named = tasks.filter(({ start }) => start.id === id);
     if (!skipsOnEnd) return cancel(named);
     for (const task of named) retire(runtime, draft, task);

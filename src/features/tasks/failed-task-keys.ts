@@ -38,7 +38,7 @@ export class FailedTaskKeys {
     const { name, hasFailedTasks } = entity;
     if (!hasFailedTasks && this.#jobs.size === 0) return;
     const { scheduler, clusterNow } = this.#runtime;
-    if (hasFailedTasks && !entity.hasExpired(clusterNow())) {
+    if (hasFailedTasks && !this.#runtime.isHeld() && !entity.hasExpired(clusterNow())) {
       const job = this.#jobs.get(name) ?? { ...newJob(() => this.#trim(name)), isUpkeep: true };
       this.#jobs.set(name, job);
       this.#byPartition.add(partition, name);

@@ -36,7 +36,7 @@ export function failedTaskOperations(runtime: Runtime): Record<string, TurnOpera
     intervention(
       draftOperation(runtime.registry, (draft, turn) => {
         const task = changeableFailedTasks(turn).find(decoded(turn.request.input) as string);
-        if (task === undefined || draft.entity.hasExpired(runtime.clusterNow())) return "gone";
+        if (task === undefined || draft.entity.hasExpired(runtime.expiryNow())) return "gone";
         return resolve(draft, task);
       }),
     );

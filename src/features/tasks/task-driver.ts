@@ -166,13 +166,14 @@ export class TaskDriver {
   /** Schedules a check of an entity's tasks after a commit. */
   entityChanged(partition: PartitionId, entity: Entity): void {
     const { name, hasTasks } = entity;
-    if (!hasTasks && this.#led.size === 0) return;
+    if ((!hasTasks && this.#led.size === 0) || this.#runtime.isHeld()) return;
     this.#lookSoon(hasTasks ? this.#lead(partition, name) : this.#led.get(name));
   }
 
   /** Checks the tasks of an inherited entity at once, so that it need not be read again. */
   entityFound(partition: PartitionId, entity: Entity): void {
-    if (entity.hasTasks) this.#reconcile(this.#lead(partition, entity.name), entity);
+    if (entity.hasTasks && !this.#runtime.isHeld())
+      this.#reconcile(this.#lead(partition, entity.name), entity);
   }
 
   #lead(partition: PartitionId, name: EntityName): EntityWithTasks {

@@ -158,7 +158,7 @@ export class TaskIndex {
 
   /** Replaces an entity's summaries. It yields after each task, since one key may have thousands. */
   *#update(name: EntityName, given?: Entity): Generator<undefined> {
-    const { partitions, clusterNow } = this.#runtime;
+    const { partitions, expiryNow } = this.#runtime;
     const partition = partitions.partitionOf(name);
     if (!this.#led.has(partition, name)) return;
     const entity = given ?? partitions.replica(partition)?.glance(name);
@@ -169,9 +169,9 @@ export class TaskIndex {
       if (found.has(id)) found.get(id)!.push(task);
       else found.set(id, [task]);
     };
-    for (const task of StoredTask.all(taskRecordsOf(entity, clusterNow())))
+    for (const task of StoredTask.all(taskRecordsOf(entity, expiryNow())))
       add(this.summarise(name, task));
-    const failed = failedTasksOf(entity, clusterNow());
+    const failed = failedTasksOf(entity, expiryNow());
     for (const task of failed.all()) {
       add(failedSummaryOf(name, failed, task));
       yield;

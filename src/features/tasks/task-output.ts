@@ -42,13 +42,13 @@ export function outputMember(runtime: Runtime): ContextMember {
  * @throws LatticeError `invalid_argument`; `failed_precondition` before format 10
  */
 export function readOutput(runtime: Runtime, turn: Turn, options: EventsOptions): EventPage {
-  const { format, values, clusterNow } = runtime;
+  const { format, values, expiryNow } = runtime;
   const { task: id, after } = options;
   checkName(id, "the id of a task");
   if (format.current < 10) format.require(10, "reading the output of one task");
   const { entity, feed, hybridTime } = turn.draft!;
   // These are the records from before the turn, so an `onEnd` handler still finds its task.
-  const tasks = StoredTask.all(taskRecordsOf(entity, clusterNow()))
+  const tasks = StoredTask.all(taskRecordsOf(entity, expiryNow()))
     .filter(({ start }) => start.id === id)
     .sort((a, b) => a.start.at - b.start.at);
   // An id can be used again before its `onEnd` has run. Readers then mean the new task.

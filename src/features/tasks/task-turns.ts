@@ -94,7 +94,7 @@ export class TaskTurns {
     let result: T | undefined;
     const trigger = new TaskTrigger(entity, [token]);
     trigger.before = (draft) => {
-      const hasExpired = draft.entity.hasExpired(this.#runtime.clusterNow());
+      const hasExpired = draft.entity.hasExpired(this.#runtime.expiryNow());
       result = change(hasExpired ? undefined : StoredTask.find(draft.taskRecords, token), draft);
     };
     await this.#run(entity, {

@@ -9,10 +9,10 @@ import { draftOperation, type TurnOperation } from "../../runtime/operations.ts"
  */
 export const cancelTimerOperation = "(cancel-timer)";
 
-export function timerCancellation({ registry, values, clusterNow }: Runtime): TurnOperation {
+export function timerCancellation({ registry, values, expiryNow }: Runtime): TurnOperation {
   return draftOperation(registry, (draft, { request }) => {
     const id = values.decode(request.input) as string;
-    const now = clusterNow();
+    const now = expiryNow();
     if (!draft.entity.hasExpired(now)) return draft.timers.cancel(id);
     const expiry = draft.entity.expiryTimer(expireOperation);
     return id === "onExpire" && expiry !== undefined && draft.take(expiry, now);

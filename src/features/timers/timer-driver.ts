@@ -101,7 +101,7 @@ export class TimerDriver {
     // Fast path: most entities have none.
     if (present.length === 0 && this.#told.isEmpty) return;
     const { name } = entity;
-    const timers = this.#held.has(name) ? noTimers : present;
+    const timers = this.#held.has(name) || this.#runtime.isHeld() ? noTimers : present;
     if (timers.length === 0 && !this.#told.has(partition, name)) return;
     this.delivery.update(name, this.#leases.free(name, timers));
     if (timers.length > 0) this.#told.add(partition, name);

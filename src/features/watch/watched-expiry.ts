@@ -9,7 +9,7 @@ import { newJob, type Job } from "../../runtime/scheduler/scheduler.ts";
 import type { Entity } from "../../state/entity.ts";
 
 export class WatchedExpiry {
-  readonly #runtime: Pick<Runtime, "scheduler" | "clusterNow">;
+  readonly #runtime: Pick<Runtime, "scheduler" | "expiryNow" | "isHeld">;
   readonly #changed: (name: EntityName) => void;
   readonly #jobs = new Map<EntityName, Job>();
 
@@ -23,7 +23,8 @@ export class WatchedExpiry {
   show(entity: Entity | undefined): Entity | undefined {
     const at = entity?.expireAt ?? Infinity;
     if (entity === undefined || at === Infinity) return entity;
-    if (entity.hasExpired(this.#runtime.clusterNow())) return undefined;
+    if (entity.hasExpired(this.#runtime.expiryNow())) return undefined;
+    if (this.#runtime.isHeld()) return entity;
     const { name } = entity;
     const job = this.#jobs.get(name) ?? newJob(() => this.#expired(name));
     this.#jobs.set(name, job);

@@ -31,7 +31,7 @@ export function pendingWorkOf(parts: NodeParts, name: EntityName): PendingWork {
   const entity = replica.glance(name) ?? Entity.create(name);
   const { expireAt = Infinity, outbox } = entity;
   // Timers end with the state; what was sent is still delivered.
-  const hasExpired = entity.hasExpired(parts.clusterNow());
+  const hasExpired = entity.hasExpired(parts.expiryNow());
   const timers = hasExpired ? [] : entity.timers;
   const withInput = showsState(registry, name);
   const refused: RefusedSendView[] = [];
@@ -54,7 +54,7 @@ export function pendingWorkOf(parts: NodeParts, name: EntityName): PendingWork {
     sends: outbox.entries.slice(0, listedMax).map((send) => sendOf(send, withInput)),
     refusedCount: outbox.failures.shown.length + outbox.parked.sends.count,
     refused,
-    tasks: tasksOf(entity, parts.clusterNow()).map((task) => ({
+    tasks: tasksOf(entity, parts.expiryNow()).map((task) => ({
       ...task,
       lastError: shownError(task.lastError),
     })),

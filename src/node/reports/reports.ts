@@ -190,13 +190,12 @@ function failingHandlersOf(
 }
 
 function copyOf(parts: NodeParts, functionName: string, key: string) {
-  const { partitions, registry, clusterClock, foundation } = parts;
+  const { partitions, registry, expiryNow } = parts;
   // During a deploy, this node's code may hide state that the asking node's code shows.
   registry.checkStateForClients(functionName);
   const name = `${functionName}/${key}`;
   const entity = partitions.replica(partitions.partitionOf(name))?.glance(name);
-  const now = clusterClock.read(foundation.platform.clock.now());
-  if (entity === undefined || entity.hasExpired(now)) {
+  if (entity === undefined || entity.hasExpired(expiryNow())) {
     return { state: {}, stateBytes: 0, otherBytes: 0, changedAt: 0 };
   }
   return {

@@ -81,7 +81,7 @@ function findUnfinished(
 ): Found | undefined {
   const index = parts.feature(tasksFeature)?.index;
   if (wanted.onlyFailed || index === undefined) return undefined;
-  const records = taskRecordsOf(entity, parts.clusterNow());
+  const records = taskRecordsOf(entity, parts.expiryNow());
   const task =
     StoredTask.find(records, wanted.id) ??
     StoredTask.all(records).find(({ start }) => start.id === wanted.id);
@@ -94,7 +94,7 @@ function findFailed(
   wanted: WantedTask,
 ): Found | undefined {
   const { id } = wanted;
-  const all = failedTasksOf(entity, parts.clusterNow());
+  const all = failedTasksOf(entity, parts.expiryNow());
   // Once the last task with an id is gone, only a search finds the earlier ones.
   const failed = all.find(id) ?? all.withId(id) ?? all.all().find((task) => task.id === id);
   if (failed === undefined) return undefined;

@@ -5,6 +5,9 @@
  * `minNodes` it is the one with the lowest id, as soon as that many nodes are linked and none of
  * them knows of a cluster. All other nodes wait until they are given partitions.
  *
+ * With a bucket, the node that would create the cluster must first claim and load the bucket
+ * (`founding.ts`), and keeps waiting if it cannot.
+ *
  * A node that is refused for a mismatch creates no cluster: it gives up, unless another of its join
  * addresses admits it.
  */
@@ -44,6 +47,11 @@ export interface BootstrapOptions {
    */
   isBeingJudged(): boolean;
   /**
+   * Prepares the cluster with the id `genesis`, and resolves to whether it may be created. Returns
+   * `undefined` if there is nothing to prepare. It never rejects.
+   */
+  prepare?(genesis: string): Promise<boolean> | undefined;
+  /**
    * Creates the cluster with the id `genesis`. Called once, and only if this node is the founder.
    */
   create(genesis: string): void;
@@ -74,6 +82,8 @@ export class Bootstrap {
   #timer: Timer | undefined;
   /** Whether the cluster exists, as far as this node knows. */
   #exists = false;
+  #isPreparing = false;
+  #isStopped = false;
   #startedAt = 0;
   /** The last time at which a join address had answered without yet admitting this node. */
   #heardAt = 0;
@@ -111,7 +121,6 @@ export class Bootstrap {
   isSelf(address: string): void {
     if (!this.#elsewhere.delete(address) || this.#elsewhere.size > 0) return;
     if (this.#exists || this.#options.minNodes > 1) return;
-    this.#timer?.cancel();
     this.#create();
   }
 
@@ -131,6 +140,7 @@ export class Bootstrap {
   }
 
   stop(): void {
+    this.#isStopped = true;
     this.#timer?.cancel();
   }
 
@@ -187,6 +197,7 @@ export class Bootstrap {
 
   get #dueAt(): number {
     if (this.#options.minNodes > 1) return this.#enoughSince + quorumSettleMs;
+    if (this.#elsewhere.size === 0 && !this.#options.isBeingJudged()) return -Infinity;
     const heardAt = Math.min(this.#heardAt, this.#startedAt + judgementMsMax);
     return heardAt + this.#options.joinWaitMs;
   }
@@ -196,9 +207,21 @@ export class Bootstrap {
    * therefore begins with the creation time, so that the older cluster wins.
    */
   #create(): void {
+    if (this.#isPreparing) return;
     const { clock, ids } = this.#options.platform;
     const createdAt = Math.floor(clock.wallNow()).toString(36).padStart(9, "0");
-    this.found();
-    this.#options.create(`${createdAt}-${ids.unique()}`);
+    const genesis = `${createdAt}-${ids.unique()}`;
+    const end = (mayCreate: boolean): void => {
+      this.#isPreparing = false;
+      if (mayCreate) {
+        this.found();
+        this.#options.create(genesis);
+      } else if (!this.#exists) this.#lookLater();
+    };
+    this.#timer?.cancel();
+    this.#isPreparing = true;
+    const preparing = this.#options.prepare?.(genesis);
+    if (preparing === undefined) end(true);
+    else void preparing.then((mayCreate) => this.#isStopped || end(mayCreate));
   }
 }

@@ -7,6 +7,9 @@
  * stores and passes on. From then on the cluster links only with its own nodes, with empty nodes,
  * and with clusters created after the restore. Those are allowed because one of its own nodes
  * creates such a cluster if it restarts without data and without join addresses.
+ *
+ * A cluster with a bucket always has a generation. If it is a copy of another cluster, the
+ * generation also says whether its background work is still held.
  */
 import type { NodeId } from "../../model/ids.ts";
 import type { Platform } from "../../platform/platform.ts";
@@ -20,13 +23,14 @@ import { createdAtOf } from "./bootstrap.ts";
 import type { ClusterFormat } from "./cluster-format.ts";
 
 /** The cluster that a node's data comes from. An empty node has no `genesis` (cluster id). */
-interface Origin {
+export interface Origin {
   readonly genesis: string | undefined;
   /**
    * The wall-clock time at which the node's cluster was restored from a backup or an export, if it
    * was.
    */
   readonly restoredAt?: number | undefined;
+  readonly heldAt?: number | undefined;
 }
 
 export interface GenerationFenceOptions {
@@ -37,12 +41,14 @@ export interface GenerationFenceOptions {
   readonly partitions: Pick<Partitions, "held">;
   /** Whether this node knows of no other member, alive or not. */
   isAlone(): boolean;
+  /** Called when the cluster stops holding its background work. */
+  resumed(): void;
 }
 
 const refusalText =
-  "one of these nodes belongs to a cluster that was filled from a backup or an export, and the other " +
-  "to a cluster from before that; merging them would count the same data twice: stop the node that " +
-  "you no longer want, or start it with an empty data folder";
+  "one of these nodes belongs to a cluster that was filled from a bucket, a backup or an export, and " +
+  "the other to a cluster from before that; merging them would count the same data twice: stop the " +
+  "node that you no longer want, or start it with an empty data folder";
 
 export class GenerationFence {
   readonly #options: GenerationFenceOptions;
@@ -60,11 +66,21 @@ export class GenerationFence {
     this.#generation = options.disk?.owner?.generation;
   }
 
+  get generation(): Generation | undefined {
+    return this.#generation;
+  }
+
+  /** The time at which a held copy stands, or 0 if the cluster is not held. */
+  get heldAt(): number {
+    return this.#generation?.heldAt ?? 0;
+  }
+
   /** The handshake's feature strings that state which cluster this node's data comes from. */
   get features(): string[] {
     const { genesis, restoredAt } = this.#origin;
     if (genesis === undefined) return [];
-    return [`genesis=${genesis}`, ...(restoredAt === undefined ? [] : [`restored=${restoredAt}`])];
+    if (restoredAt === undefined) return [`genesis=${genesis}`];
+    return [`genesis=${genesis}`, `restored=${restoredAt}`, `held=${this.heldAt}`];
   }
 
   /**
@@ -72,13 +88,19 @@ export class GenerationFence {
    * from. Call this before restoring. It does nothing if the cluster is already marked. It also
    * does nothing during an unfinished upgrade, because nodes of the previous release would not
    * enforce it.
+   * @param genesis the id of the cluster, if this node is only about to create it
    */
-  begin(): void {
+  begin(genesis = this.#genesis, heldAt = 0): void {
     const { format, platform } = this.#options;
-    const genesis = this.#genesis;
+    if (this.#generation !== undefined) return;
     if (genesis === undefined || format.current < 10) return;
     format.require(10, "a generation");
-    this.#adopt({ genesis, restoredAt: Math.floor(platform.clock.wallNow()) });
+    this.#adopt({ genesis, restoredAt: Math.floor(platform.clock.wallNow()), heldAt });
+  }
+
+  /** Lets a held copy run its background work, on all nodes and for good. */
+  resume(): void {
+    if (this.#generation !== undefined) this.#adopt({ ...this.#generation, heldAt: 0 });
   }
 
   /**
@@ -97,9 +119,10 @@ export class GenerationFence {
    * this node already has them.
    */
   admitted(features: readonly string[]): void {
-    const { genesis, restoredAt } = originIn(features);
+    const { genesis, restoredAt, heldAt = 0 } = originIn(features);
     this.#joined ??= genesis;
-    if (genesis !== undefined && restoredAt !== undefined) this.#adopt({ genesis, restoredAt });
+    if (genesis !== undefined && restoredAt !== undefined)
+      this.#adopt({ genesis, restoredAt, heldAt });
   }
 
   /**
@@ -109,22 +132,27 @@ export class GenerationFence {
   linkUp(node: NodeId): void {
     const { links, format } = this.#options;
     if (this.#generation === undefined || !format.speaks(node, 10)) return;
-    links.link(node)?.send("data", { type: "generation", ...this.#generation });
+    links
+      .link(node)
+      ?.send("data", { type: "generation", ...this.#generation, heldAt: this.heldAt });
   }
 
   /**
    * Adopts a connected node's report that the cluster was restored. The report applies to this node
    * too, because connected nodes count as one cluster even while their data is still being merged.
    */
-  heard({ genesis, restoredAt }: Generation): void {
-    this.#adopt({ genesis, restoredAt });
+  heard({ genesis, restoredAt, heldAt }: Generation): void {
+    this.#adopt({ genesis, restoredAt, heldAt });
   }
 
   #adopt(generation: Generation): void {
-    if (this.#generation !== undefined) return;
+    const known = this.#generation;
+    const resumes = known?.genesis === generation.genesis && generation.heldAt < this.heldAt;
+    if (known !== undefined && !resumes) return;
     this.#generation = generation;
     this.#options.disk?.note({ generation });
     for (const link of this.#options.links.upLinks()) this.linkUp(link.identity.id);
+    if (resumes) this.#options.resumed();
   }
 
   get #origin(): Origin {
@@ -159,12 +187,14 @@ function mayLink(a: Origin, b: Origin): boolean {
   return b.restoredAt === undefined || mayLink(b, a);
 }
 
-function originIn(features: readonly string[]): Origin {
+/** Reads a node's origin from the feature strings of its handshake. */
+export function originIn(features: readonly string[]): Origin {
   const valueOf = (prefix: string): string | undefined =>
     features.find((feature) => feature.startsWith(prefix))?.slice(prefix.length);
   const restored = valueOf("restored=");
   return {
     genesis: valueOf("genesis="),
     restoredAt: restored === undefined ? undefined : Number(restored),
+    heldAt: Number(valueOf("held=") ?? 0),
   };
 }

@@ -14,6 +14,7 @@ import type { Replay } from "../../replication/copy/replay.ts";
 import type { Entity } from "../../state/entity.ts";
 import { DiskLog, type LogFigures } from "../../storage/disk-log.ts";
 import { isFull } from "../../storage/failure.ts";
+import { discardLog } from "../../storage/log-folders.ts";
 import { ofNode } from "../../storage/records.ts";
 import { formatDemandedAt, stagesOf } from "../cluster/format-stage.ts";
 import { ColdReader } from "./cold-reader.ts";
@@ -137,7 +138,7 @@ export class NodeDisk {
   }
 
   /**
-   * Opens a data folder and reads its log.
+   * Opens a data folder and reads its log. The log of an unfinished load is discarded.
    * @throws LatticeError `failed_precondition` if the folder is in use, unreadable, or from a later
    *   version
    */
@@ -147,11 +148,14 @@ export class NodeDisk {
       const startedAt = options.platform.clock.now();
       await disk.#read();
       disk.#readMs = options.platform.clock.now() - startedAt;
+      if (disk.#owner?.isLoading !== true) return disk;
+      await discardLog(options.folder);
     } catch (error) {
       await disk.close();
       throw error;
     }
-    return disk;
+    await disk.close();
+    return NodeDisk.open(options);
   }
 
   /**

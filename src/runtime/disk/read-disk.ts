@@ -27,6 +27,8 @@ export interface DiskIdentity extends Partial<FormatStages> {
   /** The other members of the cluster, as last known. */
   readonly members: readonly MemberIdentity[];
   readonly generation?: Generation;
+  /** Set while the log holds only a part of the state with which a new cluster begins. */
+  readonly isLoading?: boolean;
 }
 
 export interface ReadOptions extends RestoreOptions {
@@ -55,6 +57,7 @@ export async function readDisk(log: DiskLog, options: ReadOptions): Promise<Disk
   // boots. It keeps the node id, or other nodes would keep waiting for that node.
   if (outcome.type === "damaged")
     return { owner: owner && { ...owner, lives: [] }, hasEarlierLife: false, replays: new Map() };
+  if (owner?.isLoading === true) return { owner, hasEarlierLife: false, replays: new Map() };
   const copies = new RestoredCopies(images, options);
   await log.reread({
     visit(partition, bytes, _kind, address) {

@@ -7,13 +7,11 @@ import type { NodePlatform } from "../../platform/platform.ts";
 import type { ColdPort } from "../../replication/copy/cold.ts";
 import type { Replay } from "../../replication/copy/replay.ts";
 import type { Entity } from "../../state/entity.ts";
-import { keyBudgetOf } from "../partitions/key-budget.ts";
+import { isOverfull, keyBudgetOf } from "../partitions/key-budget.ts";
 import { PartitionRecords } from "./partition-records.ts";
 
 /** Records are applied in batches that take this fraction of the heap limit. */
 const batchShare = 1 / 32;
-/** A node gives up loading cold keys when this fraction of its memory is in use. */
-const fullShare = 0.9;
 
 export interface RestoreOptions {
   readonly folder: Folder;
@@ -104,12 +102,10 @@ export class RestoredCopies {
 
   #checkRoom(): void {
     const { folder, platform } = this.#options;
-    if (platform.memory.share() < fullShare) return;
     let keyBytes = this.#awakeBytes;
     for (const { replay } of this.#partitions.values())
       keyBytes += replay.copy?.memory.packedBytes ?? 0;
-    // The gauge includes garbage, so it proves nothing unless the keys really are large.
-    if (keyBytes < platform.heapBytesMax / 2) return;
+    if (!isOverfull(platform, () => keyBytes)) return;
     throw new LatticeError(
       "failed_precondition",
       `the data folder ${folder.path} holds more keys than fit in memory: start this node with ` +

@@ -2,6 +2,7 @@
  * Delivers the outboxes of the entities that this node leads: passes committed entries to
  * `OutboxDelivery`, makes the calls it requests, and records their delivery on the sending entity.
  */
+import type { Runtime } from "../feature.ts";
 import type { Hooks } from "../hooks.ts";
 import { isInternalName } from "../registry/internal-name.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
@@ -146,7 +147,7 @@ export class OutboxDriver {
    * Returns the outbox's hooks. They must run after those of all features, because an immediate
    * delivery may change the entity again.
    */
-  hooks(services: TurnServices): Hooks {
+  hooks(services: TurnServices & Pick<Runtime, "isHeld">): Hooks {
     return {
       operations: {
         [endOperation]: endCalls(services),
@@ -157,7 +158,7 @@ export class OutboxDriver {
       },
       onCommit: (partition, { name, outbox: { pending } }, cause) => {
         if (cause === "fork" || (pending.count === 0 && this.depth === 0)) return;
-        this.#delivery.update(partition, name, pending);
+        if (!services.isHeld()) this.#delivery.update(partition, name, pending);
       },
       onPartition: (partition, leads) => {
         if (!leads) this.#delivery.drop(partition);

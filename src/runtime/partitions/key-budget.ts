@@ -7,6 +7,7 @@
  */
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
+import type { NodePlatform } from "../../platform/platform.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { Buggify } from "../buggify.ts";
@@ -28,6 +29,8 @@ const visitShare = 1 / 8;
 const backlogBytesMax = 32 * 1024 * 1024;
 /** The fraction of memory in use at which a node that cannot evict stops, if its keys keep growing. */
 const lastShare = 0.95;
+/** The fraction of memory in use at which a starting node gives up loading keys. */
+const overfullShare = 0.9;
 
 /**
  * The memory for the keys of a node with `coldKeys`. The rest is for the names of cold keys, search
@@ -35,6 +38,15 @@ const lastShare = 0.95;
  */
 export function keyBudgetOf(heapBytesMax: number): Budget {
   return { awakeBytes: heapBytesMax / 4, packedBytes: heapBytesMax / 4 };
+}
+
+/** Whether a node that is loading keys has to give up for lack of memory. */
+export function isOverfull(
+  { memory, heapBytesMax }: Pick<NodePlatform, "memory" | "heapBytesMax">,
+  keyBytes: () => number,
+): boolean {
+  // The gauge includes garbage, so it proves nothing unless the keys really are large.
+  return memory.share() >= overfullShare && keyBytes() >= heapBytesMax / 2;
 }
 
 export interface KeyBudgetOptions {

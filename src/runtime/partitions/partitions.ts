@@ -62,9 +62,10 @@ export interface PartitionsOptions {
   readonly isBusy: (entity: EntityName) => boolean;
   /**
    * Whether an owner of the partition is short of memory, in which case deleted entities are
-   * forgotten immediately.
+   * forgotten after `tightTombstoneMs`.
    */
   readonly isTight: (partition: PartitionId) => boolean;
+  readonly tightTombstoneMs: number;
   /**
    * Whether the partition may be handed over to a new primary now. If not, `Partitions.look` is
    * called to retry the handover once it is allowed.
@@ -124,6 +125,8 @@ export class Partitions implements Serving {
   readonly #told: (Placement | undefined)[];
   #placement: Placement | undefined;
   #gatherTimer: Timer | undefined;
+  /** Whether the replicas are being filled for a new cluster, and so take no events yet. */
+  #isUnopened = false;
   #stopped = false;
 
   constructor(options: PartitionsOptions) {
@@ -238,14 +241,26 @@ export class Partitions implements Serving {
    * `replication/README.md`).
    */
   bootstrap(genesis: string): void {
+    const replicas = this.prepare(genesis);
+    this.#isUnopened = false;
     for (let partition = 0; partition < this.#options.partitionCount; partition++) {
       const now = this.#now();
-      const replica = Replica.bootstrap(this.#replicaOptions(partition), genesis, now);
-      this.#replicas[partition] = replica;
+      const replica = replicas[partition]!;
+      replica.open(now);
       this.perform(partition, replica.tick(now));
       // Other members may already have been in the table before there was anything to share.
-      this.perform(partition, replica.peersChanged(now));
+      this.look(partition);
     }
+  }
+
+  /** Returns the replicas that `bootstrap` will open, so that they can be filled first. */
+  prepare(genesis: string): readonly Replica<Entity>[] {
+    if (!this.#isUnopened) {
+      this.#isUnopened = true;
+      for (const partition of this.#replicas.keys())
+        this.#replicas[partition] = Replica.unopened(this.#replicaOptions(partition), genesis);
+    }
+    return this.#replicas as readonly Replica<Entity>[];
   }
 
   replica(partition: PartitionId): Replica<Entity> | undefined {
@@ -254,6 +269,7 @@ export class Partitions implements Serving {
 
   /** Every partition of which this process has a replica. */
   *held(): IterableIterator<readonly [PartitionId, Replica<Entity>]> {
+    if (this.#isUnopened) return;
     for (const [partition, replica] of this.#replicas.entries()) {
       if (replica !== undefined) yield [partition, replica];
     }
@@ -343,6 +359,7 @@ export class Partitions implements Serving {
   }
 
   receive(from: ProcessId, message: ReplicationMessage): void {
+    if (this.#isUnopened) return;
     if (this.intake.mustWait) {
       this.intake.postpone(nodeOf(from), () => {
         if (!this.#stopped) this.#incoming.receive(from, message, this.#now());
@@ -413,7 +430,7 @@ export class Partitions implements Serving {
     now = this.#now(),
   ): void {
     const replica = this.#replicas[partition];
-    if (replica === undefined) return;
+    if (replica === undefined || this.#isUnopened) return;
     try {
       this.perform(partition, act(replica, now));
     } catch (error) {
@@ -519,9 +536,9 @@ export class Partitions implements Serving {
   }
 
   #forget(partition: PartitionId): void {
-    const { clusterTime, isBusy, isTight, buggify } = this.#options;
+    const { clusterTime, isBusy, isTight, tightTombstoneMs, buggify } = this.#options;
     const time = clusterTime();
-    const keptMs = isTight(partition) ? 0 : (buggify?.tombstoneMs ?? tombstoneMs);
+    const keptMs = isTight(partition) ? tightTombstoneMs : (buggify?.tombstoneMs ?? tombstoneMs);
     const deletedBefore = (time - keptMs) * hybridTicksPerMs;
     const lagMs = buggify?.watermarkLagMs ?? limits.watermarkLagMs;
     const what = { deletedBefore, endedBefore: Math.floor(time - lagMs), isBusy };
@@ -575,7 +592,7 @@ export class Partitions implements Serving {
    * no replica.
    */
   look(partition: PartitionId): boolean {
-    if (this.#replicas[partition] === undefined) return false;
+    if (this.#replicas[partition] === undefined || this.#isUnopened) return false;
     const placement = this.#placement;
     if (placement !== undefined && placement !== this.#told[partition]) {
       this.#told[partition] = placement;

@@ -27,7 +27,7 @@ export const nodeCodecs = tableOf({
   membership: { message: membershipField },
   disk: { state: oneOf(["none", "works", "fails"]), lives: list(varint, livesMax) },
   format: { stage: oneOf(formatStages), stage10: since(10, oneOf(formatStages), "upgrading") },
-  generation: { genesis: name, restoredAt: varint },
+  generation: { genesis: name, restoredAt: varint, heldAt: varint },
   behind: { isBehind: bool },
   replication: { from: name, to: name, message: replicationField },
   functions: functionsFields,

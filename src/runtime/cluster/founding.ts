@@ -1,0 +1,83 @@
+/**
+ * Lets a feature fill the partitions of a cluster that this node is about to create. No caller and
+ * no other node sees them until all are complete.
+ */
+import { LatticeError } from "../../model/error.ts";
+import type { PartitionId } from "../../model/ids.ts";
+import { letOthersRun } from "../../platform/pause.ts";
+import type { NodePlatform } from "../../platform/platform.ts";
+import type { SavedPart } from "../../replication/copy/copy.ts";
+import type { Replica } from "../../replication/replica.ts";
+import type { Entity } from "../../state/entity.ts";
+import type { NodeDisk } from "../disk/node-disk.ts";
+import { imageBytes } from "../partitions/image-contents.ts";
+import { isOverfull } from "../partitions/key-budget.ts";
+import type { Partitions } from "../partitions/partitions.ts";
+
+/** Loading pauses while more than this waits for the disk. */
+const backlogBytesMax = 8 * 1024 * 1024;
+const pollMs = 2;
+
+export interface FoundingOptions {
+  readonly platform: NodePlatform;
+  readonly partitions: Pick<Partitions, "prepare" | "intake" | "budget">;
+  readonly disk: Pick<NodeDisk, "note" | "backlogBytes" | "failure"> | undefined;
+}
+
+export class Founding {
+  /** The id that the cluster will have. */
+  readonly genesis: string;
+  readonly #options: FoundingOptions;
+  #replicas: readonly Replica<Entity>[] | undefined;
+
+  constructor(genesis: string, options: FoundingOptions) {
+    this.genesis = genesis;
+    this.#options = options;
+  }
+
+  /** The new cluster's replicas, by partition. Once this is read, the node must found or stop. */
+  get replicas(): readonly Replica<Entity>[] {
+    if (this.#replicas !== undefined) return this.#replicas;
+    const { disk, partitions } = this.#options;
+    disk?.note({ isLoading: true });
+    return (this.#replicas = partitions.prepare(this.genesis));
+  }
+
+  load(partition: PartitionId, part: SavedPart): void {
+    this.replicas[partition]!.load(part);
+    this.#options.partitions.intake.charge(imageBytes({ entities: part.entities ?? [], log: [] }));
+  }
+
+  /**
+   * Resolves when the node can take more state.
+   * @throws LatticeError if it has run out of memory or disk space
+   */
+  async room(): Promise<void> {
+    const { platform, partitions } = this.#options;
+    await letOthersRun(platform);
+    await this.#diskBacklog(backlogBytesMax);
+    const { budget } = partitions;
+    if (!isOverfull(platform, () => budget.total("awakeBytes") + budget.total("packedBytes")))
+      return;
+    throw new LatticeError(
+      "failed_precondition",
+      "the saved keys do not fit in memory: give this node more, or start it with dataDir and " +
+        "coldKeys (--data-dir, --cold-keys)",
+    );
+  }
+
+  /** Declares the state complete. A node that restarts before this starts with an empty folder. */
+  async finish(): Promise<void> {
+    await this.#diskBacklog(0);
+    if (this.#replicas !== undefined) this.#options.disk?.note({ isLoading: false });
+  }
+
+  async #diskBacklog(bytesMax: number): Promise<void> {
+    const { disk, platform } = this.#options;
+    while (disk !== undefined) {
+      if (disk.failure !== undefined) throw disk.failure;
+      if (disk.backlogBytes <= bytesMax) return;
+      await new Promise<void>((resolve) => platform.timers.after(pollMs, resolve));
+    }
+  }
+}
