@@ -48,6 +48,9 @@ export type { FailedSend, FailedSendFilter } from "../features/failed-sends/fail
 export type { Stall, WatchdogMode } from "../features/quarantine/stall.ts";
 export type { NodeOptions } from "../node/options.ts";
 export type { FunctionStats, NodeStats, StatsOptions } from "../node/stats.ts";
+export type { BucketOptions, FromOptions } from "../node/bucket-options.ts";
+export type { BucketStatus } from "../features/bucket/bucket-status.ts";
+export type { BucketCredentials, StoreAddress } from "../features/bucket/stores/store-address.ts";
 export type { IdleOptions } from "../node/serverless-options.ts";
 export type { UsageData, UsageEvent, UsageOptions } from "../features/usage/usage-event.ts";
 export type { Demand, NodeDemand } from "../views/nodes-wanted.ts";

@@ -4,6 +4,7 @@
  */
 import { backupFeature } from "../features/backup/feature.ts";
 import { broadcastFeature } from "../features/broadcast/feature.ts";
+import { bucketFeature } from "../features/bucket/feature.ts";
 import { computeFeature } from "../features/compute/feature.ts";
 import { connectorsFeature } from "../features/connectors/feature.ts";
 import { deployFeature } from "../features/deploy/feature.ts";
@@ -57,6 +58,7 @@ export const allFeatures: readonly Feature[] = [
   failedSendsFeature,
   computeFeature,
   backupFeature,
+  bucketFeature,
   usageFeature,
   idleFeature,
 ] satisfies Feature<CheckedHooks>[];

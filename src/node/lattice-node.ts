@@ -9,6 +9,7 @@ import {
   redeliverOperation,
 } from "../features/failed-sends/failed-send-operations.ts";
 import { intervene } from "../runtime/calls/interventions.ts";
+import type { Keeper } from "../runtime/hooks.ts";
 import type { Latency } from "../runtime/metering/latencies.ts";
 import type { Registry, FunctionSummary } from "../runtime/registry/registry.ts";
 import { assert } from "../model/assert.ts";
@@ -26,6 +27,8 @@ import type { NodeParts } from "./node-parts.ts";
 import { EventFeed } from "../runtime/diagnostics/event-feed.ts";
 import type { EventReader } from "../runtime/diagnostics/event-reader.ts";
 import { backupFeature, type Backups } from "../features/backup/feature.ts";
+import type { BucketCommands } from "../features/bucket/commands.ts";
+import { bucketFeature } from "../features/bucket/feature.ts";
 import type { Deploys } from "../features/deploy/deploys.ts";
 import { deployFeature } from "../features/deploy/feature.ts";
 import type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
@@ -374,11 +377,20 @@ export class LatticeNode {
     return backups;
   }
 
+  /** Reads and restores earlier states of keys, and lets a held copy go. */
+  get bucket(): BucketCommands {
+    const bucket = this.#parts.feature(bucketFeature);
+    assert(bucket !== undefined, "this node has the bucket feature");
+    return bucket.commands;
+  }
+
   get #transfer(): Reading & Writing {
-    const { partitions, registry, caller, format, clusterClock, foundation } = this.#parts;
+    const { partitions, registry, caller, format, clusterClock, expiryNow, foundation } =
+      this.#parts;
     const { platform } = foundation;
     const now = (): number => clusterClock.read(platform.clock.now());
-    return { partitions, registry, caller, format, platform, now, cuts: this.backups.cuts };
+    const { cuts } = this.backups;
+    return { partitions, registry, caller, format, platform, now, expiryNow, cuts };
   }
 
   /**
@@ -421,37 +433,55 @@ export class LatticeNode {
   /**
    * Leaves gracefully. The node takes no new partitions, and hands over those it leads once their
    * handlers have finished. A node without a disk also waits until it is no longer a replica of any
-   * partition. Then it stops. After `leaveBudgetMs` it stops anyway and logs what is unfinished.
+   * partition. If no node stays, they save their state to the bucket, if any. Then it stops. After `leaveBudgetMs` it stops anyway and logs what is unfinished.
    */
   async leave(): Promise<void> {
     if (this.#isLeaving || this.#isStopped) return this.#gone;
     this.#isLeaving = true;
-    const { cluster, partitions, settings, foundation } = this.#parts;
+    const { cluster, settings, foundation, hooks } = this.#parts;
     const { clock, logger } = foundation.platform;
     this.#announceLeaving();
     const until = clock.now() + settings.leaveBudgetMs;
     this.#parts.running.leaveBy(until - lastHandoverMs);
-    // Without a member that stays, nothing can be handed over.
-    const isAlone = (): boolean => !hasStayingPeer(this.#parts.cluster.members, this.identity.id);
+    let end: Awaited<ReturnType<Keeper["close"]>> | undefined;
+    do {
+      await this.#handOver(until);
+      await this.#drain(until);
+      end = this.#isLast ? await hooks.keeper?.close(until) : undefined;
+    } while (end === "stay");
+    if (end instanceof LatticeError) {
+      logger.error(end.message, { code: end.code });
+      this.#failure ??= end;
+    }
+    cluster.announceLeft();
+    await this.#pause(farewellMs);
+    await this.stop();
+  }
+
+  /** Whether no other member stays, so that nothing can be handed over. */
+  get #isLast(): boolean {
+    return !hasStayingPeer(this.#parts.cluster.members, this.identity.id);
+  }
+
+  async #handOver(until: number): Promise<void> {
+    const { partitions, settings, foundation } = this.#parts;
+    const { clock, logger } = foundation.platform;
     const hasTime = (): boolean => clock.now() < until && !this.#parts.isStopped;
     const leftCount = (): number =>
       foundation.disk === undefined ? partitions.neededCount : partitions.ledCount;
-    while (leftCount() > 0 && !isAlone() && hasTime()) {
+    while (leftCount() > 0 && !this.#isLast && hasTime()) {
       partitions.handOver();
       await this.#pause(leavePollMs);
     }
-    if (leftCount() > 0 && (foundation.disk === undefined || !isAlone())) {
+    const isKept = foundation.disk !== undefined || settings.bucket !== undefined;
+    if (leftCount() > 0 && !(isKept && this.#isLast)) {
       logger.warn(
-        isAlone()
+        this.#isLast
           ? "the last node is leaving: all data, which the cluster held in memory, is lost"
           : "left before everything was handed over",
         { partitions: leftCount() },
       );
     }
-    await this.#drain(until);
-    cluster.announceLeft();
-    await this.#pause(farewellMs);
-    await this.stop();
   }
 
   /**

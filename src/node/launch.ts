@@ -2,6 +2,8 @@
  * Starts a node on a given platform and transport: binds its port, determines its identity, and
  * waits until it is ready. Used by both the real entry point and the simulator.
  */
+import { checkBuckets, type NodeStart } from "../features/bucket/check-start.ts";
+import { openBuckets, type Buckets, type Stores } from "../features/bucket/open-buckets.ts";
 import { LatticeError } from "../model/error.ts";
 import type { BootId } from "../model/ids.ts";
 import { limits } from "../model/limits.ts";
@@ -40,6 +42,8 @@ export interface NodeWorld {
   readonly featureOptions?: FeatureOptions | undefined;
   /** The folder for the node's disk log. Without one, the node keeps everything in memory. */
   readonly folder?: Folder | undefined;
+  /** Opens the node's bucket, and the one that it is copied from. */
+  readonly stores?: Stores | undefined;
   /**
    * Connects an in-process client to the node at `address`. The node runs its own watches and
    * searches through it.
@@ -109,23 +113,28 @@ export async function beginNode(
   let fail!: (error: LatticeError) => void;
   const failed = new Promise<LatticeError>((resolve) => (fail = resolve));
   let disk: NodeDisk | undefined;
+  let bucket: Buckets | undefined;
   try {
+    const { stores, folder } = world;
+    bucket = stores && openBuckets(given, { stores, platform, hasDisk: folder !== undefined });
     const { coldKeys, replicas } = given;
     const diskOptions = { platform, coldKeys, replicas, hasPeers: isGivenPeers(given) };
-    if (world.folder !== undefined)
-      disk = await NodeDisk.open({ ...diskOptions, folder: world.folder });
-    const storedCount = given.takesStoredCount ? disk?.owner?.partitionCount : undefined;
+    if (folder !== undefined) disk = await NodeDisk.open({ ...diskOptions, folder });
+    const bucketCount = bucket && (await checkBuckets(bucket, startOf(given, disk), platform));
+    const storedCount = given.takesStoredCount
+      ? (disk?.owner?.partitionCount ?? bucketCount)
+      : undefined;
     const settings = { ...given, partitionCount: storedCount ?? given.partitionCount };
     const auth = watched(settings.auth, () => node!);
     const access = new Access(auth, platform);
     const identity = identityOf(settings, listener.address, platform, disk?.owner);
-    checkOwner(settings, identity, disk?.owner, world.folder);
+    checkOwner(settings, identity, disk?.owner, folder);
     node = new LatticeNode(settings, {
       platform,
       transport,
       compute: world.compute,
       features: world.features,
-      featureOptions: world.featureOptions,
+      featureOptions: { ...world.featureOptions, bucket },
       defects,
       listener,
       watches: new OwnWatches(() => world.connectToWatch(listener.address, access.ownToken)),
@@ -138,10 +147,24 @@ export async function beginNode(
     node.start();
     return { node, failed };
   } catch (error) {
+    bucket?.close();
     await disk?.close();
     await listener.close();
     throw error;
   }
+}
+
+/** What decides whether a starting node fits its bucket. */
+function startOf(settings: NodeSettings, disk: NodeDisk | undefined): NodeStart {
+  const { takesStoredCount, partitionCount, signal } = settings;
+  const copies = [...(disk?.restored.values() ?? [])];
+  const restored = copies.find(({ copy }) => copy !== undefined)?.copy;
+  return {
+    partitionCount: takesStoredCount ? disk?.owner?.partitionCount : partitionCount,
+    genesis: disk?.owner?.generation?.genesis ?? restored?.genesis,
+    hasPeers: settings.join.length > 0,
+    signal,
+  };
 }
 
 /**

@@ -20,7 +20,7 @@ import { majority, type Acks } from "../model/acks.ts";
 import { nodeOf, processId, type NodeId, type PartitionId, type ProcessId } from "../model/ids.ts";
 import { limits } from "../model/limits.ts";
 import { hybridTimeToMs } from "../model/time.ts";
-import type { FunctionsMessage } from "../wire/messages.ts";
+import type { NodeIdentity, RefusedMessage, FunctionsMessage } from "../wire/messages.ts";
 import { Addresses } from "../runtime/calls/addresses.ts";
 import { HookLists, type Hooks } from "../runtime/hooks.ts";
 import { Attempts } from "../runtime/calls/attempts.ts";
@@ -32,6 +32,7 @@ import { Bootstrap } from "../runtime/cluster/bootstrap.ts";
 import { ClusterDriver, type ClusterEvents } from "../runtime/cluster/cluster-driver.ts";
 import { ClusterFormat } from "../runtime/cluster/cluster-format.ts";
 import { featuresOf } from "../runtime/cluster/format-stage.ts";
+import { Founding } from "../runtime/cluster/founding.ts";
 import { GenerationFence } from "../runtime/cluster/generation.ts";
 import { RestartRecovery } from "../runtime/cluster/restart-recovery.ts";
 import { MinCopies } from "../runtime/cluster/min-copies.ts";
@@ -233,6 +234,9 @@ export class NodeParts {
   readonly clusterNow = (): number =>
     hybridTimeToMs(this.clusterClock.reading(this.foundation.platform.clock.now()));
 
+  /** The cluster time by which expiry is judged. It stands still in a held copy. */
+  readonly expiryNow = (): number => this.fence.heldAt || this.clusterNow();
+
   /**
    * Returns what a feature's factory returned on this node, or `undefined` if the node lacks the
    * feature.
@@ -336,11 +340,16 @@ export class NodeParts {
     this.hooks.tellNode({ type: "reloaded", releasedAt });
     this.catalogueChanged();
     for (const link of this.links.upLinks()) link.send("data", this.ownFunctions());
+    this.#announceAll();
+    const { feed, platform } = this.foundation;
+    feed.history.note("functions.reloaded", platform.clock.wallNow());
+  }
+
+  /** Makes the features look at all partitions and keys anew. */
+  #announceAll(): void {
     for (let partition = 0; partition < this.settings.partitionCount; partition += 1) {
       this.commits.reset(partition);
     }
-    const { feed, platform } = this.foundation;
-    feed.history.note("functions.reloaded", platform.clock.wallNow());
   }
 
   ownFunctions(): FunctionsMessage {
@@ -422,10 +431,10 @@ export class NodeParts {
       events: this.#wiring.linkEvents(this),
       local: () => this.#local(),
       judgeHello: (peer) => this.cluster.judgeHello(peer),
-      refuseOrigin: (peer, features) => this.fence.refuse(peer, features),
+      refuseOrigin: (peer, features) => this.#refuseOrigin(peer, features),
       admit: (greeting) => {
         const { node, features } = greeting;
-        const refused = this.fence.refuse(node, features) ?? this.format.admit(greeting);
+        const refused = this.#refuseOrigin(node, features) ?? this.format.admit(greeting);
         if (refused === undefined) this.fence.admitted(features);
         return refused;
       },
@@ -433,11 +442,19 @@ export class NodeParts {
     });
   }
 
+  #refuseOrigin(peer: NodeIdentity, features: readonly string[]): RefusedMessage | undefined {
+    return this.hooks.keeper?.refuse(features) ?? this.fence.refuse(peer, features);
+  }
+
   #makeFence(): GenerationFence {
     const { links, format, partitions, cluster } = this;
     const { platform, disk } = this.foundation;
     const isAlone = (): boolean => cluster.members.size + cluster.unheard.size === 1;
-    return new GenerationFence({ platform, disk, links, format, partitions, isAlone });
+    const resumed = (): void => {
+      platform.logger.info("the copy is no longer held: its timers, tasks and sends now run");
+      this.#announceAll();
+    };
+    return new GenerationFence({ platform, disk, links, format, partitions, isAlone, resumed });
   }
 
   #watchMemory(): MemoryWatch {
@@ -587,6 +604,8 @@ export class NodeParts {
       retryBytesMax: platform.heapBytesMax * limits.retryHeapShare,
       isBusy: (entity) => this.turns.queuedCount(entity) > 0,
       isTight: (partition) => this.memory.isTight(partition),
+      // A partition is saved whole if it forgets a deletion that the bucket has not seen.
+      tightTombstoneMs: 3 * (settings.bucket?.everyMs ?? 0),
       mayHandOver: (partition) =>
         (peers.selfLeaving || !this.minCopies.holds(partition)) &&
         this.running.mayHandOver(partition),
@@ -617,6 +636,10 @@ export class NodeParts {
       aliveNodes: () => aliveNodes(this.cluster.members),
       isBeingJudged: () => this.links.isBeingJudged,
       isLinked: (node) => this.peers.hasSpoken(node),
+      prepare: (genesis) => {
+        const { partitions, foundation, hooks } = this;
+        return hooks.keeper?.found(new Founding(genesis, { ...foundation, partitions }));
+      },
       create: (genesis) => {
         platform.logger.info("created the cluster", { cluster, genesis });
         this.#warnIfAlone();
@@ -642,7 +665,12 @@ export class NodeParts {
   }
 
   #local(): LocalIdentity {
-    const features = [...featuresOf(this.format.stages), ...this.fence.features];
+    const { format, fence, hooks } = this;
+    const features = [
+      ...featuresOf(format.stages),
+      ...fence.features,
+      ...(hooks.keeper?.features ?? []),
+    ];
     return { cluster: this.settings.cluster, node: this.foundation.identity, features };
   }
 

@@ -21,6 +21,12 @@ import { shown, shownForNumber } from "../model/shown.ts";
 import type { Logger, LogLevel } from "../platform/platform.ts";
 import { defaultPartitionCount, isPartitionCount } from "../ring/partition.ts";
 import {
+  checkBucketOptions,
+  type BucketOptions,
+  type BucketSettings,
+  type FromOptions,
+} from "./bucket-options.ts";
+import {
   checkNetworkOptions,
   networkRules,
   type NetworkOptions,
@@ -64,7 +70,7 @@ export interface NodeOptions<F extends Functions = Functions>
    * The number of partitions that keys are spread over: a power of two, 16 … 4096, fixed for the
    * life of a cluster and the same on all nodes. Fewer make replicated calls cheaper and startup
    * faster; more spread the load more evenly. 128 suits up to 16 nodes.
-   * @default the number stored in `dataDir`, else 1024
+   * @default the number stored in `dataDir` or the bucket, else 1024
    */
   readonly partitions?: number | undefined;
   /**
@@ -86,6 +92,19 @@ export interface NodeOptions<F extends Functions = Functions>
    * @default false: every key stays in memory
    */
   readonly coldKeys?: boolean | undefined;
+  /**
+   * The prefix of an object store to which the cluster saves its state every few seconds, and from
+   * which a new cluster continues: `"s3://shop/prod"` or `"file:///mnt/shop"`. All nodes need the
+   * same one.
+   * @default none
+   */
+  readonly bucket?: string | BucketOptions | undefined;
+  /**
+   * Starts a new cluster as a copy of the one in another bucket. The copy holds its timers, tasks,
+   * sends and expiry until `latticework resume`. It is ignored once the cluster has state of its own.
+   * @default none
+   */
+  readonly from?: string | FromOptions | undefined;
   /**
    * Whether to send callers the message (never the stack) of an error thrown by a handler on this
    * node. Messages can contain state, file names and addresses, and callers are not trusted. They
@@ -126,7 +145,7 @@ export interface NodeOptions<F extends Functions = Functions>
 }
 
 /** A node's options with defaults filled in, except for defaults that depend on the bound port. */
-export interface NodeSettings extends NetworkSettings, ServerlessSettings {
+export interface NodeSettings extends NetworkSettings, ServerlessSettings, BucketSettings {
   readonly functions: Functions;
   readonly cluster: string;
   readonly auth: Authenticate | undefined;
@@ -147,7 +166,7 @@ export interface NodeSettings extends NetworkSettings, ServerlessSettings {
   readonly partitionCount: number;
   /**
    * Whether the `partitions` option was omitted, so that the count stored in the data folder
-   * applies.
+   * or the bucket applies.
    */
   readonly takesStoredCount: boolean;
   /** How long a node with join addresses looks for others before it creates a cluster. */
@@ -206,6 +225,8 @@ const rules = {
     accepts: (value: unknown): value is string => typeof value === "string" && value !== "",
   },
   coldKeys: { ...boolean, default: false },
+  bucket: undefined,
+  from: undefined,
   exposeErrors: { ...boolean, default: false },
   computeThreads: integer(1, computeThreadsMax),
   traceShare: {
@@ -245,9 +266,12 @@ export function checkNodeOptions(options: NodeOptions): NodeSettings {
     throw invalid("startNode", "coldKeys needs dataDir, the folder that idle keys move to");
   }
   const network = checkNetworkOptions(options, checked);
+  const buckets = checkBucketOptions(options);
+  const others = { ...network, ...buckets, functions, auth, dataDir, minNodes };
   return {
     ...network,
-    ...checkServerlessOptions(options, checked, { ...network, functions, auth, dataDir, minNodes }),
+    ...buckets,
+    ...checkServerlessOptions(options, checked, others),
     functions,
     cluster,
     auth,

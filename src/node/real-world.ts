@@ -1,4 +1,6 @@
 /** Starts a node in this process: with ports, files, threads, and the features that need them. */
+import { threadedGzip } from "../features/bucket/format/gzip.ts";
+import { openStore } from "../features/bucket/stores/open-store.ts";
 import { ThreadPool } from "../features/compute/thread-pool.ts";
 import type { OwnModules } from "../features/deploy/load-bundle.ts";
 import { realCode } from "../features/deploy/real-code.ts";
@@ -57,6 +59,7 @@ export async function launchRealNode(
       compute,
       featureOptions: { ...featureOptions, idle: use },
       folder: dataDir === undefined ? undefined : nodeFolder(dataDir),
+      stores: { open: (address) => openStore(address, platform), gzip: threadedGzip },
       connectToWatch: (address, auth) => connectToWatch(address, auth, { platform, transport }),
       awaitsPeers: () => inherited?.open(),
     });

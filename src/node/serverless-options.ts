@@ -22,7 +22,7 @@ export interface ServerlessOptions {
    */
   readonly usage?: UsageOptions | undefined;
   /**
-   * Makes the node leave when it is unused. It requires a single node with a `dataDir`.
+   * Makes the node leave when it is unused. It requires a single node with a `dataDir` or a `bucket`.
    * @default the node stays
    */
   readonly idle?: IdleOptions | undefined;
@@ -55,6 +55,7 @@ interface OtherSettings {
   readonly secrets: readonly string[];
   readonly insecure: boolean;
   readonly dataDir: string | undefined;
+  readonly bucket: object | undefined;
   readonly join: readonly string[];
   readonly minNodes: number;
 }
@@ -114,11 +115,15 @@ function checkUsage(usage: UsageOptions): ServerlessSettings["usage"] {
   return { to, everyMs: Math.ceil(everyMs) };
 }
 
-function checkIdle(idle: IdleOptions, { dataDir, join, minNodes }: OtherSettings): IdleOptions {
+function checkIdle(
+  idle: IdleOptions,
+  { dataDir, bucket, join, minNodes }: OtherSettings,
+): IdleOptions {
   const { afterMs, wakeFile } = checkOptions("idle", idle, idleRules, "{ afterMs: 300_000 }");
   if (afterMs === undefined) throw invalid("idle", `afterMs must be ${idleRules.afterMs.wanted}`);
-  if (dataDir === undefined) {
-    throw invalid("startNode", "idle (--idle-exit) would lose all state: add dataDir (--data-dir)");
+  if (dataDir === undefined && bucket === undefined) {
+    const advice = "add dataDir (--data-dir) or bucket (--bucket)";
+    throw invalid("startNode", `idle (--idle-exit) would lose all state: ${advice}`);
   }
   if (join.length > 0 || minNodes > 1) {
     const why = "other nodes would keep waking it: leave out join and minNodes";

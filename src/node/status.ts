@@ -2,6 +2,7 @@
  * The status of a node: plain data that can be printed, sent and compared. Part of the public
  * types, so it mentions no internal type.
  */
+import type { BucketStatus } from "../features/bucket/bucket-status.ts";
 import type { NodeId, PartitionId } from "../model/ids.ts";
 import type { MemberStatus } from "../wire/membership-messages.ts";
 
@@ -56,6 +57,13 @@ export interface NodeStatus {
   readonly code?: CodeStatus;
   /** The state of the delivery of usage events. It is absent unless the node reports usage. */
   readonly usage?: UsageStatus;
+  /** How far the bucket is behind the cluster. It is absent unless the node has a bucket. */
+  readonly bucket?: BucketStatus;
+  /**
+   * Set if the cluster is a copy that holds its timers, tasks, sends and expiry until it is resumed:
+   * the time of the instant that it was copied from, in milliseconds since the epoch.
+   */
+  readonly heldAt?: number;
   /** Present for an hour after this node has dropped events that a follower had not received. */
   readonly followers?: { readonly problem: string };
   /** Present while tasks of the entities that this node leads are stuck. */

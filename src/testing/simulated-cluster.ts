@@ -7,6 +7,8 @@ import { connectWith, type Client } from "../client/client.ts";
 import type { ConnectOptions } from "../client/connect-options.ts";
 import { connectToWatch } from "../client/watching-client.ts";
 import type { Functions } from "../definition/function-definition.ts";
+import { blockingGzip } from "../features/bucket/format/gzip.ts";
+import type { StoreAddress } from "../features/bucket/stores/store-address.ts";
 import { isSharedKind } from "../model/documents.ts";
 import { LatticeError } from "../model/error.ts";
 import type { Acks } from "../model/acks.ts";
@@ -14,7 +16,7 @@ import type { NodeId } from "../model/ids.ts";
 import { beginNode } from "../node/launch.ts";
 import type { Buggify } from "../runtime/buggify.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
-import { checkNodeOptions, type NodeSettings } from "../node/options.ts";
+import { checkNodeOptions, type NodeOptions, type NodeSettings } from "../node/options.ts";
 import type { Logger } from "../platform/platform.ts";
 import { silentLogger } from "../platform/silent-logger.ts";
 import { VirtualDisk } from "../platform/virtual/virtual-disk.ts";
@@ -25,6 +27,7 @@ import { loadYjs } from "../state/yjs.ts";
 import type { LinkModel } from "../transport/memory-pipe.ts";
 import { InProcessCompute } from "./in-process-compute.ts";
 import { SimulatedNetwork } from "./simulated-network.ts";
+import { SimulatedBucket } from "./simulated-store.ts";
 
 export interface SimulatedClusterOptions {
   readonly functions: Functions;
@@ -69,6 +72,9 @@ export interface StartOptions {
    * @default the cluster's functions
    */
   readonly functions?: Functions | undefined;
+  /** The node's buckets, whose URLs begin with `s3://simulated/`. */
+  readonly bucket?: NodeOptions["bucket"];
+  readonly from?: NodeOptions["from"];
 }
 
 /**
@@ -90,6 +96,7 @@ export interface Life {
 }
 
 const port = 7400;
+const bucketUrl = "s3://simulated/";
 const partitionCountDefault = 32;
 /** A duration longer than any simulation. */
 const foreverMs = 365 * 24 * 3_600_000;
@@ -97,6 +104,7 @@ const foreverMs = 365 * 24 * 3_600_000;
 export class SimulatedCluster {
   readonly time: VirtualTime;
   readonly network: SimulatedNetwork;
+  readonly bucket: SimulatedBucket;
   readonly #options: SimulatedClusterOptions;
   readonly #compute: InProcessCompute;
   /** The latest process of every node. */
@@ -110,6 +118,7 @@ export class SimulatedCluster {
   private constructor(options: SimulatedClusterOptions) {
     this.#options = options;
     this.time = new VirtualTime({ seed: options.seed });
+    this.bucket = new SimulatedBucket(this.time);
     this.#compute = new InProcessCompute(this.time);
     const { verifyFrames = true, link } = options;
     this.network = new SimulatedNetwork(this.time, {
@@ -191,6 +200,10 @@ export class SimulatedCluster {
       transport,
       compute: this.#compute,
       folder: disk && new VirtualFolder(disk, platform),
+      stores: {
+        open: ({ url }: StoreAddress) => this.bucket.open(url.slice(bucketUrl.length), platform),
+        gzip: blockingGzip,
+      },
       connectToWatch: (address: string, auth: string) =>
         connectToWatch(address, auth, { platform, transport }),
     };
@@ -207,8 +220,9 @@ export class SimulatedCluster {
         });
       },
       (error: unknown) => {
-        // Its disk failed while it started.
-        if (!(error instanceof LatticeError) || disk === undefined) throw error;
+        // Its disk or its bucket failed while it started.
+        const mayFail = (disk ?? options.bucket ?? options.from) !== undefined;
+        if (!(error instanceof LatticeError) || !mayFail) throw error;
         life.state = "fatal";
         life.problem = error;
       },
@@ -276,12 +290,15 @@ export class SimulatedCluster {
     return connectWith<F>({ ...options, nodes: addresses }, { platform, transport });
   }
 
-  #settings(id: NodeId, { join, createWith, functions }: StartOptions): NodeSettings {
+  #settings(id: NodeId, options: StartOptions): NodeSettings {
+    const { join, createWith, functions, bucket, from } = options;
     const { replicas, buggify, acks, coldKeys = false } = this.#options;
     const checked = checkNodeOptions({
       functions: functions ?? this.#options.functions,
       cluster: "simulated",
       nodeId: id,
+      bucket,
+      from,
       listen: { host: id, port },
       join: join.map((other) => this.addressOf(other)),
       // Its logs are silent, and all callers are tests.

@@ -27,11 +27,16 @@ export function assembleNode(settings: NodeSettings, foundation: NodeFoundation)
 
 function runtimeOf(parts: NodeParts): Runtime {
   const { clusterNow, scheduler, addresses, turns, partitions, memory, caller, requests } = parts;
-  const { routes, cluster, format, clients, events } = parts;
+  const { routes, cluster, format, clients, events, fence, expiryNow } = parts;
   const { identity, compute, defects, watches, access, disk } = parts.foundation;
   return {
     ...parts.turnServices,
     clusterNow,
+    isHeld: () => fence.heldAt > 0,
+    expiryNow,
+    hasCluster: () => parts.bootstrap.exists,
+    dial: (address) => parts.links.dial(address),
+    fence,
     scheduler,
     addresses,
     turns,

@@ -1,0 +1,263 @@
+/** Reads and writes the head, the instants and the data under one prefix, and counts the requests. */
+import { decodeUtf8, textEncoder } from "../../codec/utf8.ts";
+import { equalJitterMs, type BackOff } from "../../model/back-off.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { PartitionId } from "../../model/ids.ts";
+import { isoTime } from "../../platform/iso-time.ts";
+import type { Platform } from "../../platform/platform.ts";
+import { readIndex, readRecords, type Block, type SavedRecord } from "./format/data-object.ts";
+import type { Gzip } from "./format/gzip.ts";
+import { bucketFormat, decodeHead, encodeHead, headKey, type Head } from "./format/head.ts";
+import {
+  instantFolder,
+  instantKey,
+  instantKeyBefore,
+  instantNameOf,
+  type Instant,
+  type InstantName,
+  type SavedObject,
+} from "./format/instant.ts";
+import type { ByteRange, ObjectStore } from "./stores/object-store.ts";
+
+/** A request is repeated a few times, so that one 503 does not waste a long upload. */
+const attemptsMax = 3;
+const attemptBackOff: BackOff = { baseMs: 500, maxMs: 2_000 };
+/** An object's index is far shorter than this. Many objects are, too, and so take one request. */
+const startBytes = 64 * 1024;
+/** A time this far beyond the clock is taken for a mistake, such as a wrong time zone. */
+const aheadMsMax = 60_000;
+
+export interface VersionedHead {
+  readonly head: Head;
+  readonly version: string;
+}
+
+export interface Traffic {
+  requests: number;
+  uploadedBytes: number;
+  downloadedBytes: number;
+}
+
+type Services = Pick<Platform, "timers" | "random" | "ids" | "clock">;
+
+/** An object that an instant needs is missing or damaged. */
+export class DamagedObject extends LatticeError {
+  /** The number of the first instant that needs the object. */
+  readonly number: number;
+
+  constructor(url: string, { key, number }: Pick<SavedObject, "key" | "number">, cause?: unknown) {
+    const problem = cause === undefined ? "missing" : "damaged";
+    super("failed_precondition", `${url}/${key} is ${problem}`, { cause });
+    this.number = number;
+  }
+}
+
+export function isTransient(error: unknown): error is LatticeError {
+  return error instanceof LatticeError && error.code === "unavailable";
+}
+
+export class Archive {
+  readonly gzip: Gzip;
+  readonly traffic: Traffic;
+  readonly #store: ObjectStore;
+  readonly #platform: Services;
+  /** The folder of the store that this archive is in: "", or a path that ends with a slash. */
+  readonly #folder: string;
+
+  constructor(store: ObjectStore, gzip: Gzip, platform: Services, outer?: [Traffic, string]) {
+    this.#store = store;
+    this.gzip = gzip;
+    this.#platform = platform;
+    [this.traffic, this.#folder] = outer ?? [
+      { requests: 0, uploadedBytes: 0, downloadedBytes: 0 },
+      "",
+    ];
+  }
+
+  get url(): string {
+    return `${this.#store.url}/${this.#folder}`.slice(0, -1);
+  }
+
+  /** The archive in which a generation that has lost the prefix leaves its last state. */
+  aside(genesis: string): Archive {
+    const folder = `aside/${genesis}/`;
+    return new Archive(this.#store, this.gzip, this.#platform, [this.traffic, folder]);
+  }
+
+  close(): void {
+    this.#store.close();
+  }
+
+  async readHead(): Promise<VersionedHead | undefined> {
+    const found = await this.#get(headKey);
+    return found && { head: decodeHead(found.bytes, this.url), version: found.version };
+  }
+
+  /**
+   * Replaces the head if it has the expected version, and returns the new one. It makes a single
+   * attempt, because a second could be refused on account of the first.
+   */
+  swapHead(head: Head, expected: string | undefined): Promise<string | undefined> {
+    const bytes = encodeHead(head);
+    this.traffic.requests += 1;
+    this.traffic.uploadedBytes += bytes.length;
+    return this.#store.swap(this.#folder + headKey, bytes, expected);
+  }
+
+  /** Whether the store refuses both kinds of conditional write when it should. */
+  honorsConditions(): Promise<boolean> {
+    return this.#repeat(async () => {
+      const key = `${this.#folder}probe-${this.#platform.ids.unique()}`;
+      const swap = (expected?: string) => this.#store.swap(key, Uint8Array.of(0), expected);
+      this.traffic.requests += 3;
+      const version = await swap();
+      const overwrites = (await swap()) !== undefined;
+      await this.#store.delete(key);
+      if (!overwrites && (await swap(version)) === undefined) return true;
+      await this.#store.delete(key);
+      return false;
+    });
+  }
+
+  /** @throws DamagedObject */
+  async readInstant(key: string): Promise<Instant> {
+    const object = { key, number: instantNameOf(key)?.number ?? Infinity };
+    const text = await this.#decode(object, (await this.#get(key))?.bytes, (bytes) =>
+      this.gzip.decompress(bytes),
+    );
+    const instant = JSON.parse(decodeUtf8(text, 0, text.length)) as Instant;
+    if (instant.format === bucketFormat) return instant;
+    const message = `${this.url} was written by a later version of latticework: upgrade this node`;
+    throw new LatticeError("failed_precondition", message);
+  }
+
+  /** Stores an instant, and returns its key. It counts only once the head names it. */
+  async writeInstant(instant: Instant): Promise<string> {
+    const key = instantKey(instant, this.#platform.ids.unique());
+    await this.put(key, await this.gzip.compress(textEncoder.encode(JSON.stringify(instant))));
+    return key;
+  }
+
+  /** Yields the instants at or before a time in pages, newest first. */
+  async *instantsUpTo(at: number): AsyncGenerator<readonly InstantName[], undefined> {
+    for await (const keys of this.list(instantFolder, instantKeyBefore(at))) {
+      const names = keys.flatMap((key) => instantNameOf(key) ?? []);
+      if (names.length > 0) yield names;
+    }
+  }
+
+  /**
+   * Returns the key of the newest instant at or before a time.
+   * @throws LatticeError `not_found`, with the range that is kept
+   */
+  async findInstant(at: number): Promise<string> {
+    const isFuture = at > this.#platform.clock.wallNow() + aheadMsMax;
+    const names = isFuture ? undefined : (await this.instantsUpTo(at).next()).value;
+    // A generation that has lost the prefix may have left an instant that it could not commit.
+    const found = names?.reduce((a, b) => (b.generation > a.generation ? b : a));
+    if (found !== undefined) return found.key;
+    const { instant, oldestAt } = (await this.readHead())?.head ?? {};
+    const newestAt = instantNameOf(instant ?? "")?.at;
+    const kept =
+      oldestAt === undefined || newestAt === undefined
+        ? "it holds no instant yet"
+        : `it keeps ${isoTime(oldestAt)} to ${isoTime(newestAt)}`;
+    const lacks = isFuture
+      ? `${isoTime(at)} is in the future`
+      : `nothing is as old as ${isoTime(at)}`;
+    throw new LatticeError("not_found", `${this.url}: ${lacks}; ${kept}`);
+  }
+
+  /** Downloads a data object, and returns a reader of its blocks. @throws DamagedObject */
+  async openObject(object: SavedObject): Promise<AsyncGenerator<SavedRecord[], undefined>> {
+    const bytes = (await this.#get(object.key))?.bytes;
+    return this.#read(object, await this.#indexOf(object, bytes), bytes!, 0);
+  }
+
+  /** Like `openObject`, for only the blocks that may have records of one partition. */
+  async openPartition(
+    object: SavedObject,
+    partition: PartitionId,
+  ): Promise<AsyncGenerator<SavedRecord[], undefined>> {
+    const start = (await this.#get(object.key, { offset: 0, length: startBytes }))?.bytes;
+    const index = await this.#indexOf(object, start);
+    const blocks = index.filter(({ first, last }) => first <= partition && partition <= last);
+    const { offset = 0 } = blocks[0] ?? {};
+    const length = blocks.reduce((sum, block) => sum + block.length, 0);
+    if (offset + length <= start!.length) return this.#read(object, blocks, start!, 0);
+    const part = await this.#get(object.key, { offset, length });
+    return this.#read(object, blocks, part?.bytes, offset);
+  }
+
+  put(key: string, bytes: Uint8Array): Promise<void> {
+    return this.#repeat(async () => {
+      await this.#store.put(this.#folder + key, bytes);
+      this.traffic.uploadedBytes += bytes.length;
+    });
+  }
+
+  delete(key: string): Promise<void> {
+    return this.#repeat(() => this.#store.delete(this.#folder + key));
+  }
+
+  /** Yields the keys in a folder in pages, in ascending order. */
+  async *list(folder: string, after = folder): AsyncGenerator<readonly string[], undefined> {
+    for (let last = this.#folder + after; ;) {
+      const from = last;
+      const keys = await this.#repeat(() => this.#store.list(this.#folder + folder, from));
+      if (keys.length === 0) return;
+      yield keys.map((key) => key.slice(this.#folder.length));
+      last = keys.at(-1)!;
+    }
+  }
+
+  #indexOf(object: SavedObject, start: Uint8Array | undefined): Promise<Block[]> {
+    return this.#decode(object, start, (bytes) => readIndex(bytes, object.bytes, this.gzip));
+  }
+
+  /** @param from the offset in the object at which `part` begins */
+  async *#read(
+    object: SavedObject,
+    blocks: readonly Block[],
+    part: Uint8Array | undefined,
+    from: number,
+  ): AsyncGenerator<SavedRecord[], undefined> {
+    for (const { offset, length } of blocks) {
+      const block = part?.subarray(offset - from, offset - from + length);
+      yield await this.#decode(object, block, async (bytes) =>
+        readRecords(await this.gzip.decompress(bytes)),
+      );
+    }
+  }
+
+  async #decode<T>(
+    object: Pick<SavedObject, "key" | "number">,
+    bytes: Uint8Array | undefined,
+    decode: (bytes: Uint8Array) => Promise<T>,
+  ): Promise<T> {
+    if (bytes === undefined) throw new DamagedObject(this.url, object);
+    return decode(bytes).catch((cause: unknown) => {
+      throw new DamagedObject(this.url, object, cause);
+    });
+  }
+
+  async #get(key: string, range?: ByteRange): ReturnType<ObjectStore["get"]> {
+    const found = await this.#repeat(() => this.#store.get(this.#folder + key, range));
+    this.traffic.downloadedBytes += found?.bytes.length ?? 0;
+    return found;
+  }
+
+  async #repeat<T>(request: () => Promise<T>): Promise<T> {
+    const { timers, random } = this.#platform;
+    for (let attempt = 0; ; attempt++) {
+      this.traffic.requests += 1;
+      try {
+        return await request();
+      } catch (error) {
+        if (!isTransient(error) || attempt + 1 >= attemptsMax) throw error;
+      }
+      const delayMs = equalJitterMs(attemptBackOff, attempt, random);
+      await new Promise<void>((resolve) => timers.after(delayMs, resolve));
+    }
+  }
+}

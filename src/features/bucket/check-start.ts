@@ -1,0 +1,93 @@
+/** Checks that a starting node fits its bucket, before the node takes part in anything. */
+import { LatticeError } from "../../model/error.ts";
+import type { Platform } from "../../platform/platform.ts";
+import { isTransient } from "./archive.ts";
+import type { Head } from "./format/head.ts";
+import type { Instant } from "./format/instant.ts";
+import type { Buckets } from "./open-buckets.ts";
+import { patiently } from "./patiently.ts";
+
+export interface NodeStart {
+  /** The number of partitions that the options or the data folder demand, if they do. */
+  readonly partitionCount: number | undefined;
+  /** The id of the cluster whose data the node's folder holds, if any. */
+  readonly genesis: string | undefined;
+  readonly hasPeers: boolean;
+  readonly signal: AbortSignal | undefined;
+}
+
+/**
+ * Returns the number of partitions of the saved cluster, if there is one. A node that has data or
+ * other nodes to join goes on if the bucket is unreachable, and any other waits for it.
+ * @throws LatticeError if the bucket refuses the node, or belongs to another cluster
+ */
+export async function checkBuckets(
+  buckets: Buckets,
+  start: NodeStart,
+  platform: Platform,
+): Promise<number | undefined> {
+  const check = (): Promise<number | undefined> => countOf(buckets, start);
+  if (start.genesis === undefined && !start.hasPeers)
+    return patiently(platform, start.signal ?? new AbortController().signal, check);
+  return check().catch((error: unknown) => {
+    if (!isTransient(error)) throw error;
+    platform.logger.warn(`the bucket cannot be reached: ${error.message}`);
+    return undefined;
+  });
+}
+
+async function countOf(buckets: Buckets, start: NodeStart): Promise<number | undefined> {
+  const { own, source } = buckets;
+  const head = (await own?.archive.readHead())?.head;
+  buckets.firstHead = head;
+  if (own !== undefined && head !== undefined) {
+    checkHead(buckets, head, start.partitionCount);
+    if (start.genesis !== undefined && start.genesis !== head.genesis) {
+      throw new LatticeError(
+        "failed_precondition",
+        `${own.archive.url} belongs to another cluster than this node's data folder, such as one ` +
+          "that was started from the bucket since: start this node with an empty folder to join " +
+          "that cluster, or give it another prefix (--bucket)",
+      );
+    }
+    return head.partitionCount;
+  }
+  if (source === undefined || start.genesis !== undefined) return undefined;
+  const { length } = (await instantToCopy(source)).partitions;
+  checkCount(source.archive.url, length, start.partitionCount);
+  return length;
+}
+
+/** @throws LatticeError `failed_precondition` unless the head is that of a cluster like this node's */
+export function checkHead({ own, cluster }: Buckets, head: Head, count: number | undefined): void {
+  const { url } = own!.archive;
+  if (head.cluster !== cluster) {
+    throw new LatticeError(
+      "failed_precondition",
+      `${url} belongs to the cluster ${head.cluster}, and this node is to join ${cluster}: name ` +
+        "that cluster (--cluster), or use another prefix",
+    );
+  }
+  checkCount(url, head.partitionCount, count);
+}
+
+export function checkCount(url: string, savedCount: number, count: number | undefined): void {
+  if (count === undefined || count === savedCount) return;
+  throw new LatticeError(
+    "failed_precondition",
+    `${url} holds a cluster with ${savedCount} partitions, not ${count}: start this node with ` +
+      `partitions (--partitions) ${savedCount}. To change the number, restore a backup into a new ` +
+      "cluster",
+  );
+}
+
+/** @throws LatticeError `not_found` if there is no such instant */
+export async function instantToCopy({
+  archive,
+  at,
+}: NonNullable<Buckets["source"]>): Promise<Instant> {
+  const key =
+    at === undefined ? (await archive.readHead())?.head.instant : await archive.findInstant(at);
+  if (key !== undefined) return archive.readInstant(key);
+  throw new LatticeError("not_found", `${archive.url} holds no saved cluster: check from (--from)`);
+}

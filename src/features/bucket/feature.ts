@@ -1,0 +1,115 @@
+/** Continuous backup to a bucket, clusters that start from it, and rewinds. */
+import { LatticeError } from "../../model/error.ts";
+import type { FeatureOptions, Runtime } from "../../runtime/feature.ts";
+import type { FeatureMetric, Hooks } from "../../runtime/hooks.ts";
+import { refusal } from "../../runtime/links/handshake.ts";
+import { answering } from "../../runtime/operations.ts";
+import type { StreamPosition } from "../../wire/replication-messages.ts";
+import { backupFeature } from "../backup/feature.ts";
+import type { BucketStatus } from "./bucket-status.ts";
+import { BucketCommands } from "./commands.ts";
+import { Coordinator } from "./coordinator.ts";
+import { Founder } from "./founder.ts";
+import { HeadKeeper } from "./head-keeper.ts";
+import { Member } from "./member.ts";
+import type { Buckets } from "./open-buckets.ts";
+import * as requests from "./requests.ts";
+
+declare module "../../runtime/feature.ts" {
+  interface FeatureOptions {
+    /** The node's bucket, and the one that its cluster is copied from. */
+    readonly bucket?: Buckets | undefined;
+  }
+}
+
+const lookMs = 1_000;
+/** A node that hears of no coordinator reads the head at every so many looks. */
+const looksPerCheck = 10;
+
+export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOptions) => {
+  const { self, fence, hasCluster, scheduler, platform } = runtime;
+  const heads = buckets?.own && new HeadKeeper(buckets.own.archive, platform);
+  const founder = buckets && new Founder(runtime, buckets, heads);
+  const backups = runtime.use(backupFeature);
+  const coordinator = heads && new Coordinator(runtime, backups, buckets, heads);
+  const member = coordinator && new Member(runtime, backups.cuts, buckets, coordinator);
+  const withBucket = (): Member => {
+    if (member !== undefined) return member;
+    throw new LatticeError("failed_precondition", `${self} has no bucket: give it --bucket too`);
+  };
+  const look = (count: number): void => {
+    scheduler.after(lookMs, () => look(count + 1));
+    if (!hasCluster()) return founder?.look();
+    coordinator?.look();
+    member?.look();
+    if (count % looksPerCheck === 0) void member?.checkOwner();
+  };
+  return {
+    commands: new BucketCommands(runtime, buckets?.own?.archive),
+    operations: {
+      ...answering(requests.unchangedRequest, ({ input }) => countUnchanged(runtime, input)),
+      ...answering(requests.uploadRequest, ({ input }) => withBucket().upload(input)),
+      ...answering(requests.sealedRequest, ({ input: isForced }) => {
+        if (isForced) withBucket().seal();
+        return withBucket().isSealed;
+      }),
+      ...answering(requests.newsRequest, ({ input }) => {
+        member?.heard(input);
+        return null;
+      }),
+      ...answering(requests.resumeRequest, async () => {
+        fence.resume();
+        await coordinator?.renew();
+        return null;
+      }),
+    },
+    ...(founder && {
+      keeper: {
+        features: [founder.feature],
+        refuse: (features) => {
+          if (member?.isSealed === true) return refusal("not_ready", "the cluster is stopping");
+          return hasCluster() ? undefined : founder.refuse(features);
+        },
+        found: (founding) => founder.found(founding),
+        close: async (until) => {
+          await founder.stop();
+          return member !== undefined && hasCluster() ? member.close(until) : "closed";
+        },
+      },
+      onNode: ({ type }) => {
+        if (type === "started") look(1);
+        else if (type === "leaving" || type === "stopped") void founder.stop();
+      },
+      finish: () => Promise.resolve(buckets.close()),
+    }),
+    pendingWork: (goal) =>
+      goal === "sleep" && coordinator?.isSavedAlone === false ? "saves to its bucket" : undefined,
+    status: () => ({
+      ...(member && { bucket: member.status }),
+      ...(fence.heldAt > 0 && { heldAt: fence.heldAt }),
+    }),
+    metrics: () => (member === undefined ? [] : metricsOf(member.status)),
+  } satisfies Hooks & { commands: BucketCommands };
+};
+
+function countUnchanged({ partitions }: Runtime, marks: readonly StreamPosition[]): number {
+  let count = 0;
+  for (const [partition, { showsAll, history }] of partitions.held())
+    if (showsAll && history?.hasChangedSince(marks[partition]!) === false) count += 1;
+  return count;
+}
+
+function metricsOf(status: BucketStatus): readonly FeatureMetric[] {
+  const { lagMs, oldestAt = 0, newestAt = 0 } = status;
+  return (
+    [
+      ["lag_seconds", "the age of the changes that the bucket may lack", lagMs / 1_000],
+      ["oldest_timestamp_seconds", "the time of the oldest instant", oldestAt / 1_000],
+      ["newest_timestamp_seconds", "the time of the newest instant", newestAt / 1_000],
+      ["bytes", "the compressed size of the newest instant", status.bytes],
+      ["requests_total", "requests to the store", status.requests],
+      ["uploaded_bytes_total", "bytes sent to the store", status.uploadedBytes],
+      ["downloaded_bytes_total", "bytes read from the store", status.downloadedBytes],
+    ] as const
+  ).map(([name, help, value]) => ({ name: `bucket_${name}`, help, value }));
+}

@@ -1,0 +1,90 @@
+/** `head.json`, the only object that is ever replaced. Whoever last swapped it owns the prefix. */
+import { decodeUtf8, textEncoder } from "../../../codec/utf8.ts";
+import { isRecord } from "../../../definition/checks/options.ts";
+import { LatticeError } from "../../../model/error.ts";
+
+export const headKey = "head.json";
+/** The version of everything under a prefix. */
+export const bucketFormat = 1;
+
+export interface Head {
+  readonly format: number;
+  readonly cluster: string;
+  readonly partitionCount: number;
+  /** The number of clusters that have owned the prefix, one after the other. */
+  readonly generation: number;
+  /** The id of the cluster that owns the prefix now. */
+  readonly genesis: string;
+  /** The addresses of that cluster's nodes. */
+  readonly members: readonly string[];
+  /** Whether that cluster has stopped in order, so that the next need not wait. */
+  readonly isClosed: boolean;
+  /** Whether its nodes have data folders, which may be newer than the bucket. */
+  readonly hasDisks: boolean;
+  /** The URL that the cluster was copied from, if any. */
+  readonly copyOf?: string | undefined;
+  /** The time at which a held copy stands, or 0. */
+  readonly heldAt: number;
+  /** The key of the newest instant. Naming an instant here commits it. */
+  readonly instant?: string | undefined;
+  /** The cluster time of the oldest instant that is kept. */
+  readonly oldestAt?: number | undefined;
+  /** The cluster time at which old instants were last removed. */
+  readonly sweptAt: number;
+  /** Differs in every version, so that each renewal can be seen. */
+  readonly serial: string;
+}
+
+export function encodeHead(head: Head): Uint8Array {
+  return textEncoder.encode(`${JSON.stringify(head, undefined, 2)}\n`);
+}
+
+/**
+ * @param url names the prefix in errors
+ * @throws LatticeError `failed_precondition` if it is damaged or from a later version
+ */
+export function decodeHead(bytes: Uint8Array, url: string): Head {
+  const head = parsed(bytes);
+  if (isRecord(head) && typeof head["format"] === "number" && head["format"] > bucketFormat) {
+    throw new LatticeError(
+      "failed_precondition",
+      `${url} was written by a later version of latticework (format ${head["format"]}, this one ` +
+        `knows ${bucketFormat}): upgrade this node`,
+    );
+  }
+  if (isHead(head)) return head;
+  throw new LatticeError(
+    "failed_precondition",
+    `${url}/${headKey} is damaged, or belongs to another program. If the prefix holds instants, ` +
+      `start a copy with --from ${url} --at TIME and another --bucket`,
+  );
+}
+
+function parsed(bytes: Uint8Array): unknown {
+  try {
+    return JSON.parse(decodeUtf8(bytes, 0, bytes.length));
+  } catch {
+    return undefined;
+  }
+}
+
+const fieldTypes = {
+  format: "number",
+  cluster: "string",
+  partitionCount: "number",
+  generation: "number",
+  genesis: "string",
+  isClosed: "boolean",
+  hasDisks: "boolean",
+  heldAt: "number",
+  sweptAt: "number",
+  serial: "string",
+};
+
+function isHead(head: unknown): head is Head {
+  if (!isRecord(head) || !Array.isArray(head["members"])) return false;
+  // Each of these is written with the other, so damage to a name cannot make a bucket look empty.
+  const hasInstant = typeof head["instant"] === "string";
+  if (hasInstant !== (typeof head["oldestAt"] === "number")) return false;
+  return Object.entries(fieldTypes).every(([name, type]) => typeof head[name] === type);
+}

@@ -1,0 +1,161 @@
+/** Decides what the next instant saves, and builds it from what the nodes have uploaded. It is pure. */
+import type { PartitionId } from "../../model/ids.ts";
+import type { StreamPosition } from "../../wire/replication-messages.ts";
+import { bucketFormat } from "./format/head.ts";
+import {
+  livePartitions,
+  type Instant,
+  type SavedObject,
+  type SavedPartition,
+} from "./format/instant.ts";
+
+const mebibyte = 1024 * 1024;
+
+/** Tests lower these, to reach them quickly. */
+export const chainLimits = {
+  /** Every so many instants, one is a checkpoint. That bounds the small objects that a start reads. */
+  checkpointEvery: 120,
+  /** Partitions get new bases while there are more objects of checkpoints than this, large ones aside. */
+  checkpointsMax: 256,
+  /** A partition with fewer changes than this keeps its base, however small that is. */
+  changeBytesMin: 64 * 1024,
+};
+/** New bases that can wait are spread over instants, about this much in each. */
+const rebaseBytesMax = 64 * mebibyte;
+/** An object of this size is worth its request. */
+const largeBytes = 4 * mebibyte;
+
+export interface Plan {
+  readonly number: number;
+  readonly isCheckpoint: boolean;
+  /** For each partition, the position after which its changes are wanted; `null` for all of it. */
+  readonly since: readonly (StreamPosition | null)[];
+}
+
+/** What one node has uploaded for an instant. */
+export interface Uploaded {
+  readonly partitions: readonly UploadedPartition[];
+  readonly objects: readonly SavedObject[];
+}
+
+export interface UploadedPartition extends Pick<
+  SavedPartition,
+  "mark" | "watermark" | "newIncarnation"
+> {
+  readonly partition: PartitionId;
+  readonly isWhole: boolean;
+  /** The uncompressed size of its records. */
+  readonly bytes: number;
+}
+
+export function planAfter(parent: Instant | undefined, partitionCount: number): Plan {
+  if (parent === undefined)
+    return { number: 1, isCheckpoint: true, since: new Array<null>(partitionCount).fill(null) };
+  const number = parent.number + 1;
+  const isCheckpoint = number - parent.checkpoint >= chainLimits.checkpointEvery;
+  const whole = toRebase(parent);
+  const since = parent.partitions.map(({ mark, checkpointMark }, partition) => {
+    if (whole.has(partition)) return null;
+    return isCheckpoint ? checkpointMark : mark;
+  });
+  return { number, isCheckpoint, since };
+}
+
+/** The partitions whose changes outweigh their base, or keep too many old objects alive. */
+function toRebase({ partitions, objects }: Instant): ReadonlySet<PartitionId> {
+  const weightOf = ({ bytes }: SavedPartition): number =>
+    (bytes.checkpoint + bytes.changes) / Math.max(bytes.base, chainLimits.changeBytesMin);
+  const all = [...partitions.keys()];
+  const chosen = new Set(all.filter((partition) => weightOf(partitions[partition]!) > 2));
+  const small = objects.filter(({ kind, bytes }) => kind === "checkpoint" && bytes < largeBytes);
+  const oldest = small.length > chainLimits.checkpointsMax ? small[0] : undefined;
+  const due = all.filter((partition) => weightOf(partitions[partition]!) > 1);
+  let bytes = 0;
+  for (const partition of [...due, ...(oldest ? livePartitions(oldest, partitions) : [])]) {
+    if (bytes >= rebaseBytesMax) break;
+    if (!chosen.has(partition)) bytes += partitions[partition]!.bytes.base;
+    chosen.add(partition);
+  }
+  return chosen;
+}
+
+/** The instant that the head names, with its key. */
+export interface Parent {
+  readonly key: string;
+  readonly instant: Instant;
+}
+
+/** @param uploads must cover every partition */
+export function instantAfter(
+  parent: Parent | undefined,
+  { number, isCheckpoint }: Plan,
+  { at, generation }: Pick<Instant, "at" | "generation">,
+  uploads: readonly Uploaded[],
+): Instant {
+  const before = parent?.instant;
+  const partitions = uploads
+    .flatMap((uploaded) => uploaded.partitions)
+    .sort((a, b) => a.partition - b.partition)
+    .map((part) => partitionAfter(before?.partitions[part.partition], part, number, isCheckpoint));
+  const kept = (before?.objects ?? []).filter(
+    (object) =>
+      !(isCheckpoint && object.kind === "changes") &&
+      livePartitions(object, partitions).next().done !== true,
+  );
+  return {
+    format: bucketFormat,
+    number,
+    generation,
+    at: Math.max(Math.floor(at), (before?.at ?? 0) + 1),
+    parent: parent?.key,
+    checkpoint: isCheckpoint ? number : before!.checkpoint,
+    partitions,
+    objects: [...kept, ...uploads.flatMap(({ objects }) => objects)],
+  };
+}
+
+function partitionAfter(
+  before: SavedPartition | undefined,
+  { mark, watermark, newIncarnation, isWhole, bytes }: UploadedPartition,
+  number: number,
+  isCheckpoint: boolean,
+): SavedPartition {
+  const now = { mark, watermark, newIncarnation };
+  if (isWhole || before === undefined) {
+    const sizes = { base: bytes, checkpoint: 0, changes: 0 };
+    return { ...now, checkpointMark: mark, base: number, bytes: sizes };
+  }
+  const { base, checkpoint, changes } = before.bytes;
+  if (!isCheckpoint)
+    return { ...before, ...now, bytes: { base, checkpoint, changes: changes + bytes } };
+  const sizes = { base, checkpoint: checkpoint + bytes, changes: 0 };
+  return { ...before, ...now, checkpointMark: mark, bytes: sizes };
+}
+
+/**
+ * The first instant of a cluster that has loaded `parent`. It lists the same data, with the
+ * positions of the new cluster, so that nothing has to be uploaded again.
+ */
+export function instantOfSuccessor(
+  { key, instant }: Parent,
+  { at, generation, mark }: Pick<Instant, "at" | "generation"> & Pick<SavedPartition, "mark">,
+): Instant {
+  const number = instant.number + 1;
+  return {
+    ...instant,
+    number,
+    generation,
+    at: Math.max(Math.floor(at), instant.at + 1),
+    parent: key,
+    checkpoint: number,
+    partitions: instant.partitions.map((partition) => {
+      const { base, checkpoint, changes } = partition.bytes;
+      const bytes = { base, checkpoint: checkpoint + changes, changes: 0 };
+      return { ...partition, mark, checkpointMark: mark, bytes };
+    }),
+    // The new cluster cannot tell what changed before its start, so no checkpoint may replace these.
+    objects: instant.objects.map((object) =>
+      object.kind === "changes" ? { ...object, kind: "checkpoint" } : object,
+    ),
+  };
+}

@@ -1,0 +1,58 @@
+/** Takes a cut, and has every node upload its part. */
+import type { NodeId } from "../../model/ids.ts";
+import type { Timer } from "../../platform/platform.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { Backups } from "../backup/feature.ts";
+import type { Instant } from "./format/instant.ts";
+import { instantAfter, planAfter, type Parent } from "./next-instant.ts";
+import { answerMs, unchangedRequest, uploadRequest, type UploadOrder } from "./requests.ts";
+
+/** An upload may take any time. It fails when the link to its node breaks. */
+const uploadMs = 86_400_000;
+/** Nodes drop a cut unless they are asked to keep it. */
+const keepMs = 10_000;
+
+/** Whether the cluster is known to be as it was at an instant. This pauses no call. */
+export async function isUnchangedSince(
+  { self, requests }: Runtime,
+  { partitions }: Instant,
+): Promise<boolean> {
+  const marks = partitions.map(({ mark }) => mark);
+  const ask = (node: NodeId): Promise<number> =>
+    requests.ask(node, unchangedRequest, marks, { timeoutMs: answerMs }).catch(() => 0);
+  const counts = await Promise.all([self, ...requests.peers].map(ask));
+  return counts.reduce((sum, count) => sum + count) === marks.length;
+}
+
+/**
+ * Saves the cluster's data, and returns the instant that lists it, which is yet to be written.
+ * @param parent must have been committed before this call
+ * @throws LatticeError if no cut is possible, or an upload fails
+ */
+export async function saveCut(
+  runtime: Runtime,
+  backups: Backups,
+  parent: Parent | undefined,
+  how: Pick<UploadOrder, "generation" | "isAside">,
+): Promise<Instant> {
+  const { requests, routes, scheduler } = runtime;
+  const plan = planAfter(parent?.instant, routes.partitionCount);
+  const { id: cut, at, holders } = await backups.takeCut();
+  const keep = (): Timer =>
+    scheduler.after(keepMs, () => {
+      backups.keepCut(cut);
+      timer = keep();
+    });
+  let timer = keep();
+  try {
+    const uploads = [...new Set(holders)].map((node) => {
+      const partitions = [...holders.keys()].filter((partition) => holders[partition] === node);
+      const order = { ...plan, ...how, cut, partitions };
+      return requests.ask(node, uploadRequest, order, { timeoutMs: uploadMs });
+    });
+    return instantAfter(parent, plan, { ...how, at }, await Promise.all(uploads));
+  } finally {
+    timer.cancel();
+    backups.endCut(cut);
+  }
+}
