@@ -36,6 +36,7 @@ const belowRuntime = [
 
 const allFeatures = [
   "features",
+  ...["bucket", "bucket/stores"].map((name) => `features/${name}`),
   ...["compute", "deploy", "quarantine", "usage"].map((name) => `features/${name}`),
 ];
 const allBelowNode = [...belowRuntime, "runtime", ...allFeatures, "views"];
@@ -105,6 +106,20 @@ exports.layers = {
     ],
     globals: ["Buffer"],
   },
+  "features/bucket": {
+    imports: [
+      ...["features/bucket/stores", "replication/copy", "runtime/links/handshake"],
+      ...["runtime/cluster/generation", "runtime/cluster/living"],
+    ],
+    builtins: ["*"],
+  },
+  /** They reach S3 and the file system, and read the `AWS_` variables. */
+  "features/bucket/stores": {
+    imports: ["platform/node"],
+    globals: ["fetch", "process"],
+    builtins: ["*"],
+    libraries: ["aws4fetch"],
+  },
   "features/compute": { imports: ["platform/node"], builtins: ["*"], libraries: ["piscina"] },
   "features/deploy": { imports: ["platform/node"], builtins: ["*"] },
   "features/tasks/step-names": { imports: [], builtins: ["*"] },
@@ -156,6 +171,8 @@ exports.layers = {
       "transport/node",
       "runtime",
       "features",
+      "features/bucket",
+      "features/bucket/stores",
       "features/deploy",
       "features/quarantine",
       "features/usage",
@@ -235,6 +252,7 @@ exports.layers = {
 exports.featureUses = {
   backup: ["timers", "events", "deploy"],
   broadcast: ["watch"],
+  bucket: ["backup", "deploy"],
   connectors: ["events"],
   documents: ["migration"],
   events: ["migration"],
