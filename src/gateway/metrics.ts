@@ -73,6 +73,14 @@ const ofNode: Metrics<NodeFigures> = {
     "1 while the node cannot write to its data folder",
     ({ disk }) => Number(disk?.problem !== undefined),
   ],
+  bucket_failing: [
+    "1 while the bucket is further behind than it should be",
+    ({ bucket }) => Number(bucket?.problem !== undefined),
+  ],
+  held: [
+    "1 while the cluster is a copy that holds its timers, tasks and sends",
+    ({ heldAt }) => Number(heldAt !== undefined),
+  ],
   calls_retried_total: ["calls that came again", ({ counters }) => counters.retried],
   calls_forwarded_total: ["calls passed on to other nodes", ({ counters }) => counters.forwarded],
   calls_aborted_total: [

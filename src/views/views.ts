@@ -3,6 +3,7 @@
  * computes them; the command line and the console only display them. Times are milliseconds since
  * the epoch.
  */
+import type { BucketView } from "./bucket-views.ts";
 import type { Change } from "./changes.ts";
 import type { TaskDetailView, TaskKindView, TasksView } from "./task-views.ts";
 
@@ -69,6 +70,13 @@ export interface Overview extends Percentiles {
   readonly releases?: readonly ReleaseView[];
   /** The cluster's sources and sinks. Absent if there are none. */
   readonly connectors?: readonly ConnectorView[];
+  /** The state of the continuous backup. Absent if no node has a bucket. */
+  readonly bucket?: BucketView;
+  /**
+   * Set while the cluster is a held copy: the time of the instant that it was copied from. Being
+   * held does not make the cluster unhealthy.
+   */
+  readonly heldAt?: number;
 }
 
 /** The status of a source or sink connector, with counts since the nodes started. */

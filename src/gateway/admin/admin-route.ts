@@ -27,6 +27,9 @@
  *   POST /admin/import                writes keys
  *   POST /admin/deploy, rollback      changes the code (`deploy-route.ts`)
  *   POST /admin/cut, restore          consistent backups (`backup-route.ts`)
+ *   GET  /admin/past/cart/alice?at=TIME      a key as the bucket has it (`bucket-route.ts`)
+ *   POST /admin/rewind/cart/alice?to=TIME    gives the key that state again
+ *   POST /admin/resume                lets a held copy run its timers, tasks and sends
  */
 import { quote } from "../../definition/checks/known-names.ts";
 import { quarantineFeature } from "../../features/quarantine/feature.ts";
@@ -60,6 +63,7 @@ import { timelineOf } from "../views/timeline.ts";
 import { topOf } from "../views/top.ts";
 import { usageOf } from "../views/usage.ts";
 import { answerCut, restoreLines } from "./backup-route.ts";
+import { pastOf, rewind } from "./bucket-route.ts";
 import { deploy, rollBack } from "./deploy-route.ts";
 import { discardPendingTo } from "./discard-pending.ts";
 import { eventLines } from "./event-lines.ts";
@@ -77,6 +81,7 @@ const questions: Readonly<Record<string, Page>> = {
   where: (node, _, [functionName = "", ...key]) => json(node.where(functionName, key.join("/"))),
   events: (node) => eventLines(node.events(), node.parts.foundation.platform.timers),
   export: (node, request, [partition = ""]) => exportPartition(node, request, partition),
+  past: async (node, request) => json(await pastOf(node, request)),
   overview: async (node, { principal }) => json(await overviewOf(node, principal)),
   nodes: async (node) => json(await nodesOf(node)),
   ring: async (node) => json(await ringOf(node)),
@@ -146,6 +151,8 @@ const orders: Readonly<Record<string, Page>> = {
   },
   cut: async (node, request, [id = ""]) => json(await answerCut(node, request, id)),
   restore: async (node, request) => json(await restoreLines(node, request)),
+  rewind: async (node, request) => json(await rewind(node, request)),
+  resume: async (node) => json({ wasHeld: await node.bucket.resume() }),
   deploy: async (node, request) => json(await deploy(node, request)),
   rollback: async (node, request) => json(await rollBack(node, request)),
 };

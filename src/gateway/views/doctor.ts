@@ -8,6 +8,7 @@ import { quarantineRemarks } from "../../views/quarantine-text.ts";
 import { taskRemarks, uncountedNotes } from "../../views/task-rows.ts";
 import type { DoctorView, Finding, RefusedView } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
+import { bucketFindingsOf } from "./bucket.ts";
 import { slowReadRemarks } from "./cold-reads.ts";
 import { connectorsOf } from "./connectors.ts";
 import { fullOutboxesOf } from "./full-outboxes.ts";
@@ -41,6 +42,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     ...quarantineRemarks(quarantine).map((remark) => ({ isGood: false, ...remark })),
     ...connectors.troubles.map((remark) => ({ isGood: false, ...remark })),
     ...setupFindingsOf(setup),
+    ...bucketFindingsOf(health, node.parts.clusterNow()),
     upgradeFindingOf(node.parts.format.stages, health),
     ...uncountedNotes(counts.tasksNotReported).map((what) => ({ isGood: true, what })),
     refusedSends(refused),

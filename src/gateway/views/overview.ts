@@ -5,6 +5,7 @@ import { quarantineRemarks } from "../../views/quarantine-text.ts";
 import { sum } from "../../views/sum.ts";
 import type { Overview, UndefinedFunctionView } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
+import { bucketFieldsOf } from "./bucket.ts";
 import { connectorsOf } from "./connectors.ts";
 import { fullOutboxesOf } from "./full-outboxes.ts";
 import { nodeViewOf } from "./nodes.ts";
@@ -64,6 +65,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     unconfirmedCommits: sum([...health.values()], ({ status }) => status.unconfirmedCommits),
     lackingCount: sum([...health.values()], ({ lackingCount }) => lackingCount),
     nodes: members.map((member) => nodeViewOf(member, health, load)),
+    ...bucketFieldsOf(health, node.parts.clusterNow()),
     ...(connectors.length > 0 && { connectors }),
     ...(node.deploys && { releases: node.deploys.running.history }),
   };

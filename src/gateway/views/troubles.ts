@@ -4,10 +4,11 @@ import type { NodeStatus } from "../../node/status.ts";
 import type { Remark } from "../../views/views.ts";
 import { printable } from "../../views/wording.ts";
 import type { MemberUpdate } from "../../wire/membership-messages.ts";
+import { bucketTroublesOf } from "./bucket.ts";
 import type { Survey } from "./survey.ts";
 
 /** The fields of a node's status whose problems have their own wording and advice in this file. */
-const explainedFields = new Set(["disk", "code", "usage"]);
+const explainedFields = new Set(["disk", "code", "usage", "bucket"]);
 
 /**
  * Lists the cluster's problems. Unreachable nodes come first, because they often cause the rest.
@@ -22,6 +23,7 @@ export function troublesOf(
     ...lost.map(lossOf),
     ...present.flatMap((member) => troublesOfNode(member, health.get(member.id)!)),
     ...codeTroublesOf(health),
+    ...bucketTroublesOf(health),
   ];
 }
 

@@ -1,0 +1,67 @@
+/**
+ * Earlier states of keys, from the cluster's bucket. A time means the newest instant at or before it.
+ *
+ *   GET  /admin/past/cart/alice?at=TIME      the key's state as it was
+ *   POST /admin/rewind/cart/alice?to=TIME    gives the key that state again
+ *          &as=cart/copy                     writes it to this empty key instead
+ */
+import { valueToJson } from "../../codec/value-json.ts";
+import { checkKnownNames } from "../../definition/checks/known-names.ts";
+import type { KeyAtTime } from "../../features/bucket/commands.ts";
+import { LatticeError } from "../../model/error.ts";
+import { entityName } from "../../model/ids.ts";
+import type { Value } from "../../model/value.ts";
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import { parseIsoTime } from "../../platform/iso-time.ts";
+import { Entity } from "../../state/entity.ts";
+import { plainOf } from "../../state/plain.ts";
+import type { PastView, Rewound } from "../../views/bucket-views.ts";
+import { demand, type AdmittedRequest } from "../authorization.ts";
+
+/**
+ * Returns a key's state at an earlier time, in the form that watchers get: unwritten fields have
+ * their initial values, and a table shows only its size.
+ * @throws LatticeError `permission_denied` without the `operate` grant, as an export does
+ */
+export async function pastOf(node: LatticeNode, request: AdmittedRequest): Promise<PastView> {
+  demand(request, "operate");
+  const wanted = wantedBy(request, "at", []);
+  const { at, entry } = await node.bucket.stateAt(wanted);
+  if (entry === undefined) return { at };
+  const empty = Entity.create(entityName(wanted.functionName, wanted.key));
+  const initial = plainOf(empty, node.registry.find(wanted.functionName).shape);
+  return { at, state: valueToJson({ ...initial, ...entry.state } as Value) };
+}
+
+/** Rewinds or forks a key. @throws LatticeError as `BucketCommands.rewind` does */
+export async function rewind(node: LatticeNode, request: AdmittedRequest): Promise<Rewound> {
+  const wanted = wantedBy(request, "to", ["as"]);
+  const { functionName } = wanted;
+  const as = new URLSearchParams(request.query).get("as");
+  if (as === null) {
+    const undoAt = node.figures().bucket?.newestAt;
+    return { ...(await node.bucket.rewind(wanted)), undoAt };
+  }
+  // A fork shows the state to whoever may read the new key, so it takes all grants of an export.
+  demand(request, "observe");
+  if (!as.startsWith(`${functionName}/`)) {
+    const message = "as must name a key of the same function, such as cart/copy for cart/alice";
+    throw new LatticeError("invalid_argument", message);
+  }
+  return node.bucket.rewind(wanted, as.slice(functionName.length + 1));
+}
+
+/** Unknown parameters are refused, because a misspelled `as` would overwrite the original. */
+function wantedBy(
+  { path, query }: AdmittedRequest,
+  timeName: string,
+  otherNames: readonly string[],
+): KeyAtTime {
+  const [functionName = "", ...key] = path.slice(1).join("/").split("/");
+  const parameters = new URLSearchParams(query);
+  checkKnownNames("the request", "option", [...parameters.keys()], [timeName, ...otherNames]);
+  const time = parseIsoTime(parameters.get(timeName) ?? "");
+  if (time !== undefined) return { functionName, key: key.join("/"), time };
+  const example = `?${timeName}=2026-12-28T10:15Z, with %2B for a plus sign`;
+  throw new LatticeError("invalid_argument", `add a time with its zone, such as ${example}`);
+}

@@ -1,0 +1,72 @@
+/** Sums up what the nodes report about the cluster's bucket, and whether it is a held copy. */
+import type { BucketStatus } from "../../features/bucket/bucket-status.ts";
+import { bucketFacts, heldRemark, type BucketView } from "../../views/bucket-views.ts";
+import { sum } from "../../views/sum.ts";
+import type { Finding, Overview, Remark } from "../../views/views.ts";
+import { printable } from "../../views/wording.ts";
+import type { Survey } from "./survey.ts";
+
+/** @param now the cluster's time, in milliseconds since the epoch */
+export function bucketFieldsOf(
+  health: Survey<"health">,
+  now: number,
+): Pick<Overview, "bucket" | "heldAt"> {
+  const bucket = bucketViewOf(bucketsIn(health), now);
+  const heldAt = Math.max(0, ...[...health.values()].map(({ status }) => status.heldAt ?? 0));
+  return { ...(bucket && { bucket }), ...(heldAt > 0 && { heldAt }) };
+}
+
+/** Neither finding is a problem: `bucketTroublesOf` lists those, and a copy is held on purpose. */
+export function bucketFindingsOf(health: Survey<"health">, now: number): readonly Finding[] {
+  const { bucket, heldAt } = bucketFieldsOf(health, now);
+  const remarks: Remark[] = heldAt === undefined ? [] : [heldRemark(heldAt)];
+  if (bucket !== undefined && bucketTroublesOf(health).length === 0) {
+    const facts = Object.entries(bucketFacts(bucket)).map(([name, fact]) => `${name}: ${fact}`);
+    remarks.unshift({ what: facts.join("; ") });
+  }
+  return remarks.map((remark) => ({ isGood: true, ...remark }));
+}
+
+export function bucketTroublesOf(health: Survey<"health">): readonly Remark[] {
+  const buckets = bucketsIn(health);
+  const [newest] = buckets;
+  if (newest === undefined) return [];
+  const url = printable(newest.url);
+  const others = [...health].flatMap(([id, { status }]): Remark[] => {
+    if (status.bucket?.url === newest.url) return [];
+    const has = status.bucket ? `the bucket ${printable(status.bucket.url)}` : "no bucket";
+    return [
+      {
+        what: `${id} has ${has}, while other nodes save to ${url}`,
+        advice: `the cluster is saved only if all nodes have the same bucket: restart ${id} with --bucket ${url}`,
+      },
+    ];
+  });
+  // All nodes repeat what the coordinator tells them, so one of them is enough.
+  const problem = buckets.find((each) => each.problem !== undefined)?.problem;
+  if (problem === undefined) return others;
+  const advice = "calls go on and the nodes keep trying; check the store, and the nodes' logs";
+  return [...others, { what: printable(problem), advice }];
+}
+
+/** The nodes' reports on their buckets, beginning with the one that knows the newest instant. */
+function bucketsIn(health: Survey<"health">): readonly BucketStatus[] {
+  return [...health.values()]
+    .flatMap(({ status }) => status.bucket ?? [])
+    .sort((a, b) => (b.newestAt ?? 0) - (a.newestAt ?? 0));
+}
+
+function bucketViewOf(buckets: readonly BucketStatus[], now: number): BucketView | undefined {
+  if (buckets[0] === undefined) return undefined;
+  const { url, oldestAt, newestAt, bytes } = buckets[0];
+  const hasInstant = oldestAt !== undefined && newestAt !== undefined;
+  return {
+    url,
+    ...(hasInstant && { kept: { oldestAt, newestAt, ageMs: Math.max(0, now - newestAt) } }),
+    lagMs: Math.max(...buckets.map(({ lagMs }) => lagMs)),
+    bytes,
+    requests: sum(buckets, ({ requests }) => requests),
+    uploadedBytes: sum(buckets, ({ uploadedBytes }) => uploadedBytes),
+    downloadedBytes: sum(buckets, ({ downloadedBytes }) => downloadedBytes),
+  };
+}

@@ -1,0 +1,81 @@
+/**
+ * What operators are shown of the cluster's bucket. Its times are written as ISO times with
+ * milliseconds, so that each names its instant when it is pasted into `--at` or `--to`.
+ */
+import { counted, durationText, printable, rounded } from "./wording.ts";
+
+export interface BucketView {
+  readonly url: string;
+  /** The instants that are kept, and the age of the newest. Absent before the first is saved. */
+  readonly kept?: { readonly oldestAt: number; readonly newestAt: number; readonly ageMs: number };
+  /**
+   * Changes in this many past milliseconds would be lost with all nodes. An idle cluster saves no
+   * instants, so their age grows while the lag does not.
+   */
+  readonly lagMs: number;
+  /** The compressed size of the newest instant. */
+  readonly bytes: number;
+  /** The requests of all running nodes since they started. */
+  readonly requests: number;
+  readonly uploadedBytes: number;
+  readonly downloadedBytes: number;
+}
+
+/** A key as it was, as returned by `/admin/past/{function}/{key}?at={time}`. */
+export interface PastView {
+  /** The time of the instant that was read. */
+  readonly at: number;
+  /** The key's state, in which a table shows only its size. Absent if the key held nothing. */
+  readonly state?: unknown;
+}
+
+/** The response of `/admin/rewind/{function}/{key}?to={time}`. */
+export interface Rewound {
+  /** The time of the instant that was used. */
+  readonly at: number;
+  /** The newest instant before the rewind. Absent for a fork, which replaces nothing. */
+  readonly undoAt?: number | undefined;
+}
+
+/** The work that a copy holds until it is resumed. */
+export const heldWork = "timers, tasks, sends, expiry and connectors";
+
+export function instantText(at: number): string {
+  return new Date(at).toISOString();
+}
+
+export function bucketFacts(view: BucketView): Readonly<Record<string, string>> {
+  const { kept, requests, uploadedBytes, downloadedBytes } = view;
+  return {
+    bucket: printable(view.url),
+    lag: durationText(view.lagMs),
+    "newest instant":
+      kept === undefined ? "none yet" : `${durationText(kept.ageMs)} old, ${sizeText(view.bytes)}`,
+    ...(kept && { kept: `${instantText(kept.oldestAt)} to ${instantText(kept.newestAt)}` }),
+    traffic: `${counted(requests, "request")}, ${sizeText(uploadedBytes)} sent, ${sizeText(downloadedBytes)} read`,
+  };
+}
+
+/** Says that the cluster is a held copy of the instant at `heldAt`, and how to let it go. */
+export function heldRemark(heldAt: number) {
+  return {
+    what: `this cluster is a held copy from ${instantText(heldAt)}: its ${heldWork} do not run`,
+    advice: "they would repeat what the original has done since then; to let them run",
+    command: ["resume"],
+  };
+}
+
+/** What an operator confirms before the key `name` is rewound to the instant at `at`. */
+export function rewindWarning(name: string, at: number): string {
+  return `This replaces the state of ${printable(name)} with that of ${instantText(at)}. Its timers, expiry and tasks stay, and no send is undone.`;
+}
+
+/** Says how far a rewind can be undone. */
+export function undoText(undoAt: number): string {
+  return `To undo this, rewind to ${instantText(undoAt)}, the last instant before it; changes made after that instant do not come back`;
+}
+
+function sizeText(bytes: number): string {
+  if (bytes < 2 ** 20) return `${Math.ceil(bytes / 2 ** 10)} KiB`;
+  return bytes < 2 ** 30 ? `${rounded(bytes / 2 ** 20)} MiB` : `${rounded(bytes / 2 ** 30)} GiB`;
+}
