@@ -10,7 +10,9 @@ import { LatticeError, type Functions } from "latticework";
 import { abortOnSignals } from "../src/cli/start/abort-on-signals.ts";
 import { nodeOptionsOf } from "../src/cli/start/node-flags.ts";
 import { outliveHandlers } from "../src/cli/start/outlive-handlers.ts";
+import { UsageError } from "../src/cli/usage-error.ts";
 import type { LatticeNode } from "../src/node/lattice-node.ts";
+import { heldRemark } from "../src/views/bucket-views.ts";
 import { copyReport, encodedBytes, partitionReports } from "./cluster/reports/copy-report.ts";
 import { KeptEvents } from "./cluster/reports/kept-events.ts";
 import { launchInspectable } from "./cluster/launch-inspectable.ts";
@@ -42,6 +44,11 @@ const usage = `Usage: npm run node -- [options]
   --data-dir FOLDER where it writes down what it holds (default nowhere)
   --durable         with --data-dir: answer when a majority has a change on disk
   --cold-keys       with --data-dir: let idle keys leave memory
+  --bucket URL      save the cluster there, and start from it: s3://bucket/prefix or file:///path
+  --bucket-every T  how often to save, such as 30s (default 10s)
+  --bucket-keep T   how long to keep earlier instants (default 7d)
+  --from URL        start as a held copy of the cluster in that bucket
+  --at TIME         with --from: as it was then, such as 2026-12-28T10:15Z
   --partitions N    of the key space: a power of two, the same on all nodes (default 1024)
   --cuttable FOLDER write down there what of the data folder a power cut would leave: for proofs
   --late-sync MS    say that it is there so much before it is: for their controls
@@ -67,6 +74,11 @@ const flags = {
   "data-dir": { type: "string" },
   durable: { type: "boolean", default: false },
   "cold-keys": { type: "boolean", default: false },
+  bucket: { type: "string" },
+  "bucket-every": { type: "string" },
+  "bucket-keep": { type: "string" },
+  from: { type: "string" },
+  at: { type: "string" },
   cuttable: { type: "string" },
   "late-sync": { type: "string" },
   partitions: { type: "string" },
@@ -100,6 +112,8 @@ async function main(): Promise<void> {
       minNodes: values["min-nodes"],
       dataDir: values["data-dir"],
       coldKeys: values["cold-keys"],
+      bucketEvery: values["bucket-every"],
+      bucketKeep: values["bucket-keep"],
       tlsCert: values["tls-cert"],
       tlsKey: values["tls-key"],
       exposeErrors: values["expose-errors"],
@@ -164,10 +178,14 @@ function powerRecordOf(
 }
 
 function announce(node: LatticeNode): void {
-  const { members, cluster, address } = node.status();
+  const { members, cluster, address, bucket, heldAt } = node.status();
   const alive = members.filter((member) => member.status === "alive").length;
   console.log(
     `● latticework  cluster "${cluster}"  ${address}  nodes alive: ${alive}\n` +
+      (bucket === undefined ? "" : `  bucket ${bucket.url}\n`) +
+      (heldAt === undefined
+        ? ""
+        : `  HELD: ${heldRemark(heldAt).what} until latticework resume\n`) +
       `  Ctrl-C leaves\n` +
       `  Next: npm run node -- --port 0 --join ${address}`,
   );
@@ -217,6 +235,7 @@ function fail(message: string, code: number): never {
 }
 
 main().catch((error: unknown) => {
+  if (error instanceof UsageError) fail(`✖ ${error.message}`, exitUsage);
   if (error instanceof LatticeError) fail(`✖ ${error.code}  ${error.message}`, 1);
   console.error(error);
   process.exit(1);

@@ -33,8 +33,12 @@ export function jsonOf(value: unknown): JsonValue {
 
 /** Formats a value as JSON: on one line if it is short, and otherwise indented. */
 export function textOf(value: unknown): string {
+  return jsonText(jsonOf(value));
+}
+
+/** Like `textOf`, for a value that is already in its JSON form. */
+export function jsonText(json: unknown): string {
   const lineMax = 100;
-  const json = jsonOf(value);
   const line = JSON.stringify(json);
   return line.length <= lineMax ? line : JSON.stringify(json, undefined, 2);
 }

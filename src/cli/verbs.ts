@@ -211,7 +211,7 @@ export const verbs: readonly Verb[] = [
     group: "Operate",
     summary: "Run one node in production",
     details:
-      "FILE is a JavaScript module that exports `functions`, or each function by name. On Ctrl-C or SIGTERM, the node hands its keys over to the other nodes before it exits. Nodes on different machines need the same secret: set LATTICEWORK_SECRET, or name a file in LATTICEWORK_SECRET_FILE.",
+      "FILE is a JavaScript module that exports `functions`, or each function by name. On Ctrl-C or SIGTERM, the node hands its keys over to the other nodes before it exits. Nodes on different machines need the same secret: set LATTICEWORK_SECRET, or name a file in LATTICEWORK_SECRET_FILE. An s3:// bucket is reached with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and, for other stores than Amazon's, AWS_ENDPOINT_URL.",
     options: settings([
       { flags: "--host <address>", says: "address to listen on", default: "127.0.0.1" },
       { flags: "--port <port>", says: "port to listen on; 0 picks a free port", default: "7400" },
@@ -236,12 +236,29 @@ export const verbs: readonly Verb[] = [
       {
         flags: "--partitions <count>",
         says:
-          "slices of the key space, the same on all nodes: 1024 unless the data folder has another " +
-          "number; a new cluster of up to 16 nodes is faster with 128",
+          "slices of the key space, the same on all nodes: 1024 unless the data folder or the bucket " +
+          "has another number; a new cluster of up to 16 nodes is faster with 128",
       },
       {
         flags: "--data-dir <folder>",
-        says: "persist data in this folder (default: memory only)",
+        says: "persist data in this folder (default: only in memory, and in the bucket if any)",
+      },
+      {
+        flags: "--bucket <url>",
+        says: "save the cluster continuously to s3://bucket/prefix or file:///path, and start from there",
+      },
+      { flags: "--bucket-every <time>", says: "how often to save, from 1s to 1h (default: 10s)" },
+      {
+        flags: "--bucket-keep <time>",
+        says: "how long to keep earlier instants, at least 1m (default: 7d)",
+      },
+      {
+        flags: "--from <url>",
+        says: "start a new cluster as a copy of the one in this bucket, held until `latticework resume`",
+      },
+      {
+        flags: "--at <time>",
+        says: "with --from: copy the cluster as it was then, such as 2026-12-28T10:15Z",
       },
       {
         flags: "--advertise <address>",
@@ -273,7 +290,7 @@ export const verbs: readonly Verb[] = [
       },
       {
         flags: "--idle-exit <time>",
-        says: "exit when unused for this long, such as 5m; for a single node with --data-dir",
+        says: "exit when unused for this long, such as 5m; for a single node with --data-dir or --bucket",
       },
       {
         flags: "--wake-file <file>",
@@ -285,6 +302,8 @@ export const verbs: readonly Verb[] = [
       ["start dist/functions.js", "the first node"],
       ["start dist/functions.js --port 7401 --join ws://127.0.0.1:7400", "a second node"],
       ["start dist/functions.js --scale 1..8", "as many nodes as the load needs"],
+      ["start dist/functions.js --bucket s3://shop/prod", "with a continuous backup"],
+      ["start dist/functions.js --from s3://shop/prod", "a copy of that cluster"],
     ],
     load: () => import("./start/start.ts"),
   },
@@ -557,6 +576,16 @@ export const verbs: readonly Verb[] = [
     load: () => import("./operate/upgrade-finish.ts"),
   },
   {
+    usage: "resume",
+    group: "Operate",
+    summary: "Let a copy of a cluster run its timers, tasks and sends",
+    details:
+      "A cluster that was started with --from serves calls, but holds its timers, tasks, sends, expiry and connectors. Once resumed, it does all that is overdue, even what the original has done already, such as sending mail. It cannot be held again. On any other cluster, this changes nothing.",
+    options: [anyNode],
+    examples: [["resume", "when the copy replaces the original"]],
+    load: () => import("./operate/resume.ts"),
+  },
+  {
     usage: "doctor",
     group: "Operate",
     summary: "Check the cluster for problems and suggest fixes",
@@ -569,9 +598,36 @@ export const verbs: readonly Verb[] = [
     usage: "state get <function/key>",
     group: "Operate",
     summary: "Print a key's state",
-    options: [anyNode],
-    examples: [["state get cart/alice", "the current state"]],
+    options: [
+      anyNode,
+      { flags: "--at <time>", says: "the state that the cluster's bucket has for this time" },
+    ],
+    examples: [
+      ["state get cart/alice", "the current state"],
+      ["state get cart/alice --at 2026-12-28T10:15Z", "as it was then"],
+    ],
     load: () => import("./state/get.ts"),
+  },
+  {
+    usage: "state rewind <function/key>",
+    group: "Operate",
+    summary: "Give a key the state that it had at an earlier time",
+    details:
+      "The state comes from the cluster's bucket, from the newest instant at or before the time. The key's timers, expiry and tasks stay as they are, and no send is undone.",
+    options: [
+      anyNode,
+      { flags: "--to <time>", says: "an ISO time with its zone; required" },
+      {
+        flags: "--as <function/key>",
+        says: "write this empty key of the same function, and leave the original alone",
+      },
+      { flags: "--yes", says: "do not ask for confirmation" },
+    ],
+    examples: [
+      ["state rewind cart/alice --to 2026-12-28T10:15Z", "undo later changes"],
+      ["state rewind cart/alice --to 2026-12-28T10:15Z --as cart/copy", "fork the key"],
+    ],
+    load: () => import("./state/rewind.ts"),
   },
   {
     usage: "state rows <function/key> <table> [conditions]",

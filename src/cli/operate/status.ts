@@ -1,6 +1,7 @@
 /**
  * `latticework status`: lists the nodes and any problems. Exits with code 5 if there are problems.
  */
+import { bucketFacts, heldRemark, type BucketView } from "../../views/bucket-views.ts";
 import {
   briefNodeRows,
   connectorRow,
@@ -32,6 +33,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   terminal.result(view, () => [tablesText(view), ...notes].join("\n"));
   warnOf(view.troubles, invocation, terminal);
   if (view.healthy) terminal.comment(`${terminal.paint("green", "●")} ${view.summary}`);
+  if (view.heldAt !== undefined) warnOf([heldRemark(view.heldAt)], invocation, terminal);
   const upgrade = view.format === undefined ? olderNode : view.upgrade;
   if (upgrade !== undefined) warnOf([upgrade], invocation, terminal);
   warnOf(taskRemarks(view.tasks), invocation, terminal);
@@ -47,8 +49,15 @@ export const run: RunVerb = async (invocation, terminal) => {
   return view.healthy ? exitCodes.ok : exitCodes.unhealthy;
 };
 
-function tablesText({ nodes, releases = [], connectors = [] }: Overview): string {
+function tablesText({ nodes, releases = [], connectors = [], bucket }: Overview): string {
   const latest = releases.slice(0, releasesShown).map((each) => releaseRow(each, timeText));
   const storage = usesColdKeys(nodes) ? storageRows(nodes) : [];
-  return tablesOf(briefNodeRows(nodes), storage, connectors.map(connectorRow), latest);
+  const tables = tablesOf(briefNodeRows(nodes), storage, connectors.map(connectorRow), latest);
+  return bucket === undefined ? tables : `${tables}\n\n${bucketText(bucket)}`;
+}
+
+function bucketText(bucket: BucketView): string {
+  const facts = Object.entries(bucketFacts(bucket));
+  const width = Math.max(...facts.map(([name]) => name.length));
+  return facts.map(([name, fact]) => `  ${name.padEnd(width)}  ${fact}`).join("\n");
 }

@@ -1,4 +1,5 @@
 /** One node of `start --scale`. It does not outlive the process that started it. */
+import { startedOf } from "../start/announce.ts";
 import type { NodeFlags } from "../start/node-flags.ts";
 import { runNode } from "../start/run-node.ts";
 import type { RunVerb } from "../verb.ts";
@@ -26,8 +27,7 @@ export const run: RunVerb = async ({ words: [file = "", flags = "{}"] }) => {
           leave,
         );
       });
-      const { id, address } = node;
-      void say({ type: "ready", id, address, cluster: node.status().cluster });
+      void say({ type: "ready", ...startedOf(node.status()) });
     });
     await retiring;
   } finally {

@@ -17,7 +17,10 @@ export function abortOnSignals(): AbortSignal {
     process.on(signal, () => {
       if (ending.signal.aborted) exit();
       process.stderr.write(`${signal}: handing over; send it again to stop at once\n`);
-      setTimeout(exit, patienceMs).unref();
+      setTimeout(() => {
+        process.stderr.write("the node took too long to hand over or to save: stopping at once\n");
+        exit();
+      }, patienceMs).unref();
       ending.abort();
     });
   }

@@ -1,18 +1,38 @@
 /** The message that `latticework start` prints once it is serving. */
+import type { NodeStatus } from "latticework/node";
+import { heldRemark } from "../../views/bucket-views.ts";
 import { consoleAddress } from "../console-address.ts";
+import { pasteable } from "../pasteable.ts";
 import type { Terminal } from "../terminal.ts";
 
 export interface Started {
   readonly id: string;
   readonly address: string;
   readonly cluster: string;
+  /** The URL of the node's bucket, if it has one. */
+  readonly bucket?: string | undefined;
+  /** The time of the instant that the cluster was copied from, while the copy is held. */
+  readonly heldAt?: number | undefined;
+}
+
+export function startedOf({ node, address, cluster, bucket, heldAt }: NodeStatus): Started {
+  return { id: node, address, cluster, bucket: bucket?.url, heldAt };
 }
 
 export function announce(terminal: Terminal, started: Started, host: string | undefined): void {
-  const { id, address, cluster } = started;
-  terminal.result({ id, address, cluster }, () => `● ${address}  cluster "${cluster}"`);
+  const { id, address, cluster, bucket, heldAt } = started;
+  terminal.result(
+    { id, address, cluster, bucket, heldAt },
+    () => `● ${address}  cluster "${cluster}"`,
+  );
   const near = isAnywhere(host) ? `ws://127.0.0.1:${new URL(address).port}` : address;
   terminal.comment(`  console  ${consoleAddress(near)}`);
+  if (bucket !== undefined) terminal.comment(`  bucket   ${bucket}`);
+  if (heldAt !== undefined) {
+    const { what, advice, command } = heldRemark(heldAt);
+    terminal.comment(terminal.paint("yellow", `● HELD: ${what}`));
+    terminal.comment(`  ${advice}: ${pasteable([...command, "--node", near])}`);
+  }
   terminal.next(["status", "--node", near]);
 }
 

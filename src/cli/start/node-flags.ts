@@ -5,6 +5,7 @@
 import type { LogLevel, NodeOptions, WatchdogMode } from "latticework/node";
 import { durationOf } from "../duration.ts";
 import type { NodeProgram } from "../node-program.ts";
+import { timeOfFlag } from "../time-flag.ts";
 import { UsageError } from "../usage-error.ts";
 import { secretFromEnvironment } from "./secret-from-environment.ts";
 
@@ -22,6 +23,11 @@ export interface NodeFlags {
   readonly partitions?: string | undefined;
   readonly dataDir?: string | undefined;
   readonly coldKeys?: boolean | undefined;
+  readonly bucket?: string | undefined;
+  readonly bucketEvery?: string | undefined;
+  readonly bucketKeep?: string | undefined;
+  readonly from?: string | undefined;
+  readonly at?: string | undefined;
   readonly tlsKey?: string | undefined;
   readonly tlsCert?: string | undefined;
   readonly insecure?: boolean | undefined;
@@ -50,6 +56,8 @@ export function nodeOptionsOf({ functions, auth }: NodeProgram, flags: NodeFlags
     partitions: numberOf(flags.partitions),
     dataDir: flags.dataDir,
     coldKeys: flags.coldKeys,
+    bucket: bucketOf(flags),
+    from: sourceOf(flags),
     tls: certificateOf(flags),
     insecure: flags.insecure,
     secret: secretFromEnvironment(),
@@ -84,6 +92,23 @@ export function explainMissedSocket(error: unknown): unknown {
     `the port is in use, and systemd passed its socket to process ${pid} (LISTEN_PID), not to this ` +
       "one: run node directly instead of through npx or npm, and put exec before it in a shell",
   );
+}
+
+function bucketOf({ bucket: url, bucketEvery, bucketKeep }: NodeFlags): NodeOptions["bucket"] {
+  const msOf = (flag: string, text: string | undefined): number | undefined => {
+    if (text === undefined) return undefined;
+    if (url === undefined) throw new UsageError(`${flag} needs --bucket`);
+    return durationOf(flag, text);
+  };
+  const everyMs = msOf("--bucket-every", bucketEvery);
+  const keepMs = msOf("--bucket-keep", bucketKeep);
+  return url === undefined ? undefined : { url, everyMs, keepMs };
+}
+
+function sourceOf({ from: url, at }: NodeFlags): NodeOptions["from"] {
+  if (at === undefined) return url;
+  if (url === undefined) throw new UsageError("--at needs --from, the bucket to copy");
+  return { url, at: new Date(timeOfFlag("--at", at)) };
 }
 
 function idleOf({ idleExit, wakeFile }: NodeFlags): NodeOptions["idle"] {

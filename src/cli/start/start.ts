@@ -1,7 +1,7 @@
 /** `latticework start functions.js`: one node as it runs in production, or with `--scale` several. */
 import type { RunVerb } from "../verb.ts";
 import { abortOnSignals } from "./abort-on-signals.ts";
-import { announce } from "./announce.ts";
+import { announce, startedOf } from "./announce.ts";
 import type { NodeFlags } from "./node-flags.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
@@ -14,8 +14,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   const flags = invocation.options as NodeFlags;
   const { runNode } = await import("./run-node.ts");
   await runNode(file, flags, signal, (node) => {
-    const { id, address } = node;
-    announce(terminal, { id, address, cluster: node.status().cluster }, flags.host);
+    announce(terminal, startedOf(node.status()), flags.host);
   });
   return undefined;
 };

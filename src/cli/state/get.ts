@@ -1,11 +1,19 @@
-/** `latticework state get cart/alice`: prints a key's current state. */
+/** `latticework state get cart/alice`: prints a key's current state, or with `--at` an earlier one. */
+import { LatticeError } from "latticework";
+import { instantText } from "../../views/bucket-views.ts";
 import { connected } from "../connected.ts";
 import { givenNode } from "../given-node.ts";
+import { Operator } from "../operate/operator.ts";
 import { targetOf } from "../target.ts";
-import { jsonOf, textOf } from "../values.ts";
-import type { RunVerb } from "../verb.ts";
+import type { Terminal } from "../terminal.ts";
+import { timeOfFlag } from "../time-flag.ts";
+import { jsonOf, jsonText, textOf } from "../values.ts";
+import type { Invocation, RunVerb } from "../verb.ts";
+import { pastOf } from "./past.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
+  const { at } = invocation.options;
+  if (typeof at === "string") return printPast(invocation, terminal, timeOfFlag("--at", at));
   const { functionName, key } = targetOf(invocation.words[0]);
   await connected(invocation, async (client) => {
     for await (const state of client.get(functionName, key).watch()) {
@@ -15,3 +23,15 @@ export const run: RunVerb = async (invocation, terminal) => {
   });
   terminal.next(["watch", `${functionName}/${key}`, ...givenNode(invocation)]);
 };
+
+async function printPast(invocation: Invocation, terminal: Terminal, time: number): Promise<void> {
+  const [name = ""] = invocation.words;
+  const target = targetOf(name);
+  const { at, state } = await pastOf(await Operator.reach(invocation), target, time);
+  const instant = instantText(at);
+  if (state === undefined)
+    throw new LatticeError("not_found", `${name} had no state at ${instant}`);
+  terminal.result(state, () => jsonText(state));
+  terminal.comment(`as it was at ${instant}`);
+  terminal.next(["state", "rewind", name, "--to", instant, ...givenNode(invocation)]);
+}

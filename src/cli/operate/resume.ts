@@ -1,0 +1,18 @@
+/** `latticework resume`: lets a cluster that was started with `--from` do the work that it holds. */
+import { heldWork } from "../../views/bucket-views.ts";
+import { givenNode } from "../given-node.ts";
+import type { RunVerb } from "../verb.ts";
+import { unlessOlder } from "./older-node.ts";
+import { Operator } from "./operator.ts";
+
+export const run: RunVerb = async (invocation, terminal) => {
+  const operator = await Operator.reach(invocation);
+  const asked = operator.send<{ readonly wasHeld: boolean }>("resume", "");
+  const answer = await unlessOlder(operator, asked, "tasks");
+  terminal.result(answer, () =>
+    answer.wasHeld
+      ? `the copy now runs its ${heldWork}, beginning with all that is overdue`
+      : "the cluster is not a held copy: nothing has changed",
+  );
+  terminal.next(["status", ...givenNode(invocation)]);
+};
