@@ -6,7 +6,7 @@ import { useLayoutEffect, useState } from "preact/hooks";
 export type Choices = Readonly<
   Partial<
     Record<
-      "function" | "key" | "prefix" | "after" | "operation" | "node" | OfSearch | OfTasks,
+      "function" | "key" | "prefix" | "after" | "operation" | "node" | "at" | OfSearch | OfTasks,
       string
     >
   >

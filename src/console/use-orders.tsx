@@ -11,7 +11,10 @@ export interface Order<P> {
   readonly path: string;
   /** A consequence that the operator must confirm first. */
   readonly warning?: string | undefined;
-  /** The notice of success. An order for many things words each report of its progress instead. */
+  /**
+   * The notice of success, or a function that words the node's answer. An order for many things
+   * words each report of its progress.
+   */
   readonly done: string | ((progress: P) => string);
 }
 
@@ -22,7 +25,7 @@ export function useOrders() {
   const [problem, setProblem] = useState<Problem>();
   const [isBusy, setBusy] = useState(false);
   /** Resolves with whether the order was confirmed and succeeded. */
-  const give = async <P extends Progress>(order: Order<P>): Promise<boolean> => {
+  const give = async <P,>(order: Order<P>): Promise<boolean> => {
     if (order.warning !== undefined && !confirm(order.warning)) return false;
     setText("");
     setProblem(undefined);
@@ -46,7 +49,7 @@ export function useOrders() {
 }
 
 /** Resolves with a problem if an order for many things has left some of them out. */
-async function post<P extends Progress>(
+async function post<P>(
   { path, done }: Order<P>,
   show: (text: string) => void,
 ): Promise<Problem | undefined> {
@@ -55,10 +58,14 @@ async function post<P extends Progress>(
     show(done);
     return undefined;
   }
-  let last: P | undefined;
+  if (response.headers.get("content-type") === "application/json") {
+    show(done((await response.json()) as P));
+    return undefined;
+  }
+  let last: Progress | undefined;
   for await (const progress of eventsOf(response)) {
-    last = progress as P;
-    show(done(last));
+    last = progress as Progress;
+    show(done(progress as P));
   }
   const problems = last?.problems ?? ["The node stopped answering."];
   if (problems.length === 0) return undefined;

@@ -1,11 +1,13 @@
 /** The page that summarizes the cluster's health, load and recent events. */
+import { bucketFacts, heldRemark } from "../../views/bucket-views.ts";
 import { briefNodeRows, connectorRow, releaseRow } from "../../views/rows.ts";
-import type { Moment, Overview } from "../../views/views.ts";
+import type { Moment, Overview, Remark } from "../../views/views.ts";
 import { counted, rounded, undefinedFunctionText } from "../../views/wording.ts";
 import type { PageProps } from "../page.ts";
 import { Card } from "../parts/card.tsx";
 import { Chart } from "../parts/chart.tsx";
 import { Elsewhere } from "../parts/elsewhere.tsx";
+import { Facts } from "../parts/facts.tsx";
 import { Findings } from "../parts/findings.tsx";
 import { stateCell } from "../parts/marks.tsx";
 import { Moments } from "../parts/moments.tsx";
@@ -26,6 +28,7 @@ export function OverviewPage({ overview, samples }: PageProps) {
           <p class={`notice summary ${view.healthy ? "good" : "bad"}`} role="status">
             {view.summary}
           </p>
+          {view.heldAt !== undefined && <Warning remark={heldRemark(view.heldAt)} />}
           <TaskNotices overview={view} />
           {!view.healthy && (
             <Findings findings={view.troubles.map((each) => ({ ...each, isGood: false }))} />
@@ -35,13 +38,7 @@ export function OverviewPage({ overview, samples }: PageProps) {
               {undefinedFunctionText(each)}
             </p>
           ))}
-          {view.upgrade && (
-            <p class="notice warning">
-              {view.upgrade.what}
-              <br />
-              {view.upgrade.advice}: <code>{commandText(view.upgrade.command ?? [])}</code>
-            </p>
-          )}
+          {view.upgrade && <Warning remark={view.upgrade} />}
           {view.refusedSendCount > 0 && (
             <p class="notice warning">
               <a href="#failures">{counted(view.refusedSendCount, "refused send")}</a> to redeliver
@@ -72,6 +69,11 @@ export function OverviewPage({ overview, samples }: PageProps) {
               <Shown asked={timeline}>{(moments) => <Moments moments={lastOf(moments)} />}</Shown>
             </Card>
           </div>
+          {view.bucket && (
+            <Card title="Continuous backup">
+              <Facts facts={bucketFacts(view.bucket)} />
+            </Card>
+          )}
           {view.connectors && (
             <Card title="Connectors">
               <Table label="Connectors" rows={view.connectors.map(connectorRow)} />
@@ -91,6 +93,16 @@ export function OverviewPage({ overview, samples }: PageProps) {
         </>
       )}
     </Shown>
+  );
+}
+
+function Warning({ remark: { what, advice, command = [] } }: { readonly remark: Remark }) {
+  return (
+    <p class="notice warning">
+      {what}
+      <br />
+      {advice}: <code>{commandText(command)}</code>
+    </p>
   );
 }
 

@@ -1,4 +1,5 @@
 /** The page that lists a function's keys, shows a key's live state and compares its copies. */
+import type { BucketView } from "../../views/bucket-views.ts";
 import { copyDifferenceRows, copyRow } from "../../views/rows.ts";
 import type { KeysView } from "../../views/views.ts";
 import type { PageProps } from "../page.ts";
@@ -6,6 +7,7 @@ import { Card } from "../parts/card.tsx";
 import { Choice, ChoiceForm } from "../parts/choice.tsx";
 import { Elsewhere } from "../parts/elsewhere.tsx";
 import { LiveValue } from "../parts/live-value.tsx";
+import { PastState } from "../parts/past-state.tsx";
 import { PendingWorkCard } from "../parts/pending-work.tsx";
 import { Shown } from "../parts/shown.tsx";
 import { TableRows, tablesIn } from "../parts/table-rows.tsx";
@@ -21,7 +23,7 @@ interface Target {
   readonly key: string;
 }
 
-export function StatePage({ choices, functions, visitor }: PageProps) {
+export function StatePage({ choices, functions, visitor, overview }: PageProps) {
   const names = functions.filter(({ isStateless }) => !isStateless).map(({ name }) => name);
   const { function: name = names[0] ?? "", key = "", prefix = "" } = choices;
   return (
@@ -37,7 +39,11 @@ export function StatePage({ choices, functions, visitor }: PageProps) {
         (key === "" ? (
           <Keys name={name} choices={choices} />
         ) : (
-          <State target={{ ...choices, function: name, key }} visitor={visitor} />
+          <State
+            target={{ ...choices, function: name, key }}
+            visitor={visitor}
+            bucket={overview.value?.bucket}
+          />
         ))}
     </>
   );
@@ -75,7 +81,12 @@ function Keys({ name, choices }: { readonly name: string; readonly choices: Choi
   );
 }
 
-function State({ target, visitor }: { readonly target: Target } & Pick<PageProps, "visitor">) {
+interface StateProps extends Pick<PageProps, "visitor"> {
+  readonly target: Target;
+  readonly bucket: BucketView | undefined;
+}
+
+function State({ target, visitor, bucket }: StateProps) {
   const name = `${target.function}/${target.key}`;
   const path = pathOf("fn", target.function, target.key);
   const asked = useLive(path);
@@ -101,6 +112,9 @@ function State({ target, visitor }: { readonly target: Target } & Pick<PageProps
             {tablesIn(live.state).map((table) => (
               <TableRows key={`${path}/${table}`} target={target} table={table} />
             ))}
+            {bucket && visitor.mayOperate && (
+              <PastState key={name} target={target} now={live.state} bucket={bucket} />
+            )}
           </>
         )}
       </Shown>
