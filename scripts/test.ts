@@ -31,6 +31,7 @@ const knownNeeds = [
   "nginx",
   "redis-server",
   "systemd",
+  "weed",
 ];
 
 const args = process.argv.slice(2);

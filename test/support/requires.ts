@@ -26,6 +26,7 @@ export type Need =
   | "systemd"
   | "tmpfs"
   | "user"
+  | "weed"
   | "wget";
 
 /** Options for `test`: empty when all needs are met, else `skip` with the reason. */
@@ -63,6 +64,7 @@ const checks: Readonly<Record<Need, () => string | undefined>> = {
       }),
     ),
   user: () => (process.getuid?.() === 0 ? "this is root, who may do everything" : undefined),
+  weed: () => spawnSync("weed", ["version"]).error?.message,
   wget: () => spawnSync("wget", ["--version"]).error?.message,
   // The second is of iproute2, which makes the network inside.
   netns: () =>
