@@ -45,7 +45,7 @@ export function PastState({ target, now, bucket }: PastProps & { readonly bucket
       <p class="quiet">
         {kept === undefined
           ? "The bucket holds no instant yet."
-          : `The bucket keeps ${timeText(kept.oldestAt)} to ${timeText(kept.newestAt)}.`}
+          : `The bucket keeps ${secondOf(kept.oldestAt)} to ${secondOf(kept.newestAt)}.`}
       </p>
       <form
         class="fields"
@@ -65,6 +65,11 @@ export function PastState({ target, now, bucket }: PastProps & { readonly bucket
       )}
     </Card>
   );
+}
+
+/** The field takes whole seconds, and the first that finds an instant is the one after it. */
+function secondOf(at: number): string {
+  return timeText(Math.ceil(at / 1_000) * 1_000);
 }
 
 function TimeInput({ id, at }: { readonly id: string; readonly at: string | undefined }) {

@@ -46,12 +46,13 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     ...full,
   ];
   const functions = [...load.values()].flatMap((report) => report.functions);
-  const { format } = node.parts;
+  const { format, clusterNow } = node.parts;
+  const saved = bucketFieldsOf(health, clusterNow());
   const { isGood: _, ...upgrade } = upgradeFindingOf(format.stages, health);
   return {
     cluster: node.parts.settings.cluster,
     healthy: troubles.length === 0,
-    summary: summaryOf(members.length, health.size, troubles.length),
+    summary: summaryOf(members.length, health.size, troubles.length, saved),
     troubles,
     undefinedFunctions: undefinedFunctionsOf(health),
     format: format.current,
@@ -65,16 +66,22 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     unconfirmedCommits: sum([...health.values()], ({ status }) => status.unconfirmedCommits),
     lackingCount: sum([...health.values()], ({ lackingCount }) => lackingCount),
     nodes: members.map((member) => nodeViewOf(member, health, load)),
-    ...bucketFieldsOf(health, node.parts.clusterNow()),
+    ...saved,
     ...(connectors.length > 0 && { connectors }),
     ...(node.deploys && { releases: node.deploys.running.history }),
   };
 }
 
-function summaryOf(nodeCount: number, answerCount: number, troubleCount: number): string {
+function summaryOf(
+  nodeCount: number,
+  answerCount: number,
+  troubleCount: number,
+  { bucket }: Pick<Overview, "bucket">,
+): string {
   if (troubleCount > 0) {
     return `The cluster has ${counted(troubleCount, "problem")}; ${answerCount} of ${counted(nodeCount, "node")} answered.`;
   }
+  if (nodeCount === 1 && bucket !== undefined) return "One node is alive, and saves to its bucket.";
   if (nodeCount === 1) return "One node is alive, and holds the only copy of every key.";
   return `${nodeCount} nodes are alive, and every key has its copies.`;
 }
