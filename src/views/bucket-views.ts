@@ -41,6 +41,7 @@ export interface Rewound {
 export const heldWork = "timers, tasks, sends, expiry and connectors";
 
 export function instantText(at: number): string {
+  // eslint-disable-next-line no-restricted-globals -- this formats a given time, and reads no clock
   return new Date(at).toISOString();
 }
 

@@ -7,6 +7,7 @@ import { unlessOlder } from "../operate/older-node.ts";
 import { Operator } from "../operate/operator.ts";
 import { pasteable } from "../pasteable.ts";
 import { targetOf } from "../target.ts";
+import type { Terminal } from "../terminal.ts";
 import { timeOfFlag } from "../time-flag.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
@@ -32,18 +33,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     throw new UsageError(`--as names a key of the same function, such as ${example}`);
   }
   const operator = await Operator.reach(invocation);
-  if (as === undefined && yes !== true) {
-    const { at, state } = await pastOf(operator, target, time);
-    if (state === undefined) {
-      const message = `${name} had no state at ${instantText(at)}: choose another time`;
-      throw new LatticeError("not_found", message);
-    }
-    const question = rewindWarning(name, at);
-    if (!(await terminal.confirm(question)))
-      throw new UsageError(`${question} To confirm, add --yes`);
-    // Another instant may have been saved while the question was open.
-    time = at;
-  }
+  if (as === undefined && yes !== true) time = await confirmed(operator, terminal, name, time);
   const query = new URLSearchParams({ to: instantText(time), ...(as !== undefined && { as }) });
   const answer = operator.send<Rewound>(
     `rewind/${pathOf(target)}?${String(query)}`,
@@ -64,3 +54,23 @@ export const run: RunVerb = async (invocation, terminal) => {
   }
   terminal.next(["state", "get", written, ...node]);
 };
+
+/**
+ * Asks before a key is replaced. Returns the time of the instant that was confirmed, because
+ * another may be saved while the question is open.
+ */
+async function confirmed(
+  operator: Operator,
+  terminal: Terminal,
+  name: string,
+  time: number,
+): Promise<number> {
+  const { at, state } = await pastOf(operator, targetOf(name), time);
+  if (state === undefined) {
+    const message = `${name} had no state at ${instantText(at)}: choose another time`;
+    throw new LatticeError("not_found", message);
+  }
+  const question = rewindWarning(name, at);
+  if (await terminal.confirm(question)) return at;
+  throw new UsageError(`${question} To confirm, add --yes`);
+}
