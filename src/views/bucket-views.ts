@@ -2,24 +2,8 @@
  * What operators are shown of the cluster's bucket. Its times are written as ISO times with
  * milliseconds, so that each names its instant when it is pasted into `--at` or `--to`.
  */
+import type { BucketView } from "./views.ts";
 import { counted, durationText, printable, rounded } from "./wording.ts";
-
-export interface BucketView {
-  readonly url: string;
-  /** The instants that are kept, and the age of the newest. Absent before the first is saved. */
-  readonly kept?: { readonly oldestAt: number; readonly newestAt: number; readonly ageMs: number };
-  /**
-   * Changes in this many past milliseconds would be lost with all nodes. An idle cluster saves no
-   * instants, so their age grows while the lag does not.
-   */
-  readonly lagMs: number;
-  /** The compressed size of the newest instant. */
-  readonly bytes: number;
-  /** The requests of all running nodes since they started. */
-  readonly requests: number;
-  readonly uploadedBytes: number;
-  readonly downloadedBytes: number;
-}
 
 /** A key as it was, as returned by `/admin/past/{function}/{key}?at={time}`. */
 export interface PastView {

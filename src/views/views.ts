@@ -3,7 +3,6 @@
  * computes them; the command line and the console only display them. Times are milliseconds since
  * the epoch.
  */
-import type { BucketView } from "./bucket-views.ts";
 import type { Change } from "./changes.ts";
 import type { TaskDetailView, TaskKindView, TasksView } from "./task-views.ts";
 
@@ -77,6 +76,23 @@ export interface Overview extends Percentiles {
    * held does not make the cluster unhealthy.
    */
   readonly heldAt?: number;
+}
+
+export interface BucketView {
+  readonly url: string;
+  /** The instants that are kept, and the age of the newest. Absent before the first is saved. */
+  readonly kept?: { readonly oldestAt: number; readonly newestAt: number; readonly ageMs: number };
+  /**
+   * Changes in this many past milliseconds would be lost with all nodes. An idle cluster saves no
+   * instants, so their age grows while the lag does not.
+   */
+  readonly lagMs: number;
+  /** The compressed size of the newest instant. */
+  readonly bytes: number;
+  /** The requests of all running nodes since they started. */
+  readonly requests: number;
+  readonly uploadedBytes: number;
+  readonly downloadedBytes: number;
 }
 
 /** The status of a source or sink connector, with counts since the nodes started. */

@@ -1,7 +1,7 @@
 /**
  * `latticework status`: lists the nodes and any problems. Exits with code 5 if there are problems.
  */
-import { bucketFacts, heldRemark, type BucketView } from "../../views/bucket-views.ts";
+import { bucketFacts, heldRemark } from "../../views/bucket-views.ts";
 import {
   briefNodeRows,
   connectorRow,
@@ -10,7 +10,7 @@ import {
   usesColdKeys,
 } from "../../views/rows.ts";
 import { taskRemarks, uncountedNotes } from "../../views/task-rows.ts";
-import type { Overview, Remark } from "../../views/views.ts";
+import type { BucketView, Overview, Remark } from "../../views/views.ts";
 import { counted, undefinedFunctionText } from "../../views/wording.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { givenNode } from "../given-node.ts";

@@ -1,7 +1,6 @@
 /** The page that lists a function's keys, shows a key's live state and compares its copies. */
-import type { BucketView } from "../../views/bucket-views.ts";
 import { copyDifferenceRows, copyRow } from "../../views/rows.ts";
-import type { KeysView } from "../../views/views.ts";
+import type { BucketView, KeysView } from "../../views/views.ts";
 import type { PageProps } from "../page.ts";
 import { Card } from "../parts/card.tsx";
 import { Choice, ChoiceForm } from "../parts/choice.tsx";

@@ -4,12 +4,12 @@ import {
   instantText,
   rewindWarning,
   undoText,
-  type BucketView,
   type PastView,
   type Rewound,
 } from "../../views/bucket-views.ts";
 import { changesMax, changesOf } from "../../views/changes.ts";
 import { changeRow } from "../../views/rows.ts";
+import type { BucketView } from "../../views/views.ts";
 import { linkTo, queryOf } from "../place.ts";
 import { pathOf } from "../requests.ts";
 import { timeText } from "../texts.ts";

@@ -1,8 +1,8 @@
 /** Sums up what the nodes report about the cluster's bucket, and whether it is a held copy. */
 import type { BucketStatus } from "../../features/bucket/bucket-status.ts";
-import { bucketFacts, heldRemark, type BucketView } from "../../views/bucket-views.ts";
+import { bucketFacts, heldRemark } from "../../views/bucket-views.ts";
 import { sum } from "../../views/sum.ts";
-import type { Finding, Overview, Remark } from "../../views/views.ts";
+import type { BucketView, Finding, Overview, Remark } from "../../views/views.ts";
 import { printable } from "../../views/wording.ts";
 import type { Survey } from "./survey.ts";
 
