@@ -10,6 +10,9 @@ import type { LatticeNode } from "../../src/node/lattice-node.ts";
 import { LatticeError } from "../../src/model/error.ts";
 import { dampingRules } from "../../src/membership/flap-damping.ts";
 import { restartsMax } from "../../src/membership/member.ts";
+import { threadedGzip } from "../../src/features/bucket/format/gzip.ts";
+import { openStore } from "../../src/features/bucket/stores/open-store.ts";
+import type { StoreAddress } from "../../src/features/bucket/stores/store-address.ts";
 import { ThreadPool } from "../../src/features/compute/thread-pool.ts";
 import { launchNode } from "../../src/node/launch.ts";
 import { nodeTransport } from "../../src/node/node-transport.ts";
@@ -57,6 +60,7 @@ export async function launchInspectable(
     transport,
     compute,
     folder: folderOf(settings.dataDir, powerRecord),
+    stores: { open: (address: StoreAddress) => openStore(address, platform), gzip: threadedGzip },
     connectToWatch: (address: string, auth: string) =>
       connectToWatch(address, auth, { platform, transport }),
   };

@@ -438,7 +438,7 @@ export class LatticeNode {
   async leave(): Promise<void> {
     if (this.#isLeaving || this.#isStopped) return this.#gone;
     this.#isLeaving = true;
-    const { cluster, settings, foundation, hooks } = this.#parts;
+    const { cluster, partitions, settings, foundation, hooks } = this.#parts;
     const { clock, logger } = foundation.platform;
     this.#announceLeaving();
     const until = clock.now() + settings.leaveBudgetMs;
@@ -453,6 +453,8 @@ export class LatticeNode {
       logger.error(end.message, { code: end.code });
       this.#failure ??= end;
     }
+    // A primary that has left would refuse the other owners' elections, and each refusal starts more.
+    if (partitions.ledCount > 0) partitions.stop();
     cluster.announceLeft();
     await this.#pause(farewellMs);
     await this.stop();

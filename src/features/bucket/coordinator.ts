@@ -183,6 +183,7 @@ export class Coordinator {
       const facts = { members: this.#members(), heldAt: fence.heldAt, hasDisks, isClosed: false };
       return { ...old, ...facts, ...changesTo({ ...old, ...facts }) };
     };
+    if (this.#head === undefined) this.#heads.forget();
     this.#head = undefined;
     return (this.#head = (await this.#heads.change(next))!);
   }

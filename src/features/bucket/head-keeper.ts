@@ -27,6 +27,11 @@ export class HeadKeeper {
     return typeof this.#known === "object" ? this.#known.head : undefined;
   }
 
+  /** Makes the next change begin with a read, because other nodes may write the head until then. */
+  forget(): void {
+    this.#known = "unknown";
+  }
+
   /** Fetches the head, which another node may have changed. */
   read(): Promise<Head | undefined> {
     return this.#inTurn(async () => (await this.#fetch())?.head);
