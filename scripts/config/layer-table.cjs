@@ -108,7 +108,7 @@ exports.layers = {
   },
   "features/bucket": {
     imports: [
-      ...["features/bucket/stores", "replication/copy", "runtime/links/handshake"],
+      ...["features/bucket/stores", "runtime/keeper", "runtime/links/handshake"],
       ...["runtime/cluster/generation", "runtime/cluster/living"],
     ],
     builtins: ["*"],

@@ -9,7 +9,7 @@ import {
   redeliverOperation,
 } from "../features/failed-sends/failed-send-operations.ts";
 import { intervene } from "../runtime/calls/interventions.ts";
-import type { Keeper } from "../runtime/hooks.ts";
+import type { Keeper } from "../runtime/keeper.ts";
 import type { Latency } from "../runtime/metering/latencies.ts";
 import type { Registry, FunctionSummary } from "../runtime/registry/registry.ts";
 import { assert } from "../model/assert.ts";
@@ -453,8 +453,8 @@ export class LatticeNode {
       logger.error(end.message, { code: end.code });
       this.#failure ??= end;
     }
-    // A primary that has left would refuse the other owners' elections, and each refusal starts more.
-    if (partitions.ledCount > 0) partitions.stop();
+    // A node that leads after it has left refuses the others' elections, and each refusal starts more.
+    partitions.stop();
     cluster.announceLeft();
     await this.#pause(farewellMs);
     await this.stop();

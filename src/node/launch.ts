@@ -147,7 +147,7 @@ export async function beginNode(
     node.start();
     return { node, failed };
   } catch (error) {
-    bucket?.close();
+    bucket?.abort();
     await disk?.close();
     await listener.close();
     throw error;

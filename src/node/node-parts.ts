@@ -32,7 +32,7 @@ import { Bootstrap } from "../runtime/cluster/bootstrap.ts";
 import { ClusterDriver, type ClusterEvents } from "../runtime/cluster/cluster-driver.ts";
 import { ClusterFormat } from "../runtime/cluster/cluster-format.ts";
 import { featuresOf } from "../runtime/cluster/format-stage.ts";
-import { Founding } from "../runtime/cluster/founding.ts";
+import { FirstCopies } from "../runtime/cluster/first-copies.ts";
 import { GenerationFence } from "../runtime/cluster/generation.ts";
 import { RestartRecovery } from "../runtime/cluster/restart-recovery.ts";
 import { MinCopies } from "../runtime/cluster/min-copies.ts";
@@ -638,7 +638,7 @@ export class NodeParts {
       isLinked: (node) => this.peers.hasSpoken(node),
       prepare: (genesis) => {
         const { partitions, foundation, hooks } = this;
-        return hooks.keeper?.found(new Founding(genesis, { ...foundation, partitions }));
+        return hooks.keeper?.found(new FirstCopies(genesis, { ...foundation, partitions }));
       },
       create: (genesis) => {
         platform.logger.info("created the cluster", { cluster, genesis });

@@ -8,10 +8,10 @@ import type { LatticeError } from "../model/error.ts";
 import type { EntitySummary } from "../model/entity-summary.ts";
 import type { EntityName, NodeId, PartitionId } from "../model/ids.ts";
 import type { Entity } from "../state/entity.ts";
-import type { Message, RefusedMessage } from "../wire/messages.ts";
+import type { Message } from "../wire/messages.ts";
 import type { ConnectedClient } from "./clients/connected-client.ts";
-import type { Founding } from "./cluster/founding.ts";
 import { contextClass, type ContextMember } from "./context/turn-context.ts";
+import type { Keeper } from "./keeper.ts";
 import { Operations, type InternalOperation } from "./operations.ts";
 import type { EntityAddress } from "./turns/entity-address.ts";
 import type { TurnOutcome } from "./turns/ports.ts";
@@ -34,25 +34,6 @@ export interface Hooks extends Partial<Callbacks> {
   readonly aroundHandler?: AroundHandler;
   /** Saves the cluster's state outside its nodes. Only one feature may have this hook. */
   readonly keeper?: Keeper;
-}
-
-/** Decides with which state a cluster begins, which nodes belong to it, and how it ends. */
-export interface Keeper {
-  /** The feature strings that it adds to the node's handshakes. */
-  readonly features: readonly string[];
-  /** Returns a refusal if this node must not link with one that states these feature strings. */
-  refuse(features: readonly string[]): RefusedMessage | undefined;
-  /**
-   * Called whenever this node would create a cluster, and resolves to whether it may. It never
-   * rejects.
-   */
-  found(founding: Founding): Promise<boolean>;
-  /**
-   * Called when a leaving node has finished its work, and no other node stays. Resolves to "stay" if
-   * one has joined meanwhile, and to an error if state is lost. It never rejects.
-   * @param until when the node should have left, on the monotonic clock
-   */
-  close(until: number): Promise<"closed" | "stay" | LatticeError>;
 }
 
 /** The signature of each report topic. A feature declares its topics by augmenting this interface. */

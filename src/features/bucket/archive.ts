@@ -63,6 +63,7 @@ export class Archive {
   readonly #platform: Services;
   /** The folder of the store that this archive is in: "", or a path that ends with a slash. */
   readonly #folder: string;
+  #abortCount = 0;
 
   constructor(store: ObjectStore, gzip: Gzip, platform: Services, outer?: [Traffic, string]) {
     this.#store = store;
@@ -84,7 +85,9 @@ export class Archive {
     return new Archive(this.#store, this.gzip, this.#platform, [this.traffic, folder]);
   }
 
-  close(): void {
+  /** Makes the requests under way fail at once, without further attempts. Later ones work. */
+  abort(): void {
+    this.#abortCount += 1;
     this.#store.close();
   }
 
@@ -249,12 +252,14 @@ export class Archive {
 
   async #repeat<T>(request: () => Promise<T>): Promise<T> {
     const { timers, random } = this.#platform;
+    const abortCount = this.#abortCount;
     for (let attempt = 0; ; attempt++) {
       this.traffic.requests += 1;
       try {
         return await request();
       } catch (error) {
-        if (!isTransient(error) || attempt + 1 >= attemptsMax) throw error;
+        const isLast = attempt + 1 >= attemptsMax || this.#abortCount !== abortCount;
+        if (isLast || !isTransient(error)) throw error;
       }
       const delayMs = equalJitterMs(attemptBackOff, attempt, random);
       await new Promise<void>((resolve) => timers.after(delayMs, resolve));

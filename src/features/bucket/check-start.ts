@@ -7,6 +7,9 @@ import type { Instant } from "./format/instant.ts";
 import type { Buckets } from "./open-buckets.ts";
 import { patiently } from "./patiently.ts";
 
+/** How long a node that can start without its bucket waits for an answer. */
+const glanceMs = 5_000;
+
 export interface NodeStart {
   /** The number of partitions that the options or the data folder demand, if they do. */
   readonly partitionCount: number | undefined;
@@ -27,13 +30,21 @@ export async function checkBuckets(
   platform: Platform,
 ): Promise<number | undefined> {
   const check = (): Promise<number | undefined> => countOf(buckets, start);
-  if (start.genesis === undefined && !start.hasPeers)
-    return patiently(platform, start.signal ?? new AbortController().signal, check);
-  return check().catch((error: unknown) => {
+  const { signal = new AbortController().signal } = start;
+  const mustWait = start.genesis === undefined && !start.hasPeers;
+  const abort = (): void => buckets.abort();
+  const timer = mustWait ? undefined : platform.timers.after(glanceMs, abort);
+  signal.addEventListener("abort", abort);
+  try {
+    return await (mustWait ? patiently(platform, signal, check) : check());
+  } catch (error) {
     if (!isTransient(error)) throw error;
     platform.logger.warn(`the bucket cannot be reached: ${error.message}`);
     return undefined;
-  });
+  } finally {
+    timer?.cancel();
+    signal.removeEventListener("abort", abort);
+  }
 }
 
 async function countOf(buckets: Buckets, start: NodeStart): Promise<number | undefined> {

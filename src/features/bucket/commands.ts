@@ -57,16 +57,14 @@ export class BucketCommands {
     if (as !== undefined) checkKey(as);
     const { at, entity, name } = await this.#read(wanted);
     if (entity === undefined) {
-      const advice = "choose another time, or empty it with latticework state delete";
-      throw new LatticeError("not_found", `${name} had no state at ${isoTime(at)}: ${advice}`);
+      throw new LatticeError("not_found", `${name} had no state at ${isoTime(at)}: choose another time`);
     }
     const target = entityName(functionName, as ?? key);
     const writing = { ...this.#runtime, now: this.#runtime.clusterNow };
     const isOnlyIfEmpty = as !== undefined;
     if ((await writeFields(writing, target, entity, { isOnlyIfEmpty })) !== "later") return { at };
     if (!isOnlyIfEmpty) throw new LatticeError("aborted", `${name} is being imported: try again`);
-    const advice = "choose another name, or delete that key first";
-    throw new LatticeError("already_exists", `${target} has state already: ${advice}`);
+    throw new LatticeError("already_exists", `${target} has state already: choose another name`);
   }
 
   /**

@@ -6,6 +6,7 @@ import { isLive } from "../../membership/member.ts";
 import { equalJitterMs } from "../../model/back-off.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import type { RequestName } from "../../runtime/operations.ts";
 import type { Backups } from "../backup/feature.ts";
 import { bucketFormat, type Head } from "./format/head.ts";
 import { instantNameOf, storedBytesOf } from "./format/instant.ts";
@@ -13,7 +14,7 @@ import { HeadKeeper, type NewHead } from "./head-keeper.ts";
 import type { Parent } from "./next-instant.ts";
 import type { Buckets, OwnBucket } from "./open-buckets.ts";
 import { retryBackOff } from "./patiently.ts";
-import { answerMs, newsRequest, sealedRequest, type News } from "./requests.ts";
+import { answerMs, closingRequest, newsRequest, sealRequest, type News } from "./requests.ts";
 import { isUnchangedSince, saveCut } from "./save-cut.ts";
 import { oldestToKeep, sweepBefore } from "./sweep.ts";
 
@@ -97,7 +98,9 @@ export class Coordinator {
    * has succeeded; if so, all nodes have been told.
    */
   async close(): Promise<boolean> {
-    if (!(await this.#areSealed(false))) return false;
+    // Until all have finished their work, they may still need each other's calls.
+    if (!(await this.#all(closingRequest, null)) || !(await this.#all(sealRequest, false)))
+      return false;
     while (this.#saving !== undefined) await this.#saving;
     return !this.#hasEnded && (await this.#saveInTurn(true));
   }
@@ -241,7 +244,7 @@ export class Coordinator {
     this.#hasEnded = true;
     const until = platform.clock.now() + asideMs;
     for (;;) {
-      await this.#areSealed(true);
+      await this.#all(sealRequest, true);
       try {
         const url = await this.#saveAside();
         this.#problem = `${message}, so this one stops; to see its last state, start a node with --from ${url}`;
@@ -271,10 +274,11 @@ export class Coordinator {
     return archive.url;
   }
 
-  async #areSealed(isForced: boolean): Promise<boolean> {
+  /** Whether all nodes answer a request with `true`. */
+  async #all<Input>(request: RequestName<Input, boolean>, input: Input): Promise<boolean> {
     const { self, requests } = this.#runtime;
     const answers = [self, ...requests.peers].map((node) =>
-      requests.ask(node, sealedRequest, isForced, { timeoutMs: answerMs }).catch(() => false),
+      requests.ask(node, request, input, { timeoutMs: answerMs }).catch(() => false),
     );
     return (await Promise.all(answers)).every(Boolean);
   }

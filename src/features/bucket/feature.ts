@@ -49,10 +49,8 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
     operations: {
       ...answering(requests.unchangedRequest, ({ input }) => countUnchanged(runtime, input)),
       ...answering(requests.uploadRequest, ({ input }) => withBucket().upload(input)),
-      ...answering(requests.sealedRequest, ({ input: isForced }) => {
-        if (isForced) withBucket().seal();
-        return withBucket().isSealed;
-      }),
+      ...answering(requests.closingRequest, () => withBucket().isClosing),
+      ...answering(requests.sealRequest, ({ input: isForced }) => withBucket().seal(isForced)),
       ...answering(requests.newsRequest, ({ input }) => {
         member?.heard(input);
         return null;
@@ -67,7 +65,7 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
       keeper: {
         features: [founder.feature],
         refuse: (features) => {
-          if (member?.isSealed === true) return refusal("not_ready", "the cluster is stopping");
+          if (member?.isClosing === true) return refusal("not_ready", "the cluster is stopping");
           return hasCluster() ? undefined : founder.refuse(features);
         },
         found: (founding) => founder.found(founding),
@@ -80,7 +78,7 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
         if (type === "started") look(1);
         else if (type === "leaving" || type === "stopped") void founder.stop();
       },
-      finish: () => Promise.resolve(buckets.close()),
+      finish: () => Promise.resolve(buckets.abort()),
     }),
     pendingWork: (goal) =>
       goal === "sleep" && coordinator?.isSavedAlone === false ? "saves to its bucket" : undefined,

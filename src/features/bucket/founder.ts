@@ -6,7 +6,7 @@
 import { hash53 } from "../../codec/hash53.ts";
 import { LatticeError } from "../../model/error.ts";
 import { partitionOf } from "../../ring/partition.ts";
-import type { Founding } from "../../runtime/cluster/founding.ts";
+import type { Founding } from "../../runtime/keeper.ts";
 import { originIn } from "../../runtime/cluster/generation.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { refusal } from "../../runtime/links/handshake.ts";
@@ -105,6 +105,7 @@ export class Founder {
 
   /** Gives up a load that is under way, and resolves once the head is free again. */
   async stop(): Promise<void> {
+    if (!this.#stopping.signal.aborted && !this.#runtime.hasCluster()) this.#buckets.abort();
     this.#stopping.abort();
     await this.#founding;
   }

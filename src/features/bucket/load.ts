@@ -5,7 +5,7 @@ import type { PartitionId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import { isoTime } from "../../platform/iso-time.ts";
 import type { Platform } from "../../platform/platform.ts";
-import type { Founding } from "../../runtime/cluster/founding.ts";
+import type { Founding } from "../../runtime/keeper.ts";
 import { outboxCaller } from "../../runtime/outbox/outbox-caller.ts";
 
 import type { Commit, ImageEntity } from "../../wire/replication-messages.ts";

@@ -3,7 +3,7 @@ import { LatticeError } from "../../model/error.ts";
 import { isoTime } from "../../platform/iso-time.ts";
 import { hasStayingPeer } from "../../runtime/cluster/living.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import type { Keeper } from "../../runtime/hooks.ts";
+import type { Keeper } from "../../runtime/keeper.ts";
 import type { HeldCuts } from "../backup/held-cuts.ts";
 import type { BucketStatus } from "./bucket-status.ts";
 import type { Coordinator } from "./coordinator.ts";
@@ -18,8 +18,11 @@ const graceMs = 10_000;
 const closePollMs = 50;
 /** A last attempt to save that has failed is repeated after this pause. */
 const closeRetryMs = 250;
-/** A node with a data folder loses nothing, so it waits only this long for a last instant to begin. */
-const diskPatienceMs = 5_000;
+/**
+ * A node waits at least this long for the last instant to begin. One with a data folder loses
+ * nothing, so it waits no longer.
+ */
+const patienceMs = 5_000;
 
 export class Member {
   readonly #runtime: Runtime;
@@ -27,6 +30,8 @@ export class Member {
   readonly #own: OwnBucket;
   readonly #hasDisk: boolean;
   readonly #coordinator: Coordinator;
+  /** Whether this node has finished its work, and only waits for the cluster's last instant. */
+  isClosing = false;
   #news: News;
   /** When a coordinator was last heard of, or the head last checked, on the monotonic clock. */
   #heardAt = -Infinity;
@@ -46,10 +51,6 @@ export class Member {
     this.#coordinator = coordinator;
     const none = { generation: 0, oldestAt: 0, newestAt: 0, currentAt: 0, bytes: 0 };
     this.#news = { ...none, problem: "", end: "" };
-  }
-
-  get isSealed(): boolean {
-    return this.#unseal !== undefined;
   }
 
   get status(): BucketStatus {
@@ -126,25 +127,27 @@ export class Member {
     }
   }
 
-  /** Stops all calls on this node, so that none is answered after the last instant. */
-  seal(): void {
-    this.#unseal ??= this.#runtime.turns.pause();
+  /** Stops all calls on this node if it is closing, or in any case if forced. Returns whether it has. */
+  seal(isForced: boolean): boolean {
+    if (isForced || this.isClosing) this.#unseal ??= this.#runtime.turns.pause();
+    return this.#unseal !== undefined;
   }
 
   /** Waits until the cluster's last instant is saved, and saves it if this node is the coordinator. */
   async close(leftBy: number): ReturnType<Keeper["close"]> {
     const { self, cluster, platform } = this.#runtime;
     const { clock, timers } = platform;
-    const until = this.#hasDisk ? clock.now() + diskPatienceMs : leftBy;
-    this.seal();
+    const until = Math.max(clock.now() + patienceMs, this.#hasDisk ? 0 : leftBy);
+    this.isClosing = true;
     while (this.#news.end === "") {
       if (hasStayingPeer(cluster.members, self)) {
+        this.isClosing = false;
         this.#unseal?.();
         this.#unseal = undefined;
         return "stay";
       }
       // An upload that is under way or has just succeeded is worth waiting for.
-      const isBusy = this.#uploadCount > 0 || clock.now() < this.#uploadedAt + diskPatienceMs;
+      const isBusy = this.#uploadCount > 0 || clock.now() < this.#uploadedAt + patienceMs;
       if (clock.now() >= until && !(isBusy && this.#news.problem === "")) break;
       const hasFailed = this.#coordinator.isLeading && !(await this.#coordinator.close());
       const delayMs = hasFailed ? closeRetryMs : closePollMs;

@@ -35,7 +35,8 @@ export interface Buckets extends Pick<Settings, "cluster" | "acceptDeploys"> {
   readonly isLoadForced: boolean;
   /** The own bucket's head when the node started, if it could be read. */
   firstHead: Head | undefined;
-  close(): void;
+  /** Makes the requests under way fail at once. */
+  abort(): void;
 }
 
 /** Returns `undefined` for a node that has neither bucket. It makes no request. */
@@ -49,9 +50,9 @@ export function openBuckets(
   const isLoadForced = from?.url === bucket?.url;
   const own = bucket && { archive: open(bucket), everyMs: bucket.everyMs, keepMs: bucket.keepMs };
   const source = from && !isLoadForced ? { archive: open(from), at: from.at } : undefined;
-  const close = (): void => {
-    own?.archive.close();
-    source?.archive.close();
+  const abort = (): void => {
+    own?.archive.abort();
+    source?.archive.abort();
   };
   return {
     cluster,
@@ -61,6 +62,6 @@ export function openBuckets(
     source,
     isLoadForced,
     firstHead: undefined,
-    close,
+    abort,
   };
 }

@@ -10,11 +10,14 @@ export const unchangedRequest: RequestName<readonly StreamPosition[], number> =
 /** Asks a node to upload its part of a cut. */
 export const uploadRequest: RequestName<UploadOrder, Uploaded> = "(bucket-upload)";
 
+/** Asks whether a node is leaving and has finished its work, so that it only waits for the last instant. */
+export const closingRequest: RequestName<null, boolean> = "(bucket-closing)";
+
 /**
- * Asks whether a node has stopped running calls for good. With `true`, it must stop them now, and
- * otherwise it does so once it is leaving and has finished its work.
+ * Makes a node stop running calls, so that none is answered after the last instant, and returns
+ * whether it has. Unless the input is `true`, only a node that is closing does so.
  */
-export const sealedRequest: RequestName<boolean, boolean> = "(bucket-sealed)";
+export const sealRequest: RequestName<boolean, boolean> = "(bucket-seal)";
 
 export const newsRequest: RequestName<News, null> = "(bucket-news)";
 

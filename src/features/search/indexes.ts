@@ -214,7 +214,7 @@ export class Indexes {
   }
 
   readonly #update = (index: PartitionIndex, most: number): number => {
-    const count = index.update(this.#runtime.clusterNow(), most);
+    const count = index.update(this.#runtime.expiryNow(), most);
     // The index goes to the back of the queue, so that a busy partition cannot starve the others.
     if (!index.isCurrent) this.#due.add(index);
     return count;

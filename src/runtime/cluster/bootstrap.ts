@@ -6,7 +6,7 @@
  * them knows of a cluster. All other nodes wait until they are given partitions.
  *
  * With a bucket, the node that would create the cluster must first claim and load the bucket
- * (`founding.ts`), and keeps waiting if it cannot.
+ * (`../keeper.ts`), and keeps waiting if it cannot.
  *
  * A node that is refused for a mismatch creates no cluster: it gives up, unless another of its join
  * addresses admits it.

@@ -59,7 +59,7 @@ for (let seed = firstSeed + 1; seed <= firstSeed + seedCount; seed++) {
       }, 300_000);
     };
     const isWhole = (): boolean =>
-      ids.every(bank.isReady) && ids.every((id) => bank.node(id).figures().underReplicated === 0);
+      ids.every(bank.isReady) && ids.every((id) => bank.node(id).figures().underReplicated.length === 0);
 
     for (let count = 0; count < requestsMax; count++) {
       [requestsLeft, killed] = [count, undefined];

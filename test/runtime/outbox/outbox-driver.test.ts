@@ -103,7 +103,7 @@ function stage(entity: Entity) {
     buggify: { settledMin: 1 },
   };
   const driver = new OutboxDriver(parts as unknown as OutboxDriverOptions);
-  const { onCommit } = driver.hooks(parts as unknown as TurnServices);
+  const { onCommit } = driver.hooks({ ...(parts as unknown as TurnServices), isHeld: () => false });
   const committed = (changed: Entity) => onCommit!(1, changed, "commit");
   return { time, driver, committed, parts, calls, changes, ends, told, replica, clock };
 }

@@ -1,7 +1,4 @@
-/**
- * Lets a feature fill the partitions of a cluster that this node is about to create. No caller and
- * no other node sees them until all are complete.
- */
+/** Fills the partitions of a cluster that this node is about to create, within its memory. */
 import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import { letOthersRun } from "../../platform/pause.ts";
@@ -10,6 +7,7 @@ import type { SavedPart } from "../../replication/copy/copy.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { NodeDisk } from "../disk/node-disk.ts";
+import type { Founding } from "../keeper.ts";
 import { imageBytes } from "../partitions/image-contents.ts";
 import { isOverfull } from "../partitions/key-budget.ts";
 import type { Partitions } from "../partitions/partitions.ts";
@@ -18,24 +16,22 @@ import type { Partitions } from "../partitions/partitions.ts";
 const backlogBytesMax = 8 * 1024 * 1024;
 const pollMs = 2;
 
-export interface FoundingOptions {
+export interface FirstCopiesOptions {
   readonly platform: NodePlatform;
   readonly partitions: Pick<Partitions, "prepare" | "intake" | "budget">;
   readonly disk: Pick<NodeDisk, "note" | "backlogBytes" | "failure"> | undefined;
 }
 
-export class Founding {
-  /** The id that the cluster will have. */
+export class FirstCopies implements Founding {
   readonly genesis: string;
-  readonly #options: FoundingOptions;
+  readonly #options: FirstCopiesOptions;
   #replicas: readonly Replica<Entity>[] | undefined;
 
-  constructor(genesis: string, options: FoundingOptions) {
+  constructor(genesis: string, options: FirstCopiesOptions) {
     this.genesis = genesis;
     this.#options = options;
   }
 
-  /** The new cluster's replicas, by partition. Once this is read, the node must found or stop. */
   get replicas(): readonly Replica<Entity>[] {
     if (this.#replicas !== undefined) return this.#replicas;
     const { disk, partitions } = this.#options;
@@ -48,10 +44,6 @@ export class Founding {
     this.#options.partitions.intake.charge(imageBytes({ entities: part.entities ?? [], log: [] }));
   }
 
-  /**
-   * Resolves when the node can take more state.
-   * @throws LatticeError if it has run out of memory or disk space
-   */
   async room(): Promise<void> {
     const { platform, partitions } = this.#options;
     await letOthersRun(platform);
@@ -66,7 +58,6 @@ export class Founding {
     );
   }
 
-  /** Declares the state complete. A node that restarts before this starts with an empty folder. */
   async finish(): Promise<void> {
     await this.#diskBacklog(0);
     if (this.#replicas !== undefined) this.#options.disk?.note({ isLoading: false });

@@ -1,0 +1,42 @@
+/** The hook of a feature that saves the cluster's state outside its nodes. */
+import type { LatticeError } from "../model/error.ts";
+import type { PartitionId } from "../model/ids.ts";
+import type { SavedPart } from "../replication/copy/copy.ts";
+import type { Replica } from "../replication/replica.ts";
+import type { Entity } from "../state/entity.ts";
+import type { RefusedMessage } from "../wire/messages.ts";
+
+/** Decides with which state a cluster begins, which nodes belong to it, and how it ends. */
+export interface Keeper {
+  /** The feature strings that it adds to the node's handshakes. */
+  readonly features: readonly string[];
+  /** Returns a refusal if this node must not link with one that states these feature strings. */
+  refuse(features: readonly string[]): RefusedMessage | undefined;
+  /**
+   * Called whenever this node would create a cluster, and resolves to whether it may. It never
+   * rejects.
+   */
+  found(founding: Founding): Promise<boolean>;
+  /**
+   * Called when a leaving node has finished its work, and no other node stays. Resolves to "stay" if
+   * one has joined meanwhile, and to an error if state is lost. It never rejects.
+   * @param until when the node should have left, on the monotonic clock
+   */
+  close(until: number): Promise<"closed" | "stay" | LatticeError>;
+}
+
+/** The partitions of a cluster that this node is about to create. Nobody sees them before that. */
+export interface Founding {
+  /** The id that the cluster will have. */
+  readonly genesis: string;
+  /** The replicas, by partition. Once this is read, the node must create the cluster or stop. */
+  readonly replicas: readonly Replica<Entity>[];
+  load(partition: PartitionId, part: SavedPart): void;
+  /**
+   * Resolves when the node can take more state.
+   * @throws LatticeError if it has run out of memory or disk space
+   */
+  room(): Promise<void>;
+  /** Declares the state complete. A node that restarts before this starts with an empty folder. */
+  finish(): Promise<void>;
+}
