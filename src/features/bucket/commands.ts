@@ -57,7 +57,10 @@ export class BucketCommands {
     if (as !== undefined) checkKey(as);
     const { at, entity, name } = await this.#read(wanted);
     if (entity === undefined) {
-      throw new LatticeError("not_found", `${name} had no state at ${isoTime(at)}: choose another time`);
+      throw new LatticeError(
+        "not_found",
+        `${name} had no state at ${isoTime(at)}: choose another time`,
+      );
     }
     const target = entityName(functionName, as ?? key);
     const writing = { ...this.#runtime, now: this.#runtime.clusterNow };

@@ -32,6 +32,7 @@ export const unlockedBy = {
   10: [
     "tables",
     "cold keys",
+    "a bucket",
     "very large keys and partitions",
     "delivering sends in batches",
     "events that pass a stuck follower",

@@ -1,7 +1,6 @@
 /**
  * Keeps a restored cluster apart from the cluster that its data came from. Clusters that meet
- * normally
- * merge (rule 20 of `replication/README.md`), which would apply their shared history twice.
+ * normally merge (rule 20 of `replication/README.md`), which would apply their shared history twice.
  *
  * Restoring a backup or an export begins a *generation*: a record of the restore, which every node
  * stores and passes on. From then on the cluster links only with its own nodes, with empty nodes,

@@ -62,7 +62,9 @@ export async function openBank(
   const { time, bucket } = cluster;
   const ready = (): LatticeNode[] => cluster.running().filter(({ isReady }) => isReady);
   const lastLogs = (): string =>
-    [...logs.slice(-12), ...cluster.allLives.flatMap(({ problem }) => problem?.message ?? [])].join("\n");
+    [...logs.slice(-12), ...cluster.allLives.flatMap(({ problem }) => problem?.message ?? [])].join(
+      "\n",
+    );
   const node = (id?: string) =>
     id === undefined ? (ready()[0] ?? assert.fail(lastLogs())) : cluster.life(id).node!;
   const get = (key: string, id?: string) => node(id).get<typeof account>("account", key);
@@ -73,7 +75,8 @@ export async function openBank(
   }
   function begin(ids: readonly string[], more: Partial<StartOptions> = {}): void {
     const join = ids.length === 1 ? [] : ids;
-    for (const id of ids) cluster.start(id, { join, createWith: ids.length, bucket: prod, ...more });
+    for (const id of ids)
+      cluster.start(id, { join, createWith: ids.length, bucket: prod, ...more });
   }
   const isReady = (id: string): boolean => cluster.life(id).node?.isReady === true;
 

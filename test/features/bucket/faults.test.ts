@@ -43,23 +43,29 @@ for (let seed = firstSeed + 1; seed <= firstSeed + seedCount; seed++) {
     let killed: string | undefined;
     bucket.onRequest = ({ node }) => {
       const isCoordinator = cluster.life(node).node?.parts.partitions.isPrimary(0) === true;
-      if (isCoordinator && requestsLeft-- === 0) time.timers.defer(() => cluster.crash((killed = node)));
+      if (isCoordinator && requestsLeft-- === 0)
+        time.timers.defer(() => cluster.crash((killed = node)));
       return random() < 0.1 ? faults[randomBelow(random, faults.length)] : undefined;
     };
     const anyName = (): string => names[randomBelow(random, names.length)]!;
     const work = async (what: string, isOver: () => boolean): Promise<void> => {
-      await bank.until(what, () => {
-        for (const node of cluster.running().filter(({ isReady }) => isReady)) {
-          const from = bank.get(anyName(), node.identity.id).with({ timeoutMs: 1_000 });
-          const to = anyName();
-          const call = random() < 0.1 ? from.close(to) : from.transfer({ to, amount: 7 });
-          call.catch(() => undefined);
-        }
-        return isOver();
-      }, 300_000);
+      await bank.until(
+        what,
+        () => {
+          for (const node of cluster.running().filter(({ isReady }) => isReady)) {
+            const from = bank.get(anyName(), node.identity.id).with({ timeoutMs: 1_000 });
+            const to = anyName();
+            const call = random() < 0.1 ? from.close(to) : from.transfer({ to, amount: 7 });
+            call.catch(() => undefined);
+          }
+          return isOver();
+        },
+        300_000,
+      );
     };
     const isWhole = (): boolean =>
-      ids.every(bank.isReady) && ids.every((id) => bank.node(id).figures().underReplicated.length === 0);
+      ids.every(bank.isReady) &&
+      ids.every((id) => bank.node(id).figures().underReplicated.length === 0);
 
     for (let count = 0; count < requestsMax; count++) {
       [requestsLeft, killed] = [count, undefined];
@@ -80,7 +86,8 @@ for (let seed = firstSeed + 1; seed <= firstSeed + seedCount; seed++) {
     bank.kill(["last"]);
 
     assert.ok(committed.size > requestsMax, `${committed.size} instants`);
-    for (const [key, objects] of committed) assert.equal(await moneyIn(bank, objects, key), money, key);
+    for (const [key, objects] of committed)
+      assert.equal(await moneyIn(bank, objects, key), money, key);
     for (const key of bank.keysIn("prod/instants/"))
       assert.equal(await moneyIn(bank, bucket.objects, key.slice("prod/".length)), money, key);
     bank.assertNoDefects();

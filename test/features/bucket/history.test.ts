@@ -169,7 +169,8 @@ test("a time that is not kept is refused with the range that is", async () => {
   const bank = await shop();
   const now = await bank.saved(bank.order("one").put("tea"));
   const refusal = { code: "not_found", message: /it keeps 2026.* to 2026/ };
-  for (const to of [0, now + 3_600_000]) await assert.rejects(rewind(bank, "order/one", to), refusal);
+  for (const to of [0, now + 3_600_000])
+    await assert.rejects(rewind(bank, "order/one", to), refusal);
   const from = { url: prod, at: "2001-01-01T00:00Z" };
   assert.match(await bank.refusal("x", { bucket: trial, from }), refusal.message);
   assert.match(await bank.refusal("y", { from: "s3://simulated/typo", bucket: trial }), /no saved/);

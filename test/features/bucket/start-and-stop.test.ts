@@ -50,7 +50,14 @@ for (const gapMs of [0, 5, 30, 100, 300, 3_000]) {
     const { time, cluster } = bank;
     let answered = 0;
     const pay = async (id: string, name: string): Promise<void> => {
-      const isPaid = () => bank.get(name, id).deposit(1).then(() => true, () => false);
+      const isPaid = () =>
+        bank
+          .get(name, id)
+          .deposit(1)
+          .then(
+            () => true,
+            () => false,
+          );
       while (await isPaid()) {
         answered += 1;
         await new Promise<void>((resolve) => time.timers.after(5, resolve));
@@ -110,7 +117,8 @@ test("calls go on while the store is down, and the lag is reported until it is b
   bank.bucket.isDown = true;
   await bank.fund();
   await bank.time.sleep(120_000);
-  for (const id of abc) assert.match(bank.node(id).figures().bucket!.problem!, /since 2.*no answer/);
+  for (const id of abc)
+    assert.match(bank.node(id).figures().bucket!.problem!, /since 2.*no answer/);
   bank.bucket.isDown = false;
   await bank.time.sleep(40_000);
   for (const id of abc) assert.equal(bank.node(id).figures().bucket!.problem, undefined);
