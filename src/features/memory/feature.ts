@@ -6,10 +6,10 @@ import type { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Admission, Hooks } from "../../runtime/hooks.ts";
+import { Backlog } from "../../runtime/outbox/backlog.ts";
 import { nothing, turnError } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Entity } from "../../state/entity.ts";
-import { Backlog } from "./backlog.ts";
 import { Caches } from "./caches.ts";
 
 /**
@@ -29,7 +29,7 @@ export const memoryFeature = (runtime: Runtime) => {
       refusalOfNewKey(turn, entity, runtime) ?? refusalOfColdKey(turn, runtime),
     beforeCommit: (turn) => {
       if (turn.draft!.writesRows) checkRoomForRows(turn, runtime);
-      if (turn.draft!.hasOutput && backlog.refuses(turn)) throw tooManyAwake(turn);
+      if (turn.draft!.hasOutput && mayWait(turn) && backlog.isTooLarge) throw tooManyAwake(turn);
     },
     afterTurn: ({ operation, request, heldBy }) => {
       if (!operation.function.settings.cache || operation.isInternal || heldBy > 0) return;
@@ -78,6 +78,11 @@ function checkRoomForRows(turn: Turn, { memory }: Runtime): void {
   const node = memory.fullOwner(request.address.partition, operation.function.settings.cache);
   if (node !== undefined && turn.draft!.tableGrowth() > 0)
     throw shortOfMemory(turn, node, "more rows");
+}
+
+/** Deliveries must not be refused, because they free their senders. */
+function mayWait({ operation, request }: Turn): boolean {
+  return !operation.isInternal && !request.metadata.outbox;
 }
 
 function tooManyAwake(turn: Turn): LatticeError {

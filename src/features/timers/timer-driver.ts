@@ -3,6 +3,7 @@
  * they are due.
  */
 import type { Runtime } from "../../runtime/feature.ts";
+import { Backlog } from "../../runtime/outbox/backlog.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import { TimerDelivery, type TimerTask } from "./timer-delivery.ts";
@@ -41,11 +42,13 @@ export class TimerDriver {
   readonly #rules: TimerRule[] = [];
   readonly #held: HeldTimers;
   readonly #leases: Leases;
+  readonly #backlog: Backlog;
   /** The number of timers in each partition's dormant keys, which `delivery` does not hold. */
   readonly #dormantCounts = new Map<PartitionId, number>();
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
+    this.#backlog = new Backlog(runtime);
     const { scheduler, clusterNow, platform, events } = runtime;
     this.delivery = new TimerDelivery({
       scheduler,
@@ -159,7 +162,8 @@ export class TimerDriver {
   /**
    * Removes a failed timer. If it failed by accident, its call becomes a send to its own key, which
    * the outbox tries once more and then parks for an operator.
-   * @throws LatticeError `overloaded` if the outbox is full, so that the timer stays for now
+   * @throws LatticeError `overloaded` if the outbox is full, or if no further key may be kept awake by
+   *   a send; the timer then stays for now
    */
   #giveUp(
     draft: Draft,
@@ -169,6 +173,7 @@ export class TimerDriver {
     const { clusterNow, format } = this.#runtime;
     if (!draft.take(timer, clusterNow())) return;
     if (!isAccident || !isOneOff(timer) || format.current < 10) return;
+    if (this.#backlog.isLarge) throw new LatticeError("overloaded", "too many keys are awake");
     const { operation, input, principal } = timer;
     draft.send({ functionName, key, operation, input, principal });
   }

@@ -61,3 +61,30 @@ test("a full node refuses sends only while undelivered ones keep many keys awake
   await time.sleep(10_000);
   await shipAll();
 });
+
+test("failed timers wait to become sends while memory is full of awake keys", async () => {
+  const order = defineFunction({
+    state: { text: crdt.register("") },
+    handlers: {
+      place(ctx, at: number) {
+        ctx.state.text.set("x".repeat(20_000));
+        ctx.schedule("remind", { at });
+      },
+      remind: () => assert.fail("a bad release"),
+    },
+  });
+  const cluster = await SimulatedCluster.create({ functions: { order }, seed: 1, partitionCount: 1 });
+  const { time } = cluster;
+  cluster.start("a", { join: [] });
+  await time.sleep(20_000);
+  const node = cluster.running()[0]!;
+  const at = node.parts.clusterNow() + 1_000;
+  for (const key of ["a", "b", "c"]) await time.settled(node.get<typeof order>("order", key).place(at));
+  const { platform } = node.parts.turnServices;
+  Object.assign(platform, { heapBytesMax: 1_000 });
+  await time.sleep(3_000);
+  assert.deepEqual([node.status().timers, node.failedSends({}).length], [3, 0]);
+  Object.assign(platform, { heapBytesMax: 1e9 });
+  await time.sleep(60_000);
+  assert.deepEqual([node.status().timers, node.failedSends({}).length], [0, 3]);
+});
