@@ -5,6 +5,7 @@
  */
 import { writeFileSync } from "node:fs";
 import { benchesAgainst, clusterBenches, profiledWorks, w1 } from "./cluster/benches.ts";
+import { bucketBench } from "./cluster/bucket/bench.ts";
 import { coldKeysBench } from "./cluster/cold-keys/bench.ts";
 import { copiesBench, copiesName } from "./cluster/copies-bench.ts";
 import { tablesBench } from "./cluster/tables-bench.ts";
@@ -181,6 +182,8 @@ async function moreTargets(bench: ClusterBench, { smoke }: BenchArguments) {
         ...(await (await import("./cluster/cold-keys/idle-carts.ts")).weighIdleCarts()),
         ...(await (await import("./cluster/cold-keys/full-node.ts")).measureFullNode()),
       ];
+    case bucketBench.name:
+      return (await import("./cluster/bucket/pause-and-load.ts")).measurePauseAndLoad();
     default:
       return [];
   }

@@ -5,6 +5,7 @@
 import type { ClusterBench } from "../lib/cluster-bench.ts";
 import { closed, open } from "../lib/load.ts";
 import { roundSize } from "../lib/transfers.ts";
+import { bucketBench } from "./bucket/bench.ts";
 import { coldKeysBench } from "./cold-keys/bench.ts";
 import { copiesBench } from "./copies-bench.ts";
 import { flowBench } from "./flow-bench.ts";
@@ -482,6 +483,7 @@ export const clusterBenches: readonly ClusterBench[] = [
   taskListBench,
   tablesBench,
   coldKeysBench,
+  bucketBench,
   {
     name: "processes",
     title: "Handlers that compute for 50 µs, on 2 nodes instead of 1",

@@ -3,6 +3,7 @@
  * with a handle per call, as users write it.
  */
 import { setTimeout as pause } from "node:timers/promises";
+import { pathToFileURL } from "node:url";
 import { connect, type Client } from "../../src/entry/client.ts";
 import { startNode, type Authenticate, type Node } from "../../src/entry/node.ts";
 import { defaultPartitionCount, partitionOf } from "../../src/ring/partition.ts";
@@ -28,6 +29,8 @@ interface Cluster {
   /** Each node writes down what it holds. */
   readonly hasDisks?: boolean;
   readonly coldKeys?: true;
+  /** The only node saves to a folder. */
+  readonly hasBucket?: true;
   /** @default that of this tree */
   readonly product?: Product;
 }
@@ -66,6 +69,7 @@ export const logged = subject(threeDisks, increment);
 export const durable = subject({ ...threeDisks, acks: "durable" }, increment);
 export const oneLogged = subject({ ...oneNode, hasDisks: true }, increment);
 export const oneWithColdKeys = subject({ ...oneNode, hasDisks: true, coldKeys: true }, increment);
+export const oneWithBucket = subject({ ...oneNode, hasBucket: true }, increment);
 export const oneDurable = subject({ ...oneNode, hasDisks: true, acks: "durable" }, increment);
 export const replicatedComposing = subject(threeNodes, compose);
 
@@ -168,6 +172,7 @@ function start(cluster: Cluster, join: readonly string[]): Promise<Node<Function
     ...(partitions && { partitions }),
     ...(hasDisks && { dataDir: ownFolder() }),
     ...(coldKeys && { coldKeys }),
+    ...(cluster.hasBucket && { bucket: pathToFileURL(ownFolder()).href }),
   });
 }
 

@@ -38,6 +38,7 @@ const subjects = {
   "latticework-in-process": [0, async () => (await product()).inOneProcess],
   "latticework-by-undici": [1, async () => (await product()).byUndici],
   "one-logged": [1, async () => (await product()).oneLogged],
+  "one-with-bucket": [1, async () => (await product()).oneWithBucket],
   "one-with-cold-keys": [1, async () => (await product()).oneWithColdKeys],
   "one-durable": [1, async () => (await product()).oneDurable],
   "one-durable-by-undici": [1, async () => (await product()).oneDurableByUndici],

@@ -21,6 +21,8 @@ type Handle = Record<string, (input?: unknown) => Promise<unknown>>;
 
 export class Project {
   readonly folder = mkdtempSync(path.join(tmpdir(), "latticework-project-"));
+  /** More environment variables for the nodes. */
+  env: Readonly<Record<string, string>> = {};
   readonly #ends: (() => unknown)[] = [];
 
   constructor(t: TestContext, files: Readonly<Record<string, string>>) {
@@ -54,7 +56,7 @@ export class Project {
   /** Resolves when it is ready. */
   async start(...flags: readonly string[]): Promise<ProjectNode> {
     const words = ["start", "functions.mjs", "--port", "0", "--partitions", "32", ...flags];
-    const node = new CliProcess(words, { file: program, cwd: this.folder });
+    const node = new CliProcess(words, { file: program, cwd: this.folder, env: this.env });
     this.atEnd(() => (node.signal("SIGKILL"), node.ended));
     const [, address = ""] = await node.said(/(ws:\S+) {2}cluster/);
     return { process: node, address };

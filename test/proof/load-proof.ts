@@ -35,6 +35,7 @@ const modules: Record<ProofName, () => Promise<{ readonly proof: Proof }>> = {
   package: () => import("./interfaces/package.ts"),
   "write-together": () => import("./interfaces/write-together.ts"),
   "bench-w1": () => import("./load/bench-w1.ts"),
+  bucket: () => import("./load/bucket.ts"),
   "cold-keys": () => import("./load/cold-keys.ts"),
   crowds: () => import("./load/crowds.ts"),
   "hostile-handlers": () => import("./load/hostile-handlers.ts"),

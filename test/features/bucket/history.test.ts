@@ -119,7 +119,7 @@ for (const [kept, hasDisks, bucket] of [
       assert.deepEqual([seen, effects], [[["tea", "tea", 1], 1], []]);
     }
     const search = searcherOf<{ order: typeof order }>(bank.node("z").reader);
-    assert.equal((await time.settled(search.total("order"))).count, 1);
+    assert.equal((await time.settled(Promise.resolve(search.total("order")))).count, 1);
     assert.equal(bank.node("a").figures().members.length, 1);
 
     assert.equal(await time.settled(bank.node("z").bucket.resume()), true);
