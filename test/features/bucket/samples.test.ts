@@ -1,0 +1,51 @@
+/** Buckets that earlier versions wrote, opened by this one. */
+import assert from "node:assert/strict";
+import { cp, mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { test } from "node:test";
+import { pathToFileURL } from "node:url";
+import { startNode } from "latticework/node";
+import { patienceMs } from "../../../scripts/cluster/patience.ts";
+import { until } from "../../../scripts/cluster/until.ts";
+import { rows } from "../../node/data-folders/tables/functions.ts";
+import { collect } from "../../support/collect.ts";
+import { functionsThat } from "./samples/functions.ts";
+
+test("a cluster goes on from a bucket of format 1", async (t) => {
+  const folder = await mkdtemp(path.join(tmpdir(), "bucket-sample-"));
+  t.after(() => rm(folder, { recursive: true }));
+  await cp(path.join(import.meta.dirname, "samples/format-1"), folder, { recursive: true });
+  await using node = await startNode({
+    functions: functionsThat({ isOpen: true }),
+    bucket: pathToFileURL(folder).href,
+    listen: { port: 0 },
+    logger: "silent",
+  });
+  const statesOf = async (name: "box" | "thing") =>
+    Object.fromEntries(
+      (await collect(node.exportState([name]))).map((one) => [one.key, one.state]),
+    );
+  await until("the letter arrives", patienceMs, async () => "one" in (await statesOf("box")));
+  assert.deepEqual(await statesOf("box"), { one: { letters: 1 } });
+  const things = await statesOf("thing");
+  for (const number of [1, 2, 3]) {
+    assert.deepEqual(things[`key-${number}`], {
+      counter: number + 0.5,
+      most: number,
+      least: -number,
+      register: "größer",
+      flag: true,
+      tags: [`tag-${number}`],
+      settings: { shelf: { size: number } },
+      lines: { a: { b: number } },
+      text: "reader",
+    });
+  }
+  assert.equal(node.status().timers, 3);
+  assert.deepEqual(await node.get("room", "lobby").read(), ["tea", rows]);
+  const job = node.get("job", "waiting");
+  assert.equal(await job.notify(), true);
+  await until("the task ends", patienceMs, async () => (await job.end()) !== "");
+  assert.equal(await job.end(), "größer once 1 go");
+});

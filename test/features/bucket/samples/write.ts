@@ -1,0 +1,52 @@
+/**
+ * Writes a sample bucket: `node --import tsx test/features/bucket/samples/write.ts format-1`.
+ * The sample of a format that was released is never written again.
+ */
+import { rmSync } from "node:fs";
+import path from "node:path";
+import { pathToFileURL } from "node:url";
+import { launchInspectable } from "../../../../scripts/cluster/launch-inspectable.ts";
+import { until } from "../../../../scripts/cluster/until.ts";
+import { chainLimits } from "../../../../src/features/bucket/next-instant.ts";
+import { recentLimits } from "../../../../src/replication/copy/recent-commits.ts";
+import { partitionCount, type Known } from "../../../node/data-folders/functions.ts";
+import { fill as fillTasks } from "../../../node/data-folders/tasks/fill.ts";
+import { functionsThat } from "./functions.ts";
+
+// These give a small sample every kind of object and record.
+chainLimits.checkpointEvery = 2;
+Object.assign(recentLimits, { tableBytesMin: 1, shareMax: 1 });
+
+const folder = path.join(import.meta.dirname, process.argv[2]!);
+const node = await launchInspectable(
+  {
+    functions: functionsThat({ isOpen: false }),
+    bucket: { url: pathToFileURL(folder).href, everyMs: 1_000 },
+    listen: { port: 0 },
+    // Nobody listens at this address, so a node that opens the sample finds no member.
+    advertise: "ws://127.0.0.1:1",
+  },
+  { ways: new Map(), partitionCount },
+);
+const saved = async (): Promise<void> => {
+  const now = node.parts.clusterNow();
+  const isSaved = (): boolean => node.parts.clusterNow() - node.figures().bucket!.lagMs > now;
+  await until("all is saved", 30_000, isSaved);
+};
+const thing = (number: number) => node.get<Known["thing"]>("thing", `key-${number}`).fill(number);
+const room = node.get<ReturnType<typeof functionsThat>["room"]>("room", "lobby");
+
+await saved();
+await thing(1);
+await room.fill();
+await saved();
+await thing(2);
+await room.fill();
+await saved();
+await thing(3);
+await node.get<Known["sender"]>("sender", "of-one").post("one");
+await fillTasks([node]);
+await saved();
+await room.trim();
+await node.leave();
+rmSync(path.join(folder, ".staging~"), { recursive: true });
