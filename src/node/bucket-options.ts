@@ -94,6 +94,7 @@ function checkFrom(given: FromOptions, bucket: StoreAddress | undefined): Bucket
 }
 
 function asObject<T extends StoreAddress>(given: string | T): T | StoreAddress {
+  if (given instanceof URL) return { url: given.href };
   return typeof given === "string" ? { url: given } : given;
 }
 

@@ -29,74 +29,86 @@ const functions = `
 const names = Array.from({ length: 50 }, (_, at) => `a${at}`);
 const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b);
 
-test("a bank keeps its money while S3 hangs and dies, and all nodes are killed or stopped", requires("weed"), async (t) => {
-  await using store = await startSeaweed();
-  const relay = await relayTo(t, store);
-  const project = new Project(t, { "functions.mjs": functions });
-  project.env = {
-    AWS_ENDPOINT_URL_S3: relay.endpoint,
-    AWS_REGION: store.region,
-    AWS_ACCESS_KEY_ID: store.credentials.accessKeyId,
-    AWS_SECRET_ACCESS_KEY: store.credentials.secretAccessKey,
-    AWS_SESSION_TOKEN: "",
-  };
-  const open = async () => {
-    const nodes = await project.startThree("--bucket=s3://shop/bank", "--bucket-every=1s");
-    const get = await project.connect(nodes);
-    const all = (operation: string, input?: number) =>
-      Promise.all(names.map((name) => get("account", name)[operation]!(input) as Promise<number>));
-    const stop = async (signal: NodeJS.Signals) => {
-      for (const node of nodes) node.process.signal(signal);
-      await get.close();
-      const ends = await Promise.all(nodes.map((node) => node.process.ended));
-      for (const { stderr } of ends) assert.ok(!stderr.includes(store.credentials.secretAccessKey));
-      return ends.map(({ how }) => how);
+test(
+  "a bank keeps its money while S3 hangs and dies, and all nodes are killed or stopped",
+  requires("weed"),
+  async (t) => {
+    await using store = await startSeaweed();
+    const relay = await relayTo(t, store);
+    const project = new Project(t, { "functions.mjs": functions });
+    project.env = {
+      AWS_ENDPOINT_URL_S3: relay.endpoint,
+      AWS_REGION: store.region,
+      AWS_ACCESS_KEY_ID: store.credentials.accessKeyId,
+      AWS_SECRET_ACCESS_KEY: store.credentials.secretAccessKey,
+      AWS_SESSION_TOKEN: "",
     };
-    return { node: nodes[0]!, get, all, stop };
-  };
+    const open = async () => {
+      const nodes = await project.startThree("--bucket=s3://shop/bank", "--bucket-every=1s");
+      const get = await project.connect(nodes);
+      const all = (operation: string, input?: number) =>
+        Promise.all(
+          names.map((name) => get("account", name)[operation]!(input) as Promise<number>),
+        );
+      const stop = async (signal: NodeJS.Signals) => {
+        for (const node of nodes) node.process.signal(signal);
+        await get.close();
+        const ends = await Promise.all(nodes.map((node) => node.process.ended));
+        for (const { stderr } of ends)
+          assert.ok(!stderr.includes(store.credentials.secretAccessKey));
+        return ends.map(({ how }) => how);
+      };
+      return { node: nodes[0]!, get, all, stop };
+    };
 
-  const first = await open();
-  await first.all("deposit", 1_000);
-  let transferCount = 0;
-  let isStopping = false;
-  const paying = (async () => {
-    for (; ; transferCount++) {
-      const [from, to] = [7 * transferCount, 11 * transferCount + 1].map((at) => names[at % 50]!);
-      await first.get("account", from!)["transfer"]!({ to, amount: 1 + (transferCount % 47) });
-    }
-  })().catch((error: unknown) => assert.ok(isStopping, error as Error));
-  await nextInstant(first.node);
+    const first = await open();
+    await first.all("deposit", 1_000);
+    let transferCount = 0;
+    let isStopping = false;
+    const paying = (async () => {
+      for (; ; transferCount++) {
+        const [from, to] = [7 * transferCount, 11 * transferCount + 1].map((at) => names[at % 50]!);
+        await first.get("account", from!)["transfer"]!({ to, amount: 1 + (transferCount % 47) });
+      }
+    })().catch((error: unknown) => assert.ok(isStopping, error as Error));
+    await nextInstant(first.node);
 
-  store.pause();
-  await until("the lag is reported", patienceMs, async () =>
-    (await overviewOf(first.node)).troubles.some(({ what }) => what.includes("nothing has been saved")),
-  );
-  const countInOutage = transferCount;
-  await until("calls go on", patienceMs, () => transferCount > countInOutage + 100);
-  store.resume();
-  await nextInstant(first.node);
+    store.pause();
+    await until("the lag is reported", patienceMs, async () =>
+      (await overviewOf(first.node)).troubles.some(({ what }) =>
+        what.includes("nothing has been saved"),
+      ),
+    );
+    const countInOutage = transferCount;
+    await until("calls go on", patienceMs, () => transferCount > countInOutage + 100);
+    store.resume();
+    await nextInstant(first.node);
 
-  await relay.killDuringUpload();
-  await store.restart();
-  await nextInstant(first.node);
-  isStopping = true;
-  await first.stop("SIGKILL");
-  await paying;
+    await relay.killDuringUpload();
+    await store.restart();
+    await nextInstant(first.node);
+    isStopping = true;
+    await first.stop("SIGKILL");
+    await paying;
 
-  const second = await open();
-  let before: number[] = [];
-  await until("the sends under way arrive", patienceMs, async () => {
-    before = await second.all("balance");
-    return sum(before) >= 50_000;
-  });
-  assert.equal(sum(before), 50_000);
-  assert.ok(before.some((balance) => balance !== 1_000));
-  await second.all("deposit", 7);
-  assert.deepEqual(await second.stop("SIGTERM"), [0, 0, 0]);
+    const second = await open();
+    let before: number[] = [];
+    await until("the sends under way arrive", patienceMs, async () => {
+      before = await second.all("balance");
+      return sum(before) >= 50_000;
+    });
+    assert.equal(sum(before), 50_000);
+    assert.ok(before.some((balance) => balance !== 1_000));
+    await second.all("deposit", 7);
+    assert.deepEqual(await second.stop("SIGTERM"), [0, 0, 0]);
 
-  const third = await open();
-  assert.deepEqual(await third.all("balance"), before.map((balance) => balance + 7));
-});
+    const third = await open();
+    assert.deepEqual(
+      await third.all("balance"),
+      before.map((balance) => balance + 7),
+    );
+  },
+);
 
 async function overviewOf(node: ProjectNode): Promise<Overview> {
   return (await (await fetch(httpOf(node, "admin/overview"))).json()) as Overview;
@@ -114,11 +126,15 @@ async function relayTo(t: TestContext, store: Seaweed) {
   let killed: ((done: Promise<void>) => void) | undefined;
   const server = createServer((near) => {
     const far = connect(Number(new URL(store.endpoint).port), "127.0.0.1");
-    for (const [one, other] of [[near, far], [far, near]] as const)
+    for (const [one, other] of [
+      [near, far],
+      [far, near],
+    ] as const)
       one.on("error", () => undefined).on("close", () => other.destroy());
     far.pipe(near);
     near.on("data", (bytes) => {
-      if (killed === undefined || !bytes.includes("PUT /shop/bank/data/")) return void far.write(bytes);
+      if (killed === undefined || !bytes.includes("PUT /shop/bank/data/"))
+        return void far.write(bytes);
       const resolve = killed;
       killed = undefined;
       near.pause();

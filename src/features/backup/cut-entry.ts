@@ -57,8 +57,8 @@ export function isActive(entity: Entity): boolean {
 
 /** Why a placeholder cannot be used, and what to do about it. */
 export const stillReserved =
-  "is still being restored or imported; if that was interrupted, finish it with " +
-  "latticework state restore --resume, or repeat the import";
+  "is still being restored, imported or rewound; if that was interrupted, finish it with " +
+  "latticework state restore --resume, or repeat the import or the rewind";
 
 /** @throws LatticeError `failed_precondition` for a placeholder, which may hold part of a key */
 export function checkWhole(entity: Entity): void {

@@ -22,6 +22,7 @@ import type { ByteRange, ObjectStore } from "./stores/object-store.ts";
 /** A request is repeated a few times, so that one 503 does not waste a long upload. */
 const attemptsMax = 3;
 const attemptBackOff: BackOff = { baseMs: 500, maxMs: 2_000 };
+const checksAtOnce = 32;
 /** An object's index is far shorter than this. Many objects are, too, and so take one request. */
 const startBytes = 64 * 1024;
 /** A time this far beyond the clock is taken for a mistake, such as a wrong time zone. */
@@ -154,10 +155,12 @@ export class Archive {
    * @throws LatticeError `not_found`, with the range that is kept
    */
   async findInstant(at: number): Promise<string> {
-    const isFuture = at > this.#platform.clock.wallNow() + aheadMsMax;
-    const names = isFuture ? undefined : (await this.instantsUpTo(at).next()).value;
-    // A generation that has lost the prefix may have left an instant that it could not commit.
-    const found = names?.reduce((a, b) => (b.generation > a.generation ? b : a));
+    const latest = this.#platform.clock.wallNow() + aheadMsMax;
+    const newest = await this.#newestUpTo(Infinity);
+    const isFuture = at > Math.max(latest, newest?.at ?? 0);
+    const found = isFuture ? undefined : await this.#newestUpTo(at);
+    if (found !== undefined && at > found.at && at <= latest && newest!.at > latest)
+      await this.#checkDates(found, latest, newest!);
     if (found !== undefined) return found.key;
     const { instant, oldestAt } = (await this.readHead())?.head ?? {};
     const newestAt = instantNameOf(instant ?? "")?.at;
@@ -169,6 +172,35 @@ export class Archive {
       ? `${isoTime(at)} is in the future`
       : `nothing is as old as ${isoTime(at)}`;
     throw new LatticeError("not_found", `${this.url}: ${lacks}; ${kept}`);
+  }
+
+  async #newestUpTo(at: number): Promise<InstantName | undefined> {
+    const names = (await this.instantsUpTo(at).next()).value;
+    // A generation that has lost the prefix may have left an instant that it could not commit.
+    return names?.reduce((a, b) => (b.generation > a.generation ? b : a));
+  }
+
+  /** Instants never go back in time, so after a clock was ahead, none has its true time for a while. */
+  async #checkDates(found: InstantName, latest: number, newest: InstantName): Promise<void> {
+    if ((await this.#newestUpTo(latest))?.key !== found.key) return;
+    throw new LatticeError(
+      "failed_precondition",
+      `${this.url}: a node's clock was ahead, so the instants after ${isoTime(found.at)} are dated ` +
+        `in the future, up to ${isoTime(newest.at)}: name one of those times`,
+    );
+  }
+
+  /** Returns those of an instant's objects that the store lacks. */
+  async lostObjects({ objects }: Instant): Promise<SavedObject[]> {
+    const isLost = (object: SavedObject): Promise<boolean> =>
+      this.#get(object.key, { offset: 0, length: 1 }).then((found) => found === undefined);
+    const lost: SavedObject[] = [];
+    for (let at = 0; at < objects.length; at += checksAtOnce) {
+      const some = objects.slice(at, at + checksAtOnce);
+      const answers = await Promise.all(some.map(isLost));
+      lost.push(...some.filter((_, index) => answers[index]));
+    }
+    return lost;
   }
 
   /** Downloads a data object, and returns a reader of its blocks. @throws DamagedObject */

@@ -29,7 +29,7 @@ export async function checkBuckets(
   start: NodeStart,
   platform: Platform,
 ): Promise<number | undefined> {
-  const check = (): Promise<number | undefined> => countOf(buckets, start);
+  const check = (): Promise<number | undefined> => countOf(buckets, start, platform);
   const { signal = new AbortController().signal } = start;
   const mustWait = start.genesis === undefined && !start.hasPeers;
   const abort = (): void => buckets.abort();
@@ -47,10 +47,18 @@ export async function checkBuckets(
   }
 }
 
-async function countOf(buckets: Buckets, start: NodeStart): Promise<number | undefined> {
+async function countOf(
+  buckets: Buckets,
+  start: NodeStart,
+  { logger }: Platform,
+): Promise<number | undefined> {
   const { own, source } = buckets;
   const head = (await own?.archive.readHead())?.head;
   buckets.firstHead = head;
+  if (source !== undefined && (head?.instant !== undefined || start.genesis !== undefined)) {
+    await checkIsCopy(buckets, head, start.genesis);
+    logger.info(`a cluster is already stored here, so ${source.archive.url} is not copied again`);
+  }
   if (own !== undefined && head !== undefined) {
     checkHead(buckets, head, start.partitionCount);
     if (start.genesis !== undefined && start.genesis !== head.genesis) {
@@ -67,6 +75,32 @@ async function countOf(buckets: Buckets, start: NodeStart): Promise<number | und
   const { length } = (await instantToCopy(source)).partitions;
   checkCount(source.archive.url, length, start.partitionCount);
   return length;
+}
+
+/**
+ * A copy keeps `from` when it restarts, and then goes on with its own state. Anything else that the
+ * node's bucket or folder holds would be mistaken for the copy.
+ */
+async function checkIsCopy(
+  { own, source }: Buckets,
+  head: Head | undefined,
+  genesis: string | undefined,
+): Promise<void> {
+  const { archive, at } = source!;
+  const refuse = (what: string, advice: string): never => {
+    const message = `${what}, so nothing can be copied from ${archive.url}: ${advice}, or remove --from`;
+    throw new LatticeError("failed_precondition", message);
+  };
+  if (head === undefined) {
+    if (
+      own !== undefined ||
+      genesis === (await archive.readHead().catch(() => undefined))?.head.genesis
+    )
+      refuse("this node's data folder holds a cluster", "give the copy an empty folder");
+  } else if (head.copyOf !== archive.url || (at !== undefined && at !== head.copyAt)) {
+    const held = head.copyOf === archive.url ? "a copy of another time" : "another cluster";
+    refuse(`${own!.archive.url} holds ${held}`, "give the copy an empty prefix (--bucket)");
+  }
 }
 
 /** @throws LatticeError `failed_precondition` unless the head is that of a cluster like this node's */

@@ -26,10 +26,16 @@ export interface KeyAtTime {
 export class BucketCommands {
   readonly #runtime: Runtime;
   readonly #archive: Archive | undefined;
+  #writeCount = 0;
 
   constructor(runtime: Runtime, archive: Archive | undefined) {
     this.#runtime = runtime;
     this.#archive = archive;
+  }
+
+  /** Whether a rewind is writing. A key with large tables is unusable if that is cut short. */
+  get isRewinding(): boolean {
+    return this.#writeCount > 0;
   }
 
   /**
@@ -65,8 +71,13 @@ export class BucketCommands {
     const target = entityName(functionName, as ?? key);
     const writing = { ...this.#runtime, now: this.#runtime.clusterNow };
     const isOnlyIfEmpty = as !== undefined;
-    if ((await writeFields(writing, target, entity, { isOnlyIfEmpty })) !== "later") return { at };
-    if (!isOnlyIfEmpty) throw new LatticeError("aborted", `${name} is being imported: try again`);
+    this.#writeCount += 1;
+    const written = writeFields(writing, target, entity, { isOnlyIfEmpty });
+    if ((await written.finally(() => (this.#writeCount -= 1))) !== "later") return { at };
+    if (!isOnlyIfEmpty) {
+      const why = "is being imported, or was changed by a node whose clock was over a day ahead";
+      throw new LatticeError("aborted", `${name} ${why}`);
+    }
     throw new LatticeError("already_exists", `${target} has state already: choose another name`);
   }
 

@@ -9,7 +9,7 @@ import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
 import type { Backups } from "../backup/feature.ts";
 import { bucketFormat, type Head } from "./format/head.ts";
-import { instantNameOf, storedBytesOf } from "./format/instant.ts";
+import { instantNameOf, storedBytesOf, type Instant, type SavedObject } from "./format/instant.ts";
 import { HeadKeeper, type NewHead } from "./head-keeper.ts";
 import type { Parent } from "./next-instant.ts";
 import type { Buckets, OwnBucket } from "./open-buckets.ts";
@@ -24,6 +24,8 @@ export const renewMs = 10_000;
 const commitWaitMs = 2_000;
 const renewRetryMs = 2_000;
 const sweepMsMax = 3_600_000;
+/** The coordinator checks this often that the store still has the objects of the newest instant. */
+const checkMs = 3_600_000;
 /** A cluster that has lost its prefix tries for this long to save its state aside. */
 const asideMs = 60_000;
 
@@ -49,6 +51,7 @@ export class Coordinator {
   #hasEnded = false;
   #saveAt = -Infinity;
   #renewAt = -Infinity;
+  #checkedAt: number | undefined;
   #failureCount = 0;
   #currentAt = 0;
   #problem = "";
@@ -147,15 +150,33 @@ export class Coordinator {
     }
     let newest = this.#parent;
     let currentAt = this.#runtime.clusterNow();
-    if (newest === undefined || !(await isUnchangedSince(this.#runtime, newest.instant))) {
+    const lost = newest === undefined ? [] : await this.#lostObjects(newest.instant, isLast);
+    if (
+      newest === undefined ||
+      lost.length > 0 ||
+      !(await isUnchangedSince(this.#runtime, newest.instant))
+    ) {
       const how = { generation, isAside: false };
-      const instant = await saveCut(this.#runtime, this.#backups, newest, how);
+      const instant = await saveCut(this.#runtime, this.#backups, newest, how, lost);
       newest = { key: await archive.writeInstant(instant), instant };
       currentAt = instant.at;
     }
     if (isLast || newest !== this.#parent) await this.#commit(parentKey, newest, isLast);
     this.#currentAt = currentAt;
     if (!isLast && !this.#isSweeping) void this.#sweepIfDue();
+  }
+
+  /** Looks for objects that someone has deleted, now and then and before the last instant. */
+  async #lostObjects(instant: Instant, isLast: boolean): Promise<readonly SavedObject[]> {
+    const { clock, logger } = this.#runtime.platform;
+    const { archive } = this.#own;
+    this.#checkedAt ??= clock.now();
+    if (!isLast && clock.now() < this.#checkedAt + checkMs) return [];
+    const lost = await archive.lostObjects(instant);
+    // Until the repair has succeeded, every attempt checks again.
+    if (lost[0] === undefined) this.#checkedAt = clock.now();
+    else logger.warn(`${archive.url}/${lost[0].key} has vanished: saving its keys again`);
+    return lost;
   }
 
   async #commit(parentKey: string | undefined, newest: Parent, isLast: boolean): Promise<void> {

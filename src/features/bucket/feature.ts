@@ -33,6 +33,7 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
   const backups = runtime.use(backupFeature);
   const coordinator = heads && new Coordinator(runtime, backups, buckets, heads);
   const member = coordinator && new Member(runtime, backups.cuts, buckets, coordinator);
+  const commands = new BucketCommands(runtime, buckets?.own?.archive);
   const withBucket = (): Member => {
     if (member !== undefined) return member;
     throw new LatticeError("failed_precondition", `${self} has no bucket: give it --bucket too`);
@@ -45,9 +46,14 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
     if (count % looksPerCheck === 0) void member?.checkOwner();
   };
   return {
-    commands: new BucketCommands(runtime, buckets?.own?.archive),
+    commands,
     operations: {
       ...answering(requests.unchangedRequest, ({ input }) => countUnchanged(runtime, input)),
+      ...answering(requests.sameBucketRequest, ({ input: url }) => {
+        if (url === buckets?.own?.archive.url) return true;
+        platform.logger.warn(`nothing is saved to ${url} until this node has that --bucket too`);
+        return false;
+      }),
       ...answering(requests.uploadRequest, ({ input }) => withBucket().upload(input)),
       ...answering(requests.closingRequest, () => withBucket().isClosing),
       ...answering(requests.sealRequest, ({ input: isForced }) => withBucket().seal(isForced)),
@@ -77,11 +83,15 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
       onNode: ({ type }) => {
         if (type === "started") look(1);
         else if (type === "leaving" || type === "stopped") void founder.stop();
+        if (type === "leaving") member?.warnIfUnsaved();
       },
       finish: () => Promise.resolve(buckets.abort()),
     }),
-    pendingWork: (goal) =>
-      goal === "sleep" && coordinator?.isSavedAlone === false ? "saves to its bucket" : undefined,
+    pendingWork: (goal) => {
+      if (commands.isRewinding) return "rewinds a key";
+      const isUnsaved = goal === "sleep" && coordinator?.isSavedAlone === false;
+      return isUnsaved ? "saves to its bucket" : undefined;
+    },
     status: () => ({
       ...(member && { bucket: member.status }),
       ...(fence.heldAt > 0 && { heldAt: fence.heldAt }),

@@ -26,6 +26,8 @@ import { patiently } from "./patiently.ts";
 /** A cluster whose head has not changed for this long is taken to be gone. */
 export const silenceMs = 3 * renewMs;
 const sayEveryMs = 10_000;
+/** The members that the head lists get this long to answer before the node says that it waits. */
+const answerMs = 3_000;
 
 /** The head as this node has watched it. */
 interface Watched {
@@ -46,6 +48,8 @@ export class Founder {
   #watched: Watched | undefined;
   /** The last head that was read, which outlasts failed reads. */
   #head: Head | undefined;
+  /** When the head first kept this node from creating a cluster. */
+  #heldUpAt: number | undefined;
   #isReading = false;
   #founding: Promise<boolean> | undefined;
   /** The id of the cluster for which this node has claimed the head, and is loading. */
@@ -131,8 +135,8 @@ export class Founder {
     const obstacle = this.#obstacleIn(this.#watched);
     if (obstacle === undefined) return;
     for (const address of head!.members) dial(address);
-    // At first, the members have had no time to answer.
-    if (before !== undefined) this.#say(obstacle);
+    this.#heldUpAt ??= readAt;
+    if (readAt >= this.#heldUpAt + answerMs) this.#say(obstacle);
   }
 
   /** Says why no new cluster may be created yet, if that is so. */
@@ -191,7 +195,8 @@ export class Founder {
     const { partitionCount } = this.#runtime.routes;
     const first = { format: bucketFormat, cluster, partitionCount, hasDisks: false, heldAt: 0 };
     const head: NewHead = {
-      ...(old ?? { ...first, copyOf: source?.archive.url, sweptAt: 0 }),
+      ...(old ?? { ...first, sweptAt: 0 }),
+      ...(old?.instant === undefined && { copyOf: source?.archive.url, copyAt: source?.at }),
       generation: (old?.generation ?? 0) + 1,
       genesis,
       members: [members.get(this.#runtime.self)!.address],

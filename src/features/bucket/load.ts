@@ -143,7 +143,8 @@ async function extendReceipts(founding: Founding, until: number): Promise<void> 
 /** Adds to the error of a damaged object from which earlier instant a copy can be started. */
 export async function withWayOut(error: unknown, archive: Archive): Promise<unknown> {
   if (!(error instanceof DamagedObject)) return error;
-  let advice = "no earlier instant is kept that does without it";
+  let advice =
+    "no earlier instant is kept that does without it; if this one has just expired, choose a later time";
   try {
     for await (const names of archive.instantsUpTo(Infinity)) {
       const earlier = names.find(({ number }) => number < error.number);

@@ -8,8 +8,10 @@ import type { HeldCuts } from "../backup/held-cuts.ts";
 import type { BucketStatus } from "./bucket-status.ts";
 import type { Coordinator } from "./coordinator.ts";
 import { silenceMs } from "./founder.ts";
+import { instantNameOf } from "./format/instant.ts";
 import type { Uploaded } from "./next-instant.ts";
 import type { Buckets, OwnBucket } from "./open-buckets.ts";
+import { Outsiders } from "./outsiders.ts";
 import type { News, UploadOrder } from "./requests.ts";
 import { checkShared, Uploader } from "./uploader.ts";
 
@@ -30,6 +32,7 @@ export class Member {
   readonly #own: OwnBucket;
   readonly #hasDisk: boolean;
   readonly #coordinator: Coordinator;
+  readonly #outsiders: Outsiders;
   /** Whether this node has finished its work, and only waits for the cluster's last instant. */
   isClosing = false;
   #news: News;
@@ -37,6 +40,7 @@ export class Member {
   #heardAt = -Infinity;
   /** When this node last finished an upload, on the monotonic clock. */
   #uploadedAt = -Infinity;
+  #lookedAt = Infinity;
   #uploadCount = 0;
   #isShared = false;
   #isBehind = false;
@@ -49,16 +53,17 @@ export class Member {
     this.#own = buckets.own!;
     this.#hasDisk = buckets.hasDisk;
     this.#coordinator = coordinator;
-    const none = { generation: 0, oldestAt: 0, newestAt: 0, currentAt: 0, bytes: 0 };
-    this.#news = { ...none, problem: "", end: "" };
+    this.#outsiders = new Outsiders(runtime, this.#own.archive.url);
+    const { generation = 0, oldestAt = 0, instant = "" } = buckets.firstHead ?? {};
+    const kept = { generation, oldestAt, newestAt: instantNameOf(instant)?.at ?? 0 };
+    this.#news = { ...kept, currentAt: 0, bytes: 0, problem: "", end: "" };
   }
 
   get status(): BucketStatus {
     const { archive, everyMs } = this.#own;
     const { generation, oldestAt, newestAt, currentAt, bytes } = this.#news;
     const lagMs = currentAt === 0 ? 0 : Math.max(0, this.#runtime.clusterNow() - currentAt);
-    const why = this.#news.problem || this.#silence || "an upload is taking long";
-    const problem = `nothing has been saved to ${archive.url} since ${isoTime(currentAt)}: ${why}`;
+    const isBehind = lagMs > 2 * everyMs + graceMs || this.#outsiders.problem !== "";
     return {
       url: archive.url,
       generation,
@@ -66,23 +71,59 @@ export class Member {
       lagMs,
       bytes,
       ...archive.traffic,
-      ...(lagMs > 2 * everyMs + graceMs && { problem }),
+      ...(isBehind && { problem: this.#lag }),
     };
+  }
+
+  get #lag(): string {
+    const why = this.#obstacle || this.#silence || "an upload is taking long";
+    const since = isoTime(this.#news.currentAt);
+    return `nothing has been saved to ${this.#own.archive.url} since ${since}: ${why}`;
+  }
+
+  get #obstacle(): string {
+    return this.#outsiders.problem || this.#news.problem;
   }
 
   get #silence(): string {
     if (this.#runtime.platform.clock.now() < this.#heardAt + silenceMs) return "";
-    return "the primary of partition 0 has no bucket, or there is none: run latticework doctor";
+    return "the primary of partition 0, which saves the cluster, is silent: run latticework doctor";
   }
 
   /** Logs changes of the bucket's health. Call this every second while there is a cluster. */
   look(): void {
     const { platform, clusterNow } = this.#runtime;
     if (this.#news.currentAt === 0) this.#news = { ...this.#news, currentAt: clusterNow() };
+    if (platform.clock.now() > this.#lookedAt + silenceMs) void this.#checkAfterStall();
+    this.#lookedAt = platform.clock.now();
+    this.#outsiders.look();
     const { problem } = this.status;
     if (problem !== undefined && !this.#isBehind) platform.logger.warn(problem);
     if (problem === undefined && this.#isBehind) platform.logger.info("the bucket has caught up");
     this.#isBehind = problem !== undefined;
+  }
+
+  /** Call this when the node begins to leave, because the others may not know of the bucket. */
+  warnIfUnsaved(): void {
+    if (this.#outsiders.problem !== "") this.#runtime.platform.logger.warn(this.#lag);
+  }
+
+  /**
+   * Holds calls and timers while it looks whether another cluster has taken over, as it may have
+   * while this process was suspended. They would otherwise repeat that cluster's work.
+   */
+  async #checkAfterStall(): Promise<void> {
+    const { turns, scheduler } = this.#runtime;
+    const resume = turns.pause();
+    const timeout = new Promise<false>((end) => scheduler.after(patienceMs, () => end(false)));
+    if (await Promise.race([this.#isReplaced(), timeout])) this.seal(true);
+    resume();
+  }
+
+  async #isReplaced(): Promise<boolean> {
+    const found = await this.#own.archive.readHead().catch(() => undefined);
+    const { genesis } = this.#runtime.fence.generation ?? {};
+    return found !== undefined && genesis !== undefined && found.head.genesis !== genesis;
   }
 
   /**
@@ -90,12 +131,9 @@ export class Member {
    * otherwise keep serving old state. Call this rarely.
    */
   async checkOwner(): Promise<void> {
-    const { fence, fatal } = this.#runtime;
+    const { fatal } = this.#runtime;
     const { archive } = this.#own;
-    if (this.#silence === "" || this.#coordinator.isLeading) return;
-    const found = await archive.readHead().catch(() => undefined);
-    const { genesis } = fence.generation ?? {};
-    if (found === undefined || genesis === undefined || found.head.genesis === genesis) return;
+    if (this.#silence === "" || this.#coordinator.isLeading || !(await this.#isReplaced())) return;
     const message = `another cluster has taken over ${archive.url}, so this node stops`;
     if (this.#silence !== "") fatal(new LatticeError("failed_precondition", message));
   }
@@ -135,9 +173,25 @@ export class Member {
 
   /** Waits until the cluster's last instant is saved, and saves it if this node is the coordinator. */
   async close(leftBy: number): ReturnType<Keeper["close"]> {
+    const { clock, timers, logger } = this.#runtime.platform;
+    const until = Math.max(clock.now() + patienceMs, this.#hasDisk ? 0 : leftBy);
+    // The process may be killed before a slow or hanging request has ended.
+    const warning = timers.after(until + closeRetryMs - clock.now(), () => {
+      const risk = this.#hasDisk ? "only in the data folders" : "lost";
+      logger.warn(`still saving; if this node ends now, ${this.#changes} are ${risk}`);
+    });
+    const end = await this.#close(until);
+    warning.cancel();
+    return end;
+  }
+
+  get #changes(): string {
+    return `the changes since ${isoTime(this.#news.currentAt)}`;
+  }
+
+  async #close(until: number): ReturnType<Keeper["close"]> {
     const { self, cluster, platform } = this.#runtime;
     const { clock, timers } = platform;
-    const until = Math.max(clock.now() + patienceMs, this.#hasDisk ? 0 : leftBy);
     this.isClosing = true;
     while (this.#news.end === "") {
       if (hasStayingPeer(cluster.members, self)) {
@@ -163,14 +217,14 @@ export class Member {
   #outcome(): "closed" | LatticeError {
     const { logger } = this.#runtime.platform;
     const { url } = this.#own.archive;
-    const { end, currentAt, problem } = this.#news;
+    const { end, problem } = this.#news;
     if (end === "taken") return new LatticeError("failed_precondition", problem);
     if (end === "closed") {
       logger.info("the cluster has stopped, and its state is saved", { url });
       return "closed";
     }
-    const unsaved = `the changes since ${isoTime(currentAt)} could not be saved to ${url}`;
-    const why = problem || "too few nodes are left";
+    const unsaved = `${this.#changes} could not be saved to ${url}`;
+    const why = this.#obstacle || "too few nodes are left";
     if (!this.#hasDisk) return new LatticeError("unavailable", `${unsaved}, and are lost: ${why}`);
     logger.warn(`${unsaved}, and are only in the data folders: ${why}`);
     return "closed";

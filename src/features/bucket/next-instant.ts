@@ -48,12 +48,18 @@ export interface UploadedPartition extends Pick<
   readonly bytes: number;
 }
 
-export function planAfter(parent: Instant | undefined, partitionCount: number): Plan {
+/** @param lost objects of the parent that the store no longer has */
+export function planAfter(
+  parent: Instant | undefined,
+  partitionCount: number,
+  lost: readonly SavedObject[] = [],
+): Plan {
   if (parent === undefined)
     return { number: 1, isCheckpoint: true, since: new Array<null>(partitionCount).fill(null) };
   const number = parent.number + 1;
   const isCheckpoint = number - parent.checkpoint >= chainLimits.checkpointEvery;
-  const whole = toRebase(parent);
+  const broken = lost.flatMap((object) => [...livePartitions(object, parent.partitions)]);
+  const whole = new Set([...toRebase(parent), ...broken]);
   const since = parent.partitions.map(({ mark, checkpointMark }, partition) => {
     if (whole.has(partition)) return null;
     return isCheckpoint ? checkpointMark : mark;

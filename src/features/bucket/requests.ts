@@ -49,3 +49,6 @@ export interface News {
 
 /** How long the coordinator waits for an answer that needs no work. */
 export const answerMs = 5_000;
+
+/** Asks whether a node saves to the bucket with this URL. */
+export const sameBucketRequest: RequestName<string, boolean> = "(bucket-same)";

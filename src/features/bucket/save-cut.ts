@@ -3,7 +3,7 @@ import type { NodeId } from "../../model/ids.ts";
 import type { Timer } from "../../platform/platform.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Backups } from "../backup/feature.ts";
-import type { Instant } from "./format/instant.ts";
+import type { Instant, SavedObject } from "./format/instant.ts";
 import { instantAfter, planAfter, type Parent } from "./next-instant.ts";
 import { answerMs, unchangedRequest, uploadRequest, type UploadOrder } from "./requests.ts";
 
@@ -27,6 +27,7 @@ export async function isUnchangedSince(
 /**
  * Saves the cluster's data, and returns the instant that lists it, which is yet to be written.
  * @param parent must have been committed before this call
+ * @param lost objects of the parent that the store lacks, whose partitions are saved whole
  * @throws LatticeError if no cut is possible, or an upload fails
  */
 export async function saveCut(
@@ -34,9 +35,10 @@ export async function saveCut(
   backups: Backups,
   parent: Parent | undefined,
   how: Pick<UploadOrder, "generation" | "isAside">,
+  lost: readonly SavedObject[] = [],
 ): Promise<Instant> {
   const { requests, routes, scheduler } = runtime;
-  const plan = planAfter(parent?.instant, routes.partitionCount);
+  const plan = planAfter(parent?.instant, routes.partitionCount, lost);
   const { id: cut, at, holders } = await backups.takeCut();
   const keep = (): Timer =>
     scheduler.after(keepMs, () => {

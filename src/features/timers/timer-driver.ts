@@ -152,6 +152,9 @@ export class TimerDriver {
     if (this.#isMissing(task, address)) {
       const what = `${address.name}: its handler ${task.timer.operation} is not in this version`;
       done(new LatticeError("unavailable", what));
+    } else if (task.isAccident && this.#backlog.isLarge) {
+      // This saves reading a cold key. The turn checks again, because it may begin much later.
+      done(tooManyAwake());
     } else if (task.isRefused) {
       turns.runInternal(address, (draft) => this.#giveUp(draft, task, address), settle);
     } else {
@@ -173,7 +176,7 @@ export class TimerDriver {
     const { clusterNow, format } = this.#runtime;
     if (!draft.take(timer, clusterNow())) return;
     if (!isAccident || !isOneOff(timer) || format.current < 10) return;
-    if (this.#backlog.isLarge) throw new LatticeError("overloaded", "too many keys are awake");
+    if (this.#backlog.isLarge) throw tooManyAwake();
     const { operation, input, principal } = timer;
     draft.send({ functionName, key, operation, input, principal });
   }
@@ -183,6 +186,10 @@ export class TimerDriver {
     if (isRefused || registry.hasOperation(functionName, timer.operation)) return false;
     return clusterNow() < timer.at + missingHandlerMs;
   }
+}
+
+function tooManyAwake(): LatticeError {
+  return new LatticeError("overloaded", "too many keys are awake", { retryAfterMs: 1_000 });
 }
 
 /** Whether `ctx.schedule` set the timer to fire once. */

@@ -215,7 +215,7 @@ test("a running cluster gets a bucket one node at a time", async () => {
     await bank.stop([id]);
     await bank.start([id], { join: abc });
     await bank.time.sleep(45_000);
-    if (id === "a") assert.match(bank.node(id).figures().bucket!.problem!, /has no bucket/);
+    if (id === "a") assert.match(bank.node(id).figures().bucket!.problem!, /is missing on b, c/);
   }
   bank.kill(abc);
   await bank.start(["x"]);

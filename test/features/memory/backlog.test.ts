@@ -73,13 +73,18 @@ test("failed timers wait to become sends while memory is full of awake keys", as
       remind: () => assert.fail("a bad release"),
     },
   });
-  const cluster = await SimulatedCluster.create({ functions: { order }, seed: 1, partitionCount: 1 });
+  const cluster = await SimulatedCluster.create({
+    functions: { order },
+    seed: 1,
+    partitionCount: 1,
+  });
   const { time } = cluster;
   cluster.start("a", { join: [] });
   await time.sleep(20_000);
   const node = cluster.running()[0]!;
   const at = node.parts.clusterNow() + 1_000;
-  for (const key of ["a", "b", "c"]) await time.settled(node.get<typeof order>("order", key).place(at));
+  for (const key of ["a", "b", "c"])
+    await time.settled(node.get<typeof order>("order", key).place(at));
   const { platform } = node.parts.turnServices;
   Object.assign(platform, { heapBytesMax: 1_000 });
   await time.sleep(3_000);

@@ -23,6 +23,8 @@ export interface Head {
   readonly hasDisks: boolean;
   /** The URL that the cluster was copied from, if any. */
   readonly copyOf?: string | undefined;
+  /** The time that was asked for when it was copied, if any. */
+  readonly copyAt?: number | undefined;
   /** The time at which a held copy stands, or 0. */
   readonly heldAt: number;
   /** The key of the newest instant. Naming an instant here commits it. */

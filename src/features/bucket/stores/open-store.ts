@@ -48,7 +48,9 @@ export function checkStoreUrl(url: unknown, what: string): string {
   if (typeof url !== "string") throw invalid(`${what} must be ${forms}, not ${typeOf(url)}`);
   if (/^file:\/\/\//i.test(url) && !/[?#]/.test(url)) return checkFolderUrl(url, what);
   if (/^file:/i.test(url)) {
-    throw invalid(`${what} must be an absolute path after file://, as in file:///mnt/shop`);
+    throw invalid(
+      `${what} must be an absolute path after file://, as in file:///mnt/shop, with %23 for "#" and %3F for "?"`,
+    );
   }
   if (/[@?#]/.test(url)) {
     throw invalid(
