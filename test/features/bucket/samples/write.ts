@@ -13,7 +13,7 @@ import { partitionCount, type Known } from "../../../node/data-folders/functions
 import { fill as fillTasks } from "../../../node/data-folders/tasks/fill.ts";
 import { functionsThat } from "./functions.ts";
 
-// These give a small sample every kind of object and record.
+// With these, even a small sample has checkpoints and single commits.
 chainLimits.checkpointEvery = 2;
 Object.assign(recentLimits, { tableBytesMin: 1, shareMax: 1 });
 
