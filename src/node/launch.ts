@@ -121,10 +121,7 @@ export async function beginNode(
     const diskOptions = { platform, coldKeys, replicas, hasPeers: isGivenPeers(given) };
     if (folder !== undefined) disk = await NodeDisk.open({ ...diskOptions, folder });
     const bucketCount = bucket && (await checkBuckets(bucket, startOf(given, disk), platform));
-    const storedCount = given.takesStoredCount
-      ? (disk?.owner?.partitionCount ?? bucketCount)
-      : undefined;
-    const settings = { ...given, partitionCount: storedCount ?? given.partitionCount };
+    const settings = { ...given, partitionCount: partitionCountOf(given, disk, bucketCount) };
     const auth = watched(settings.auth, () => node!);
     const access = new Access(auth, platform);
     const identity = identityOf(settings, listener.address, platform, disk?.owner);
@@ -152,6 +149,15 @@ export async function beginNode(
     await listener.close();
     throw error;
   }
+}
+
+function partitionCountOf(
+  given: NodeSettings,
+  disk: NodeDisk | undefined,
+  bucketCount: number | undefined,
+): number {
+  const stored = given.takesStoredCount ? (disk?.owner?.partitionCount ?? bucketCount) : undefined;
+  return stored ?? given.partitionCount;
 }
 
 /** What decides whether a starting node fits its bucket. */

@@ -289,8 +289,7 @@ export class Entity implements EntityParts {
     const isDue = (record: CallRecord): boolean =>
       callers.has(record.caller) && record.until < until;
     if (!records.some(isDue)) return false;
-    const parts: EntityParts = this;
-    parts.dedupeIfAny = DedupeTable.of(
+    (this as EntityParts).dedupeIfAny = DedupeTable.of(
       records.map((record) => (isDue(record) ? { ...record, until } : record)),
     );
     return true;

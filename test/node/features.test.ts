@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { crdt, defineFunction } from "../../src/entry/main.ts";
 import { backupFeature } from "../../src/features/backup/feature.ts";
+import { bucketFeature } from "../../src/features/bucket/feature.ts";
 import { documentsFeature } from "../../src/features/documents/feature.ts";
 import { expiryFeature } from "../../src/features/expiry/feature.ts";
 import { searchFeature } from "../../src/features/search/feature.ts";
@@ -36,7 +37,11 @@ const till = defineFunction({
 });
 
 const cases: { name: string; without: readonly Feature[]; gone: string }[] = [
-  { name: "timers", without: [timersFeature, expiryFeature, backupFeature], gone: "schedule" },
+  {
+    name: "timers",
+    without: [timersFeature, expiryFeature, backupFeature, bucketFeature],
+    gone: "schedule",
+  },
   { name: "search", without: [searchFeature], gone: "(search)" },
   { name: "documents", without: [documentsFeature], gone: "(document)" },
   { name: "any feature", without: allFeatures, gone: "emit" },
@@ -71,7 +76,8 @@ test("a feature that lacks one which it uses says so when the node starts", asyn
 /** The features that cannot start without a given one. */
 const dependents: Readonly<Record<string, readonly string[]>> = {
   watchFeature: ["searchFeature"],
-  timersFeature: ["expiryFeature", "backupFeature"],
+  timersFeature: ["expiryFeature", "backupFeature", "bucketFeature"],
+  backupFeature: ["bucketFeature"],
   eventsFeature: ["tasksFeature", "transactionsFeature", "connectorsFeature"],
 };
 

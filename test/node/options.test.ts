@@ -86,6 +86,8 @@ test("what is not said has its default", () => {
     acks: undefined,
     dataDir: undefined,
     coldKeys: false,
+    bucket: undefined,
+    from: undefined,
     exposeErrors: false,
     computeThreads: undefined,
     traceShare: 1,

@@ -29,8 +29,10 @@ export function bareRuntime(
     turns: new Turns(services, hooks),
     addresses: new Addresses(64),
     defects: new Defects(clock, logger),
-    partitions: { held: () => [] },
-    memory: { fullOwner: () => undefined },
+    partitions: { held: () => [], budget: { total: () => 0 } },
+    memory: { fullOwner: () => undefined, level: "ample" },
+    isHeld: () => false,
+    expiryNow: clusterNow,
     use: (feature: Feature) => features.get(feature),
     ...more,
   } as unknown as Runtime;

@@ -157,21 +157,23 @@ export class Archive {
   async findInstant(at: number): Promise<string> {
     const latest = this.#platform.clock.wallNow() + aheadMsMax;
     const newest = await this.#newestUpTo(Infinity);
-    const isFuture = at > Math.max(latest, newest?.at ?? 0);
-    const found = isFuture ? undefined : await this.#newestUpTo(at);
-    if (found !== undefined && at > found.at && at <= latest && newest!.at > latest)
+    if (at > Math.max(latest, newest?.at ?? 0))
+      throw await this.#notKept(`${isoTime(at)} is in the future`);
+    const found = await this.#newestUpTo(at);
+    if (found === undefined) throw await this.#notKept(`nothing is as old as ${isoTime(at)}`);
+    if (at > found.at && at <= latest && newest!.at > latest)
       await this.#checkDates(found, latest, newest!);
-    if (found !== undefined) return found.key;
-    const { instant, oldestAt } = (await this.readHead())?.head ?? {};
-    const newestAt = instantNameOf(instant ?? "")?.at;
+    return found.key;
+  }
+
+  async #notKept(why: string): Promise<LatticeError> {
+    const { instant = "", oldestAt } = (await this.readHead())?.head ?? {};
+    const newestAt = instantNameOf(instant)?.at;
     const kept =
       oldestAt === undefined || newestAt === undefined
         ? "it holds no instant yet"
         : `it keeps ${isoTime(oldestAt)} to ${isoTime(newestAt)}`;
-    const lacks = isFuture
-      ? `${isoTime(at)} is in the future`
-      : `nothing is as old as ${isoTime(at)}`;
-    throw new LatticeError("not_found", `${this.url}: ${lacks}; ${kept}`);
+    return new LatticeError("not_found", `${this.url}: ${why}; ${kept}`);
   }
 
   async #newestUpTo(at: number): Promise<InstantName | undefined> {
@@ -206,7 +208,7 @@ export class Archive {
   /** Downloads a data object, and returns a reader of its blocks. @throws DamagedObject */
   async openObject(object: SavedObject): Promise<AsyncGenerator<SavedRecord[], undefined>> {
     const bytes = (await this.#get(object.key))?.bytes;
-    return this.#read(object, await this.#indexOf(object, bytes), bytes!, 0);
+    return this.#read(object, await this.#indexOf(object, bytes), bytes, 0);
   }
 
   /** Like `openObject`, for only the blocks that may have records of one partition. */
@@ -219,7 +221,7 @@ export class Archive {
     const blocks = index.filter(({ first, last }) => first <= partition && partition <= last);
     const { offset = 0 } = blocks[0] ?? {};
     const length = blocks.reduce((sum, block) => sum + block.length, 0);
-    if (offset + length <= start!.length) return this.#read(object, blocks, start!, 0);
+    if (offset + length <= start!.length) return this.#read(object, blocks, start, 0);
     const part = await this.#get(object.key, { offset, length });
     return this.#read(object, blocks, part?.bytes, offset);
   }

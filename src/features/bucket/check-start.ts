@@ -50,15 +50,12 @@ export async function checkBuckets(
 async function countOf(
   buckets: Buckets,
   start: NodeStart,
-  { logger }: Platform,
+  platform: Platform,
 ): Promise<number | undefined> {
   const { own, source } = buckets;
   const head = (await own?.archive.readHead())?.head;
   buckets.firstHead = head;
-  if (source !== undefined && (head?.instant !== undefined || start.genesis !== undefined)) {
-    await checkIsCopy(buckets, head, start.genesis);
-    logger.info(`a cluster is already stored here, so ${source.archive.url} is not copied again`);
-  }
+  await checkIsCopy(buckets, start, platform);
   if (own !== undefined && head !== undefined) {
     checkHead(buckets, head, start.partitionCount);
     if (start.genesis !== undefined && start.genesis !== head.genesis) {
@@ -82,25 +79,45 @@ async function countOf(
  * node's bucket or folder holds would be mistaken for the copy.
  */
 async function checkIsCopy(
-  { own, source }: Buckets,
-  head: Head | undefined,
-  genesis: string | undefined,
+  buckets: Buckets,
+  { genesis }: NodeStart,
+  { logger }: Platform,
 ): Promise<void> {
-  const { archive, at } = source!;
-  const refuse = (what: string, advice: string): never => {
-    const message = `${what}, so nothing can be copied from ${archive.url}: ${advice}, or remove --from`;
-    throw new LatticeError("failed_precondition", message);
-  };
-  if (head === undefined) {
-    if (
-      own !== undefined ||
-      genesis === (await archive.readHead().catch(() => undefined))?.head.genesis
-    )
-      refuse("this node's data folder holds a cluster", "give the copy an empty folder");
-  } else if (head.copyOf !== archive.url || (at !== undefined && at !== head.copyAt)) {
-    const held = head.copyOf === archive.url ? "a copy of another time" : "another cluster";
-    refuse(`${own!.archive.url} holds ${held}`, "give the copy an empty prefix (--bucket)");
+  const { own, source, firstHead: head } = buckets;
+  if (source === undefined || (head?.instant === undefined && genesis === undefined)) return;
+  const { url } = source.archive;
+  const obstacle =
+    head === undefined
+      ? await obstacleInFolder(buckets, genesis)
+      : obstacleInPrefix(own!.archive.url, head, source);
+  if (obstacle !== undefined)
+    throw new LatticeError(
+      "failed_precondition",
+      `${url} cannot be copied: ${obstacle}, or remove --from`,
+    );
+  logger.info(`a cluster is already stored here, so ${url} is not copied again`);
+}
+
+async function obstacleInFolder(
+  { own, source }: Buckets,
+  genesis: string | undefined,
+): Promise<string | undefined> {
+  // A copy with a bucket writes its head before it loads anything.
+  if (own === undefined) {
+    const original = await source!.archive.readHead().catch(() => undefined);
+    if (original?.head.genesis !== genesis) return undefined;
   }
+  return "this node's data folder holds a cluster; give the copy an empty folder";
+}
+
+function obstacleInPrefix(
+  url: string,
+  { copyOf, copyAt }: Head,
+  { archive, at = copyAt }: NonNullable<Buckets["source"]>,
+): string | undefined {
+  if (copyOf === archive.url && at === copyAt) return undefined;
+  const held = copyOf === archive.url ? "a copy of another time" : "another cluster";
+  return `${url} holds ${held}; give the copy an empty prefix (--bucket)`;
 }
 
 /** @throws LatticeError `failed_precondition` unless the head is that of a cluster like this node's */

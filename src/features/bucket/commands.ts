@@ -90,7 +90,7 @@ export class BucketCommands {
     const wasHeld = fence.heldAt > 0;
     fence.resume();
     if (this.#archive !== undefined) {
-      const coordinator = routes.primaryOf(0) ?? self;
+      const coordinator = routes.primaryOf(0) || self;
       await requests.ask(coordinator, resumeRequest, null, { timeoutMs: resumeMs });
     }
     return wasHeld;

@@ -139,16 +139,8 @@ export class Coordinator {
   }
 
   async #save(isLast: boolean): Promise<void> {
-    const { archive } = this.#own;
-    const head = this.#head ?? (await this.#change(() => ({})));
-    const { generation, instant: parentKey } = head;
-    if (parentKey !== this.#parent?.key) {
-      this.#parent =
-        parentKey === undefined
-          ? undefined
-          : { key: parentKey, instant: await archive.readInstant(parentKey) };
-    }
-    let newest = this.#parent;
+    const { generation, instant: parentKey } = this.#head ?? (await this.#change(() => ({})));
+    let newest = await this.#readParent(parentKey);
     let currentAt = this.#runtime.clusterNow();
     const lost = newest === undefined ? [] : await this.#lostObjects(newest.instant, isLast);
     if (
@@ -156,14 +148,21 @@ export class Coordinator {
       lost.length > 0 ||
       !(await isUnchangedSince(this.#runtime, newest.instant))
     ) {
-      const how = { generation, isAside: false };
-      const instant = await saveCut(this.#runtime, this.#backups, newest, how, lost);
-      newest = { key: await archive.writeInstant(instant), instant };
+      const how = { generation, isAside: false, lost };
+      const instant = await saveCut(this.#runtime, this.#backups, newest, how);
+      newest = { key: await this.#own.archive.writeInstant(instant), instant };
       currentAt = instant.at;
     }
     if (isLast || newest !== this.#parent) await this.#commit(parentKey, newest, isLast);
     this.#currentAt = currentAt;
     if (!isLast && !this.#isSweeping) void this.#sweepIfDue();
+  }
+
+  async #readParent(key: string | undefined): Promise<Parent | undefined> {
+    if (key === undefined) this.#parent = undefined;
+    else if (key !== this.#parent?.key)
+      this.#parent = { key, instant: await this.#own.archive.readInstant(key) };
+    return this.#parent;
   }
 
   /** Looks for objects that someone has deleted, now and then and before the last instant. */
@@ -284,7 +283,7 @@ export class Coordinator {
     const { fence, routes, platform } = this.#runtime;
     const { genesis, heldAt } = fence.generation!;
     const archive = this.#own.archive.aside(genesis);
-    const how = { generation: 1, isAside: true };
+    const how = { generation: 1, isAside: true, lost: [] };
     const instant = await saveCut(this.#runtime, this.#backups, undefined, how);
     const saved = { instant: await archive.writeInstant(instant), oldestAt: instant.at };
     const { cluster } = this.#buckets;

@@ -85,7 +85,10 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
         else if (type === "leaving" || type === "stopped") void founder.stop();
         if (type === "leaving") member?.warnIfUnsaved();
       },
-      finish: () => Promise.resolve(buckets.abort()),
+      finish: () => {
+        buckets.abort();
+        return Promise.resolve();
+      },
     }),
     pendingWork: (goal) => {
       if (commands.isRewinding) return "rewinds a key";

@@ -12,6 +12,11 @@ const uploadMs = 86_400_000;
 /** Nodes drop a cut unless they are asked to keep it. */
 const keepMs = 10_000;
 
+interface SaveOptions extends Pick<UploadOrder, "generation" | "isAside"> {
+  /** The objects of the parent that the store lacks. Their partitions are saved whole. */
+  readonly lost: readonly SavedObject[];
+}
+
 /** Whether the cluster is known to be as it was at an instant. This pauses no call. */
 export async function isUnchangedSince(
   { self, requests }: Runtime,
@@ -27,15 +32,13 @@ export async function isUnchangedSince(
 /**
  * Saves the cluster's data, and returns the instant that lists it, which is yet to be written.
  * @param parent must have been committed before this call
- * @param lost objects of the parent that the store lacks, whose partitions are saved whole
  * @throws LatticeError if no cut is possible, or an upload fails
  */
 export async function saveCut(
   runtime: Runtime,
   backups: Backups,
   parent: Parent | undefined,
-  how: Pick<UploadOrder, "generation" | "isAside">,
-  lost: readonly SavedObject[] = [],
+  { lost, ...how }: SaveOptions,
 ): Promise<Instant> {
   const { requests, routes, scheduler } = runtime;
   const plan = planAfter(parent?.instant, routes.partitionCount, lost);

@@ -55,15 +55,12 @@ export class Uploader {
     const frozen = this.#cuts.partOf(cut, partition);
     const { at: mark, watermark, newIncarnation } = frozen;
     const replica = partitions.replica(partition)!;
-    // The live copy tells what has changed, unless it has been replaced by one of another history.
-    const history = replica.history?.includes(mark) === true ? replica.history : undefined;
-    const since = this.#order.since[partition] ?? undefined;
-    const changed = since && history?.changedSince(since);
-    const isWhole = changed === undefined;
+    const changes = changesOf(replica.history, mark, this.#order.since[partition]);
+    const isWhole = changes === undefined;
     const kind = isWhole ? "base" : isCheckpoint ? "checkpoint" : "changes";
     let bytes = 0;
-    for (const name of changed ?? frozen.copy.names()) {
-      const commits = isWhole ? undefined : commitsOf(frozen, history!, name, since!);
+    for (const name of isWhole ? frozen.copy.names() : changes.names) {
+      const commits = changes && commitsOf(frozen, changes, name);
       const writer = this.#writerOf(kind);
       const before = writer.rawBytes;
       if (commits === undefined) {
@@ -108,12 +105,28 @@ export class Uploader {
   }
 }
 
+interface Changes {
+  readonly history: History;
+  readonly since: StreamPosition;
+  readonly names: Iterable<EntityName>;
+}
+
+/** What a live copy knows to have changed, unless it has been replaced by one without the cut's `mark`. */
+function changesOf(
+  history: History | undefined,
+  mark: StreamPosition,
+  since: StreamPosition | null | undefined,
+): Changes | undefined {
+  if (!since || history?.includes(mark) !== true) return undefined;
+  const names = history.changedSince(since);
+  return names && { history, since, names };
+}
+
 /** The commits that bring a key with large tables from `since` to the cut, if they are all kept. */
 function commitsOf(
   { copy }: FrozenPartition,
-  history: History,
+  { history, since }: Changes,
   name: EntityName,
-  since: StreamPosition,
 ): readonly Extract<SavedRecord, { commit: unknown }>["commit"][] | undefined {
   const recent = history.commitsSince(name, since);
   const entity = recent && copy.glance(name);

@@ -22,7 +22,7 @@ export const account = defineFunction({
   whenSplit: "refuse",
   state: { balance: crdt.counter(), note: crdt.register("") },
   handlers: {
-    deposit: (ctx, amount: number) => void ctx.state.balance.add(amount),
+    deposit: (ctx, amount: number) => ctx.state.balance.add(amount),
     write: (ctx, note: string) => ctx.state.note.set(note),
     transfer(ctx, { to, amount }: { to: string; amount: number }): void {
       if (ctx.state.balance.value < amount) return;
@@ -70,8 +70,10 @@ export async function openBank(
   const get = (key: string, id?: string) => node(id).get<typeof account>("account", key);
 
   async function until(what: string, condition: () => boolean, limitMs = 120_000): Promise<void> {
-    for (const end = time.now + limitMs; !condition(); await time.sleep(100))
+    for (const end = time.now + limitMs; !condition(); ) {
       assert.ok(time.now < end, `${what}\n${lastLogs()}`);
+      await time.sleep(100);
+    }
   }
   function begin(ids: readonly string[], more: Partial<StartOptions> = {}): void {
     const join = ids.length === 1 ? [] : ids;

@@ -48,8 +48,8 @@ const mailer = defineFunction({
   state: { count: crdt.counter() },
   follows: [on(order.events.placed, () => "main", "hear")],
   handlers: {
-    mail: (ctx, what: string) => void ctx.state.count.add(effects.push(what)),
-    hear: internal((ctx) => void ctx.state.count.add(effects.push("event"))),
+    mail: (ctx, what: string) => ctx.state.count.add(effects.push(what)),
+    hear: internal((ctx) => ctx.state.count.add(effects.push("event"))),
   },
 });
 const room = defineFunction({
@@ -109,8 +109,9 @@ for (const [kept, hasDisks, bucket] of [
     const options = { bucket, from: { url: prod, at }, join: [...copy, "a"] };
     await bank.start(copy, options);
     await time.settled(bank.order("one", "x").place());
-    for (const end of [() => undefined, () => bank.stop(copy), () => bank.kill(copy)]) {
-      await end();
+    for (const end of ["none", "stop", "kill"]) {
+      if (end === "stop") await bank.stop(copy);
+      if (end === "kill") bank.kill(copy);
       if (!bank.cluster.running().some(({ identity }) => identity.id === "x"))
         await bank.start(copy, options);
       await time.sleep(5 * dueMs);

@@ -306,7 +306,8 @@ test("more data than memory loads with cold keys, also after a load that was cut
   for (const key of keys) await time.settled(bank.get(key).write(noteOf(key)));
   await bank.stop(["a"]);
 
-  const loadedCount = (): number => bank.node("x")?.parts.partitions.budget.total("coldKeys") ?? 0;
+  const loadedCount = (): number =>
+    bank.cluster.life("x").node?.parts.partitions.budget.total("coldKeys") ?? 0;
   bank.begin(["x"], { from: prod });
   await time.run({ condition: () => loadedCount() > 0 });
   assert.ok(!bank.isReady("x"));
