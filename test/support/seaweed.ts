@@ -127,11 +127,11 @@ async function untilServing(child: ChildProcess, endpoint: string): Promise<void
   };
   const isServing = async (): Promise<boolean> =>
     ((await succeeds("HEAD", "")) || (await succeeds("PUT", ""))) &&
-    (await succeeds("PUT", "/ready", "ready")) &&
+    (await succeeds("PUT", "/probe/ready", "ready")) &&
     // A new server accepts one write, and then holds up all others until it is 15 s old.
-    (await succeeds("PUT", "/ready", "ready")) &&
-    (await succeeds("GET", "/ready")) &&
-    (await succeeds("DELETE", "/ready"));
+    (await succeeds("PUT", "/probe/ready", "ready")) &&
+    (await succeeds("GET", "/probe/ready")) &&
+    (await succeeds("DELETE", "/probe/ready"));
   const untilAt = performance.now() + patienceMs;
   while (!(await isServing().catch(() => false))) {
     const hasEnded = child.exitCode !== null || child.signalCode !== null;
