@@ -122,8 +122,9 @@ async function main(): Promise<void> {
   const acks = values.durable ? "durable" : undefined;
   const load = new LoadMeter();
   if (process.connected) await load.start();
+  let isSaving = values.bucket !== undefined;
   const node = await launchInspectable(
-    { ...options, acks, signal: abortOnSignals() },
+    { ...options, acks, signal: abortOnSignals(() => isSaving) },
     {
       ways: waysOf(values.dial),
       damping: !values["no-rest"],
@@ -131,6 +132,7 @@ async function main(): Promise<void> {
       ...(values.partitions === undefined ? {} : { partitionCount: Number(values.partitions) }),
     },
   );
+  void node.stopped.then(() => (isSaving = false));
   announce(node);
   answerParent(node, functions, load);
   await node.stopped;

@@ -9,16 +9,18 @@ const patienceMs = 35_000;
 /**
  * Returns an abort signal for `startNode` that fires on Ctrl-C or SIGTERM, so that the node stops
  * gracefully. A second Ctrl-C or SIGTERM exits immediately.
+ * @param isSaving whether the process may still be saving to a bucket, which no time limit cuts short
  */
-export function abortOnSignals(): AbortSignal {
+export function abortOnSignals(isSaving = (): boolean => false): AbortSignal {
   const ending = new AbortController();
   const exit = (): never => process.exit(exitCodes.failed);
   for (const signal of ["SIGINT", "SIGTERM"] as const) {
     process.on(signal, () => {
       if (ending.signal.aborted) exit();
       process.stderr.write(`${signal}: handing over; send it again to stop at once\n`);
-      setTimeout(() => {
-        process.stderr.write("the node took too long to hand over or to save: stopping at once\n");
+      setInterval(() => {
+        if (isSaving()) return;
+        process.stderr.write("the node took too long to hand over: stopping at once\n");
         exit();
       }, patienceMs).unref();
       ending.abort();

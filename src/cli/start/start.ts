@@ -5,16 +5,21 @@ import { announce, startedOf } from "./announce.ts";
 import type { NodeFlags } from "./node-flags.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
-  const signal = abortOnSignals();
-  const [file = ""] = invocation.words;
-  if (invocation.options["scale"] !== undefined) {
-    const { runScaled } = await import("../scale/scale.ts");
-    return runScaled(invocation, terminal, signal);
-  }
   const flags = invocation.options as NodeFlags;
-  const { runNode } = await import("./run-node.ts");
-  await runNode(file, flags, signal, (node) => {
-    announce(terminal, startedOf(node.status()), flags.host);
-  });
-  return undefined;
+  let isRunning = true;
+  const signal = abortOnSignals(() => isRunning && flags.bucket !== undefined);
+  const [file = ""] = invocation.words;
+  try {
+    if (invocation.options["scale"] !== undefined) {
+      const { runScaled } = await import("../scale/scale.ts");
+      return await runScaled(invocation, terminal, signal);
+    }
+    const { runNode } = await import("./run-node.ts");
+    await runNode(file, flags, signal, (node) => {
+      announce(terminal, startedOf(node.status()), flags.host);
+    });
+    return undefined;
+  } finally {
+    isRunning = false;
+  }
 };

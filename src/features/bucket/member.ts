@@ -22,7 +22,7 @@ const closePollMs = 50;
 const closeRetryMs = 250;
 /**
  * A node waits at least this long for the last instant to begin. One with a data folder loses
- * nothing, so it waits no longer.
+ * nothing, so it then waits only for uploads.
  */
 const patienceMs = 5_000;
 

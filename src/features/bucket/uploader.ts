@@ -12,8 +12,16 @@ import { dataKey, encodePartitions, type ObjectKind, type SavedObject } from "./
 import type { Uploaded, UploadedPartition } from "./next-instant.ts";
 import type { UploadOrder } from "./requests.ts";
 
-/** A block ends once it has this many uncompressed bytes. The event loop gets a turn after each. */
+/** A block ends once it has this many uncompressed bytes. */
 const blockBytes = 256 * 1024;
+/**
+ * Between two turns of the event loop, the uploader fills one block for every so many milliseconds
+ * that a turn takes. With a fixed number, it would fall ever further behind on a busy node.
+ */
+const turnMsPerBlock = 2;
+const blocksPerTurnMax = 32;
+/** The number of objects that may be on their way while the next is being filled. */
+const putsMax = 2;
 /** An object ends once it has this many uncompressed bytes. A key is never split. */
 const objectBytes = 16 * 1024 * 1024;
 /** The event loop also gets a turn after this many keys have been checked for changes. */
@@ -28,9 +36,8 @@ export class Uploader {
   readonly #order: UploadOrder;
   /** The unfinished objects. */
   readonly #writers = new Map<ObjectKind, ObjectWriter>();
-  readonly #objects: SavedObject[] = [];
-  /** The upload that runs while the next object is being filled. */
-  #putting: Promise<void> = Promise.resolve();
+  readonly #puts: Promise<SavedObject>[] = [];
+  #blocksLeft = 1;
   #scanCount = 0;
 
   constructor(runtime: Runtime, cuts: HeldCuts, archive: Archive, order: UploadOrder) {
@@ -45,8 +52,7 @@ export class Uploader {
     const partitions: UploadedPartition[] = [];
     for (const partition of this.#order.partitions) partitions.push(await this.#save(partition));
     for (const kind of this.#writers.keys()) await this.#put(kind);
-    await this.#putting;
-    return { partitions, objects: this.#objects };
+    return { partitions, objects: await Promise.all(this.#puts) };
   }
 
   async #save(partition: PartitionId): Promise<UploadedPartition> {
@@ -69,7 +75,7 @@ export class Uploader {
       } else for (const commit of commits) writer.add({ partition, name, commit });
       bytes += writer.rawBytes - before;
       if (writer.blockBytes < blockBytes) continue;
-      await (writer.rawBytes < objectBytes ? writer.endBlock() : this.#put(kind));
+      await (writer.rawBytes < objectBytes ? this.#endBlock(writer) : this.#put(kind));
       // A cut that was dropped meanwhile would show the current state.
       this.#cuts.partOf(cut, partition);
     }
@@ -89,19 +95,37 @@ export class Uploader {
     return writer;
   }
 
+  async #endBlock(writer: ObjectWriter): Promise<void> {
+    const { platform } = this.#runtime;
+    const compressed = writer.endBlock();
+    if (--this.#blocksLeft > 0) return;
+    const before = platform.clock.now();
+    await letOthersRun(platform);
+    const turnMs = platform.clock.now() - before;
+    this.#blocksLeft = Math.min(blocksPerTurnMax, turnMs / turnMsPerBlock);
+    // More blocks would hold up the disk, which shares the threads.
+    await compressed;
+  }
+
+  /** Begins to store the unfinished object of a kind, and waits until there is room for another. */
   async #put(kind: ObjectKind): Promise<void> {
     const writer = this.#writerOf(kind);
     this.#writers.delete(kind);
     if (writer.rawBytes === 0) return;
+    const put = this.#store(kind, writer);
+    // The failure is thrown when the upload is awaited.
+    put.catch(() => undefined);
+    this.#puts.push(put);
+    await this.#puts.at(-1 - putsMax);
+  }
+
+  async #store(kind: ObjectKind, writer: ObjectWriter): Promise<SavedObject> {
     const { number, generation } = this.#order;
     const key = dataKey(number, generation, this.#runtime.platform.ids.unique());
-    const bytes = await writer.finish();
     const partitions = encodePartitions(writer.partitions);
-    this.#objects.push({ key, kind, number, bytes: bytes.length, partitions });
-    await this.#putting;
-    this.#putting = this.#archive.put(key, bytes);
-    // The failure is thrown when the upload is next awaited.
-    this.#putting.catch(() => undefined);
+    const bytes = await writer.finish();
+    await this.#archive.put(key, bytes);
+    return { key, kind, number, bytes: bytes.length, partitions };
   }
 }
 

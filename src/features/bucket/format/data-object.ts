@@ -43,15 +43,12 @@ const summaryView = new DataView(summary.buffer);
 export class ObjectWriter {
   readonly #gzip: Gzip;
   readonly #block = new ByteWriter(64 * 1024);
-  readonly #index = new ByteWriter();
-  readonly #blocks: Uint8Array[] = [];
+  readonly #blocks: (Pick<Block, "first" | "last"> & { bytes: Promise<Uint8Array> })[] = [];
   #first: PartitionId = 0;
   /** The partitions that have records, in ascending order. */
   readonly partitions: PartitionId[] = [];
   /** The uncompressed size of all records. */
   rawBytes = 0;
-  /** The compressed size of the finished blocks. */
-  bytes = 0;
 
   constructor(gzip: Gzip) {
     this.#gzip = gzip;
@@ -72,21 +69,27 @@ export class ObjectWriter {
     this.rawBytes += block.length - before;
   }
 
-  async endBlock(): Promise<void> {
-    if (this.blockBytes === 0) return;
+  /** Begins a new block, and resolves when the last is compressed. It need not be awaited. */
+  endBlock(): Promise<unknown> {
+    if (this.blockBytes === 0) return Promise.resolve();
     // The result may be a view of a much larger buffer.
-    const compressed = (await this.#gzip.compress(this.#block.take())).slice();
-    for (const number of [this.#first, this.partitions.at(-1)!, compressed.length])
-      this.#index.varint(number);
-    this.#blocks.push(compressed);
-    this.bytes += compressed.length;
+    const bytes = this.#gzip.compress(this.#block.take()).then((view) => view.slice());
+    this.#blocks.push({ first: this.#first, last: this.partitions.at(-1)!, bytes });
+    // A failure is thrown by `finish`.
+    return bytes.catch(() => undefined);
   }
 
   async finish(): Promise<Uint8Array> {
-    await this.endBlock();
-    const index = await this.#gzip.compress(this.#index.take());
-    this.#index.u32(index.length);
-    return concatBytes([this.#index.take(), index, ...this.#blocks]);
+    void this.endBlock();
+    const writer = new ByteWriter();
+    const blocks: Uint8Array[] = [];
+    for (const { first, last, bytes } of this.#blocks.splice(0)) {
+      blocks.push(await bytes);
+      for (const number of [first, last, blocks.at(-1)!.length]) writer.varint(number);
+    }
+    const index = await this.#gzip.compress(writer.take());
+    writer.u32(index.length);
+    return concatBytes([writer.take(), index, ...blocks]);
   }
 }
 

@@ -8,8 +8,8 @@ export interface Gzip {
   decompress(bytes: Uint8Array): Promise<Uint8Array>;
 }
 
-/** Higher levels take several times as long, and save little. A chunk is one trip to a thread. */
-const options = { level: constants.Z_BEST_SPEED, chunkSize: 128 * 1024 };
+/** Higher levels take several times as long, and save little. A usual block takes one trip to a thread. */
+const options = { level: constants.Z_BEST_SPEED, chunkSize: 320 * 1024 };
 
 /** Works in Node's thread pool, beside the calls. */
 export const threadedGzip: Gzip = {

@@ -260,7 +260,8 @@ function foldersOf(root: string, key: string): string[] {
 async function writeSynced(name: string, bytes: Uint8Array): Promise<string> {
   const file = await open(name, "wx");
   try {
-    await file.writeFile(bytes);
+    // `writeFile` would take a turn of the event loop for every half megabyte.
+    for (let at = 0; at < bytes.length;) at += (await file.write(bytes, at)).bytesWritten;
     await file.sync();
     if (bytes.length <= hashedBytesMax) return sha256(bytes);
     return largeVersion(await file.stat({ bigint: true }));
