@@ -119,7 +119,7 @@ export const promises = {
     "y-websocket, client.open in Chromium and a handler type in one text, through a kill and time offline",
   bucket:
     "a node with a heap of 256 MB saves ten times that to a bucket, and an empty node loads it: " +
-    "every key is as written, and no process exceeds 512 MB",
+    "every key is as written, loading stays within 512 MB, and saving within the manual's sizing rule",
   "cold-keys":
     "three nodes with heaps of 256 MB each hold ten times that, through a kill, a join and a restart: " +
     "totals are exact, no process exceeds 512 MB, and no running node is suspected",

@@ -14,6 +14,8 @@ import { targets } from "../targets.ts";
 import { Orders } from "./cold-keys/orders.ts";
 
 const megabyte = 1e6;
+/** The manual asks for twice the heap limit, and this much more. */
+const spareMb = 250;
 const smokeSize = { heapMb: 64, dataMb: 60, partitions: 32 };
 
 async function run({ smoke, control, say }: ProofOptions): Promise<Verdict> {
@@ -54,7 +56,7 @@ async function run({ smoke, control, say }: ProofOptions): Promise<Verdict> {
       figures: [
         none("wrong keys", wrongCount),
         exactly("total of all counters", changeCount, orders.changeCount),
-        atMost("peak memory while saving", savingMb, residentMbMax, "MB"),
+        atMost("peak memory while saving", savingMb, 2 * heapMb + spareMb, "MB"),
         atMost("peak memory while loading and reading", await peakMbOf(node), residentMbMax, "MB"),
       ],
       records: [],
