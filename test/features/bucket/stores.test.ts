@@ -171,7 +171,7 @@ describe("the address of a store", () => {
 
   test("is refused with advice, and is not repeated", () => {
     for (const url of [
-      ...[undefined, 7, "", "HUSH", "/mnt/HUSH", "https://HUSH.invalid/shop"],
+      ...[undefined, 7, "", "HUSH", "/srv/HUSH", "https://HUSH.invalid/shop"],
       ...["s3://key:HUSH@shop", "s3://key:HUSH/HUSH@shop", "s3://shop?key=HUSH", "s3://"],
       ...["s3://HUSH", "s3://shop:9000/a", "s3://shop/../b", "s3://shop/a b"],
       ...[`s3://shop/${"a".repeat(600)}`, "file://key:HUSH@host/a", "file://shop", "file:shop"],
