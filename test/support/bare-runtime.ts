@@ -31,8 +31,6 @@ export function bareRuntime(
     defects: new Defects(clock, logger),
     partitions: { held: () => [], budget: { total: () => 0 } },
     memory: { fullOwner: () => undefined, level: "ample" },
-    isHeld: () => false,
-    expiryNow: clusterNow,
     use: (feature: Feature) => features.get(feature),
     ...more,
   } as unknown as Runtime;

@@ -70,7 +70,7 @@ export async function openBank(
   const get = (key: string, id?: string) => node(id).get<typeof account>("account", key);
 
   async function until(what: string, condition: () => boolean, limitMs = 120_000): Promise<void> {
-    for (const end = time.now + limitMs; !condition(); ) {
+    for (const end = time.now + limitMs; !condition();) {
       assert.ok(time.now < end, `${what}\n${lastLogs()}`);
       await time.sleep(100);
     }
