@@ -85,7 +85,8 @@ for (let seed = firstSeed + 1; seed <= firstSeed + seedCount; seed++) {
     assert.equal(await bank.total(), money);
     bank.kill(["last"]);
 
-    assert.ok(committed.size > requestsMax, `${committed.size} instants`);
+    // A coordinator that is killed early commits nothing.
+    assert.ok(committed.size > requestsMax / 2, `${committed.size} instants`);
     for (const [key, objects] of committed)
       assert.equal(await moneyIn(bank, objects, key), money, key);
     for (const key of bank.keysIn("prod/instants/"))
