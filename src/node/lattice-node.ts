@@ -434,7 +434,7 @@ export class LatticeNode {
    * Leaves gracefully. The node takes no new partitions, and hands over those it leads once their
    * handlers have finished. A node without a disk also waits until it is no longer a replica of any
    * partition. If no node stays, they save their state to the bucket, if any. Then it stops. After
-   * `leaveBudgetMs` it stops anyway and logs what is unfinished.
+   * `leaveBudgetMs` it waits only for an upload that is under way, and logs what is unfinished.
    */
   async leave(): Promise<void> {
     if (this.#isLeaving || this.#isStopped) return this.#gone;

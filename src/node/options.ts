@@ -101,7 +101,8 @@ export interface NodeOptions<F extends Functions = Functions>
   readonly bucket?: string | BucketOptions | undefined;
   /**
    * Starts a new cluster as a copy of the one in another bucket. The copy holds its timers, tasks,
-   * sends and expiry until `latticework resume`. It is ignored once the cluster has state of its own.
+   * sends and expiry until `latticework resume`. It needs an empty `bucket` and `dataDir`, except
+   * when that same copy restarts.
    * @default none
    */
   readonly from?: string | FromOptions | undefined;

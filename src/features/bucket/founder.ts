@@ -27,7 +27,7 @@ import { patiently } from "./patiently.ts";
 export const silenceMs = 3 * renewMs;
 const sayEveryMs = 10_000;
 /** The members that the head lists get this long to answer before the node says that it waits. */
-const answerMs = 3_000;
+const quietMs = 3_000;
 
 /** The head as this node has watched it. */
 interface Watched {
@@ -136,7 +136,7 @@ export class Founder {
     if (obstacle === undefined) return;
     for (const address of head!.members) dial(address);
     this.#heldUpAt ??= readAt;
-    if (readAt >= this.#heldUpAt + answerMs) this.#say(obstacle);
+    if (readAt >= this.#heldUpAt + quietMs) this.#say(obstacle);
   }
 
   /** Says why no new cluster may be created yet, if that is so. */

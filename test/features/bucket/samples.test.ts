@@ -8,6 +8,7 @@ import { pathToFileURL } from "node:url";
 import { startNode } from "latticework/node";
 import { patienceMs } from "../../../scripts/cluster/patience.ts";
 import { until } from "../../../scripts/cluster/until.ts";
+import { filledThing } from "../../node/data-folders/filled-thing.ts";
 import { rows } from "../../node/data-folders/tables/functions.ts";
 import { collect } from "../../support/collect.ts";
 import { functionsThat } from "./samples/functions.ts";
@@ -30,17 +31,7 @@ test("a cluster goes on from a bucket of format 1", async (t) => {
   assert.deepEqual(await statesOf("box"), { one: { letters: 1 } });
   const things = await statesOf("thing");
   for (const number of [1, 2, 3]) {
-    assert.deepEqual(things[`key-${number}`], {
-      counter: number + 0.5,
-      most: number,
-      least: -number,
-      register: "größer",
-      flag: true,
-      tags: [`tag-${number}`],
-      settings: { shelf: { size: number } },
-      lines: { a: { b: number } },
-      text: "reader",
-    });
+    assert.deepEqual(things[`key-${number}`], filledThing(number));
   }
   assert.equal(node.status().timers, 3);
   assert.deepEqual(await node.get("room", "lobby").read(), ["tea", rows]);

@@ -13,6 +13,7 @@ import type { StateEntry } from "../../../src/features/backup/state-entry.ts";
 import { collect } from "../../support/collect.ts";
 import { hasFreshDocument } from "./events-and-texts/fill.ts";
 import * as events from "./events-and-texts/functions.ts";
+import { filledThing } from "./filled-thing.ts";
 import { functionsThat, partitionCount } from "./functions.ts";
 import * as tables from "./tables/functions.ts";
 import * as outcomes from "./task-outcomes/functions.ts";
@@ -42,17 +43,7 @@ for (const format of [...kindFormats, "image-parts/format-3", "cold-keys/format-
     assert.deepEqual(keys.get("box/one"), { letters: 1 });
     assert.deepEqual(keys.get("sender/of-one"), { sent: 1 });
     for (const number of [1, 2, 3]) {
-      assert.deepEqual(keys.get(`thing/key-${number}`), {
-        counter: number + 0.5,
-        most: number,
-        least: -number,
-        register: "größer",
-        flag: true,
-        tags: [`tag-${number}`],
-        settings: { shelf: { size: number } },
-        lines: { a: { b: number } },
-        text: "reader",
-      });
+      assert.deepEqual(keys.get(`thing/key-${number}`), filledThing(number));
     }
     const timers = nodes.reduce((sum, node) => sum + node.status().timers, 0);
     assert.equal(timers, 3);
