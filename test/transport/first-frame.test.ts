@@ -60,6 +60,9 @@ interface Stranger {
   readonly heard: Promise<Uint8Array>;
 }
 
+const next = (socket: Socket): Promise<unknown> =>
+  new Promise((resolve) => socket.once("data", resolve));
+
 /** Upgrades by hand; whatever happens to the socket, it is told by `heard` alone. */
 async function stranger(): Promise<Stranger> {
   const socket = connect(Number(new URL(listener.address).port), "127.0.0.1");
@@ -70,9 +73,8 @@ async function stranger(): Promise<Stranger> {
       resolve(Buffer.concat(parts));
     });
   });
-  const upgraded = new Promise((resolve) => socket.once("data", resolve));
   socket.write(upgrade);
-  await upgraded;
+  await next(socket);
   socket.on("data", (data) => parts.push(data));
   return { socket, heard };
 }
@@ -112,6 +114,8 @@ for (const [what, piece] of drips) {
     let sent = 0;
     for (; sent < 4 * firstFrameBytes && !socket.destroyed; sent += piece.length) {
       await new Promise((resolve) => socket.write(piece, resolve));
+      // Each ping waits for its pong, because `ws` itself drops a peer that sends 60 at once.
+      if (what === "pings") await Promise.race([next(socket), heard]);
     }
     await heard;
     await accepted[0]!.closed();
