@@ -31,6 +31,7 @@ export interface EntitySummary {
   readonly hasTasks: boolean;
   /** Whether the entity keeps failed sends for an operator, or has dropped some. */
   readonly hasFailedSends: boolean;
+  readonly hasPendingSends: boolean;
 }
 
 /** The summary of an entity that holds nothing. Most entities differ from it in few fields. */
@@ -51,15 +52,16 @@ export const blankSummary: EntitySummary = {
   isDeleted: false,
   hasTasks: false,
   hasFailedSends: false,
+  hasPendingSends: false,
 };
 
 /** The size of an encoded summary. The encoding is a stored format. */
 export const summaryBytes = 75;
 
-const flags = { isDeleted: 1, hasTasks: 2, hasFailedSends: 4 } as const;
+const flags = { isDeleted: 1, hasTasks: 2, hasFailedSends: 4, hasPendingSends: 8 } as const;
 
 export function writeSummary(view: DataView, at: number, summary: EntitySummary): void {
-  const { isDeleted, hasTasks, hasFailedSends } = summary;
+  const { isDeleted } = summary;
   view.setFloat64(at, summary.digest, true);
   view.setFloat64(at + 8, summary.hash, true);
   view.setFloat64(at + 16, summary.hashFrom, true);
@@ -73,8 +75,13 @@ export function writeSummary(view: DataView, at: number, summary: EntitySummary)
   view.setUint32(at + 64, summary.eventCount, true);
   view.setUint32(at + 68, Math.min(summary.missedEventCount, 0xffff_ffff), true);
   view.setUint16(at + 72, summary.timerCount, true);
-  const bits = (isDeleted ? flags.isDeleted : 0) | (hasTasks ? flags.hasTasks : 0);
-  view.setUint8(at + 74, bits | (hasFailedSends ? flags.hasFailedSends : 0));
+  view.setUint8(
+    at + 74,
+    (isDeleted ? flags.isDeleted : 0) |
+      (summary.hasTasks ? flags.hasTasks : 0) |
+      (summary.hasFailedSends ? flags.hasFailedSends : 0) |
+      (summary.hasPendingSends ? flags.hasPendingSends : 0),
+  );
 }
 
 export function readSummary(view: DataView, at: number): EntitySummary {
@@ -98,5 +105,6 @@ export function readSummary(view: DataView, at: number): EntitySummary {
     isDeleted,
     hasTasks: (bits & flags.hasTasks) !== 0,
     hasFailedSends: (bits & flags.hasFailedSends) !== 0,
+    hasPendingSends: (bits & flags.hasPendingSends) !== 0,
   };
 }

@@ -76,6 +76,8 @@ export interface Runtime extends TurnServices {
     | "budget"
   >;
   readonly dormantKeys: Pick<DormantKeys, "announceAgain" | "notDormant">;
+  /** The estimated memory of the sends that this node has yet to deliver. */
+  readonly pendingSendBytes: () => number;
   readonly memory: Pick<MemoryWatch, "fullOwner" | "isTight" | "level">;
   /** Keeps the current images of cold keys readable until the returned function is called. */
   readonly pinLog: () => (() => void) | undefined;

@@ -330,12 +330,11 @@ export class Entity implements EntityParts {
   }
 
   /**
-   * Whether the entity can be kept as bytes: nobody is editing it, it has no sends to deliver, and
-   * its other work can wait for a call or for a time in its summary.
+   * Whether the entity can be kept as bytes: nobody is editing it, and its summary tells of all
+   * the work that it has waiting.
    */
   get mayBePacked(): boolean {
     if (this.postponed !== undefined || this.documentsIfAny?.isInUse === true) return false;
-    if (this.outbox.count > 0) return false;
     if (this.feedIfAny !== undefined && !new Feed(this.feedIfAny).isIdle) return false;
     return this.#wakeAt > -Infinity;
   }
@@ -343,7 +342,8 @@ export class Entity implements EntityParts {
   /** Whether the entity holds state, and nothing that ever needs background work. */
   get isPlain(): boolean {
     if (this.dead || this.hasTasks || this.hasFailedTasks || this.hasFailedSends) return false;
-    if (this.feedIfAny !== undefined || this.expireAt !== undefined) return false;
+    if (this.outbox.count > 0 || this.feedIfAny !== undefined) return false;
+    if (this.expireAt !== undefined) return false;
     return this.contents.get(timersField) === undefined && this.mayBePacked;
   }
 
@@ -364,6 +364,7 @@ export class Entity implements EntityParts {
       isDeleted: this.dead,
       hasTasks: this.hasTasks || this.hasFailedTasks,
       hasFailedSends: this.hasFailedSends,
+      hasPendingSends: this.outbox.count > 0,
       ...(this.feedIfAny && summaryOfFeed(this.feedIfAny)),
     };
   }

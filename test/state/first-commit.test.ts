@@ -62,9 +62,9 @@ function commitOf(entity: Entity, steps: readonly Step[], usedUp = 0) {
 }
 
 function isPlain(entity: Entity): boolean {
-  const { wakeAt, isDeleted, stateBytes } = entity.summary();
+  const { wakeAt, isDeleted, stateBytes, hasPendingSends } = entity.summary();
   const isSmall = stateBytes <= 512 && entity.retryBytes === 0;
-  return entity.mayBePacked && isSmall && wakeAt === Infinity && !isDeleted;
+  return entity.mayBePacked && isSmall && wakeAt === Infinity && !isDeleted && !hasPendingSends;
 }
 
 test("a first commit tells the digest of its entity, if that is small and needs no attention", () => {

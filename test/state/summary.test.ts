@@ -47,6 +47,7 @@ test("a stored summary keeps its meaning", () => {
     isDeleted: false,
     hasTasks: true,
     hasFailedSends: false,
+    hasPendingSends: false,
   });
 });
 

@@ -30,6 +30,7 @@ export function bareRuntime(
     addresses: new Addresses(64),
     defects: new Defects(clock, logger),
     partitions: { held: () => [], budget: { total: () => 0 } },
+    pendingSendBytes: () => 0,
     memory: { fullOwner: () => undefined, level: "ample" },
     use: (feature: Feature) => features.get(feature),
     ...more,

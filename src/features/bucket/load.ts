@@ -7,7 +7,7 @@ import { isoTime } from "../../platform/iso-time.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { Founding } from "../../runtime/keeper.ts";
 import { outboxCaller } from "../../runtime/outbox/outbox-caller.ts";
-
+import type { Entity } from "../../state/entity.ts";
 import type { Commit, ImageEntity } from "../../wire/replication-messages.ts";
 import { DamagedObject, type Archive } from "./archive.ts";
 import type { SavedRecord } from "./format/data-object.ts";
@@ -118,9 +118,8 @@ export function trusted(image: Chunked): Chunked {
 async function extendReceipts(founding: Founding, until: number): Promise<void> {
   const callers = new Set<string>();
   let sentAt = Infinity;
-  // Keys with pending sends are never packed.
   for (const replica of founding.replicas) {
-    for (const { name, outbox } of replica.awakeEntities()) {
+    for (const { name, outbox } of possibleSenders(replica)) {
       for (const { writer, hybridTime } of outbox.entries) {
         callers.add(outboxCaller(name, writer));
         sentAt = Math.min(sentAt, hybridTimeToMs(hybridTime));
@@ -138,6 +137,12 @@ async function extendReceipts(founding: Founding, until: number): Promise<void> 
     }
     await founding.room();
   }
+}
+
+function* possibleSenders(replica: Founding["replicas"][number]): Generator<Entity> {
+  yield* replica.awakeEntities();
+  for (const [name, { hasPendingSends }] of replica.summaries())
+    if (hasPendingSends) yield replica.glance(name)!;
 }
 
 /** Adds to the error of a damaged object from which earlier instant a copy can be started. */

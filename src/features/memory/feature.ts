@@ -6,10 +6,10 @@ import type { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Admission, Hooks } from "../../runtime/hooks.ts";
-import { Backlog } from "../../runtime/outbox/backlog.ts";
 import { nothing, turnError } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Entity } from "../../state/entity.ts";
+import { Backlog } from "./backlog.ts";
 import { Caches } from "./caches.ts";
 
 /**
@@ -29,7 +29,7 @@ export const memoryFeature = (runtime: Runtime) => {
       refusalOfNewKey(turn, entity, runtime) ?? refusalOfColdKey(turn, runtime),
     beforeCommit: (turn) => {
       if (turn.draft!.writesRows) checkRoomForRows(turn, runtime);
-      if (turn.draft!.hasOutput && mayWait(turn) && backlog.isTooLarge) throw tooManyAwake(turn);
+      if (turn.draft!.hasOutput && mayWait(turn) && backlog.isTooLarge) throw tooManyPending(turn);
     },
     afterTurn: ({ operation, request, heldBy }) => {
       if (!operation.function.settings.cache || operation.isInternal || heldBy > 0) return;
@@ -85,9 +85,9 @@ function mayWait({ operation, request }: Turn): boolean {
   return !operation.isInternal && !request.metadata.outbox;
 }
 
-function tooManyAwake(turn: Turn): LatticeError {
+function tooManyPending(turn: Turn): LatticeError {
   const why =
-    "memory is full of keys whose sends or events are not delivered yet, so handlers cannot send or emit";
+    "memory is full of sends or events that are not delivered yet, so handlers cannot send or emit";
   const advice = "try again; if this lasts, look for a receiver that is slow or hangs";
   return turnError(turn, "overloaded", `${why}; ${nothing}: ${advice}`, {
     retryAfterMs: backlogRetryMs,

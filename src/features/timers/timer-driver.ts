@@ -3,7 +3,6 @@
  * they are due.
  */
 import type { Runtime } from "../../runtime/feature.ts";
-import { Backlog } from "../../runtime/outbox/backlog.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import { TimerDelivery, type TimerTask } from "./timer-delivery.ts";
@@ -42,13 +41,11 @@ export class TimerDriver {
   readonly #rules: TimerRule[] = [];
   readonly #held: HeldTimers;
   readonly #leases: Leases;
-  readonly #backlog: Backlog;
   /** The number of timers in each partition's dormant keys, which `delivery` does not hold. */
   readonly #dormantCounts = new Map<PartitionId, number>();
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
-    this.#backlog = new Backlog(runtime);
     const { scheduler, clusterNow, platform, events } = runtime;
     this.delivery = new TimerDelivery({
       scheduler,
@@ -152,9 +149,6 @@ export class TimerDriver {
     if (this.#isMissing(task, address)) {
       const what = `${address.name}: its handler ${task.timer.operation} is not in this version`;
       done(new LatticeError("unavailable", what));
-    } else if (task.isAccident && this.#backlog.isLarge) {
-      // This saves reading a cold key. The turn checks again, because it may begin much later.
-      done(tooManyAwake());
     } else if (task.isRefused) {
       turns.runInternal(address, (draft) => this.#giveUp(draft, task, address), settle);
     } else {
@@ -165,8 +159,7 @@ export class TimerDriver {
   /**
    * Removes a failed timer. If it failed by accident, its call becomes a send to its own key, which
    * the outbox tries once more and then parks for an operator.
-   * @throws LatticeError `overloaded` if the outbox is full, or if no further key may be kept awake by
-   *   a send; the timer then stays for now
+   * @throws LatticeError `overloaded` if the outbox is full; the timer then stays for now
    */
   #giveUp(
     draft: Draft,
@@ -176,7 +169,6 @@ export class TimerDriver {
     const { clusterNow, format } = this.#runtime;
     if (!draft.take(timer, clusterNow())) return;
     if (!isAccident || !isOneOff(timer) || format.current < 10) return;
-    if (this.#backlog.isLarge) throw tooManyAwake();
     const { operation, input, principal } = timer;
     draft.send({ functionName, key, operation, input, principal });
   }
@@ -186,10 +178,6 @@ export class TimerDriver {
     if (isRefused || registry.hasOperation(functionName, timer.operation)) return false;
     return clusterNow() < timer.at + missingHandlerMs;
   }
-}
-
-function tooManyAwake(): LatticeError {
-  return new LatticeError("overloaded", "too many keys are awake", { retryAfterMs: 1_000 });
 }
 
 /** Whether `ctx.schedule` set the timer to fire once. */

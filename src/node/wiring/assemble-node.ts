@@ -42,6 +42,7 @@ function runtimeOf(parts: NodeParts): Runtime {
     turns,
     partitions,
     dormantKeys: parts.commits.dormantKeys,
+    pendingSendBytes: () => parts.outbox.heapBytes,
     memory,
     caller,
     requests,

@@ -11,7 +11,7 @@
 import { entityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
-import type { OutboxEntry } from "../../state/envelope/outbox.ts";
+import type { Outbox, OutboxEntry } from "../../state/envelope/outbox.ts";
 import { SendSet } from "../../state/envelope/send-set.ts";
 import { WorkQueue } from "../scheduler/work-queue.ts";
 import type { BatchAnswer } from "./batch-messages.ts";
@@ -52,6 +52,9 @@ export interface NotMade {
 /** How many outbox deliveries a node has in flight, not counting those that have stalled. */
 export const deliveriesMax = 256;
 
+/** The estimated memory of a pending call besides its encoded bytes, if it has a lane to itself. */
+const callHeapBytes = 1_024;
+
 export class OutboxDelivery {
   readonly #platform: Pick<Platform, "timers" | "random">;
   readonly #port: OutboxPort;
@@ -64,6 +67,7 @@ export class OutboxDelivery {
   readonly #ready: WorkQueue<Lane<Sender>>;
   readonly #confirming: ConfirmationOptions;
   #depth = 0;
+  #bytes = 0;
   #deliveredCount = 0;
   #redeliveredCount = 0;
   #refusedCount = 0;
@@ -80,6 +84,11 @@ export class OutboxDelivery {
   /** The number of sent calls that are still in the outboxes of this node's entities. */
   get depth(): number {
     return this.#depth;
+  }
+
+  /** The estimated memory of those calls, which they take even while their senders are packed. */
+  get heapBytes(): number {
+    return this.#bytes + this.#depth * callHeapBytes;
   }
 
   /** The number of sent calls that took effect, not counting retries. */
@@ -105,7 +114,12 @@ export class OutboxDelivery {
    * Updates the committed outbox of an entity that this node leads. Call it when the node starts to
    * lead the entity, and whenever the outbox may have changed.
    */
-  update(partition: PartitionId, name: EntityName, pending: SendSet): void {
+  update(
+    partition: PartitionId,
+    name: EntityName,
+    outbox: Pick<Outbox, "pending" | "bytes">,
+  ): void {
+    const { pending, bytes } = outbox;
     const senders = (this.#senders[partition] ??= new Map<EntityName, Sender>());
     let sender = senders.get(name);
     if (sender === undefined) {
@@ -115,6 +129,8 @@ export class OutboxDelivery {
     }
     for (const entry of pending.addedSince(sender.pending)) this.#add(sender, entry);
     this.#depth += pending.count - sender.pending.count;
+    this.#bytes += bytes - sender.bytes;
+    sender.bytes = bytes;
     // This is set before any delivery, because a call to the sender itself may re-enter this
     // method.
     sender.pending = pending;
@@ -127,6 +143,7 @@ export class OutboxDelivery {
   drop(partition: PartitionId): void {
     for (const sender of this.#senders[partition]?.values() ?? []) {
       this.#depth -= sender.pending.count;
+      this.#bytes -= sender.bytes;
       this.#forget(sender);
     }
   }
@@ -248,6 +265,7 @@ class Sender implements ConfirmingSender {
   paused: Map<Lane<Sender>, OutboxEntry> | undefined = undefined;
   readonly confirmations: Confirmations;
   pending = SendSet.empty;
+  bytes = 0;
   isDropped = false;
 
   constructor(name: EntityName, partition: PartitionId, options: ConfirmationOptions) {

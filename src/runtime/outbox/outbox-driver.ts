@@ -131,6 +131,10 @@ export class OutboxDriver {
     return this.#delivery.depth;
   }
 
+  get heapBytes(): number {
+    return this.#delivery.heapBytes;
+  }
+
   get deliveredCount(): number {
     return this.#delivery.deliveredCount;
   }
@@ -156,9 +160,9 @@ export class OutboxDriver {
       reports: {
         fullOutboxes: () => fullOutboxes(this.#delivery.senders(), this.#options.clusterNow()),
       },
-      onCommit: (partition, { name, outbox: { pending } }, cause) => {
-        if (cause === "fork" || (pending.count === 0 && this.depth === 0)) return;
-        if (!services.isHeld()) this.#delivery.update(partition, name, pending);
+      onCommit: (partition, { name, outbox }, cause) => {
+        if (cause === "fork" || (outbox.count === 0 && this.depth === 0)) return;
+        if (!services.isHeld()) this.#delivery.update(partition, name, outbox);
       },
       onPartition: (partition, leads) => {
         if (!leads) this.#delivery.drop(partition);

@@ -3,7 +3,8 @@
  *
  * A packed key with nothing due soon is *dormant*: the features forget it, so it costs only its
  * summary. Shortly before its time, or when something unpacks it, it is announced to them as after
- * a takeover. Due keys are found by scanning a partition's summaries, at most once a minute.
+ * a takeover. Due keys are found by scanning a partition's summaries, at most once a minute. A key
+ * with pending sends is always due.
  */
 import type { EntitySummary } from "../../model/entity-summary.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
@@ -115,6 +116,7 @@ export class DormantKeys {
 
   /** Schedules the scan that will wake a key. Returns false if it is too late for that. */
   #postpone({ nextScan, firstWork }: Led, name: EntityName, summary: EntitySummary): boolean {
+    if (summary.hasPendingSends) return false;
     const { hooks, scheduler, clusterNow } = this.#options;
     const workAt = summary.hasTasks ? summary.wakeAt : earliest(hooks.wakeAt, name, summary);
     const dueAt = Math.min(workAt, earliest(hooks.upkeepAt, name, summary));
@@ -170,10 +172,11 @@ export class DormantKeys {
   }
 }
 
-/** Whether a key has timers, an expiry, events, tasks or failed sends. */
+/** Whether a key has timers, an expiry, events, tasks, or pending or failed sends. */
 function concernsFeatures(summary: EntitySummary): boolean {
-  const { wakeAt, expireAt, feedBytes, hasTasks, hasFailedSends } = summary;
-  return wakeAt < Infinity || expireAt < Infinity || feedBytes > 0 || hasTasks || hasFailedSends;
+  const { wakeAt, expireAt, feedBytes, hasTasks } = summary;
+  const hasSends = summary.hasPendingSends || summary.hasFailedSends;
+  return wakeAt < Infinity || expireAt < Infinity || feedBytes > 0 || hasTasks || hasSends;
 }
 
 function earliest(hooks: HookLists["wakeAt"], name: EntityName, summary: EntitySummary): number {
