@@ -2,6 +2,10 @@
 import { LatticeError } from "../model/error.ts";
 
 const decoder = new TextDecoder("utf-8", { fatal: true });
+/** How much of a body is decoded at a time to check it. */
+const checkedBytes = 64 * 1024;
+const byteOrderMark = [0xef, 0xbb, 0xbf];
+const lineFeed = 0x0a;
 
 /**
  * Decodes a request body as text.
@@ -11,8 +15,33 @@ export function bodyText(body: Uint8Array): string {
   try {
     return decoder.decode(body);
   } catch (error) {
-    throw new LatticeError("invalid_argument", "the body is not UTF-8", { cause: error });
+    throw notText(error);
   }
+}
+
+/**
+ * Splits a request body into lines. They stay bytes, because a long one might not fit in the heap.
+ * @throws LatticeError `invalid_argument` unless the body is valid UTF-8
+ */
+export function bodyLines(body: Uint8Array): Uint8Array[] {
+  const checker = new TextDecoder("utf-8", { fatal: true });
+  try {
+    for (let at = 0; at < body.length; at += checkedBytes)
+      checker.decode(body.subarray(at, at + checkedBytes), { stream: true });
+    checker.decode();
+  } catch (error) {
+    throw notText(error);
+  }
+  const lines: Uint8Array[] = [];
+  let from = byteOrderMark.every((byte, at) => body[at] === byte) ? byteOrderMark.length : 0;
+  for (let to; (to = body.indexOf(lineFeed, from)) >= 0; from = to + 1)
+    lines.push(body.subarray(from, to));
+  lines.push(body.subarray(from));
+  return lines;
+}
+
+function notText(cause: unknown): LatticeError {
+  return new LatticeError("invalid_argument", "the body is not UTF-8", { cause });
 }
 
 export function bodyTooLarge(bytesMax: number): LatticeError {

@@ -57,8 +57,8 @@ export function restoreLines(node: LatticeNode, request: AdmittedRequest): Promi
   format.require(9, "restoring a consistent backup");
   if (options.has("tables")) format.require(10, "restoring a backup with tables");
   node.parts.fence.begin();
-  return writeLines(node, request, async (text) => {
-    const entry = await readEntry(text, foundation.platform);
+  return writeLines(node, request, async (line) => {
+    const entry = await readEntry(line, foundation.platform);
     if (!("image" in entry)) throw new LatticeError("invalid_argument", "it has no image");
     demandForKey(node, request, entry.function);
     // From this step on, keys call each other, so the nodes must run the restored code.

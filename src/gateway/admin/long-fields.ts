@@ -1,8 +1,9 @@
 /**
- * Finds the long arrays and objects two levels down in a JSON text, such as `rows.messages`, and
- * cuts them into slices that can be parsed one by one. It only follows strings and brackets:
- * `JSON.parse` still sees every other character, and rejects what is malformed.
+ * Finds the long arrays and objects two levels down in JSON, such as `rows.messages`, and cuts them
+ * into slices that can be parsed one by one. It only follows strings and brackets: `JSON.parse` still
+ * sees every other character, and rejects what is malformed.
  */
+import { decodeUtf8 } from "../../codec/utf8.ts";
 import { LatticeError } from "../../model/error.ts";
 import { parsedJson } from "./state-lines.ts";
 
@@ -15,10 +16,12 @@ export interface LongField {
 
 /** The number of open brackets around the items of a field. */
 const itemDepth = 3;
+const quote = 0x22;
+const backslash = 0x5c;
 
 export class LongFields {
   readonly found: LongField[] = [];
-  readonly #text: string;
+  readonly #json: Uint8Array;
   readonly #sliceLength: number;
   #at = 0;
   #depth = 0;
@@ -26,8 +29,9 @@ export class LongFields {
   readonly #names = ['""', '""', '""'];
   #cuts: number[] = [];
 
-  constructor(text: string, sliceLength: number) {
-    this.#text = text;
+  /** @param json valid UTF-8 */
+  constructor(json: Uint8Array, sliceLength: number) {
+    this.#json = json;
     this.#sliceLength = sliceLength;
   }
 
@@ -36,9 +40,9 @@ export class LongFields {
    * @throws LatticeError `invalid_argument` if the text ends inside a bracket
    */
   scanMore(): boolean {
-    const { length } = this.#text;
+    const { length } = this.#json;
     const end = Math.min(length, this.#at + this.#sliceLength);
-    for (; this.#at < end; this.#at += 1) this.#scan(this.#text[this.#at]!);
+    for (; this.#at < end; this.#at += 1) this.#scan(String.fromCharCode(this.#json[this.#at]!));
     if (this.#at < length) return true;
     if (this.#depth === 0) return false;
     throw malformed("it is cut short, or a bracket or quote is missing");
@@ -49,20 +53,24 @@ export class LongFields {
     let text = "";
     let from = 0;
     for (const { cuts } of fields) {
-      text += this.#text.slice(from, cuts[0]! + 1);
+      text += this.#text(from, cuts[0]! + 1);
       from = cuts.at(-1)!;
     }
-    return text + this.#text.slice(from);
+    return text + this.#text(from, this.#json.length);
   }
 
   /** Yields the items of a field as several JSON texts, each in the field's own brackets. */
   *slicesOf({ cuts }: LongField): Generator<string> {
-    const text = this.#text;
+    const [open, close] = [cuts[0]!, cuts.at(-1)!].map((at) => this.#text(at, at + 1));
     for (let index = 1; index < cuts.length; index += 1) {
-      const items = text.slice(cuts[index - 1]! + 1, cuts[index]);
-      if (items.trim() === "") throw malformed(`an item is missing at position ${cuts[index]!}`);
-      yield text[cuts[0]!]! + items + text[cuts.at(-1)!]!;
+      const items = this.#text(cuts[index - 1]! + 1, cuts[index]!);
+      if (items.trim() === "") throw malformed(`an item is missing at byte ${cuts[index]!}`);
+      yield open! + items + close!;
     }
+  }
+
+  #text(from: number, to: number): string {
+    return decodeUtf8(this.#json, from, Math.min(to, this.#json.length));
   }
 
   #scan(character: string): void {
@@ -89,10 +97,10 @@ export class LongFields {
   }
 
   #skipString(): void {
-    const text = this.#text;
+    const json = this.#json;
     let end = this.#at + 1;
-    while (end < text.length && text[end] !== '"') end += text[end] === "\\" ? 2 : 1;
-    if (this.#depth < itemDepth) this.#names[this.#depth] = text.slice(this.#at, end + 1);
+    while (end < json.length && json[end] !== quote) end += json[end] === backslash ? 2 : 1;
+    if (this.#depth < itemDepth) this.#names[this.#depth] = this.#text(this.#at, end + 1);
     this.#at = end;
   }
 

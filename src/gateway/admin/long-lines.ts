@@ -1,9 +1,10 @@
 /**
  * Writes and parses the line of a large key a slice at a time. `JSON.parse` or `JSON.stringify` of a
- * full table would block the node for seconds. The lines mean what `state-lines.ts` says.
+ * full table would block the node for seconds, and its text might not fit in the heap. The lines mean what `state-lines.ts` says.
  */
 import { decodeBase64, encodeBase64 } from "../../codec/base64.ts";
 import { checkJsonNumbers } from "../../codec/json-numbers.ts";
+import { decodeUtf8, utf8Length } from "../../codec/utf8.ts";
 import { valueFromJson, valueToJson } from "../../codec/value-json.ts";
 import { stateBounds } from "../../features/backup/key-size.ts";
 import type { AnyEntry, ImageEntry, StateRow } from "../../features/backup/state-entry.ts";
@@ -18,6 +19,7 @@ import { entryOf, lineOf, parsedJson } from "./state-lines.ts";
 /** The characters or bytes that are handled in one go. Base64 needs a multiple of 3 and of 4. */
 const sliceLength = 192 * 1024;
 const imageStart = '"image":{"$bytes":"';
+const quote = 0x22;
 
 type Pacing = Pick<Platform, "timers">;
 
@@ -56,15 +58,16 @@ async function* imageSlices(entry: ImageEntry, platform: Pacing): AsyncGenerator
 
 /**
  * Parses a line of any length. The rows of a long table are parsed only as they are iterated.
+ * @param line valid UTF-8
  * @param isTable says whether a function declares a field as a table
  * @throws LatticeError `invalid_argument`, also from iterating the rows
  */
 export async function readEntry(
-  line: string,
+  line: Uint8Array,
   platform: Pacing,
   isTable: (functionName: string, field: string) => boolean = () => false,
 ): Promise<AnyEntry> {
-  if (line.length <= sliceLength) return entryOf(line);
+  if (line.length <= sliceLength) return entryOf(decodeUtf8(line, 0, line.length));
   const image = await readImage(line, platform);
   if (image !== undefined) return image;
   const fields = new LongFields(line, sliceLength);
@@ -96,21 +99,23 @@ function* rowsIn(fields: LongFields, table: LongField): Generator<StateRow> {
 }
 
 /** Parses a line as a backup writes it. Returns `undefined` for any other line. */
-async function readImage(line: string, platform: Pacing): Promise<AnyEntry | undefined> {
+async function readImage(line: Uint8Array, platform: Pacing): Promise<AnyEntry | undefined> {
   const start = /^\{"function":"[^"]*","key":"(?:[^"\\]|\\.){0,4096}","image":\{"\$bytes":"/.exec(
-    line,
+    decodeUtf8(line, 0, sliceLength),
   )?.[0];
   if (start === undefined) return undefined;
-  const text = line.slice(start.length, line.indexOf('"', start.length));
-  const image = new Uint8Array(Math.ceil(text.length / 4) * 3);
+  const from = utf8Length(start);
+  const to = line.indexOf(quote, from);
+  if (to < 0) return undefined;
+  const image = new Uint8Array(Math.ceil((to - from) / 4) * 3);
   let length = 0;
-  for (let at = 0; at < text.length; at += sliceLength) {
-    const bytes = decodeBase64(text.slice(at, at + sliceLength));
+  for (let at = from; at < to; at += sliceLength) {
+    const bytes = decodeBase64(decodeUtf8(line, at, Math.min(to, at + sliceLength)));
     if (bytes === undefined) return undefined;
     image.set(bytes, length);
     length += bytes.length;
     await letOthersRun(platform);
   }
-  const entry = entryOf(start + line.slice(start.length + text.length));
+  const entry = entryOf(start + decodeUtf8(line, to, line.length));
   return { ...entry, image: image.subarray(0, length) };
 }

@@ -18,7 +18,7 @@ import type { ReadOptions } from "../../features/backup/read-partition.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
-import { bodyText } from "../../transport/http-body.ts";
+import { bodyLines, bodyText } from "../../transport/http-body.ts";
 import type { HttpAnswer } from "../../transport/http.ts";
 import { isoTime, parseIsoTime } from "../../platform/iso-time.ts";
 import { letOthersRun } from "../../platform/pause.ts";
@@ -64,6 +64,7 @@ export interface FailedLine {
 const bodyBytesMax = 504 * 1024 * 1024;
 /** How many lines are imported concurrently. */
 const atOnce = 64;
+const openingBrace = 0x7b;
 
 /**
  * Streams a partition's keys as JSON lines.
@@ -125,9 +126,9 @@ export function importLines(node: LatticeNode, request: AdmittedRequest): Promis
   const { registry, foundation } = node.parts;
   const isTable = (functionName: string, field: string): boolean =>
     registry.has(functionName) && registry.find(functionName).shape[field]?.kind === "table";
-  return writeLines(node, request, async (text) => {
-    if (options.has("delete")) return deleteKey(node, request, text, how);
-    const entry = await readEntry(text, foundation.platform, isTable);
+  return writeLines(node, request, async (line) => {
+    if (options.has("delete")) return deleteKey(node, request, bodyText(line), how);
+    const entry = await readEntry(line, foundation.platform, isTable);
     return node.writeState(entry, {
       ...how,
       mayBeCode: demandForKey(node, request, entry.function),
@@ -136,7 +137,7 @@ export function importLines(node: LatticeNode, request: AdmittedRequest): Promis
 }
 
 /** Imports one line and returns the outcome, or `undefined` if the line is not to be counted. */
-type Apply = (text: string) => Promise<Adoption | undefined>;
+type Apply = (line: Uint8Array) => Promise<Adoption | undefined>;
 
 /** Imports each line of a request's body with `apply`, and returns a summary of the outcomes. */
 export async function writeLines(
@@ -146,11 +147,11 @@ export async function writeLines(
 ): Promise<WrittenLines> {
   const { clusterClock, foundation } = node.parts;
   const time = isoTime(clusterClock.read(foundation.platform.clock.now()));
-  const lines = bodyText(await http.readBody(bodyBytesMax)).split("\n");
+  const lines = bodyLines(await http.readBody(bodyBytesMax));
   const ends: (Adoption | FailedLine | undefined)[] = [];
   for (let from = 0; from < lines.length; from += atOnce) {
     const some = lines.slice(from, from + atOnce);
-    ends.push(...(await Promise.all(some.map((text, at) => write(text, from + at + 1, apply)))));
+    ends.push(...(await Promise.all(some.map((line, at) => write(line, from + at + 1, apply)))));
     await letOthersRun(foundation.platform);
   }
   return {
@@ -164,13 +165,13 @@ export async function writeLines(
 
 /** Applies one line, and returns its outcome or its error. A blank line gives `undefined`. */
 async function write(
-  text: string,
+  bytes: Uint8Array,
   line: number,
   apply: Apply,
 ): Promise<Adoption | FailedLine | undefined> {
-  if (text.trim() === "") return undefined;
+  if (!bytes.includes(openingBrace) && bodyText(bytes).trim() === "") return undefined;
   try {
-    return await apply(text);
+    return await apply(bytes);
   } catch (error) {
     if (!(error instanceof LatticeError))
       return { line, code: "internal", message: String(error), retryable: false };

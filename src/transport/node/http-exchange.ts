@@ -86,7 +86,7 @@ class IncomingRequest implements HttpRequest {
         return;
       }
       const finish = (): void => {
-        resolve(joined(chunks));
+        resolve(joined(chunks.splice(0)));
       };
       const keep = (chunk: Uint8Array): void => {
         try {

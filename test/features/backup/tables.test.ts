@@ -46,7 +46,7 @@ async function started(ids = ["a"], format?: 9) {
   const { caller, foundation } = node.parts;
   const { platform } = foundation;
   const parse = (line: string) =>
-    time.settled(readEntry(line, platform, (_, name) => name === "messages"));
+    time.settled(readEntry(Buffer.from(line), platform, (_, name) => name === "messages"));
   const slices = (cut?: string) => {
     const leader = cluster.running().find(({ parts }) => parts.partitions.isPrimary(0))!;
     return partitionLines(leader, 0, { functions: undefined, after: "", form: "values", cut });
@@ -254,10 +254,11 @@ test("shuffled rows are sorted, the last of each key wins, and too many are refu
 
 test("the slices of a long field hold what JSON.parse finds in it", () => {
   const items = fc.array(fc.jsonValue(), { minLength: 2 });
+  const names = fc.oneof(fc.string(), fc.string({ unit: "grapheme" }));
   fc.assert(
-    fc.property(fc.string(), items, fc.nat(2), (name, list, indent) => {
+    fc.property(names, items, fc.nat(2), (name, list, indent) => {
       const fields = new LongFields(
-        JSON.stringify({ key: name, rows: { [name]: list } }, null, indent),
+        Buffer.from(JSON.stringify({ key: name, rows: { [name]: list } }, null, indent)),
         1,
       );
       while (fields.scanMore());
