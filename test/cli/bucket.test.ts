@@ -1,7 +1,7 @@
 /** The commands for a cluster with a bucket. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { renameSync } from "node:fs";
+import { appendFileSync, renameSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
@@ -46,6 +46,25 @@ test("an operator rewinds a key, starts and resumes a copy, and is told of a fai
   const ended = await node.process.ended;
   assert.notEqual(ended.how, 0);
   assert.match(ended.stderr, /✖ .*could not be saved/);
+});
+
+test("a closed terminal loses nothing, and a module may keep that signal for itself", async (t) => {
+  const { project, bucket, node } = await startSavedShop(t);
+  const run = (line: string, { address } = node) =>
+    project.run([...line.split(" "), "--node", address]);
+  await run("call cart/alice add tea");
+  node.process.signal("SIGHUP");
+  assert.equal((await node.process.ended).how, 0);
+
+  appendFileSync(
+    project.at("functions.mjs"),
+    `process.once("SIGHUP", () => console.log("again"));`,
+  );
+  const next = await project.start("--bucket", bucket);
+  next.process.signal("SIGHUP");
+  await next.process.said(/again/);
+  assert.equal((await run("call cart/alice add milk", next)).stdout.trim(), "2");
+  assert.doesNotMatch(next.process.output, /handing over/);
 });
 
 test("SIGTERM ends a node that still waits for its bucket", async (t) => {

@@ -1,6 +1,7 @@
 /** One node of `start --scale`. It does not outlive the process that started it. */
 import { startedOf } from "../start/announce.ts";
 import type { NodeFlags } from "../start/node-flags.ts";
+import { onHangUp } from "../start/on-hang-up.ts";
 import { runNode } from "../start/run-node.ts";
 import type { RunVerb } from "../verb.ts";
 import type { FromNode, ToNode } from "./messages.ts";
@@ -10,6 +11,7 @@ export const run: RunVerb = async ({ words: [file = "", flags = "{}"] }) => {
   const leave = (): void => ending.abort();
   // A terminal or systemd signals all processes, and the parent passes it on as well.
   for (const event of ["SIGINT", "SIGTERM", "disconnect"]) process.on(event, leave);
+  onHangUp(leave);
   process.on("message", (message: ToNode) => {
     if (message === "leave") leave();
   });
