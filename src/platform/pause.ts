@@ -4,17 +4,17 @@ import type { Timers } from "./platform.ts";
 export function pause(
   timers: Pick<Timers, "after">,
   delayMs: number,
-  signal: AbortSignal,
+  signal?: AbortSignal,
 ): Promise<void> {
   return new Promise((resolve) => {
     const end = (): void => {
       timer.cancel();
-      signal.removeEventListener("abort", end);
+      signal?.removeEventListener("abort", end);
       resolve();
     };
     const timer = timers.after(delayMs, end);
-    signal.addEventListener("abort", end);
-    if (signal.aborted) end();
+    signal?.addEventListener("abort", end);
+    if (signal?.aborted === true) end();
   });
 }
 

@@ -4,6 +4,7 @@ import { equalJitterMs, type BackOff } from "../../model/back-off.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import { isoTime } from "../../platform/iso-time.ts";
+import { pause } from "../../platform/pause.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { readIndex, readRecords, type Block, type SavedRecord } from "./format/data-object.ts";
 import type { Gzip } from "./format/gzip.ts";
@@ -295,8 +296,7 @@ export class Archive {
         const isLast = attempt + 1 >= attemptsMax || this.#abortCount !== abortCount;
         if (isLast || !isTransient(error)) throw error;
       }
-      const delayMs = equalJitterMs(attemptBackOff, attempt, random);
-      await new Promise<void>((resolve) => timers.after(delayMs, resolve));
+      await pause(timers, equalJitterMs(attemptBackOff, attempt, random));
     }
   }
 }

@@ -5,6 +5,7 @@
 import { isLive } from "../../membership/member.ts";
 import { equalJitterMs } from "../../model/back-off.ts";
 import { LatticeError } from "../../model/error.ts";
+import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
 import type { Backups } from "../backup/feature.ts";
@@ -274,7 +275,7 @@ export class Coordinator {
         this.#problem = `${message}, so this one stops; its last state could not be saved: ${why}`;
       }
       if (platform.clock.now() >= until) break;
-      await new Promise<void>((resolve) => scheduler.after(renewRetryMs, resolve));
+      await pause(scheduler, renewRetryMs);
     }
     await this.#tell("taken");
   }

@@ -1,6 +1,7 @@
 /** Every node's part in saving the cluster: it uploads, shows the bucket's state, and stops last. */
 import { LatticeError } from "../../model/error.ts";
 import { isoTime } from "../../platform/iso-time.ts";
+import { pause } from "../../platform/pause.ts";
 import { hasStayingPeer } from "../../runtime/cluster/living.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Keeper } from "../../runtime/keeper.ts";
@@ -205,7 +206,7 @@ export class Member {
       if (clock.now() >= until && !(isBusy && this.#news.problem === "")) break;
       const hasFailed = this.#coordinator.isLeading && !(await this.#coordinator.close());
       const delayMs = hasFailed ? closeRetryMs : closePollMs;
-      if (!this.#hasEnded) await new Promise<void>((resolve) => timers.after(delayMs, resolve));
+      if (!this.#hasEnded) await pause(timers, delayMs);
     }
     return this.#outcome();
   }

@@ -41,7 +41,9 @@ export function notServed(
     );
   }
   const known =
-    owners.length === 0 ? "no owner is known yet" : `owners by the table: ${owners.join(", ")}`;
+    owners.length === 0
+      ? "it has no cluster yet, and its log says why"
+      : `owners by the table: ${owners.join(", ")}`;
   return new LatticeError(
     "unavailable",
     `${nameOf(call)}: ${self} cannot serve it now and knows no primary (${known}); ` +

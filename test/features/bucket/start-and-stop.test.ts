@@ -127,6 +127,20 @@ test("calls go on while the store is down, and the lag is reported until it is b
   assert.equal(await bank.total(), 2 * money);
 });
 
+test("a node whose event loop is busy uploads many blocks in each of its turns", async () => {
+  const bank = await funded(["a"]);
+  const write = (name: string) => bank.get(name).write(name.padEnd(600_000));
+  await bank.time.settled(Promise.all(names.map(write)));
+  const { timers } = bank.node().parts.foundation.platform;
+  let turnCount = 0;
+  Object.assign(timers, {
+    afterPoll: (run: () => void) => timers.after(100, () => (turnCount++, run())),
+  });
+  const { instant } = bank.head();
+  await bank.until("the notes are saved", () => bank.head().instant !== instant);
+  assert.ok(turnCount > 0 && turnCount < names.length / 4, `${turnCount} turns`);
+});
+
 test("a bucket that cannot be read never gives an empty cluster", async () => {
   for (const ids of [["x"], xyz]) {
     const bank = await funded(["a"]);

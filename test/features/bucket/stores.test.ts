@@ -70,6 +70,15 @@ describe("a folder store", () => {
     assert.equal(await store.get("head.json"), undefined);
   });
 
+  test("creates its root with the first write, and nothing by reading", async (t) => {
+    const volume = await folderFor(t);
+    const store = openFolder(path.join(volume, "shop"));
+    assert.deepEqual([await store.get("head.json"), await store.list("data/")], [undefined, []]);
+    assert.deepEqual(await readdir(volume), []);
+    await store.put("data/a", text("one"));
+    assert.deepEqual(await readdir(volume), ["shop"]);
+  });
+
   for (const leavesMountPoint of [false, true]) {
     test(`fails once its root ${leavesMountPoint ? "is a bare mount point" : "is gone"}`, async (t) => {
       const root = await folderFor(t);

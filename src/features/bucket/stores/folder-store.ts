@@ -65,8 +65,8 @@ export class FolderStore implements ObjectStore {
   readonly #platform: StorePlatform;
   readonly #attempts: Attempts;
   /**
-   * A folder that existed at the first operation, and whose absence means that the volume is gone.
-   * It is the staging folder if possible, because the root may be a mount point, which stays.
+   * A folder that has been seen, and whose absence means that the volume is gone. It is the staging
+   * folder if possible, because the root may be a mount point, which stays.
    */
   #landmark: string | undefined;
   #sweptAt = -Infinity;
@@ -122,7 +122,7 @@ export class FolderStore implements ObjectStore {
     return this.#attempts.run(what, async (attempt) => {
       allowFor(attempt, 0);
       try {
-        this.#landmark ??= await this.#prepareRoot(attempt);
+        if (this.#landmark === undefined) await this.#findLandmark(attempt);
         return await work(attempt);
       } catch (error) {
         if (error instanceof LatticeError) throw error;
@@ -132,23 +132,31 @@ export class FolderStore implements ObjectStore {
     });
   }
 
-  /** Creates the root if its parent exists, and returns the landmark. */
-  async #prepareRoot(attempt: Attempt): Promise<string> {
+  /** Sets the landmark, unless the root has yet to be created. Its parent must exist. */
+  async #findLandmark(attempt: Attempt): Promise<void> {
     const parent = path.dirname(this.#root);
     if ((await unless(["ENOENT"], stat(parent))) === undefined) {
       const problem = `${parent} does not exist; mount its volume, or create the folder`;
       throw new LatticeError("failed_precondition", `${attempt.what}: ${problem}`);
     }
-    const creating = mkdir(this.#root).then(() => syncFolder(parent));
-    await unless(["EEXIST"], creating);
-    // A folder that is read-only or full can still be read.
-    await unless(["EEXIST", "ENOSPC", "EDQUOT", ...deniedCodes], mkdir(this.#staging));
-    return (await unless(["ENOENT"], stat(this.#staging))) ? this.#staging : this.#root;
+    for (const folder of [this.#staging, this.#root])
+      if (await unless(["ENOENT"], stat(folder))) this.#landmark ??= folder;
+  }
+
+  /** Creates the root and the staging folder. Only a write does, so that reading leaves no trace. */
+  async #prepareWrites(): Promise<void> {
+    if (this.#landmark === this.#staging) return;
+    if (this.#landmark === undefined) {
+      await unless(["EEXIST"], mkdir(this.#root));
+      await syncFolder(path.dirname(this.#root));
+    }
+    await unless(["EEXIST"], mkdir(this.#staging));
+    this.#landmark = this.#staging;
   }
 
   async #checkRoot(attempt: Attempt): Promise<void> {
     try {
-      await stat(this.#landmark ?? this.#root);
+      if (this.#landmark !== undefined) await stat(this.#landmark);
     } catch (error) {
       if (codeOf(error) !== "ENOENT") throw fileError(attempt.what, error);
       const problem = `${this.#root} has vanished or was emptied; mount its volume again`;
@@ -185,7 +193,7 @@ export class FolderStore implements ObjectStore {
   ): Promise<string | undefined> {
     return this.#run(`writing ${this.url}/${key}`, async (attempt) => {
       allowFor(attempt, bytes.length);
-      if (this.#landmark === this.#root) await unless(["EEXIST"], mkdir(this.#staging));
+      await this.#prepareWrites();
       await this.#sweep();
       const name = this.#platform.ids.unique();
       const own = path.join(this.#staging, `new-${name}`);

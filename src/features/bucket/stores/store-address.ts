@@ -1,8 +1,8 @@
 /** Where a bucket is, and how to sign in to it. */
 export interface StoreAddress {
   /**
-   * `s3://bucket`, `s3://bucket/prefix` or `file:///path`. The bucket must exist. A folder is
-   * created if its parent exists.
+   * `s3://bucket`, `s3://bucket/prefix` or `file:///path`. The bucket must exist. A folder's parent must
+   * exist, and the first write creates the folder.
    */
   url: string;
   /**
