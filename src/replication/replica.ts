@@ -252,8 +252,8 @@ export class Replica<E extends ReplicatedEntity<E>> {
   /** Whether the entity's latest change is known to be on enough disks to survive any crash. */
   isDurable(name: EntityName): boolean {
     const { leadership, copy } = this.#state;
-    const slot = copy?.slot(name);
-    return leadership !== undefined && slot !== undefined && leadership.isDurable(slot);
+    const touched = copy?.slots().touched(name);
+    return leadership !== undefined && touched !== undefined && leadership.isDurable(touched);
   }
   /**
    * Whether this is the primary of at least `ownerCount` owners, all reachable and holding

@@ -93,7 +93,7 @@ export function answering<Input, Answer>(
 export function draftOperation(
   registry: Registry,
   run: (draft: Draft, turn: Turn) => unknown,
-  traits?: Partial<Pick<RegisteredOperation, "isQuery" | "mayCreate">>,
+  traits?: Partial<Pick<RegisteredOperation, "isQuery" | "mayCreate" | "isUpkeep">>,
 ): TurnOperation {
   return {
     runsOn: "turn",

@@ -240,7 +240,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    */
   slots(): Pick<
     Slots<E>,
-    "peek" | "image" | "awake" | "summary" | "summaries" | "storedBytes" | "reapable"
+    "peek" | "image" | "awake" | "summary" | "summaries" | "storedBytes" | "touched" | "reapable"
   > {
     this.readPacked();
     return this.#slots;

@@ -36,7 +36,7 @@ import {
 } from "../owner-sets.ts";
 import type { Peers } from "../peers.ts";
 import type { AnyEntity, EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
-import type { Service, Slot } from "../copy/slot.ts";
+import type { Service, Slot, Touched } from "../copy/slot.ts";
 import { limits, timing } from "../timing.ts";
 import { Tips } from "../copy/tips.ts";
 import { Waiters, type Progress, type Waiter } from "./waiters.ts";
@@ -221,7 +221,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   }
 
   /** Whether the entity's latest change is known to be on the disks of a majority. */
-  isDurable({ touchedIn, touchedAt }: Slot<E>): boolean {
+  isDurable({ touchedIn, touchedAt }: Touched): boolean {
     return (sameTerm(touchedIn, this.term) ? touchedAt : 0) < this.durable;
   }
 

@@ -15,7 +15,7 @@ import type { Value } from "../../model/value.ts";
 import { chainFrom } from "./call-chain.ts";
 import { isInternalName } from "../registry/internal-name.ts";
 import type { AskRequest } from "../turns/ports.ts";
-import { isBackground } from "../turns/turn-request.ts";
+import { isUnattended } from "../turns/turn-request.ts";
 import type { Turn } from "../turns/turn.ts";
 import { TurnPromise } from "./turn-promise.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
@@ -69,7 +69,7 @@ function passOnFailure(turn: Turn, error: LatticeError): LatticeError {
   const canCommit = !turn.isStateless && !turn.operation.isQuery;
   if (error.code === "aborted" && canCommit) turn.rollBack(error);
   // A timeout is no bug of the handler, so a send or timer is retried rather than set aside.
-  if (error.code === "deadline_exceeded" && isBackground(turn.request)) return turn.letPass(error);
+  if (error.code === "deadline_exceeded" && isUnattended(turn.request)) return turn.letPass(error);
   return turn.passOn(error);
 }
 

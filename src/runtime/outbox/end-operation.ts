@@ -2,7 +2,9 @@
  * An internal operation that tells an entity when it may drop finished calls from its dedupe table.
  */
 import type { Value } from "../../model/value.ts";
+import type { Draft } from "../../state/draft.ts";
 import { draftOperation, type TurnOperation } from "../operations.ts";
+import type { Turn } from "../turns/turn.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
 
 /**
@@ -29,9 +31,10 @@ export function endInput(ended: readonly EndedCalls[]): Value {
 }
 
 export function endCalls({ registry, values }: TurnServices): TurnOperation {
-  return draftOperation(registry, (draft, turn) => {
+  const end = (draft: Draft, turn: Turn): void => {
     for (const ended of endedIn(values.decode(turn.request.input))) draft.endCalls(ended);
-  });
+  };
+  return draftOperation(registry, end, { isUpkeep: true });
 }
 
 /**

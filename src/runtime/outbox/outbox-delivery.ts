@@ -11,6 +11,7 @@
 import { entityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
+import type { Entity } from "../../state/entity.ts";
 import type { Outbox, OutboxEntry } from "../../state/envelope/outbox.ts";
 import { SendSet } from "../../state/envelope/send-set.ts";
 import { WorkQueue } from "../scheduler/work-queue.ts";
@@ -26,6 +27,16 @@ import {
 import { Lane, type Delivery } from "./lane.ts";
 import { isFinal, retryDelayMs } from "./redelivery.ts";
 
+export interface TrackedSender extends ConfirmingSender {
+  /** The digest of the entity's state that `pending` was taken from. */
+  readonly digest: number;
+}
+
+/** What outbox delivery needs to know of an entity. */
+interface Committed extends Pick<Entity, "name" | "digest"> {
+  readonly outbox: Pick<Outbox, "pending" | "bytes">;
+}
+
 /** The actions that outbox delivery needs: making a sent call, and removing it from its outbox. */
 export interface OutboxPort extends ConfirmationPort {
   /** Whether the nodes of the cluster take several calls in one delivery. */
@@ -33,7 +44,7 @@ export interface OutboxPort extends ConfirmationPort {
   /** Whether a call was sent without a majority, and cannot be removed until there is one again. */
   isOfFork(sender: SendingEntity, entry: OutboxEntry): boolean;
   /** Makes one attempt to deliver calls, and calls `done` once with the outcome. */
-  deliver(sender: SendingEntity, delivery: Delivery, done: (end: DeliveryEnd) => void): void;
+  deliver(sender: TrackedSender, delivery: Delivery, done: (end: DeliveryEnd) => void): void;
   /** Reports that a target has permanently refused a sent call (the event `outbox.failed`). */
   refused(sender: SendingEntity, refused: RefusedSend): void;
 }
@@ -114,12 +125,9 @@ export class OutboxDelivery {
    * Updates the committed outbox of an entity that this node leads. Call it when the node starts to
    * lead the entity, and whenever the outbox may have changed.
    */
-  update(
-    partition: PartitionId,
-    name: EntityName,
-    outbox: Pick<Outbox, "pending" | "bytes">,
-  ): void {
-    const { pending, bytes } = outbox;
+  update(partition: PartitionId, entity: Committed): void {
+    const { name } = entity;
+    const { pending, bytes } = entity.outbox;
     const senders = (this.#senders[partition] ??= new Map<EntityName, Sender>());
     let sender = senders.get(name);
     if (sender === undefined) {
@@ -131,6 +139,7 @@ export class OutboxDelivery {
     this.#depth += pending.count - sender.pending.count;
     this.#bytes += bytes - sender.bytes;
     sender.bytes = bytes;
+    sender.digest = entity.digest;
     // This is set before any delivery, because a call to the sender itself may re-enter this
     // method.
     sender.pending = pending;
@@ -257,7 +266,7 @@ export class OutboxDelivery {
   }
 }
 
-class Sender implements ConfirmingSender {
+class Sender implements TrackedSender {
   readonly name: EntityName;
   readonly partition: PartitionId;
   readonly lanes = new TransientMap<EntityName, Lane<Sender>>();
@@ -266,6 +275,7 @@ class Sender implements ConfirmingSender {
   readonly confirmations: Confirmations;
   pending = SendSet.empty;
   bytes = 0;
+  digest = 0;
   isDropped = false;
 
   constructor(name: EntityName, partition: PartitionId, options: ConfirmationOptions) {

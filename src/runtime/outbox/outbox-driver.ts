@@ -12,14 +12,14 @@ import type { RefusedSend, SendingEntity } from "./confirmations.ts";
 import { endCalls, endOperation } from "./end-operation.ts";
 import { fullOutboxes } from "./full-outboxes.ts";
 import type { Delivery } from "./lane.ts";
-import { OutboxDelivery, type DeliveryEnd } from "./outbox-delivery.ts";
+import { OutboxDelivery, type DeliveryEnd, type TrackedSender } from "./outbox-delivery.ts";
 import { outboxCaller, sendIdText } from "./outbox-caller.ts";
 import type { Confirmed, Moves } from "../turns/ports.ts";
 import type { Turns } from "../turns/turns.ts";
 import { majority } from "../../model/acks.ts";
 import { metadataOfSend, type CallMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
-import { callId, entityName, type EntityName } from "../../model/ids.ts";
+import { callId, entityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { traceIdOf } from "../../model/traceparent.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
@@ -27,6 +27,7 @@ import type { Platform, Timers } from "../../platform/platform.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { OutboxEntry } from "../../state/envelope/outbox.ts";
+import type { SendSet } from "../../state/envelope/send-set.ts";
 import type { Buggify } from "../buggify.ts";
 import type { Defects } from "../diagnostics/defects.ts";
 import type { Announcer } from "../diagnostics/announcer.ts";
@@ -160,9 +161,9 @@ export class OutboxDriver {
       reports: {
         fullOutboxes: () => fullOutboxes(this.#delivery.senders(), this.#options.clusterNow()),
       },
-      onCommit: (partition, { name, outbox }, cause) => {
-        if (cause === "fork" || (outbox.count === 0 && this.depth === 0)) return;
-        if (!services.isHeld()) this.#delivery.update(partition, name, outbox);
+      onCommit: (partition, entity, cause) => {
+        if (cause === "fork" || (entity.outbox.count === 0 && this.depth === 0)) return;
+        if (!services.isHeld()) this.#delivery.update(partition, entity);
       },
       onPartition: (partition, leads) => {
         if (!leads) this.#delivery.drop(partition);
@@ -174,9 +175,9 @@ export class OutboxDriver {
     this.#delivery.stop();
   }
 
-  #deliver(sender: SendingEntity, delivery: Delivery, done: Done): void {
+  #deliver(sender: TrackedSender, delivery: Delivery, done: Done): void {
     const replica = this.#options.partitions.replica(sender.partition);
-    const obstacle = obstacleTo(sender.name, delivery.entries[0]!, replica);
+    const obstacle = obstacleTo(sender, delivery.entries[0]!, replica);
     if (obstacle !== undefined) {
       done(endOfFirst(new LatticeError("unavailable", obstacle)));
     } else if (replica?.diskState === "works" && !replica.isDurable(sender.name)) {
@@ -187,7 +188,7 @@ export class OutboxDriver {
     } else this.#call(sender, delivery, done);
   }
 
-  #call(sender: SendingEntity, delivery: Delivery, done: Done): void {
+  #call(sender: TrackedSender, delivery: Delivery, done: Done): void {
     const replica = this.#options.partitions.replica(sender.partition);
     // The first call is the oldest, so its delivery deadline is valid for the others too.
     const entry = delivery.entries[0]!;
@@ -218,11 +219,13 @@ export class OutboxDriver {
   }
 
   /** Builds the request for the first call of a delivery. */
-  #requestOf(sender: SendingEntity, delivery: Delivery, endsAt: number): NodeCallRequest {
+  #requestOf(sender: TrackedSender, delivery: Delivery, endsAt: number): NodeCallRequest {
     const replica = this.#options.partitions.replica(sender.partition);
     const entry = delivery.entries[0]!;
     const caller = outboxCaller(sender.name, entry.writer);
     const name = { caller, number: entry.number, path: "", endsAt };
+    const committed =
+      sendsIfPacked(sender, replica) ?? replica?.committedEntity(sender.name)?.outbox.pending;
     return {
       functionName: entry.functionName,
       key: entry.key,
@@ -231,7 +234,7 @@ export class OutboxDriver {
       input: entry.input,
       metadata: metadataOfSend(name, entry, safeguardsOf(delivery, replica)),
       timeoutMs: this.#timeoutOf(delivery),
-      numbers: { settled: settledBelow(entry, replica?.committedEntity(sender.name)) },
+      numbers: { settled: settledBelow(entry, committed) },
       isRetry: delivery.attempt > 1 || delivery.isInDoubt || entry.writer !== replica?.writer,
       session: undefined,
     };
@@ -393,9 +396,20 @@ function safeguardsOf(
  * Returns a call number such that all lower-numbered calls with the same `writer` id have been
  * removed from the committed outbox.
  */
-function settledBelow({ writer, number }: OutboxEntry, committed: Entity | undefined): number {
-  const oldest = committed?.outbox.pending.firstOf(writer);
-  return Math.min(number, oldest?.number ?? 0);
+function settledBelow({ writer, number }: OutboxEntry, committed: SendSet | undefined): number {
+  return Math.min(number, committed?.firstOf(writer)?.number ?? 0);
+}
+
+/**
+ * Returns the pending sends of a packed sender, if they are known without waking it. Otherwise every
+ * retry would read a cold key, and a wave of retries could fill the memory.
+ */
+function sendsIfPacked(
+  { name, digest, pending }: TrackedSender,
+  replica: Replica<Entity> | undefined,
+): SendSet | undefined {
+  const isKnown = replica?.serving === "primary" && replica.summary(name)?.digest === digest;
+  return isKnown ? pending : undefined;
 }
 
 /**
@@ -405,13 +419,13 @@ function settledBelow({ writer, number }: OutboxEntry, committed: Entity | undef
  * run it again.
  */
 function obstacleTo(
-  sender: EntityName,
+  sender: TrackedSender,
   entry: OutboxEntry,
   replica: Replica<Entity> | undefined,
 ): string | undefined {
-  const newest = replica?.tip(sender, false);
-  if (newest?.outbox.get(entry) === undefined) return "its delivery is over";
+  const newest = sendsIfPacked(sender, replica) ?? replica?.tip(sender.name, false)?.outbox.pending;
+  if (newest?.has(entry) !== true) return "its delivery is over";
   if (replica?.diskState === "fails") return "too few of the owners can write to their disks";
   const isOurs = entry.writer === replica?.writer || replica?.serving === "primary";
-  return isOurs ? undefined : `${sender} is served without a majority`;
+  return isOurs ? undefined : `${sender.name} is served without a majority`;
 }

@@ -25,6 +25,7 @@ export function internalOperation(
     isInternal: true,
     isForClients: false,
     mayCreate: false,
+    isUpkeep: false,
     run: (draft, turn) => change(draft as Draft, turn as Turn),
     schema: undefined,
     quickRuns: 0,

@@ -348,6 +348,8 @@ export interface RegisteredOperation {
   readonly mayCreate: boolean;
   /** Whether the operation goes ahead of the calls that are queued for its key. */
   readonly isUrgent?: boolean;
+  /** Whether the operation is housekeeping, which callers need not wait behind. */
+  readonly isUpkeep?: boolean;
   readonly run: (ctx: unknown, input: unknown) => unknown;
   readonly schema: StandardSchema | undefined;
   /**

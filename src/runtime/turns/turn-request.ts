@@ -132,8 +132,3 @@ export function ownTurn({
 export function isUnattended({ metadata, trigger }: TurnRequest): boolean {
   return metadata.outbox || trigger !== undefined;
 }
-
-/** Whether a turn runs for a send, a timer or a task, so that no client waits for it. */
-export function isBackground({ metadata, trigger }: TurnRequest): boolean {
-  return metadata.outbox || trigger !== undefined;
-}

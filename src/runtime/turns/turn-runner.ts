@@ -29,7 +29,7 @@ import type { Confirmation, TurnOutcome } from "./ports.ts";
 import { comesUntil, failsUntil } from "./retention.ts";
 import type { Change, Transactions } from "./transaction.ts";
 import { admissionOf, draftOf, openFor, refusalTo } from "./turn-opening.ts";
-import { isBackground } from "./turn-request.ts";
+import { isUnattended } from "./turn-request.ts";
 import type { Turn, TurnPhase } from "./turn.ts";
 import type { TurnContext } from "../context/turn-context.ts";
 import * as failures from "./turn-failures.ts";
@@ -491,7 +491,7 @@ function runOperation({ operation, span }: Turn, context: TurnContext, input: un
 function passedCode({ request }: Turn, error: LatticeError): LatticeError["code"] {
   const { code } = error;
   const isTimeout = code === "deadline_exceeded" && !error.indeterminate;
-  const isTemporary = code === "not_owner" || (isTimeout && isBackground(request));
+  const isTemporary = code === "not_owner" || (isTimeout && isUnattended(request));
   return isTemporary ? "unavailable" : code;
 }
 

@@ -5,7 +5,7 @@
  *     submit ─▶ limits ─▶ queue of its entity ─▶ run (`turn-runner.ts`) ─▶ replicate ─▶ settle
  *
  * Handlers never run inside one another's stack: calls that arrive while one runs synchronously are
- * queued and run right after it, in order of arrival.
+ * queued and run right after it (`arrivals.ts`).
  *
  * An entity has a queue only while a turn holds it, so a synchronous handler costs one map lookup.
  * A call that is sent twice waits behind its first attempt and is then answered from the dedupe
@@ -22,6 +22,7 @@ import type { Trace } from "../../definition/contexts.ts";
 import type { Draft } from "../../state/draft.ts";
 import { reentry, tooDeep } from "../context/ask.ts";
 import type { HookLists, Prelude } from "../hooks.ts";
+import { Arrivals } from "./arrivals.ts";
 import { EntityQueue } from "./entity-queue.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import type { Confirmation, TurnOutcome } from "./ports.ts";
@@ -70,7 +71,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   /** Whether new turns must wait, because a turn is running synchronously or turns are paused. */
   #isBusy = false;
   #isStopped = false;
-  readonly #arrivals: Turn[] = [];
+  readonly #arrivals = new Arrivals();
   readonly #freed: EntityQueue[] = [];
   #pauseCount = 0;
   /**
@@ -184,9 +185,10 @@ export class Turns implements TurnWatcher, TurnEnds {
     done: (outcome: TurnOutcome) => void,
   ): void {
     const { registry, settings, platform } = this.#services;
-    const operation = internalOperation(registry, address.functionName, (draft) => {
+    const run = (draft: Draft): void => {
       change(draft);
-    });
+    };
+    const operation = { ...internalOperation(registry, address.functionName, run), isUpkeep: true };
     const request = ownTurn({
       address,
       operation: operation.name,
@@ -203,7 +205,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   /**
-   * Stops turns from beginning or committing; they wait and keep their order. If this is called
+   * Stops turns from beginning or committing; they wait. If this is called
    * inside a turn, it takes effect after the turns that are queued for the same entity.
    * @returns a function that resumes turns, which must be called once, and soon
    */
@@ -343,7 +345,7 @@ export class Turns implements TurnWatcher, TurnEnds {
       while (this.#pauseCount === 0) {
         if (this.#freed.length > 0) this.#runQueue(this.#freed.shift()!);
         else if (this.#returned.length > 0) this.#returned.shift()!();
-        else if (this.#arrivals.length > 0) this.#placeLate(this.#arrivals.shift()!);
+        else if (!this.#arrivals.isEmpty) this.#placeLate(this.#arrivals.shift());
         else return;
       }
     } finally {

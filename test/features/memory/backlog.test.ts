@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
+import { sum } from "../../../src/views/sum.ts";
 
 test("a full node refuses sends only while undelivered ones take much of its memory", async () => {
   let gate = Promise.resolve();
@@ -118,6 +119,13 @@ for (const ending of ["nothing", "a failover", "a restart of all"]) {
       assert.equal(awake.filter(({ name }) => name.startsWith("order/")).length, 0);
       assert.ok(node.parts.partitions.budget.total("coldBytes") > keys.length * 20_000);
     }
+    // Retries do not read the senders.
+    const readCount = (): number =>
+      sum(cluster.running(), (node) => node.status().coldReads!.count);
+    await time.sleep(120_000);
+    const before = readCount();
+    await time.sleep(120_000);
+    assert.equal(readCount(), before);
 
     if (ending === "a failover") cluster.crash("a");
     if (ending === "a restart of all") {

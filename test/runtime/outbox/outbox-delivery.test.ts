@@ -93,7 +93,7 @@ class Stage implements OutboxPort {
 
   update(at: number, name: string, entries: readonly OutboxEntry[]): void {
     const pending = entries.reduce((set, sent) => set.with(sent), SendSet.empty);
-    this.delivery.update(at, name, { pending, bytes: 0 });
+    this.delivery.update(at, { name, digest: 0, outbox: { pending, bytes: 0 } });
   }
 
   get open(): string[] {

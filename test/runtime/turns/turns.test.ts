@@ -442,3 +442,17 @@ test("a turn that has itself cancelled while it runs takes no effect", () => {
   assert.deepEqual(s.ended, ["outer/a wait: cancelled", "outer/a run: cancelled"]);
   assert.equal(s.store.commits.length, 0);
 });
+
+test("after a pause, calls alternate with the sends and housekeeping that arrived before them", () => {
+  const s = new TurnStage({ box });
+  const resume = s.turns.pause();
+  for (const key of ["s1", "s2"]) s.call(`box/${key} add`, 1, { outbox: true });
+  const ended = () => void s.ended.push("box/s3");
+  s.turns.runInternal(s.runtime.addresses.ofName("box/s3"), () => undefined, ended);
+  for (const key of ["c1", "c2"]) s.call(`box/${key} add`, 1);
+  resume();
+  assert.deepEqual(
+    s.ended.map((end) => end.slice(4, 6)),
+    ["c1", "s1", "c2", "s2", "s3"],
+  );
+});
