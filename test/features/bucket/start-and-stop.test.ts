@@ -133,9 +133,11 @@ test("a node whose event loop is busy uploads many blocks in each of its turns",
   await bank.time.settled(Promise.all(names.map(write)));
   const { timers } = bank.node().parts.foundation.platform;
   let turnCount = 0;
-  Object.assign(timers, {
-    afterPoll: (run: () => void) => timers.after(100, () => (turnCount++, run())),
-  });
+  const afterPoll = (run: () => void) => {
+    turnCount += 1;
+    return timers.after(100, run);
+  };
+  Object.assign(timers, { afterPoll });
   const { instant } = bank.head();
   await bank.until("the notes are saved", () => bank.head().instant !== instant);
   assert.ok(turnCount > 0 && turnCount < names.length / 4, `${turnCount} turns`);
