@@ -62,6 +62,7 @@ function stage(entity: Entity) {
     owners: { processes: ["a", "b", "c"] },
     committedEntity: () => entity,
     tip: () => entity,
+    summary: () => undefined,
     deliveryDeadline: 0,
     committedDeliveryDeadline: 0,
     extendDeliveryDeadline: (deliveryDeadline: number) => {
