@@ -32,9 +32,6 @@ export interface ReplayResult {
   readonly degraded: number;
 }
 
-/** Longest time of one call; a takeover takes a fraction of it. */
-const callTimeoutMs = 60_000;
-
 export class Replay {
   readonly #client: Client<Functions>;
   readonly #flights: readonly Flight[];
@@ -98,9 +95,6 @@ export class Replay {
 
   /** The client itself retries until it knows. */
   #departProtected(flight: Flight): Promise<Reply<void>> {
-    return this.#client
-      .get("airport", flight.origin)
-      .with({ timeoutMs: callTimeoutMs, reply: "full" })
-      .depart(flight);
+    return this.#client.get("airport", flight.origin).with({ reply: "full" }).depart(flight);
   }
 }

@@ -49,10 +49,13 @@ export function linkError(
 export function deadlineError(call: PendingCall, node: string, problem: string): LatticeError {
   const asked = node === "" ? "no node could be reached" : `no reply from ${node}`;
   const because = problem === "" ? "" : ` (last: ${problem})`;
+  // A call's timeout cannot exceed its function's deadline.
+  const isOwnLimit = call.totalMs === call.request.options.timeoutMs;
+  const limit = isOwnLimit ? ".with({ timeoutMs })" : "the function's deadlineMs";
   return new LatticeError(
     "deadline_exceeded",
     `${title(call)}: ${asked} in ${call.totalMs} ms${because}; ` +
-      `allow more time with .with({ timeoutMs }), or check the node`,
+      `allow more time with ${limit}, or check the node`,
     { ...names(call), indeterminate: !call.isQuery && call.wasSent },
   );
 }

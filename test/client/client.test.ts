@@ -427,6 +427,16 @@ test("a degraded answer is reported as such", async () => {
   assert.deepEqual([reply.value, reply.degraded, reply.copies], [undefined, true, 1]);
 });
 
+test("a call that runs out of time names the limit that has to be raised", async () => {
+  const cluster = await FakeCluster.start();
+  const handle = (await cluster.connect()).get("cart", "alice");
+  cluster.node("a").answer = () => undefined;
+  const messageAfter = async (timeoutMs: number) =>
+    (await refusal(cluster, handle.with({ timeoutMs }).visit())).message;
+  assert.match(await messageAfter(500), /more time with \.with\(\{ timeoutMs/);
+  assert.match(await messageAfter(300_000), /more time with the function's deadlineMs/);
+});
+
 test("a call that nobody answers ends at its deadline, and its late answer harms nobody", async () => {
   const cluster = await FakeCluster.start();
   const client = await cluster.connect();

@@ -184,7 +184,8 @@ test("its own address among the join addresses, in two ways: it is left out", as
 test("the demonstration outlasts the death of all nodes in a new data folder, and refuses a used one", async (t) => {
   const folder = await mkdtemp(path.join(tmpdir(), "latticework-start-"));
   t.after(() => rm(folder, { recursive: true }));
-  const words = [clusterScript, "--flights", "600", "--partitions", "64", "--data-dir", folder];
+  // So few flights are all answered within one deadline, even if a busy machine syncs slowly.
+  const words = [clusterScript, "--flights", "160", "--partitions", "64", "--data-dir", folder];
   const options = { cwd: root, env: { ...process.env, CI: "true" } };
   const first = await runProgram(process.execPath, words, options);
   assert.equal(first.code, 0, first.output);

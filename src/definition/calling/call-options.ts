@@ -16,7 +16,7 @@ import {
 export interface CallOptions {
   /**
    * Time limit of the call in milliseconds, retries included: 1 … 300,000. After that it fails with
-   * `deadline_exceeded`.
+   * `deadline_exceeded`. It can shorten the function's `deadlineMs`, but not extend it.
    * @default the function's `deadlineMs`
    */
   readonly timeoutMs?: number | undefined;
