@@ -49,6 +49,9 @@ test("a stored summary keeps its meaning", () => {
     hasFailedSends: false,
     hasPendingSends: false,
   });
+  stored[summaryBytes - 1] = 8;
+  const { hasTasks, hasPendingSends } = readSummary(new DataView(stored.buffer), stored.byteOffset);
+  assert.deepEqual([hasTasks, hasPendingSends], [false, true]);
 });
 
 test("a feed may be packed once its followers have every event", () => {
