@@ -546,6 +546,7 @@ export class NodeParts {
       operations: this.hooks.operations,
       replicas: this.settings.replicas,
       wayTo: (partition) => nodeOf(this.partitions.replica(partition)?.wayToPrimary ?? ""),
+      hasCluster: () => this.bootstrap.exists,
       otherTable: (node) => {
         this.cluster.compareWith(node);
       },

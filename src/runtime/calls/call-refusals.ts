@@ -41,9 +41,7 @@ export function notServed(
     );
   }
   const known =
-    owners.length === 0
-      ? "it has no cluster yet, and its log says why"
-      : `owners by the table: ${owners.join(", ")}`;
+    owners.length === 0 ? "no owner is known yet" : `owners by the table: ${owners.join(", ")}`;
   return new LatticeError(
     "unavailable",
     `${nameOf(call)}: ${self} cannot serve it now and knows no primary (${known}); ` +
@@ -65,6 +63,16 @@ export function noCopy(call: Named, self: NodeId, holders: readonly NodeId[]): L
       "node with its data folder, or, if its data is lost, start a new cluster and restore a backup; " +
       "nothing took effect",
     { node: self, data: { waitingFor: [...holders] } },
+  );
+}
+
+/** The error of a starting node that still waits for other nodes or for its bucket, or is loading. */
+export function noCluster(call: Named, self: NodeId): LatticeError {
+  return new LatticeError(
+    "unavailable",
+    `${nameOf(call)}: ${self} is starting and has no cluster yet: try again, or see its log for ` +
+      "what it waits for; nothing took effect",
+    { node: self },
   );
 }
 

@@ -20,7 +20,14 @@ import type { Routes } from "../cluster/routes.ts";
 import type { Links } from "../links/links.ts";
 import type { Addresses } from "./addresses.ts";
 import type { Attempt, Attempts } from "./attempts.ts";
-import { noCopy, notOwner, notServed, tooManyForwarded, type Named } from "./call-refusals.ts";
+import {
+  noCluster,
+  noCopy,
+  notOwner,
+  notServed,
+  tooManyForwarded,
+  type Named,
+} from "./call-refusals.ts";
 import type { NodeRequests } from "./node-requests.ts";
 import { failureOf, ServedCall, type CallUnderWay, type Origin } from "./served-call.ts";
 import { catchUp, emptyReply, NewestReads, withReadFrom, type Copies } from "./newest-read.ts";
@@ -65,6 +72,8 @@ export interface CallServerOptions {
     readonly knowsTime: boolean;
     endAfter(remainingMs: number): number;
   };
+  /** Whether this node has created or found its cluster. */
+  hasCluster(): boolean;
   /** Called when a call shows that `node` uses a different routing table. */
   otherTable(node: NodeId): void;
 }
@@ -450,6 +459,7 @@ export class CallServer {
     const owners = routes.ownersOf(partition);
     const primary = routes.primaryOf(partition);
     if (!serving.isOwner(partition) && !this.#isLinked(primary)) {
+      if (!this.#options.hasCluster()) return noCluster(call, self);
       return noCopy(call, self, primary === "" ? owners : [primary]);
     }
     return notServed(call, { self, owners, awaited: serving.awaitedNodes(partition), isCrowded });

@@ -127,6 +127,16 @@ test("calls go on while the store is down, and the lag is reported until it is b
   assert.equal(await bank.total(), 2 * money);
 });
 
+test("a node that waits for the old cluster to fall silent does not say that keys are lost", async () => {
+  const bank = await funded(["a"]);
+  await bank.time.sleep(12_000);
+  bank.kill(["a"]);
+  bank.begin(["x"]);
+  await bank.time.sleep(2_000);
+  const balance = bank.get("a0", "x").with({ timeoutMs: 5_000 }).balance();
+  await assert.rejects(bank.time.settled(balance), { message: /x is starting.*see its log/ });
+});
+
 test("a node whose event loop is busy uploads many blocks in each of its turns", async () => {
   const bank = await funded(["a"]);
   const write = (name: string) => bank.get(name).write(name.padEnd(600_000));
