@@ -1,6 +1,7 @@
 /**
  * Writes and parses the line of a large key a slice at a time. `JSON.parse` or `JSON.stringify` of a
- * full table would block the node for seconds, and its text might not fit in the heap. The lines mean what `state-lines.ts` says.
+ * full table would block the node for seconds, and its text might not fit in the heap. The lines
+ * mean what `state-lines.ts` says.
  */
 import { decodeBase64, encodeBase64 } from "../../codec/base64.ts";
 import { checkJsonNumbers } from "../../codec/json-numbers.ts";

@@ -1,7 +1,7 @@
 /** Fills the partitions of a cluster that this node is about to create, within its memory. */
 import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
-import { letOthersRun } from "../../platform/pause.ts";
+import { letOthersRun, pause } from "../../platform/pause.ts";
 import type { NodePlatform } from "../../platform/platform.ts";
 import type { SavedPart } from "../../replication/copy/copy.ts";
 import type { Replica } from "../../replication/replica.ts";
@@ -68,7 +68,7 @@ export class FirstCopies implements Founding {
     while (disk !== undefined) {
       if (disk.failure !== undefined) throw disk.failure;
       if (disk.backlogBytes <= bytesMax) return;
-      await new Promise<void>((resolve) => platform.timers.after(pollMs, resolve));
+      await pause(platform.timers, pollMs);
     }
   }
 }
