@@ -118,6 +118,13 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   standing: CopyStanding | undefined = undefined;
   /** Whether the turn's CPU time is being measured right now. */
   isTimed = false;
+  /**
+   * The time from the turn's arrival until it began, or −1 if it has not. Like `runningMs`, it is
+   * a whole number, which V8 stores without an allocation.
+   */
+  queuedMs = -1;
+  /** The time from the turn's beginning until its handler had ended, or −1 if that is not known yet. */
+  runningMs = -1;
   /** Identifies the primary's term in which the turn began. */
   leadership: object | undefined = undefined;
   #isRevoked = false;
