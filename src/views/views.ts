@@ -279,6 +279,8 @@ export interface DoctorView {
 
 export interface Finding extends Remark {
   readonly isGood: boolean;
+  /** Marks a finding that deserves attention but leaves the cluster healthy, so `isGood` is true. */
+  readonly isWarning?: true;
 }
 
 /** One page of a function's keys, as returned by `/fn/{function}`. */

@@ -1,6 +1,6 @@
 /** `latticework doctor`: checks the cluster's setup, and suggests fixes. */
 import { setTimeout as pause } from "node:timers/promises";
-import type { DoctorView } from "../../views/views.ts";
+import type { DoctorView, Finding } from "../../views/views.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { givenNode } from "../given-node.ts";
 import type { Terminal } from "../terminal.ts";
@@ -15,7 +15,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   terminal.result(view, () =>
     view.findings
       .map((found) => {
-        const line = `${found.isGood ? "✔" : "✖"} ${found.what}`;
+        const line = `${markOf(found)} ${found.what}`;
         return found.advice === undefined ? line : `${line}\n    ${adviceText(found, invocation)}`;
       })
       .join("\n"),
@@ -23,6 +23,11 @@ export const run: RunVerb = async (invocation, terminal) => {
   terminal.next([view.healthy ? "top" : "status", ...givenNode(invocation)]);
   return view.healthy ? exitCodes.ok : exitCodes.unhealthy;
 };
+
+function markOf({ isGood, isWarning }: Finding): string {
+  if (isWarning) return "⚠";
+  return isGood ? "✔" : "✖";
+}
 
 /**
  * Fetches the findings for `latticework doctor`. It first waits briefly for replicas to finish

@@ -1,13 +1,17 @@
 import type { Finding } from "../../views/views.ts";
 import { commandText } from "../texts.ts";
 
-/** Lists passed and failed checks, with advice on fixing the failures. */
+/** Lists passed checks, warnings and failed checks, with their advice. */
 export function Findings({ findings }: { readonly findings: readonly Finding[] }) {
   return (
     <ul class="card findings">
-      {findings.map(({ isGood, what, advice, command }) => (
+      {findings.map(({ isGood, isWarning, what, advice, command }) => (
         <li key={what}>
-          <span class={isGood ? "badge good" : "badge bad"}>{isGood ? "good" : "to do"}</span>
+          {isWarning ? (
+            <span class="badge warning">check</span>
+          ) : (
+            <span class={isGood ? "badge good" : "badge bad"}>{isGood ? "good" : "to do"}</span>
+          )}
           <div>
             {what}
             {advice !== undefined && (

@@ -6,7 +6,7 @@ import type { LatticeNode } from "../../node/lattice-node.ts";
 import { refusalText } from "../../views/failure-rows.ts";
 import { quarantineRemarks } from "../../views/quarantine-text.ts";
 import { taskRemarks, uncountedNotes } from "../../views/task-rows.ts";
-import type { DoctorView, Finding, RefusedView } from "../../views/views.ts";
+import type { DoctorView, Finding, RefusedView, Remark } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
 import { bucketFindingsOf } from "./bucket.ts";
 import { slowReadRemarks } from "./cold-reads.ts";
@@ -37,7 +37,9 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
   const troubles = troublesOf(members, health).map((trouble) => ({ isGood: false, ...trouble }));
   const well = { isGood: true, what: "all nodes answer, and every key has its copies" };
   const slow = slowReadRemarks([...health.values()].map(({ status }) => status));
-  const findings = [
+  // Warnings leave the cluster healthy, and so change no exit code.
+  const warnings: readonly Remark[] = [];
+  const findings: readonly Finding[] = [
     ...(troubles.length === 0 ? [well] : troubles),
     ...quarantineRemarks(quarantine).map((remark) => ({ isGood: false, ...remark })),
     ...connectors.troubles.map((remark) => ({ isGood: false, ...remark })),
@@ -50,6 +52,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
       isGood: false,
       ...remark,
     })),
+    ...warnings.map((remark) => ({ isGood: true, isWarning: true as const, ...remark })),
   ];
   return {
     healthy: findings.every(({ isGood }) => isGood),
