@@ -1,8 +1,7 @@
 /** Gathers a node's status from its parts and its features. */
 import type { NodeId, PartitionId } from "../model/ids.ts";
-import { version } from "../model/version.ts";
+import { newestFormat, version } from "../model/version.ts";
 import { lostLinesOf } from "../platform/steady-logger.ts";
-import { newestFormat } from "../runtime/cluster/format-stage.ts";
 import type { NodeParts } from "./node-parts.ts";
 import type { KeysStatus, NodeFigures, NodeStatus } from "./status.ts";
 import { underReplicated } from "./under-replicated.ts";

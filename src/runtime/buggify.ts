@@ -6,6 +6,7 @@ import type { Step } from "../definition/tasks.ts";
 import type { DampingRules } from "../membership/flap-damping.ts";
 import type { ProcessId } from "../model/ids.ts";
 import type { ReplicationMessage } from "../wire/replication-messages.ts";
+import type { Format } from "./cluster/format-steps.ts";
 
 /** One attempt of a task's step, about to run. */
 export interface StepSite {
@@ -24,7 +25,7 @@ export interface Buggify {
    * The data format version that nodes start with, which simulates a cluster upgraded from an
    * earlier release.
    */
-  readonly format?: 8 | 9 | undefined;
+  readonly format?: Format | undefined;
   /** The rules that keep partitions away from a node that restarts too often. */
   readonly damping?: DampingRules | undefined;
   /** The size of the pieces in which a copy of a partition is sent. */

@@ -75,6 +75,8 @@ export interface FormatStages {
   readonly stage: FormatStage;
   /** How far the node is in the upgrade from cluster format 9 to 10. */
   readonly stage10: FormatStage;
+  /** How far the node is in the upgrade from cluster format 10 to 11. */
+  readonly stage11: FormatStage;
 }
 
 /**

@@ -41,9 +41,9 @@ test("equals agree", () => {
 });
 
 test("a protocol without a common version is refused first", () => {
-  const refused = agree(mine, { ...theirs, protocolMin: 11, protocolMax: 12, cluster: "other" });
+  const refused = agree(mine, { ...theirs, protocolMin: 12, protocolMax: 13, cluster: "other" });
   assert.equal(refused?.code, "protocol_mismatch");
-  assert.match(refused.message, /^you speak protocol 11 to 12, this node 9 to 10: upgrade/);
+  assert.match(refused.message, /^you speak protocol 12 to 13, this node 10 to 11: upgrade/);
 });
 
 test("version 7 is spoken with clients, and not between nodes", () => {

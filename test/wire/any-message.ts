@@ -264,6 +264,7 @@ const fields: Fields = {
   format: plain({
     stage: fc.constantFrom(...formatStages),
     stage10: fc.constantFrom(...formatStages),
+    stage11: fc.constantFrom(...formatStages),
   }),
   hello: record<Omit<MessageOf<"hello">, "type">>(
     {

@@ -1,5 +1,6 @@
 /** Finishes an upgrade amid calls and faults, as an operator would who repeats the command until it works. */
 import { LatticeError } from "../../../src/model/error.ts";
+import { newestFormat } from "../../../src/model/version.ts";
 import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import type { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import type { Scenario } from "../scenario.ts";
@@ -12,7 +13,7 @@ export function armUpgrade(cluster: SimulatedCluster, scenario: Scenario): void 
   for (let afterMs = upgradeAfterMs; afterMs < durationMs; afterMs += retryMs) {
     cluster.time.timers.after(afterMs, () => {
       const parts = [...cluster.lives.values()].find(({ state }) => state === "up")?.node?.parts;
-      if (parts?.isStarted !== true || parts.format.current >= 10) return;
+      if (parts?.isStarted !== true || parts.format.current === newestFormat) return;
       finishUpgrade(parts).catch((error: unknown) => {
         if (!(error instanceof LatticeError)) throw error;
       });

@@ -1,5 +1,6 @@
 /** `latticework upgrade finish`: the cluster switches to the newest format, and refuses older nodes. */
 import { LatticeError } from "latticework";
+import { newestFormat } from "../../model/version.ts";
 import { givenNode } from "../given-node.ts";
 import type { RunVerb } from "../verb.ts";
 import { Operator } from "./operator.ts";
@@ -12,9 +13,10 @@ interface Finished {
 
 export const run: RunVerb = async (invocation, terminal) => {
   const operator = await Operator.reach(invocation);
-  const { node, format, newestFormat } = await operator.status();
-  // A node of version 0.2.0 can take the step from format 8 to 9, but no other.
-  if (newestFormat === undefined && format !== 8) {
+  // Version 0.2.0 does not say that its newest format is 9, and earlier ones report no format.
+  const { node, format = Infinity, newestFormat: known = 9 } = await operator.status();
+  // An older node can finish the upgrade to its own format, but no later one.
+  if (known < newestFormat && format >= known) {
     const message = `cannot finish the upgrade yet: ${node} runs an older version: upgrade it`;
     throw new LatticeError("failed_precondition", message);
   }

@@ -2,9 +2,10 @@
  * Reports which Latticework versions the nodes run, and what remains to be done to finish an
  * upgrade.
  */
+import { newestFormat } from "../../model/version.ts";
 import type { NodeStatus } from "../../node/status.ts";
-import { unlockedBy } from "../../runtime/cluster/cluster-format.ts";
-import { formatAt, newestFormat } from "../../runtime/cluster/format-stage.ts";
+import { formatAt } from "../../runtime/cluster/format-stage.ts";
+import { formatSteps } from "../../runtime/cluster/format-steps.ts";
 import type { Finding } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
 import type { FormatStages } from "../../wire/messages.ts";
@@ -24,27 +25,28 @@ export function versionOf({ version = "0.1.0" }: NodeStatus): string {
 export function upgradeFindingOf(stages: FormatStages, health: Survey<"health">): Finding {
   const versions = versionsText(health);
   const format = formatAt(stages);
-  if (stages.stage === "promised" || stages.stage10 === "promised") {
-    return {
-      isGood: false,
-      what: `${versions}; the upgrade to cluster format ${newestFormat} was interrupted`,
-      advice: "older nodes are already refused; once all nodes are back, run",
-      command,
-    };
-  }
   if (format === newestFormat) {
     return { isGood: true, what: `${versions}; cluster format ${newestFormat}` };
   }
-  const old = [...health].filter(([, { status }]) => status.newestFormat === undefined);
+  const old = [...health].filter(([, { status }]) => (status.newestFormat ?? 0) < newestFormat);
   const first = old.length === 0 ? "" : `upgrade ${old.map(([id]) => id).join(", ")}, then `;
-  const unlocked = new Intl.ListFormat("en").format([
-    ...(format < 9 ? unlockedBy[9] : []),
-    ...unlockedBy[10],
-  ]);
+  const ahead = formatSteps.filter((step) => step.format > format);
+  const interrupted = ahead.findLast(({ field }) => stages[field] === "promised");
+  if (interrupted !== undefined) {
+    const refused = interrupted.format === newestFormat ? "older nodes are already refused; " : "";
+    return {
+      isGood: false,
+      what: `${versions}; the upgrade to cluster format ${interrupted.format} was interrupted`,
+      advice: `${refused}once all nodes are back, ${first}run`,
+      command,
+    };
+  }
+  const unlocked = new Intl.ListFormat("en").format(ahead.flatMap(({ unlocks }) => unlocks));
+  const aim = unlocked === "" ? "to keep the new version" : `to unlock ${unlocked}`;
   return {
     isGood: true,
     what: `${versions}; cluster format ${format}, so you can still go back to the old version`,
-    advice: `to unlock ${unlocked}, ${first}finish the upgrade`,
+    advice: `${aim}, ${first}finish the upgrade`,
     command,
   };
 }

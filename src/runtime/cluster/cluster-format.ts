@@ -9,6 +9,7 @@
  */
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
+import { newestFormat } from "../../model/version.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { FormatStages, RefusedMessage } from "../../wire/messages.ts";
 import type { Buggify } from "../buggify.ts";
@@ -17,31 +18,16 @@ import { refusal, type Greeting } from "../links/handshake.ts";
 import type { Links } from "../links/links.ts";
 import { RefusalLog } from "../links/refusal-log.ts";
 import {
+  areSameStages,
   commonStages,
   formatAt,
   formatDemandedAt,
-  newestFormat,
+  stagesBy,
   stagesIn,
   stagesOf,
-  type Format,
+  stepDemandedAt,
 } from "./format-stage.ts";
-
-/** The features that each cluster format enables, worded as `status` shows them to operators. */
-export const unlockedBy = {
-  9: ["consistent backups", "tasks", "transactions", "deploys"],
-  10: [
-    "tables",
-    "cold keys",
-    "a bucket",
-    "very large keys and partitions",
-    "delivering sends in batches",
-    "events that pass a stuck follower",
-    "keeping the rejected messages of sinks",
-    "keeping more than 128 failed sends",
-    "keeping and retrying failed tasks",
-    "shutting out old nodes after a restore",
-  ],
-} as const;
+import type { Format } from "./format-steps.ts";
 
 export interface ClusterFormatOptions {
   readonly platform: Pick<Platform, "clock" | "logger">;
@@ -54,12 +40,16 @@ export class ClusterFormat {
   readonly #options: ClusterFormatOptions;
   readonly #refusals: RefusalLog;
   #stages: FormatStages;
+  #current: Format;
+  /** The newest format that `require` has secured, so that its further calls cost nothing. */
+  #required = 0;
 
   constructor(options: ClusterFormatOptions) {
     const { platform, disk, buggify } = options;
     this.#options = options;
     this.#refusals = new RefusalLog(platform.clock, platform.logger);
     this.#stages = disk?.owner ? stagesOf(disk.owner) : firstStages(buggify?.format);
+    this.#current = formatAt(this.#stages);
   }
 
   get stages(): FormatStages {
@@ -71,7 +61,7 @@ export class ClusterFormat {
    * that format.
    */
   get current(): Format {
-    return formatAt(this.#stages);
+    return this.#current;
   }
 
   /**
@@ -80,7 +70,8 @@ export class ClusterFormat {
    * @param what the subject of the error message, such as "a consistent backup"
    * @throws LatticeError `failed_precondition` until the upgrade is finished
    */
-  require(format: 9 | 10, what: string): void {
+  require(format: Format, what: string): void {
+    if (format <= this.#required) return;
     if (this.current < format) {
       throw new LatticeError(
         "failed_precondition",
@@ -88,7 +79,8 @@ export class ClusterFormat {
           "upgrade every node, then run `latticework upgrade finish`",
       );
     }
-    this.advance(format === 9 ? { stage: "native" } : { stage: "native", stage10: "native" });
+    this.advance(stagesBy((step) => (step.format <= format ? "native" : undefined)));
+    this.#required = format;
   }
 
   /**
@@ -141,9 +133,10 @@ export class ClusterFormat {
     const before = this.#stages;
     const stages = commonStages(before, to);
     if (stages === undefined) return false;
-    if (stages.stage === before.stage && stages.stage10 === before.stage10) return true;
+    if (areSameStages(stages, before)) return true;
     const { platform, disk, links } = this.#options;
     this.#stages = stages;
+    this.#current = formatAt(stages);
     disk?.note(stages);
     for (const link of [...links.upLinks()]) this.linkUp(link.identity.id);
     platform.logger.info(`the cluster uses format ${this.current}`, { ...stages });
@@ -156,10 +149,7 @@ export class ClusterFormat {
  * `format` to start in.
  */
 function firstStages(format: Format = newestFormat): FormatStages {
-  return {
-    stage: format >= 9 ? "fresh" : "upgrading",
-    stage10: format >= 10 ? "fresh" : "upgrading",
-  };
+  return stagesOf(stagesBy((step) => (step.format <= format ? "fresh" : "upgrading")));
 }
 
 /**
@@ -167,18 +157,19 @@ function firstStages(format: Format = newestFormat): FormatStages {
  * joining node exit, so it is sent only once the upgrade is finished. While the upgrade is being
  * finished, the refusal is `not_ready`.
  */
-function refuseOlder({ stage10 }: FormatStages): RefusedMessage | undefined {
-  if (stage10 === "finished") {
+function refuseOlder(stages: FormatStages): RefusedMessage | undefined {
+  const { field, format } = stepDemandedAt(stages)!;
+  if (stages[field] === "finished") {
     return refusal(
       "protocol_mismatch",
-      `this cluster has finished its upgrade to format ${newestFormat}, which your version of ` +
+      `this cluster has finished its upgrade to format ${format}, which your version of ` +
         "latticework does not know: upgrade this node",
     );
   }
-  if (stage10 !== "promised") return undefined;
+  if (stages[field] !== "promised") return undefined;
   return refusal(
     "not_ready",
-    `this cluster is finishing its upgrade to format ${newestFormat}: start your node with the ` +
+    `this cluster is finishing its upgrade to format ${format}: start your node with the ` +
       "new version of latticework, and run `latticework upgrade finish` again",
   );
 }

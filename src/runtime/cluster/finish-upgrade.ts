@@ -6,18 +6,19 @@
 import { isFinal } from "../../membership/member.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
+import { newestFormat } from "../../model/version.ts";
 import type { Clock } from "../../platform/platform.ts";
-import type { FormatStage, FormatStages } from "../../wire/messages.ts";
+import type { FormatStages } from "../../wire/messages.ts";
 import type { NodeRequests } from "../calls/node-requests.ts";
 import type { NodeDisk } from "../disk/node-disk.ts";
 import type { Links } from "../links/links.ts";
 import { answering, type NodeRequest, type Operations, type RequestName } from "../operations.ts";
 import type { ClusterDriver } from "./cluster-driver.ts";
 import type { ClusterFormat } from "./cluster-format.ts";
-import { newestFormat } from "./format-stage.ts";
+import { stagesBy } from "./format-stage.ts";
 
 const operation: RequestName<AskedStages, NodeId[]> = "(format)";
-type AskedStages = FormatStage | Partial<FormatStages>;
+type AskedStages = Partial<FormatStages>;
 /** How long a node has to write its upgrade progress to disk and answer the coordinator. */
 const timeoutMs = 10_000;
 
@@ -52,7 +53,7 @@ export async function finishUpgrade(node: Upgrading): Promise<FinishedUpgrade> {
   if (changed) {
     await checkMembers(node);
     await gatherPromises(node);
-    node.format.advance({ stage: "finished", stage10: "finished" });
+    node.format.advance(stagesBy(() => "finished"));
   }
   const members = membersOf(node);
   // An empty node that is alone may have replaced a member, whose cluster has yet to dial it.
@@ -71,9 +72,7 @@ export function answerUpgrades(node: Upgrading, operations: Operations): void {
   const { format, foundation } = node;
   const respond = async ({ input, isWanted }: NodeRequest<AskedStages>): Promise<NodeId[]> => {
     const { disk, identity } = foundation;
-    // Version 0.2.0 knows only the step to format 9, and sends its stage alone.
-    const stages = typeof input === "string" ? { stage: input } : input;
-    const isStored = format.advance(stages) && (await disk?.ownerSynced(isWanted));
+    const isStored = format.advance(input) && (await disk?.ownerSynced(isWanted));
     if (isStored !== false) return membersOf(node);
     const why = disk?.failure?.message ?? "it takes too long";
     throw new LatticeError("unavailable", `${identity.id} cannot write to its disk (${why})`);
@@ -113,9 +112,8 @@ async function checkMembers(node: Upgrading): Promise<void> {
  * nodes know are asked too, because this node may not yet have heard of one that is joining.
  */
 async function gatherPromises(node: Upgrading): Promise<void> {
-  // A cluster in format 9 keeps its first stage, so that what needs format 9 works throughout.
-  const promise: Partial<FormatStages> =
-    node.format.current < 9 ? { stage: "promised", stage10: "promised" } : { stage10: "promised" };
+  // The steps that the cluster has taken keep their stages, so that their features work throughout.
+  const promise = stagesBy(({ format }) => (format > node.format.current ? "promised" : undefined));
   const promised = new Set<NodeId>();
   let missing = membersOf(node);
   try {
@@ -138,11 +136,7 @@ async function gatherPromises(node: Upgrading): Promise<void> {
  * Asks a member to store this upgrade progress on its disk. Once it has, resolves with the ids of
  * all members that it knows.
  */
-async function ask(
-  node: Upgrading,
-  member: NodeId,
-  stages: Partial<FormatStages>,
-): Promise<NodeId[]> {
+async function ask(node: Upgrading, member: NodeId, stages: AskedStages): Promise<NodeId[]> {
   const { identity, platform } = node.foundation;
   if (member !== identity.id && !node.format.speaks(member, newestFormat)) {
     throw new LatticeError("unavailable", `${member} does not answer`);

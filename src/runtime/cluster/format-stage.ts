@@ -1,68 +1,82 @@
 /**
- * Tracks a node's progress in upgrading to the newest cluster format. There are two upgrades, from
- * 8 to 9 and from 9 to 10, and each passes through the stages below. When two nodes connect, both
- * adopt the later of their stages, so a network split or a crash can only delay a change.
+ * Tracks a node's progress in upgrading to the newest cluster format. Each step from one format to
+ * the next passes through the stages below. When two nodes connect, both adopt the later of their
+ * stages, so a network split or a crash can only delay a change.
  *
  *   fresh ──▶ upgrading ──▶ promised ──▶ finished
  *     └─────▶ native ───────────────────────┘
  *
  * An empty node cannot know whether it is founding a cluster or replacing a member of an older one
  * that has not dialled it yet. So it stays `fresh`, and avoids the new format, until a feature
- * needs
- * that format. It then becomes `native`: it uses the format without having been upgraded. Unlike
- * `finished`, this stage must not complete the upgrade of a cluster that the node happens to meet.
+ * needs that format. It then becomes `native`: it uses the format without having been upgraded.
+ * Unlike `finished`, this stage must not complete the upgrade of a cluster that the node happens to
+ * meet.
  */
 import { formatStages, type FormatStage, type FormatStages } from "../../wire/messages.ts";
+import { firstFormat, formatSteps, type Format, type FormatStep } from "./format-steps.ts";
 
-/** The version of what a cluster stores. Each format came with the protocol of the same number. */
-export type Format = 8 | 9 | 10;
-export const newestFormat = 10;
+/** Builds a record of upgrade stages. It leaves out the steps for which `stageOf` has none. */
+export function stagesBy(
+  stageOf: (step: FormatStep) => FormatStage | undefined,
+): Partial<FormatStages> {
+  const entries = formatSteps.map((step) => [step.field, stageOf(step)] as const);
+  return Object.fromEntries(entries.filter(([, stage]) => stage !== undefined));
+}
+
+/**
+ * Completes a stored or received record of progress in upgrading the cluster format. Older releases
+ * omit the steps that they do not know, which default to the stage `upgrading`.
+ */
+export function stagesOf(stated: Partial<FormatStages>): FormatStages {
+  return stagesBy(({ field }) => stated[field] ?? "upgrading") as FormatStages;
+}
 
 /**
  * Returns the upgrade stages that two nodes both adopt when they link; `undefined` if they must not
  * link.
  */
 export function commonStages(a: FormatStages, b: Partial<FormatStages>): FormatStages | undefined {
-  const stage = commonStage(a.stage, b.stage ?? a.stage);
-  const stage10 = commonStage(a.stage10, b.stage10 ?? a.stage10);
-  return stage && stage10 && { stage, stage10 };
+  const common = stagesBy(({ field }) => commonStage(a[field], b[field] ?? a[field]));
+  return formatSteps.every(({ field }) => field in common) ? stagesOf(common) : undefined;
 }
 
 /** The newest cluster format that a node may use at these upgrade stages. */
-export function formatAt({ stage, stage10 }: FormatStages): Format {
-  if (isUnfinished(stage)) return 8;
-  return isUnfinished(stage10) ? 9 : 10;
+export function formatAt(stages: FormatStages): Format {
+  let reached: Format = firstFormat;
+  for (const { field, format } of formatSteps) {
+    if (isUnfinished(stages[field])) break;
+    reached = format;
+  }
+  return reached;
 }
 
 /**
- * The cluster format that a release must support to link with a node at these upgrade stages, or to
- * open its data folder.
+ * The last step that can no longer be undone at these upgrade stages, if any. A release must know
+ * it to link with the node, to open its data folder or to load its bucket.
  */
-export function formatDemandedAt({ stage, stage10 }: FormatStages): Format {
-  if (!isReversible(stage10)) return 10;
-  return isReversible(stage) ? 8 : 9;
+export function stepDemandedAt(stages: FormatStages): FormatStep | undefined {
+  return formatSteps.findLast(({ field }) => !isReversible(stages[field]));
 }
 
-/**
- * Completes a stored or received record of progress in upgrading the cluster format. Older releases
- * omit the upgrades that they do not know, which default to the stage `upgrading`.
- */
-export function stagesOf(stated: {
-  readonly [Step in keyof FormatStages]?: FormatStage | undefined;
-}): FormatStages {
-  return { stage: stated.stage ?? "upgrading", stage10: stated.stage10 ?? "upgrading" };
+/** The cluster format of `stepDemandedAt`. */
+export function formatDemandedAt(stages: FormatStages): Format {
+  return stepDemandedAt(stages)?.format ?? firstFormat;
+}
+
+export function areSameStages(a: Partial<FormatStages>, b: Partial<FormatStages>): boolean {
+  return formatSteps.every(({ field }) => a[field] === b[field]);
 }
 
 /** Encodes upgrade stages as the feature strings of a hello or welcome message. */
-export function featuresOf({ stage, stage10 }: FormatStages): string[] {
-  return [`stage=${stage}`, `stage10=${stage10}`];
+export function featuresOf(stages: FormatStages): string[] {
+  return formatSteps.map(({ field }) => `${field}=${stages[field]}`);
 }
 
 /** Reads the upgrade stages from the feature strings of a hello or welcome message. */
 export function stagesIn(features: readonly string[]): FormatStages {
-  const stated = (step: keyof FormatStages): FormatStage | undefined =>
-    formatStages.find((stage) => features.includes(`${step}=${stage}`));
-  return stagesOf({ stage: stated("stage"), stage10: stated("stage10") });
+  return stagesOf(
+    stagesBy(({ field }) => formatStages.find((stage) => features.includes(`${field}=${stage}`))),
+  );
 }
 
 function commonStage(a: FormatStage, b: FormatStage): FormatStage | undefined {

@@ -16,7 +16,7 @@ import { DiskLog, type LogFigures } from "../../storage/disk-log.ts";
 import { isFull } from "../../storage/failure.ts";
 import { discardLog } from "../../storage/log-folders.ts";
 import { ofNode } from "../../storage/records.ts";
-import { formatDemandedAt, stagesOf } from "../cluster/format-stage.ts";
+import { stagesOf, stepDemandedAt } from "../cluster/format-stage.ts";
 import { ColdReader } from "./cold-reader.ts";
 import { PartPacer } from "./part-pacer.ts";
 import { PartitionJournal, type JournalHost } from "./partition-journal.ts";
@@ -38,11 +38,6 @@ const imagePauseMs = 10;
  * replica refers to them.
  */
 const livesMin = 16;
-/**
- * Maps each cluster format version to the version of the disk log. A release that predates a format
- * refuses to open a log written in it.
- */
-const logVersions = { 8: 1, 9: 2, 10: 3 };
 
 /** The callbacks from the disk to the running node. */
 export interface DiskEvents {
@@ -339,7 +334,8 @@ export class NodeDisk {
   }
 
   #writeOwner(): number {
-    this.#log.raiseVersion(logVersions[formatDemandedAt(stagesOf(this.#owner ?? {}))]);
+    const step = stepDemandedAt(stagesOf(this.#owner ?? {}));
+    if (step !== undefined) this.#log.raiseVersion(step.logVersion);
     const bytes = encodeValue(this.#owner as unknown as Value);
     this.#ownerMark = this.#log.append(ofNode, bytes, "image");
     return this.#ownerMark;

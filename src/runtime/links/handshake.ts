@@ -70,9 +70,9 @@ export function refuseMisfit(
   remoteAddress: string,
 ): RefusedMessage | undefined {
   const refused = agree(local, hello) ?? refuseAddress(hello.node, remoteAddress);
-  // A node of protocol 8 exits on any mismatch. One new node at a member's address would stop all
-  // the others as they dial it.
-  const wouldEnd = hello.node !== undefined && hello.protocolMax === 8;
+  // A mismatch ends any node of protocol 8, and a later one while it starts. One new node at a
+  // member's address must not stop the nodes that are too old to link with it.
+  const wouldEnd = hello.node !== undefined && hello.protocolMax < nodeProtocolMin;
   return refused !== undefined && wouldEnd ? refusal("not_ready", refused.message) : refused;
 }
 

@@ -26,7 +26,11 @@ export const nodeCodecs = tableOf({
   memory: { level: oneOf(["ample", "tight", "full"]), percent: varint },
   membership: { message: membershipField },
   disk: { state: oneOf(["none", "works", "fails"]), lives: list(varint, livesMax) },
-  format: { stage: oneOf(formatStages), stage10: since(10, oneOf(formatStages), "upgrading") },
+  format: {
+    stage: oneOf(formatStages),
+    stage10: oneOf(formatStages),
+    stage11: since(11, oneOf(formatStages), "upgrading"),
+  },
   generation: { genesis: name, restoredAt: varint, heldAt: varint },
   behind: { isBehind: bool },
   replication: { from: name, to: name, message: replicationField },

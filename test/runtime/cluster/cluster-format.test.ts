@@ -1,12 +1,17 @@
 /** Which nodes link at which stage, and what those of the last release are told. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { newestFormat } from "../../../src/model/version.ts";
 import { placementVersion } from "../../../src/ring/placement.ts";
 import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
-import { commonStages, formatAt } from "../../../src/runtime/cluster/format-stage.ts";
+import { commonStages, formatAt, stagesBy } from "../../../src/runtime/cluster/format-stage.ts";
+import { formatSteps } from "../../../src/runtime/cluster/format-steps.ts";
+import { formatVersion } from "../../../src/storage/format.ts";
+import { protocolMax } from "../../../src/wire/agreement.ts";
 import { formatStages, type FormatStage, type HelloMessage } from "../../../src/wire/messages.ts";
 import { dialRaw, type RawPeer } from "../../node/support/raw-peer.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
+import { releasedStages } from "./released-stages.ts";
 
 const settings = { partitionCount: 64, replicas: 3, placementVersion };
 const old = { id: "old", boot: 1, address: "ws://old:7400", zone: "", weight: 1, settings };
@@ -17,9 +22,9 @@ async function greet(cluster: VirtualCluster, changes: Partial<HelloMessage> = {
   const peer = await dialRaw(cluster, `old-${(greetingCount += 1)}`, "a", true);
   peer.channel.send({
     type: "hello",
-    protocolMin: 8,
-    protocolMax: 9,
-    features: ["stage=native"],
+    protocolMin: 9,
+    protocolMax: 10,
+    features: ["stage=native", "stage10=native"],
     channel: "control",
     cluster: "default",
     node: old,
@@ -33,29 +38,34 @@ function answerTo({ received: [first] }: RawPeer): string | undefined {
   return first?.type === "refused" ? first.code : first?.type;
 }
 
+test("the last step leads to the newest format, protocol and log", () => {
+  const { format, logVersion } = formatSteps.at(-1)!;
+  assert.deepEqual([format, format, logVersion], [newestFormat, protocolMax, formatVersion]);
+});
+
 test("two nodes agree on their stage, and only a fresh one ever lowers its format", () => {
-  const at = (stage10: FormatStage) => ({ stage: "native", stage10 }) as const;
+  const at = (stage11: FormatStage) => ({ stage: "native", stage10: "native", stage11 }) as const;
   for (const a of formatStages.map(at)) {
     for (const b of formatStages.map(at)) {
       const common = commonStages(a, b);
       assert.deepEqual(common, commonStages(b, a));
-      if (formatAt(common ?? a) < formatAt(a)) assert.equal(a.stage10, "fresh");
-      if (formatAt(a) < formatAt(common ?? a)) assert.equal(b.stage10, "finished");
+      if (formatAt(common ?? a) < formatAt(a)) assert.equal(a.stage11, "fresh");
+      if (formatAt(a) < formatAt(common ?? a)) assert.equal(b.stage11, "finished");
     }
   }
 });
 
 for (const [stage, answer, format] of [
-  ["fresh", "welcome", 9],
-  ["upgrading", "welcome", 9],
-  ["promised", "not_ready", 9],
-  ["native", "not_ready", 10],
-  ["finished", "protocol_mismatch", 10],
+  ["fresh", "welcome", 10],
+  ["upgrading", "welcome", 10],
+  ["promised", "not_ready", 10],
+  ["native", "not_ready", 11],
+  ["finished", "protocol_mismatch", 11],
 ] as const) {
   test(`a node that is ${stage} answers the last release with ${answer}`, async () => {
     const cluster = new VirtualCluster();
     const { node } = await cluster.start("a");
-    node.parts.format.advance({ stage10: stage });
+    node.parts.format.advance({ stage11: stage });
     assert.equal(answerTo(await greet(cluster)), answer);
     assert.equal(node.status().format, format);
     const isLogged = cluster.lines("warn").some(({ fields }) => fields["peer"] === "old");
@@ -64,25 +74,39 @@ for (const [stage, answer, format] of [
   });
 }
 
-test("a node of protocol 8 is told the way out, and never by a mismatch, which would end it", async () => {
+test("a node of protocol 8 or 9 is told the way out, and never by a mismatch, which would end it", async () => {
   const cluster = new VirtualCluster();
   const { format } = (await cluster.start("a")).node.parts;
   for (const stage of ["fresh", "finished"] as const) {
-    format.advance({ stage, stage10: stage });
-    const peer = await greet(cluster, { protocolMax: 8, features: [] });
-    assert.equal(answerTo(peer), "not_ready");
-    assert.match(JSON.stringify(peer.received), /upgraded to 0\.2\.0 first/);
-    assert.equal(format.current, 10);
+    format.advance(stagesBy(() => stage));
+    for (const spoken of [8, 9]) {
+      const peer = await greet(cluster, { protocolMin: 8, protocolMax: spoken, features: [] });
+      assert.equal(answerTo(peer), "not_ready");
+      assert.match(JSON.stringify(peer.received), /upgraded to 0\.3\.0 first/);
+    }
+    assert.equal(format.current, 11);
   }
   await cluster.end();
 });
 
-test("a new cluster that has only used format 9 still lets the last release in", async () => {
+test("a node of the last release is welcome at every stage of its own upgrades", async () => {
+  for (const { stages, format } of releasedStages) {
+    const cluster = new VirtualCluster();
+    const { node } = await cluster.start("a");
+    const features = Object.entries(stages).map((entry) => entry.join("="));
+    assert.equal(answerTo(await greet(cluster, { features })), "welcome");
+    assert.deepEqual(node.parts.format.stages, { ...stages, stage11: "upgrading" });
+    assert.equal(node.status().format, format);
+    await cluster.end();
+  }
+});
+
+test("a new cluster that has only used format 10 still lets the last release in", async () => {
   const cluster = new VirtualCluster();
   const { format } = (await cluster.start("a")).node.parts;
-  format.require(9, "a task");
+  format.require(10, "a table");
   assert.equal(answerTo(await greet(cluster)), "welcome");
-  assert.deepEqual(format.stages, { stage: "native", stage10: "upgrading" });
+  assert.deepEqual(format.stages, { stage: "native", stage10: "native", stage11: "upgrading" });
   await cluster.end();
 });
 
@@ -94,7 +118,7 @@ test("a linked node of the last release holds the upgrade up, and is cut off by 
   await cluster.until("it is a member", () => parts.cluster.members.has("old"));
   await assert.rejects(cluster.settled(finishUpgrade(parts)), /old runs an older version/);
   // As if it had joined just after the members were checked.
-  parts.format.advance({ stage10: "promised" });
+  parts.format.advance({ stage11: "promised" });
   await cluster.until("it is cut off", () => data.closed !== undefined);
   assert.ok(data.received.some(({ type }) => type === "functions"));
   await cluster.end();
@@ -103,11 +127,11 @@ test("a linked node of the last release holds the upgrade up, and is cut off by 
 /** `a` and `b` are upgrading; then `c` founds a cluster at an address that they dial now and then. */
 async function withFounder(): Promise<VirtualCluster> {
   const cluster = new VirtualCluster();
-  await cluster.form(["a", "b", "c"], { buggify: { format: 9 } });
+  await cluster.form(["a", "b", "c"], { buggify: { format: 10 } });
   cluster.crash("c");
   await cluster.sleep(20_000);
   await cluster.start("c", { join: [] });
-  assert.equal(cluster.node("c").status().format, 10);
+  assert.equal(cluster.node("c").status().format, 11);
   return cluster;
 }
 
@@ -115,18 +139,18 @@ test("an empty founder takes the format of the cluster that finds it, even after
   const cluster = await withFounder();
   assert.equal((await cluster.settled(finishUpgrade(cluster.node("c").parts))).changed, false);
   await cluster.until("they have merged", () => cluster.isWhole, 120_000);
-  for (const { node } of cluster.nodes.values()) assert.equal(node.status().format, 9);
+  for (const { node } of cluster.nodes.values()) assert.equal(node.status().format, 10);
   await cluster.end();
 });
 
 test("a founder that has used the new format does not finish another cluster's upgrade", async () => {
   const cluster = await withFounder();
-  cluster.node("c").parts.format.require(10, "a marvel");
+  cluster.node("c").parts.format.require(11, "a marvel");
   await cluster.sleep(90_000);
-  const stages = [...cluster.nodes.values()].map(({ node }) => node.parts.format.stages.stage10);
+  const stages = [...cluster.nodes.values()].map(({ node }) => node.parts.format.stages.stage11);
   assert.deepEqual(stages, ["upgrading", "upgrading", "native"]);
   for (const host of ["a", "c"]) {
-    assert.match(JSON.stringify(cluster.lines("warn", host)), /created in format 10 cannot merge/);
+    assert.match(JSON.stringify(cluster.lines("warn", host)), /created in format 11 cannot merge/);
   }
   await cluster.end();
 });
@@ -134,9 +158,9 @@ test("a founder that has used the new format does not finish another cluster's u
 test("the first use of the new format fixes it on all nodes of a new cluster", async () => {
   const cluster = new VirtualCluster();
   await cluster.form(["a", "b"]);
-  cluster.node("b").parts.format.require(10, "a marvel");
+  cluster.node("b").parts.format.require(11, "a marvel");
   await cluster.sleep(100);
   assert.equal(answerTo(await greet(cluster)), "not_ready");
-  assert.equal((await cluster.start("c")).node.parts.format.stages.stage10, "native");
+  assert.equal((await cluster.start("c")).node.parts.format.stages.stage11, "native");
   await cluster.end();
 });

@@ -9,8 +9,9 @@ import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { formatDemandedAt } from "../../../src/runtime/cluster/format-stage.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { whyBusy } from "../../../src/testing/why-busy.ts";
-import { formatStages, type FormatStage } from "../../../src/wire/messages.ts";
+import type { FormatStages } from "../../../src/wire/messages.ts";
 import { isThorough } from "../../support/is-thorough.ts";
+import { releasedStages } from "./released-stages.ts";
 
 const tally = defineFunction({
   acks: "durable",
@@ -22,12 +23,15 @@ const functions = { tally };
 const ids = ["a", "b", "c"];
 
 /** Three nodes with disks, which have replaced those of the last release at one of its stages. */
-async function upgraded(seed = 1, stage: FormatStage = "native"): Promise<SimulatedCluster> {
+async function upgraded(
+  seed = 1,
+  stages: Partial<FormatStages> = { stage: "native", stage10: "native" },
+): Promise<SimulatedCluster> {
   const options = { functions, seed, partitionCount: 8, hasDisks: true };
   const cluster = await SimulatedCluster.create(options);
   cluster.start("a", { join: [] });
   await atRest(cluster);
-  partsOf(cluster, "a").format.advance({ stage, stage10: "upgrading" });
+  partsOf(cluster, "a").format.advance({ ...stages, stage11: "upgrading" });
   for (const id of ["b", "c"]) cluster.start(id, { join: ["a"] });
   await atRest(cluster);
   return cluster;
@@ -38,7 +42,7 @@ function partsOf(cluster: SimulatedCluster, id: string): NodeParts {
 }
 
 function stagesOf(cluster: SimulatedCluster): string[] {
-  return cluster.running().map(({ parts }) => parts.format.stages.stage10);
+  return cluster.running().map(({ parts }) => parts.format.stages.stage11);
 }
 
 async function atRest(cluster: SimulatedCluster): Promise<void> {
@@ -54,30 +58,30 @@ function finish(cluster: SimulatedCluster, id = "a") {
   return cluster.time.settled(finishUpgrade(partsOf(cluster, id)));
 }
 
-for (const stage of formatStages) {
-  test(`a cluster that the last release left ${stage} gets the newest format by one finish`, async () => {
-    const cluster = await upgraded(1, stage);
-    const { format } = partsOf(cluster, "c");
-    assert.equal(format.current, stage === "upgrading" || stage === "promised" ? 8 : 9);
-    assert.throws(() => format.require(10, "a marvel"), {
-      code: "failed_precondition",
-      message: /^a marvel needs cluster format 10.*`latticework upgrade finish`$/,
-    });
-    assert.deepEqual(await finish(cluster), { format: 10, changed: true, unconfirmed: [] });
-    for (const node of cluster.running()) {
-      node.parts.format.require(10, "a marvel");
-      assert.equal(node.status().format, 10);
-    }
-    assert.deepEqual(await finish(cluster, "b"), { format: 10, changed: false, unconfirmed: [] });
-  });
-}
+for (const { stages, format: before } of releasedStages) {
+  const stage = Object.values(stages).join(" and ");
 
-for (const stage of ["fresh", "native", "finished"] as const) {
-  test(`what needs format 9 works in the middle of a finish from ${stage}`, async () => {
-    const cluster = await upgraded(1, stage);
+  test(`a cluster that the last release left ${stage} gets the newest format by one finish`, async () => {
+    const cluster = await upgraded(1, stages);
+    const { format } = partsOf(cluster, "c");
+    assert.equal(format.current, before);
+    assert.throws(() => format.require(11, "a marvel"), {
+      code: "failed_precondition",
+      message: /^a marvel needs cluster format 11.*`latticework upgrade finish`$/,
+    });
+    assert.deepEqual(await finish(cluster), { format: 11, changed: true, unconfirmed: [] });
+    for (const node of cluster.running()) {
+      node.parts.format.require(11, "a marvel");
+      assert.equal(node.status().format, 11);
+    }
+    assert.deepEqual(await finish(cluster, "b"), { format: 11, changed: false, unconfirmed: [] });
+  });
+
+  test(`what needs format ${before} works in the middle of a finish from ${stage}`, async () => {
+    const cluster = await upgraded(1, stages);
     cluster.disks.get("b")!.failsNextSync = true;
     await assert.rejects(finish(cluster), /interrupted/);
-    for (const { parts } of cluster.running()) parts.format.require(9, "a task");
+    for (const { parts } of cluster.running()) parts.format.require(before, "a feature");
     await cluster.time.sleep(10_000);
     assert.equal((await finish(cluster)).changed, true);
   });
@@ -149,7 +153,7 @@ test("nobody switches while one promise is not on its disk; the command can be r
   cluster.disks.get("b")!.failsNextSync = true;
   await assert.rejects(finish(cluster), { code: "unavailable", message: /interrupted.*again$/ });
   assert.deepEqual(stagesOf(cluster), ["promised", "promised", "promised"]);
-  assert.throws(() => partsOf(cluster, "a").format.require(10, "a marvel"));
+  assert.throws(() => partsOf(cluster, "a").format.require(11, "a marvel"));
   await cluster.time.sleep(10_000);
   assert.equal((await finish(cluster, "c")).changed, true);
 });
@@ -186,13 +190,13 @@ async function disturbFinish(cluster: SimulatedCluster, seed: number): Promise<s
   faults[seed % faults.length]!(cluster, ids[randomBelow(time.random, ids.length)]!);
   await time.settled(Promise.race([finishing, time.sleep(30_000)]));
   const hasSwitched = cluster.allLives.some(
-    ({ node }) => node?.parts.format.stages.stage10 === "finished",
+    ({ node }) => node?.parts.format.stages.stage11 === "finished",
   );
   for (const id of ids) cluster.powerOff(id);
   cluster.network.split(...[...cluster.lives.keys()].map((id) => [id]));
   for (const id of ids) cluster.start(id, { join: [] });
   await time.sleep(1_000);
-  const mayGoBack = ids.filter((id) => formatDemandedAt(partsOf(cluster, id).format.stages) < 10);
+  const mayGoBack = ids.filter((id) => formatDemandedAt(partsOf(cluster, id).format.stages) < 11);
   if (hasSwitched) assert.deepEqual(mayGoBack, [], `seed ${seed}`);
   return hasSwitched ? "switched" : mayGoBack.length < ids.length ? "halfway" : "not begun";
 }
@@ -200,10 +204,7 @@ async function disturbFinish(cluster: SimulatedCluster, seed: number): Promise<s
 test("whatever strikes during a finish, no member can go back once one has switched", async () => {
   const outcomes = new Set<string>();
   for (let seed = 1; seed <= (isThorough ? 500 : 30); seed++) {
-    const cluster = await upgraded(
-      seed,
-      formatStages[Math.floor(seed / faults.length) % formatStages.length],
-    );
+    const cluster = await upgraded(seed, releasedStages[seed % releasedStages.length]!.stages);
     const count = () => cluster.life("a").node!.get<typeof tally>("tally", "k");
     await cluster.time.settled(count().add());
     outcomes.add(await disturbFinish(cluster, seed));
