@@ -92,6 +92,10 @@ export class Watchdog implements StallWatcher {
   #warnAtMs = 0;
   #isForeignLogged = false;
   #hasSamples = false;
+  /** Whether a turn has ended since the last sample. */
+  #hasTurnEnded = false;
+  /** How long the current stall had lasted when calls were last seen to end. */
+  #progressAtMs = 0;
 
   constructor(options: WatchdogOptions) {
     this.#options = options;
@@ -105,6 +109,8 @@ export class Watchdog implements StallWatcher {
       suspect.missCount = other === run ? 0 : suspect.missCount + 1;
       if (suspect.missCount >= missesMax) this.#clear(other, suspect);
     }
+    if (this.#hasTurnEnded && this.#hasSamples) this.#progressAtMs = sample.stalledMs;
+    this.#hasTurnEnded = false;
     if (run !== undefined) this.#seen(run, sample);
     else this.#foreign(sample);
     this.#hasSamples = true;
@@ -116,6 +122,7 @@ export class Watchdog implements StallWatcher {
    * event loop runs again.
    */
   turnEnded(turn: Turn): void {
+    this.#hasTurnEnded = true;
     const suspect = this.#suspects.size === 0 ? undefined : this.#suspects.get(turn);
     if (suspect !== undefined) this.#clear(turn, suspect);
   }
@@ -125,6 +132,7 @@ export class Watchdog implements StallWatcher {
     const ended = this.#ended;
     this.#ended = [];
     this.#warnAtMs = 0;
+    this.#progressAtMs = 0;
     this.#isForeignLogged = false;
     this.#hasSamples = false;
     if (ended.length > 0) void this.#options.quarantine.end(ended);
@@ -264,7 +272,8 @@ export class Watchdog implements StallWatcher {
   }
 
   #foreign(sample: StallSample): void {
-    if (sample.stalledMs < foreignAfterMs || this.#isForeignLogged) return;
+    // In a backlog of short calls, many samples fall between two of them.
+    if (sample.stalledMs - this.#progressAtMs < foreignAfterMs || this.#isForeignLogged) return;
     if (this.#suspects.size > 0) return;
     this.#isForeignLogged = true;
     const stack = usersFrames(sample.stack());

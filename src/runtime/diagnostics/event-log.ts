@@ -4,6 +4,7 @@
  */
 import type { NodeId } from "../../model/ids.ts";
 import type { Logger, Timers } from "../../platform/platform.ts";
+import { Handovers } from "./handovers.ts";
 import { LogThrottle } from "./log-throttle.ts";
 import type { NodeEvent } from "./node-event.ts";
 
@@ -18,8 +19,7 @@ export class EventLog {
   readonly #logger: Logger;
   readonly #throttle: LogThrottle;
   readonly #members = new Map<string, NodeId[]>();
-  #began = 0;
-  #ended = 0;
+  readonly #handovers = new Handovers();
   #degraded = 0;
   #forkCommits = 0;
   #isDue = false;
@@ -44,15 +44,17 @@ export class EventLog {
         this.#member(event.type.slice(memberPrefix.length), event.node);
         return;
       case "primary.began":
-        // Term 1 is the bootstrap of the cluster, not a change of hands.
-        if (event.term === 1) return;
-        this.#began += 1;
+        if (!this.#handovers.began(event.partition, event.term)) return;
         break;
       case "primary.ended":
-        this.#ended += 1;
+        this.#handovers.ended(event.partition);
         break;
       case "degraded.began":
+        this.#handovers.degradedBegan(event.partition);
         this.#degraded += 1;
+        break;
+      case "degraded.ended":
+        this.#handovers.degradedEnded(event.partition);
         break;
       case "fork.merged":
         this.#forkCommits += event.commitCount;
@@ -72,9 +74,8 @@ export class EventLog {
         nodes: nodes.slice(0, namesMax),
       });
     }
-    if (this.#began + this.#ended > 0) {
-      this.#logger.info("partitions changed hands", { taken: this.#began, given: this.#ended });
-    }
+    const counts = this.#handovers.takeCounts();
+    if (counts.taken + counts.given > 0) this.#logger.info("partitions changed hands", counts);
     if (this.#degraded > 0) {
       this.#logger.warn("serves without a majority of the owners", { partitions: this.#degraded });
     }
@@ -84,8 +85,6 @@ export class EventLog {
       });
     }
     this.#members.clear();
-    this.#began = 0;
-    this.#ended = 0;
     this.#degraded = 0;
     this.#forkCommits = 0;
   }

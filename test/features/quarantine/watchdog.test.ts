@@ -99,6 +99,19 @@ test("a program that exits right after a long call leaves no quarantine in its d
   await cluster.end();
 });
 
+test("a backlog of short calls is not taken for code outside of any call", async () => {
+  const stage = await Stage.form(["a"]);
+  const { cluster } = stage;
+  for (let fromMs = 200; fromMs < 8_000; fromMs += 200) {
+    await cluster.settled(stage.get("a", "x").run());
+    stage.stall("a", { fromMs, toMs: fromMs + 100 });
+  }
+  assert.deepEqual(cluster.lines("warn"), []);
+  stage.stall("a", { fromMs: 8_000, toMs: 13_000 });
+  assert.equal(cluster.lines("warn").length, 1);
+  await cluster.end();
+});
+
 test("code outside of any call is logged once, and nothing is quarantined or ended", async () => {
   const stage = await Stage.form(["a"], { watchdog: "always-exit" });
   stage.stall("a", { toMs: 60_000 });
