@@ -424,6 +424,17 @@ export const verbs: readonly Verb[] = [
     load: () => import("./operate/top.ts"),
   },
   {
+    usage: "slow [function]",
+    group: "Operate",
+    summary: "Show the slowest recent calls, and where they spent their time",
+    options: [anyNode],
+    examples: [
+      ["slow", "all functions"],
+      ["slow cart", "the slowest calls of cart"],
+    ],
+    load: () => import("./operate/slow.ts"),
+  },
+  {
     usage: "failures [function]",
     group: "Operate",
     summary: "Show each handler's refusals and errors, with the latest messages",

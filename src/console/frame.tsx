@@ -11,6 +11,7 @@ import { OverviewPage } from "./pages/overview.tsx";
 import { PlaygroundPage } from "./pages/playground.tsx";
 import { RingPage } from "./pages/ring.tsx";
 import { SearchPage } from "./pages/search.tsx";
+import { SlowPage } from "./pages/slow.tsx";
 import { StatePage } from "./pages/state.tsx";
 import { TasksPage } from "./pages/tasks.tsx";
 import { TimelinePage } from "./pages/timeline.tsx";
@@ -25,6 +26,7 @@ const pages = [
   { title: "Nodes", Page: NodesPage },
   { title: "Timeline", Page: TimelinePage },
   { title: "Functions", Page: FunctionsPage },
+  { title: "Slow", Page: SlowPage },
   { title: "Tasks", Page: TasksPage },
   { title: "Usage", Page: UsagePage },
   { title: "Failures", Page: FailuresPage },

@@ -18,6 +18,7 @@ import { migrationFeature } from "../features/migration/feature.ts";
 import { quarantineFeature } from "../features/quarantine/feature.ts";
 import { rowsFeature } from "../features/rows/feature.ts";
 import { searchFeature } from "../features/search/feature.ts";
+import { slowCallsFeature } from "../features/slow-calls/feature.ts";
 import { tasksFeature } from "../features/tasks/feature.ts";
 import { timersFeature } from "../features/timers/feature.ts";
 import { transactionsFeature } from "../features/transactions/feature.ts";
@@ -60,5 +61,6 @@ export const allFeatures: readonly Feature[] = [
   backupFeature,
   bucketFeature,
   usageFeature,
+  slowCallsFeature,
   idleFeature,
 ] satisfies Feature<CheckedHooks>[];

@@ -96,7 +96,7 @@ export interface Runtime extends TurnServices {
   readonly ownToken: string;
   readonly operations: Pick<Operations, "isForClients" | "authorize">;
   readonly routes: Pick<Routes, "primaryOf" | "partitionCount">;
-  readonly cluster: Pick<ClusterDriver, "members">;
+  readonly cluster: Pick<ClusterDriver, "members" | "loopDelaysMs">;
   /** Whether this node has created or found its cluster. */
   readonly hasCluster: () => boolean;
   /** Looks for a node of the cluster at an address. */

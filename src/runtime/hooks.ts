@@ -4,7 +4,7 @@
  * must return at once if they have nothing to do.
  */
 import { assert } from "../model/assert.ts";
-import type { LatticeError } from "../model/error.ts";
+import type { ErrorCode, LatticeError } from "../model/error.ts";
 import type { EntitySummary } from "../model/entity-summary.ts";
 import type { EntityName, NodeId, PartitionId } from "../model/ids.ts";
 import type { Entity } from "../state/entity.ts";
@@ -77,6 +77,12 @@ interface Callbacks {
    * `onSettled`.
    */
   readonly onSpent: (turn: Turn, ms: number) => void;
+  /**
+   * Called once the times of a call that has succeeded or failed are known, which may be shortly
+   * after `onSettled`. What `totalMs` has beyond the turn's `queuedMs` and `runningMs` was spent
+   * waiting for copies. Internal operations skip this hook.
+   */
+  readonly onTimed: (turn: Turn, totalMs: number, outcome: "ok" | ErrorCode) => void;
   /** Called with the usage of users' code that ran outside a turn. */
   readonly onCharge: (charge: Charge) => void;
 
@@ -234,6 +240,7 @@ const callbackNames: readonly (keyof Callbacks)[] = [
   "afterTurn",
   "onSettled",
   "onSpent",
+  "onTimed",
   "onCharge",
   "onCommit",
   "onPartition",
@@ -262,6 +269,7 @@ export class HookLists {
   readonly afterTurn: Callbacks["afterTurn"][] = [];
   readonly onSettled: Callbacks["onSettled"][] = [];
   readonly onSpent: Callbacks["onSpent"][] = [];
+  readonly onTimed: Callbacks["onTimed"][] = [];
   readonly onCharge: Callbacks["onCharge"][] = [];
   readonly onCommit: Callbacks["onCommit"][] = [];
   readonly onPartition: Callbacks["onPartition"][] = [];

@@ -4,6 +4,7 @@
  * the epoch.
  */
 import type { Change } from "./changes.ts";
+import type { SlowView } from "./slow-calls.ts";
 import type { TaskDetailView, TaskKindView, TasksView } from "./task-views.ts";
 
 /** The response type of each view, by its path below `/admin/`. */
@@ -13,6 +14,8 @@ export interface Views {
   readonly ring: RingView;
   readonly timeline: readonly Moment[];
   readonly top: readonly FunctionLoad[];
+  /** The slowest recent calls. Append `/{function}` to the path to select one function. */
+  readonly slow: SlowView;
   readonly doctor: DoctorView;
   /** The copies of a key, the primary's first, at `/admin/copies/{function}/{key}`. */
   readonly copies: readonly CopyView[];

@@ -11,7 +11,7 @@ import type { Operator } from "./operator.ts";
 export async function unlessOlder<T>(
   operator: Operator,
   answer: Promise<T>,
-  view: "failures" | "quarantine" | "tasks" = "failures",
+  view: "failures" | "quarantine" | "slow" | "tasks" = "failures",
 ): Promise<T> {
   try {
     return await answer;

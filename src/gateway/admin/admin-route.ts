@@ -56,6 +56,7 @@ import { overviewOf } from "../views/overview.ts";
 import { quarantineOf } from "../views/quarantine.ts";
 import { refusedOf } from "../views/refused.ts";
 import { ringOf } from "../views/ring.ts";
+import { slowCallsOf } from "../views/slow-calls.ts";
 import { survey } from "../views/survey.ts";
 import { taskQueryOf } from "../views/task-query.ts";
 import { taskOf, tasksOf } from "../views/tasks.ts";
@@ -87,6 +88,8 @@ const questions: Readonly<Record<string, Page>> = {
   ring: async (node) => json(await ringOf(node)),
   timeline: async (node) => json(timelineOf(await survey(node, "history"))),
   top: async (node, { principal }) => json(topOf(await survey(node, "keyLoad"), principal)),
+  slow: async (node, { principal }, [functionName = ""]) =>
+    json(await slowCallsOf(node, principal, functionName)),
   doctor: async (node, { principal }) => json(await doctorOf(node, principal)),
   failures: async (node, { principal }, [functionName = ""]) =>
     json(await failuresOf(node, principal, functionName)),

@@ -14,6 +14,7 @@ import { connectorsOf } from "./connectors.ts";
 import { fullOutboxesOf } from "./full-outboxes.ts";
 import { quarantineOf } from "./quarantine.ts";
 import { lostSendsOf, refusedOf } from "./refused.ts";
+import { strainRemarks } from "./strained-nodes.ts";
 import { membersOf, survey, type Survey } from "./survey.ts";
 import { taskFieldsOf } from "./tasks.ts";
 import { troublesOf } from "./troubles.ts";
@@ -24,21 +25,23 @@ const nodesForSafety = 3;
 
 export async function doctorOf(node: LatticeNode, principal: Principal): Promise<DoctorView> {
   const members = membersOf(node);
-  const [health, setup, refused, lost, full, quarantine, connectors, counts] = await Promise.all([
-    survey(node, "health"),
-    survey(node, "setup"),
-    refusedOf(node, principal, { sender: "", limit: "1" }),
-    lostSendsOf(node),
-    fullOutboxesOf(node, principal),
-    quarantineOf(node, principal),
-    connectorsOf(node, principal),
-    taskFieldsOf(node),
-  ]);
+  const [health, setup, refused, lost, full, quarantine, connectors, counts, strain] =
+    await Promise.all([
+      survey(node, "health"),
+      survey(node, "setup"),
+      refusedOf(node, principal, { sender: "", limit: "1" }),
+      lostSendsOf(node),
+      fullOutboxesOf(node, principal),
+      quarantineOf(node, principal),
+      connectorsOf(node, principal),
+      taskFieldsOf(node),
+      survey(node, "strain"),
+    ]);
   const troubles = troublesOf(members, health).map((trouble) => ({ isGood: false, ...trouble }));
   const well = { isGood: true, what: "all nodes answer, and every key has its copies" };
   const slow = slowReadRemarks([...health.values()].map(({ status }) => status));
   // Warnings leave the cluster healthy, and so change no exit code.
-  const warnings: readonly Remark[] = [];
+  const warnings: readonly Remark[] = [...strainRemarks(strain)];
   const findings: readonly Finding[] = [
     ...(troubles.length === 0 ? [well] : troubles),
     ...quarantineRemarks(quarantine).map((remark) => ({ isGood: false, ...remark })),

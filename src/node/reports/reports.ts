@@ -109,7 +109,7 @@ function reportersOf(parts: NodeParts, life: Life) {
       lackingCount: await lackingCountOf(parts),
       status: life.status(),
       upMs: clock.now() - startedAt,
-      loopDelayMs: parts.cluster.loopDelayMs,
+      loopDelayMs: parts.cluster.loopDelaysMs.at(-1) ?? 0,
     }),
     setup: () => ({
       functions: parts.registry.summary(),

@@ -24,6 +24,7 @@ import type { Links } from "../links/links.ts";
 const placementDebounceMs = 200;
 /** How often the event-loop delay is reported to membership, and the wall clock is checked. */
 const lookIntervalMs = 1_000;
+const loopDelaysKept = 10;
 /**
  * How long to wait before running the membership protocol again after it threw. An immediate retry
  * might hit the same error.
@@ -68,10 +69,10 @@ export interface ClusterDriverOptions {
 
 export class ClusterDriver {
   /**
-   * The 99th percentile of the event-loop delay in the last second. It is cached, because reading
-   * it from the platform resets it.
+   * The 99th percentile of the event-loop delay in each of the last seconds, oldest first. It is
+   * kept here, because reading it from the platform resets it.
    */
-  loopDelayMs = 0;
+  loopDelaysMs: readonly number[] = [];
   readonly #options: ClusterDriverOptions;
   readonly #membership: Membership;
   readonly #unheard: Set<NodeId>;
@@ -282,8 +283,9 @@ export class ClusterDriver {
     const { platform, events } = this.#options;
     this.#lookTimer = platform.timers.after(lookIntervalMs, () => {
       this.#look();
-      this.loopDelayMs = platform.loopDelay.takeP99();
-      this.#membership.loopDelay(this.loopDelayMs);
+      const delayMs = platform.loopDelay.takeP99();
+      this.loopDelaysMs = [...this.loopDelaysMs, delayMs].slice(-loopDelaysKept);
+      this.#membership.loopDelay(delayMs);
       events.secondPassed();
     });
   }

@@ -8,8 +8,10 @@
  * operations have been quick lately, and share the time equally. If an operation turns out to be
  * slow, its time is still spread over that one group. After that it is timed alone until it has
  * been quick for a while. The total is exact either way.
+ *
+ * The same readings tell how long each turn was queued and how long it ran.
  */
-import type { LatticeError } from "../../model/error.ts";
+import type { ErrorCode, LatticeError } from "../../model/error.ts";
 import type { Clock } from "../../platform/platform.ts";
 import type { Charge, HookLists } from "../hooks.ts";
 import { HandlerFailures } from "./handler-failures.ts";
@@ -46,11 +48,13 @@ export class TurnMeter {
   #groupSize = 0;
   readonly #group: (Turn | undefined)[] = [];
   readonly #onSpent: HookLists["onSpent"];
+  readonly #onTimed: HookLists["onTimed"];
   readonly #onCharge: HookLists["onCharge"];
 
-  constructor({ platform }: Pick<TurnServices, "platform">, { onSpent, onCharge }: HookLists) {
-    this.#onSpent = onSpent;
-    this.#onCharge = onCharge;
+  constructor({ platform }: Pick<TurnServices, "platform">, hooks: HookLists) {
+    this.#onSpent = hooks.onSpent;
+    this.#onTimed = hooks.onTimed;
+    this.#onCharge = hooks.onCharge;
     this.metering = new Metering(platform.clock.wallNow());
     this.failures = new HandlerFailures(platform.clock);
     this.#clock = platform.clock;
@@ -64,12 +68,16 @@ export class TurnMeter {
     turn.isTimed = true;
     if (!isQuick(turn)) this.endGroup();
     if (this.#groupSize === 0) this.#beganAt = now > this.#freeAt ? now : this.#freeAt;
+    if (turn.phase !== "waiting") return;
+    turn.hasBegun = true;
+    turn.queuedMs = sinceArrival(turn, this.#beganAt);
   }
 
   /** Stops timing a turn that awaits something or has ended, and charges it the elapsed time. */
   pause(turn: Turn, now: number): void {
     if (!turn.isTimed) return;
     turn.isTimed = false;
+    turn.runningMs = sinceArrival(turn, now) - turn.queuedMs;
     if (turn.hasRun) this.#join(turn);
     this.#charge(now);
   }
@@ -78,11 +86,10 @@ export class TurnMeter {
   succeeded(turn: Turn, resultBytes: number): void {
     const { address, input } = turn.request;
     this.metering.ended(address, input.length, resultBytes);
-    if (!turn.isTimed) return;
-    if (resultBytes <= largeResultBytes && this.#mayJoin(turn)) {
+    if (turn.isTimed && resultBytes <= largeResultBytes && this.#mayJoin(turn)) {
       turn.isTimed = false;
       this.#join(turn);
-    } else this.pause(turn, this.#clock.now());
+    } else this.#end(turn, "ok");
   }
 
   failed(turn: Turn, error: LatticeError): void {
@@ -90,7 +97,7 @@ export class TurnMeter {
     this.metering.ended(address, input.length, 0);
     this.metering.failed(address);
     this.failures.note(turn, error);
-    this.pause(turn, this.#clock.now());
+    this.#end(turn, error.code);
   }
 
   /** Discards the time since the last turn, so that the next turn is not charged for it. */
@@ -139,6 +146,22 @@ export class TurnMeter {
     for (const onCharge of this.#onCharge) onCharge(charge);
   }
 
+  /** Completes the times of a turn, in whichever phase it ends. */
+  #end(turn: Turn, outcome: "ok" | ErrorCode): void {
+    const now = this.#clock.now();
+    this.pause(turn, now);
+    const totalMs = sinceArrival(turn, now);
+    if (turn.phase === "waiting") turn.queuedMs = totalMs;
+    if (turn.phase !== "confirming") turn.runningMs = totalMs - turn.queuedMs;
+    for (const onTimed of this.#onTimed) onTimed(turn, totalMs, outcome);
+  }
+
+  /** Completes the times of a turn that was answered before its group was timed. */
+  #endInGroup(turn: Turn, totalMs: number): void {
+    turn.runningMs = totalMs - turn.queuedMs;
+    for (const onTimed of this.#onTimed) onTimed(turn, totalMs, "ok");
+  }
+
   #mayJoin(turn: Turn): boolean {
     return this.#isFrame && this.#groupSize < groupMax - 1 && turn.hasRun && isQuick(turn);
   }
@@ -158,6 +181,8 @@ export class TurnMeter {
       this.#spent(turn, ms);
       const { operation } = turn;
       operation.quickRuns = isQuick ? operation.quickRuns + 1 : 0;
+      if (size > 1 && !isQuick) turn.isTimeShared = true;
+      if (turn.phase === "settled") this.#endInGroup(turn, sinceArrival(turn, now));
     }
     this.#groupSize = 0;
     this.#freeAt = now;
@@ -167,6 +192,12 @@ export class TurnMeter {
     this.metering.spent(turn.request.address, ms);
     for (const onSpent of this.#onSpent) onSpent(turn, ms);
   }
+}
+
+/** Returns the whole milliseconds from a turn's arrival until `at`. */
+function sinceArrival({ request }: Turn, at: number): number {
+  // A group may have begun before its last turn arrived.
+  return Math.max(0, (at - request.arrivedAt + 0.5) | 0);
 }
 
 function isQuick({ operation }: Turn): boolean {

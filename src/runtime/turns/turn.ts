@@ -118,13 +118,17 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   standing: CopyStanding | undefined = undefined;
   /** Whether the turn's CPU time is being measured right now. */
   isTimed = false;
+  /** Whether the turn got to begin, even if a hook then refused it. */
+  hasBegun = false;
   /**
-   * The time from the turn's arrival until it began, or −1 if it has not. Like `runningMs`, it is
-   * a whole number, which V8 stores without an allocation.
+   * The time from the turn's arrival until it began. Like `runningMs`, it is a whole number, which
+   * V8 stores without an allocation.
    */
-  queuedMs = -1;
-  /** The time from the turn's beginning until its handler had ended, or −1 if that is not known yet. */
-  runningMs = -1;
+  queuedMs = 0;
+  /** The time from the turn's beginning until its handler had ended. */
+  runningMs = 0;
+  /** Whether `runningMs` includes other turns, which were timed together with this one. */
+  isTimeShared = false;
   /** Identifies the primary's term in which the turn began. */
   leadership: object | undefined = undefined;
   #isRevoked = false;

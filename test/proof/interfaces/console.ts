@@ -144,6 +144,7 @@ const uses: Readonly<Record<string, (page: Page, shop: Shop) => Promise<void>>> 
     await row(page, "Functions", /^cart [1-9]/);
     await row(page, "Busiest keys", /^user-1 /);
   },
+  Slow: (page) => page.getByText("the last 10 minutes").waitFor(),
   Usage: (page) => row(page, "Usage", /^cart operator [1-9]/),
   Failures: (page) => row(page, "Failed calls by handler", /^wallet keep [1-9]/),
   Ring: async (page) => {
@@ -204,7 +205,7 @@ async function allSeenBy(page: Page, { origin }: Shop, who: string): Promise<Map
     `${view}/cart/bob`,
     `${view}/wallet/bob`,
   ]);
-  const admin = [...views, "usage", "failures", "refused", ...ofKeys].map(
+  const admin = [...views, "usage", "slow", "failures", "refused", ...ofKeys].map(
     (view) => `admin/${view}`,
   );
   for (const address of [...admin, "fn/cart", "fn/cart:find", "fn/cart/bob", "fn/wallet/bob"]) {
