@@ -430,6 +430,22 @@ export class Draft<S extends Shape = Shape> {
     this.#openEnvelope().park(id, { failedAt: this.#hybridTime, code, message });
   }
 
+  /** Adds a call that is parked at once, and so needs no room. Requires cluster format 10. */
+  parkUnsent(
+    request: SendRequest,
+    error: { readonly code: string; readonly message: string },
+  ): void {
+    const { entity, writer } = this.#scope;
+    const sequence = this.#sequenceAfter(entity.sequenceOf(writer));
+    const number = this.#openEnvelope().sendUnchecked(request, sequence);
+    this.parkSent({ writer, number }, error);
+  }
+
+  /** The sequence number of this draft's commit, given that of its writer's last one. */
+  #sequenceAfter(last: number): number {
+    return (last === 0 ? this.#usedUp : last) + 1;
+  }
+
   /** Raises the counts of failed calls that were dropped. Requires cluster format 10. */
   noteLosses(losses: Losses): void {
     this.#openEnvelope().noteLosses(losses);
@@ -533,7 +549,7 @@ export class Draft<S extends Shape = Shape> {
     const { entity, writer } = this.#scope;
     const last = entity.sequenceOf(writer);
     const begins = last === 0 && this.#usedUp > 0;
-    const sequence = (begins ? this.#usedUp : last) + 1;
+    const sequence = this.#sequenceAfter(last);
     this.#collect(sequence, this.hasEditors ? { ...upkeep, hasEditors: true } : upkeep);
     const incarnation = this.#incarnationAfter(gathered.count);
     this.#scope.revoke();

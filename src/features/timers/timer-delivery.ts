@@ -28,8 +28,8 @@ export interface TimerTask {
    * Whether the handler failed with a final error, so the timer must be dropped rather than fired.
    */
   readonly isRefused: boolean;
-  /** Whether that error was an accident, rather than a refusal with `ctx.fail`. */
-  readonly isAccident: boolean;
+  /** That error, if it was an accident rather than a refusal with `ctx.fail`. */
+  readonly accident: LatticeError | undefined;
 }
 
 export interface TimerDeliveryOptions {
@@ -183,7 +183,7 @@ export class TimerDelivery {
     if (isFinal(error) && !pending.isRefused) {
       this.#failedCount += 1;
       pending.isRefused = true;
-      pending.isAccident = !isDeliberate(error);
+      pending.accident = isDeliberate(error) ? undefined : error;
       pending.attempts = 0;
       scheduler.at(clusterNow(), pending);
       this.#options.refused(pending, error);
@@ -218,7 +218,7 @@ class Pending implements TimerTask, Job {
   wakeAt = Infinity;
   queueIndex: number = notQueued;
   isRefused = false;
-  isAccident = false;
+  accident: LatticeError | undefined = undefined;
   attempts = 0;
   /**
    * Whether the timer has fired or been dropped, but is still listed among the committed timers.

@@ -10,6 +10,7 @@ import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntitySummary } from "../../model/entity-summary.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
+import { parkCall } from "../../runtime/outbox/record-failures.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import type { Draft } from "../../state/draft.ts";
 import { Entity } from "../../state/entity.ts";
@@ -157,20 +158,25 @@ export class TimerDriver {
   }
 
   /**
-   * Removes a failed timer. If it failed by accident, its call becomes a send to its own key, which
-   * the outbox tries once more and then parks for an operator.
-   * @throws LatticeError `overloaded` if the outbox is full; the timer then stays for now
+   * Removes a failed timer. If it failed by accident, its call is parked for an operator, as a send
+   * to its own key. Nothing else may run it again: the handler may have had effects elsewhere. Only
+   * the call of a missing handler is really sent, and waits for its code like any send.
+   * @throws LatticeError `overloaded` if the outbox has no room for that; the timer then stays
    */
   #giveUp(
     draft: Draft,
-    { timer, isAccident }: TimerTask,
+    { timer, accident }: TimerTask,
     { functionName, key }: EntityAddress,
   ): void {
-    const { clusterNow, format } = this.#runtime;
+    const { clusterNow, format, registry } = this.#runtime;
     if (!draft.take(timer, clusterNow())) return;
-    if (!isAccident || !isOneOff(timer) || format.current < 10) return;
+    if (accident === undefined || !isOneOff(timer) || format.current < 10) return;
     const { operation, input, principal } = timer;
-    draft.send({ functionName, key, operation, input, principal });
+    const call = { functionName, key, operation, input, principal };
+    const neverRan =
+      accident.code === "not_found" && !registry.hasOperation(functionName, operation);
+    if (neverRan) draft.send(call);
+    else parkCall(draft, call, accident, format);
   }
 
   #isMissing({ timer, isRefused }: TimerTask, { functionName }: EntityAddress): boolean {

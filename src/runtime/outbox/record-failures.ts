@@ -7,6 +7,7 @@
 import type { LatticeError } from "../../model/error.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { OutboxEntry } from "../../state/envelope/outbox.ts";
+import type { SendRequest } from "../../state/envelope/send.ts";
 import type { ClusterFormat } from "../cluster/cluster-format.ts";
 import { isDeliberate } from "../turns/deliberate-refusal.ts";
 
@@ -28,15 +29,35 @@ export function recordFailures(draft: Draft, failed: readonly Failure[], format:
     for (const { entry, error } of failed) draft.failSent(entry, error);
     return;
   }
-  const { pending, parked } = draft.outbox;
+  const { pending } = draft.outbox;
   const fresh = failed.filter(({ entry }) => pending.has(entry));
   const refusals = fresh.filter(isRoutine);
   const accidents = fresh.filter((failure) => !isRoutine(failure));
-  const evicted = parked.evictedBy(accidents.map(({ entry }) => entry));
-  const lostCount = evicted.length;
   if (accidents.length > 0) format.require(10, "keeping failed sends");
   for (const { entry, error } of refusals) draft.failSent(entry, error);
   for (const { entry, error } of accidents) draft.parkSent(entry, error);
+  makeRoomFor(
+    draft,
+    accidents.map(({ entry }) => entry),
+  );
+}
+
+/** Parks a call that has failed outside the outbox, without delivering it. */
+export function parkCall(
+  draft: Draft,
+  call: SendRequest,
+  error: LatticeError,
+  format: FormatGate,
+): void {
+  format.require(10, "keeping failed sends");
+  draft.parkUnsent(call, error);
+  makeRoomFor(draft, [call]);
+}
+
+function makeRoomFor(draft: Draft, added: readonly SendRequest[]): void {
+  const { parked } = draft.outbox;
+  const evicted = parked.evictedBy(added);
+  const lostCount = evicted.length;
   draft.confirmSent(evicted);
   if (lostCount > 0) draft.noteLosses({ ...parked.losses, total: parked.losses.total + lostCount });
 }

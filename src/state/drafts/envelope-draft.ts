@@ -19,6 +19,7 @@ import {
   outboxBytesMax,
   sendBytes,
   sendsMax,
+  sendsPerCommitMax,
   type SendLoad,
 } from "../envelope/outbox.ts";
 import type { Losses, SendFailure } from "../envelope/parked-sends.ts";
@@ -80,6 +81,13 @@ export class EnvelopeDraft {
     this.#add({ type: "send", index: this.#sends, ...request });
     this.#sends += 1;
     this.#sendBytes = bytes;
+  }
+
+  /** Adds a send even to a full outbox, and returns its number in the commit `sequence`. */
+  sendUnchecked(request: SendRequest, sequence: number): number {
+    const index = this.#sends++;
+    this.#add({ type: "send", index, ...request });
+    return sequence * sendsPerCommitMax + index;
   }
 
   confirm(ids: readonly SendId[]): void {

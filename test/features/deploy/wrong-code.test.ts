@@ -4,12 +4,14 @@ import { test } from "node:test";
 import { crdt, defineFunction, event, on } from "latticework";
 import { defineSource, type SourceAdapter } from "latticework/connectors";
 import { connectorsOf } from "../../../src/gateway/views/connectors.ts";
+import { refusedOf } from "../../../src/gateway/views/refused.ts";
 import { anybody } from "../../../src/runtime/clients/access.ts";
 import { pendingWorkOf } from "../../../src/node/reports/pending-work.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 
-test("a one-off timer that throws is kept for redelivery, unlike one that refuses or repeats", async () => {
+test("a one-off timer that throws runs once and is kept for redelivery, unlike one that refuses or repeats", async () => {
   let isBroken = true;
+  let runCount = 0;
   const alarm = defineFunction({
     state: { sum: crdt.counter() },
     handlers: {
@@ -19,6 +21,7 @@ test("a one-off timer that throws is kept for redelivery, unlike one that refuse
         ctx.schedule("refuse", { inMs: 10 });
       },
       ring(ctx, by: number) {
+        if (by === 7) runCount += 1;
         if (isBroken) throw new Error("broken");
         ctx.state.sum.add(by);
       },
@@ -27,16 +30,17 @@ test("a one-off timer that throws is kept for redelivery, unlike one that refuse
     queries: { sum: ({ state }) => state.sum.value },
   });
   const cluster = new VirtualCluster();
-  await cluster.form(["a"], { functions: { alarm } });
+  await cluster.form(["a", "b", "c"], { functions: { alarm }, partitionCount: 16 });
   const node = cluster.node("a");
   const handle = node.get<typeof alarm>("alarm", "1");
   await cluster.settled(handle.set());
   await cluster.sleep(2_000);
-  const { refused } = pendingWorkOf(node.parts, "alarm/1");
+  const { sends: refused } = await cluster.settled(refusedOf(node, anybody, { sender: "" }));
   assert.deepEqual(
-    refused.map(({ input }) => input),
-    ["7"],
+    refused.map(({ input, code }) => [input, code]),
+    [["7", "handler_error"]],
   );
+  assert.equal(runCount, 1);
   isBroken = false;
   await cluster.settled(node.redeliver("alarm/1", refused[0]!.id));
   await cluster.sleep(2_000);
