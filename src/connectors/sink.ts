@@ -13,13 +13,14 @@ import type { FunctionDefinition } from "../definition/function-definition.ts";
 import { forOperators, internal, type Internal } from "../definition/internal.ts";
 import { crdt, type Shape } from "../definition/kinds.ts";
 import { taskPortOf } from "../definition/task-port.ts";
-import type { StartOptions, TaskEnd } from "../definition/tasks.ts";
+import type { FailedTaskControls, StartOptions, TaskEnd } from "../definition/tasks.ts";
 import { fullJitterMs } from "../model/back-off.ts";
 import { limits } from "../model/limits.ts";
 import { checkValue } from "../model/value-check.ts";
 import { maxValueDepth, type Value } from "../model/value.ts";
 import type { SinkAdapter } from "./adapter.ts";
 import { problemOf, within } from "./attempt.ts";
+import { Overflow, overflowState, type Queued } from "./sink-overflow.ts";
 
 export interface SinkParts<D> {
   readonly to: SinkAdapter;
@@ -81,7 +82,6 @@ export type SinkDefinition<D> = FunctionDefinition<
   { readonly status: (ctx: never) => SinkStatus }
 > & { readonly events: { readonly rejected: EventType<Unpublishable> } };
 
-type Queued = readonly [id: string, at: number, bytes: number, data: Value];
 type Job = readonly [delayMs: number, messages: readonly Queued[]];
 /**
  * The result of publishing a batch. The first `count` messages can leave the queue. If `rejection`
@@ -105,7 +105,10 @@ const state = {
   failures: crdt.register(0),
 
   // The remaining fields need format 10: version 0.2.0 deletes a key as soon as its queue is empty.
-  /** Rejected and skipped messages, numbered from 0. They share `queueBytesMax` with the queue. */
+  /**
+   * The latest rejected and skipped messages, numbered from 0. They share `queueBytesMax` with the
+   * queue, and move to the overflow when the queue needs the room.
+   */
   aside: crdt.map<Queued>(),
   asideBytes: crdt.counter(),
   /** Whether the receiver has asked for no more messages. */
@@ -115,18 +118,21 @@ const state = {
    * queue.
    */
   abandoned: crdt.set<string>(),
+  ...overflowState,
 };
-type Context = HandlerContext<typeof state> & {
-  readonly emit: (name: "rejected", data: Unpublishable) => void;
-  readonly start: (name: "publish", job: Job, options: StartOptions) => string;
-  readonly cancelTask: (id: string) => boolean;
-  readonly discardTask: (id: string) => boolean;
-};
+type Context = HandlerContext<typeof state> &
+  FailedTaskControls & {
+    readonly emit: (name: "rejected", data: Unpublishable) => void;
+    readonly start: (name: "publish", job: Job, options: StartOptions) => string;
+    readonly cancelTask: (id: string) => boolean;
+  };
 
 /**
  * The capacity of a key's queue. It stays below the size limits of a state and of a task's input.
  */
 const queueBytesMax = 900 * 1024;
+/** The size of all messages that a key holds, whether they are queued or set aside. */
+const keyBytesMax = 32 * 1024 * 1024;
 const entryBytes = 96;
 /**
  * The limits on the depth and node count of a message's data. Three levels are reserved, because a
@@ -195,8 +201,9 @@ export function defineSink<D = Value>(parts: SinkParts<D>): SinkDefinition<D> {
     windowSize: concurrency ?? defaultPlaces.windowSize,
     placesMax: concurrency ?? defaultPlaces.placesMax,
   };
+  const followsEvents = (parts.follows?.length ?? 0) > 0;
   const put = (ctx: Context, data: Value = null): void =>
-    enqueue(ctx, idOf(ctx, parts, data as D), data);
+    enqueue(ctx, idOf(ctx, parts, data as D), data, followsEvents);
   const definition = defineFunction({
     state,
     whenSplit: "refuse",
@@ -235,10 +242,8 @@ function idOf<D>(ctx: Context, parts: SinkParts<D>, data: D): string {
   return ctx.callId ?? ctx.trace.traceId + ctx.trace.spanId;
 }
 
-function enqueue(ctx: Context, id: string, data: Value): void {
-  const { queue, bytes, asideBytes } = ctx.state;
-  const port = portOf(ctx);
-  const size = port.inputBytes + id.length + entryBytes;
+function enqueue(ctx: Context, id: string, data: Value, followsEvents: boolean): void {
+  const size = portOf(ctx).inputBytes + id.length + entryBytes;
   if (size > queueBytesMax) {
     const most = `${queueBytesMax / 1024} KiB`;
     ctx.fail(
@@ -247,16 +252,60 @@ function enqueue(ctx: Context, id: string, data: Value): void {
     );
   }
   checkValue(data, "a sink's message", dataBounds);
-  if (bytes.value + size > queueBytesMax) port.overloaded("its queue is full");
-  if (asideBytes.value + bytes.value + size > queueBytesMax) {
-    port.overloaded("messages that were set aside fill its queue: call resend or discard");
-  }
+  makeRoom(ctx, size, followsEvents);
   append(ctx, [id, Math.floor(ctx.now()), size, data]);
-  if (queue.size === 1) {
+  if (ctx.state.queue.size === 1) {
     startJob(ctx, 0);
-    ctx.schedule("resume", { every: heartbeatMs });
+    keepOneHeartbeat(ctx);
   }
   report(ctx, 0, []);
+}
+
+/**
+ * Makes room for a message of `size` bytes, or fails with `overloaded`. When rejected messages fill
+ * the whole key, sends can wait without loss. Events cannot, because their source drops its backlog,
+ * so a sink that follows events gives up its oldest rejected messages instead of good ones.
+ */
+function makeRoom(ctx: Context, size: number, followsEvents: boolean): void {
+  const { bytes, asideBytes } = ctx.state;
+  const port = portOf(ctx);
+  const overflow = new Overflow(ctx.state);
+  const queuedBytes = bytes.value + size;
+  if (queuedBytes > queueBytesMax || overflow.totals.dueCount > 0)
+    port.overloaded("its queue is full");
+  const full = "messages that were set aside fill its key: call resend or discard";
+  if (queuedBytes + asideBytes.value > queueBytesMax) {
+    if (port.format.current < 11) port.overloaded(`${full}, or finish the upgrade`);
+    spill(ctx);
+  }
+  const excessBytes = queuedBytes + asideBytes.value + overflow.totals.bytes - keyBytesMax;
+  if (excessBytes <= 0) return;
+  if (!followsEvents) port.overloaded(full);
+  const count = overflow.dropOldest(excessBytes);
+  ctx.log.warn("a full sink has dropped the oldest messages that were set aside", { count });
+}
+
+/** Moves the messages that are set aside in the state to the overflow. */
+function spill(ctx: Context): void {
+  if (ctx.state.aside.size === 0) return;
+  portOf(ctx).format.require(11, "setting aside more messages than a queue holds");
+  new Overflow(ctx.state).add(takeAside(ctx));
+}
+
+/** Queues as many as fit of the overflow's messages that `resend` has asked for. */
+function refill(ctx: Context): void {
+  const overflow = new Overflow(ctx.state);
+  if (overflow.totals.dueCount === 0) return;
+  spill(ctx);
+  for (const message of overflow.takeDue(queueBytesMax - ctx.state.bytes.value))
+    append(ctx, message);
+}
+
+/** Leaves the key with exactly one timer. A key that version 0.3.0 wrote may have hundreds. */
+function keepOneHeartbeat(ctx: Context): void {
+  const [kept, ...others] = ctx.timers();
+  if (kept === undefined) ctx.schedule("resume", { every: heartbeatMs });
+  for (const { id } of others) ctx.cancelTimer(id);
 }
 
 /**
@@ -269,7 +318,12 @@ function resume(ctx: Context): void {
 }
 
 function resend(ctx: Context): SinkStatus {
-  for (const message of takeAside(ctx)) append(ctx, message);
+  const overflow = new Overflow(ctx.state);
+  if (overflow.size === 0) for (const message of takeAside(ctx)) append(ctx, message);
+  else {
+    spill(ctx);
+    overflow.markAllDue();
+  }
   // The end of a cancelled task starts the next one without delay.
   if (ctx.state.failures.value > 0) for (const id of currentJobs(ctx)) ctx.cancelTask(id);
   clearFailure(ctx);
@@ -295,7 +349,7 @@ function skip(ctx: Context): SinkStatus {
 }
 
 function discard(ctx: Context): SinkStatus {
-  const count = takeAside(ctx).length;
+  const count = takeAside(ctx).length + new Overflow(ctx.state).discard();
   if (count > 0) ctx.log.warn("a sink has discarded the messages that were set aside", { count });
   return conclude(ctx);
 }
@@ -311,11 +365,12 @@ function currentJobs(ctx: Context): readonly string[] {
  * Starts a task that publishes the next batch of queued messages, unless the queue is empty or the
  * sink is stopped.
  */
-function startJob(ctx: Context, delayMs: number): void {
+function startJob(ctx: Context, delayMs: number, batchSize = batchSizeMax): void {
+  refill(ctx);
   const { queue, first, failures, isStopped } = ctx.state;
   if (queue.size === 0 || isStopped.value) return;
   // While the destination is failing, one message is enough to probe it.
-  const length = Math.min(queue.size, failures.value > 0 ? 1 : batchSizeMax);
+  const length = Math.min(queue.size, failures.value > 0 ? 1 : batchSize);
   const messages = Array.from({ length }, (_, at) => queue.get(String(first.value + at))!);
   ctx.start("publish", [delayMs, messages], { onEnd: "published" });
 }
@@ -359,7 +414,8 @@ function published(ctx: Context, end: TaskEnd<Outcome>): void {
   const rejections = rejection === undefined ? [] : [reject(ctx, last!, rejection)];
   if (problem === "") {
     clearFailure(ctx);
-    startJob(ctx, 0);
+    // A rejection ends a batch, so where they are frequent most of a full one is copied in vain.
+    startJob(ctx, 0, rejection === undefined ? batchSizeMax : Math.min(16 * count, batchSizeMax));
   } else retryOrStop(ctx, outcome);
   conclude(ctx, count - rejections.length, rejections);
 }
@@ -448,7 +504,7 @@ function takeFormat10(ctx: Context): boolean {
 function conclude(ctx: Context, passedCount = 0, rejections: readonly string[] = []): SinkStatus {
   const status = statusOf(ctx);
   report(ctx, passedCount, rejections);
-  if (ctx.state.queue.size + ctx.state.aside.size === 0) ctx.delete();
+  if (status.lag === 0 && status.setAside === undefined) ctx.delete();
   return status;
 }
 
@@ -466,11 +522,19 @@ function activityOf({ state: { queue, failures, isStopped } }: Context): Connect
 }
 
 function statusOf(ctx: QueryContext<typeof state>): SinkStatus {
-  const { queue, problem, aside, asideBytes } = ctx.state;
-  if (aside.size === 0) return { lag: queue.size, problem: problem.value };
-  const messages = aside.size === 1 ? "1 message is" : `${aside.size} messages are`;
-  const percent = Math.ceil((100 * asideBytes.value) / queueBytesMax);
-  const kept = `${messages} set aside until resend or discard, using ${percent} % of the queue`;
-  const problems = problem.value === "" ? kept : `${problem.value}; ${kept}`;
-  return { lag: queue.size, setAside: aside.size, problem: problems };
+  const { queue, problem, aside, asideBytes, "(overflow)": rows, "(totals)": totals } = ctx.state;
+  const { bytes, dueCount, droppedCount } = totals.value;
+  const lag = queue.size + dueCount;
+  const setAside = aside.size + rows.size - dueCount;
+  if (setAside === 0) return { lag, problem: problem.value };
+  const messages = setAside === 1 ? "1 message is" : `${setAside} messages are`;
+  const [room, roomBytes] =
+    portOf(ctx).format.current < 11 ? ["queue", queueBytesMax] : ["key", keyBytesMax];
+  const percent = Math.ceil((100 * (asideBytes.value + bytes)) / roomBytes);
+  const problems = [
+    problem.value,
+    `${messages} set aside until resend or discard, using ${percent} % of the ${room}`,
+    droppedCount === 0 ? "" : `older ones dropped for lack of room: ${droppedCount}`,
+  ];
+  return { lag, setAside, problem: problems.filter((text) => text !== "").join("; ") };
 }

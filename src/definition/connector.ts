@@ -49,7 +49,7 @@ export interface ConnectorPort {
    * The version of the cluster's storage format. `require` throws unless the cluster has finished
    * upgrading to the given version.
    */
-  readonly format: { readonly current: number; require(format: 10, what: string): void };
+  readonly format: { readonly current: number; require(format: 10 | 11, what: string): void };
   /** Publishes the connector's status to operators once the run is committed. */
   report(news: ConnectorNews): void;
 }

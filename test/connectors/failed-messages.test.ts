@@ -73,14 +73,104 @@ test("skip sets aside only the failing message, also the last of a queue", async
   assert.deepEqual(receiver.taken, ["a", "b", "c", "bad", "bad"]);
 });
 
-test("when rejected messages fill a key, later ones wait until discard", async (t) => {
-  const { cluster, receiver, put, sink } = await start(t, () => ({ rejected: "too large" }));
-  await put(...["a", "b", "c"].map((letter) => letter.repeat(400_000)));
-  assert.match((await sink.status()).problem, /^2 messages .* 87 %/);
+test("a message that is set aside does not make a sink collect timers", async (t) => {
+  const { cluster, put } = await start(t, (data) =>
+    data === "a" ? { rejected: "no" } : undefined,
+  );
+  for (const data of "abcd") await put(data);
+  assert.equal(cluster.nodes[0]!.status().timers, 1);
+});
+
+const numbers = (length: number) => Array.from({ length }, (_, number) => number);
+/** Messages of which a queue holds two, and a key sets aside 83. */
+const large = (count: number) => numbers(count).map((number) => String(number).padEnd(400_000));
+const rejectLarge: Answer = (data) => (String(data).length > 9 ? { rejected: "no" } : undefined);
+
+test("more rejected messages than a queue holds delay no others, and are resent in order", async (t) => {
+  const { cluster, receiver, put, sink } = await start(t, rejectLarge, { nodes: 3 });
+  await put(...large(7), "-1");
+  assert.deepEqual(receiver.taken.splice(0), ["-1"]);
+  assert.deepEqual(await sink.resend(), { lag: 7, problem: "" });
+  await put();
+  assert.deepEqual([(await sink.status()).setAside, receiver.attempts.length], [7, 15]);
+  receiver.answer = () => waitFor(0);
+  await sink.resend();
+  await put("7");
+  cluster.crash(cluster.primaryOf("out", "a"));
+  receiver.answer = () => undefined;
+  await cluster.advance(90_000);
+  assert.deepEqual(receiver.taken.map(Number), numbers(8));
+  for await (const key of cluster.client.keys("out")) assert.fail(`${key} is left`);
+});
+
+test("discard spares the messages that resend has yet to publish", async (t) => {
+  const { cluster, receiver, put, sink } = await start(t, rejectLarge);
+  await put(...large(6));
+  receiver.answer = (data) => (Number(data) === 0 ? { rejected: "no" } : waitFor(0));
+  await sink.resend();
+  await put();
+  assert.deepEqual(await sink.discard(), { lag: 5, problem: "busy" });
+  receiver.answer = () => undefined;
+  await cluster.advance(60_000);
+  assert.deepEqual(receiver.taken.map(Number), [1, 2, 3, 4, 5]);
+});
+
+test("when rejected messages fill a key, sends wait until discard", async (t) => {
+  const { cluster, receiver, put, sink } = await start(t, rejectLarge);
+  for (const data of large(84)) await put(data);
+  assert.match((await sink.status()).problem, /^83 messages .* 99 %/);
   receiver.answer = () => undefined;
   assert.deepEqual(await sink.discard(), { lag: 0, problem: "" });
   await cluster.advance(60_000);
-  assert.deepEqual(receiver.taken, ["c".repeat(400_000)]);
+  assert.deepEqual(receiver.taken.map(Number), [83]);
+});
+
+test("when rejected messages fill a key, events push out the oldest, which are counted", async () => {
+  const shop = defineFunction({
+    state: {},
+    events: { sold: event<string>() },
+    handlers: { tell: (ctx, number: number) => ctx.emit("sold", String(number).padEnd(250_000)) },
+  });
+  const seen: number[] = [];
+  const publish = ({ data }: OutgoingMessage) => {
+    seen.push(Number(data));
+    return Promise.resolve(seen.length <= 140 ? { rejected: "no" } : undefined);
+  };
+  const out = defineSink({ to: { publish }, follows: [on(shop.events.sold, () => "a", "put")] });
+  await using cluster = await createTestCluster({ functions: { shop, out }, nodes: 1 });
+  for (const number of numbers(140)) {
+    await cluster.client.get("shop", "1").tell(number);
+    await cluster.advance(200);
+  }
+  const sink = cluster.client.get("out", "a");
+  assert.match((await sink.status()).problem, /^134 messages .* dropped for lack of room: 6$/);
+  await sink.resend();
+  await cluster.advance(5_000);
+  assert.deepEqual(seen, [...numbers(140), ...numbers(140).slice(6)]);
+});
+
+test("during an upgrade, a sink sets messages aside where version 0.3.0 finds them", async () => {
+  const { functions, receiver } = shopWithSink(rejectLarge);
+  const cluster = new VirtualCluster();
+  await cluster.form(["a"], { functions, partitionCount: 16, buggify: { format: 10 } });
+  const node = cluster.node("a");
+  const shop = node.get<typeof functions.shop>("shop", "1");
+  const sink = node.get<typeof functions.out>("out", "a");
+  for (const data of large(3)) await cluster.settled(shop.tell(data));
+  await cluster.sleep(5_000);
+  assert.match((await cluster.settled(sink.status())).problem, /^2 messages .* 87 % of the queue/);
+  // Other fields would make `doctor` say that the nodes run different functions.
+  assert.equal(
+    node.registry
+      .summary()
+      .find(({ name }) => name === "out")
+      ?.fields.join(" "),
+    "queue first bytes problem failures aside asideBytes isStopped abandoned",
+  );
+  receiver.answer = () => undefined;
+  await cluster.settled(sink.resend());
+  await cluster.sleep(20_000);
+  assert.deepEqual(receiver.taken.map(Number), [0, 1, 2]);
 });
 
 test("a message that is nested too deeply does not hold up its key", async (t) => {

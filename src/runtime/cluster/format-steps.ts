@@ -46,5 +46,11 @@ export const formatSteps = [
       "shutting out old nodes after a restore",
     ],
   },
-  { format: 11, field: "stage11", logVersion: 4, bucketFormat: 2, unlocks: [] },
+  {
+    format: 11,
+    field: "stage11",
+    logVersion: 4,
+    bucketFormat: 2,
+    unlocks: ["more room for the rejected messages of sinks"],
+  },
 ] as const satisfies readonly Step[];

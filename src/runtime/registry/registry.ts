@@ -3,6 +3,7 @@
  * map lookups. Definitions do not know their names; the registry does, so it can resolve
  * `ctx.get(shop)` to "shop".
  */
+import { connectorKindOf } from "../../definition/connector.ts";
 import type { Connections } from "../../definition/define-function.ts";
 import { callbacksOf, checkFunctionSet, codeOf } from "../../definition/function-set.ts";
 import type { Acks, WhenSplit } from "../../model/acks.ts";
@@ -261,7 +262,10 @@ export class Registry {
     return [...this.#functions.values()].map((registered) => {
       const { name, isStateless, forClients, shape } = registered;
       const internal = internalNames(registered);
-      return { name, isStateless, fields: Object.keys(shape), ...forClients, internal };
+      // A connector's internal fields differ between releases, although the user's code is the same.
+      const isConnector = connectorKindOf(registered.definition) !== undefined;
+      const fields = Object.keys(shape).filter((field) => !(isConnector && isInternalName(field)));
+      return { name, isStateless, fields, ...forClients, internal };
     });
   }
 
