@@ -4,6 +4,7 @@ import type { Plain } from "./kinds.ts";
 import type { Arguments } from "./calling/operation-types.ts";
 import { invalid, isRecord } from "./checks/options.ts";
 import type { StandardSchema } from "./checks/standard-schema.ts";
+import type { Omittable } from "./omittable.ts";
 
 /** The `events` of a definition: the schema of each one's data, by name. */
 export type EventSchemas = Readonly<Record<string, StandardSchema>>;
@@ -103,14 +104,14 @@ export interface EventsOptions {
 }
 
 /** The member that `ctx` has when a function declares tasks and the events `E`. */
-export interface TaskOutput<E> {
+export type TaskOutput<E> = Omittable<{
   /**
    * Returns the committed events of a task, oldest first. In `onEnd`, that includes the output of a
    * task that was cancelled. A `gap` event comes first if the beginning is no longer kept.
    * @throws LatticeError `failed_precondition` until an upgrade from 0.2.0 is finished
    */
   readonly taskOutput: (id: string) => EventOf<{ events: EventTypes<unknown, E> }>[];
-}
+}>;
 
 /** One page of an entity's events, as a node returns it to a reader. */
 export interface EventPage {

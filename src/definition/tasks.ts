@@ -6,7 +6,7 @@ import { checkFieldName } from "./checks/names.ts";
 import { invalid } from "./checks/options.ts";
 import type { Fail, Log } from "./contexts.ts";
 import type { Emitter, EventSchemas } from "./events.ts";
-import type { Recordable } from "./step-result.ts";
+import type { Omittable } from "./omittable.ts";
 import type { FailedTaskView, TaskError } from "./task-view.ts";
 
 /**
@@ -87,7 +87,7 @@ export interface Task<E = EventSchemas> {
    */
   readonly step: <R>(
     name: string,
-    run: ((step: Step<E>) => R) & NoInfer<Recordable<R>>,
+    run: (step: Step<E>) => R,
     options?: StepOptions,
   ) => Promise<Awaited<R>>;
   /**
@@ -209,27 +209,28 @@ export interface TaskStarter<T> {
 }
 
 /** What the `ctx` of a query or handler knows of failed tasks. */
-export interface FailedTaskReader {
+export type FailedTaskReader = Omittable<{
   /** Returns this entity's tasks that have failed within the last week, the oldest failure first. */
   readonly failedTasks: () => readonly FailedTaskView[];
-}
+}>;
 
 /** What the `ctx` of a handler can do with failed tasks, if its function has tasks. */
-export interface FailedTaskControls extends FailedTaskReader {
-  /**
-   * Resumes the last failed task with this id from the step that failed. Its `onEnd` runs again
-   * when it ends. Returns `false` if there is none, or if a task with this id has not ended.
-   * @throws LatticeError `failed_precondition` if the task has a `warning` and `force` is not set;
-   *   `overloaded` if the key has too many tasks; `unavailable` without a majority
-   */
-  readonly retryTask: (id: string, options?: { readonly force?: boolean }) => boolean;
-  /**
-   * Deletes the last failed task with this id, so that it cannot be retried. Returns whether there
-   * was one.
-   * @throws LatticeError `unavailable` without a majority
-   */
-  readonly discardTask: (id: string) => boolean;
-}
+export type FailedTaskControls = FailedTaskReader &
+  Omittable<{
+    /**
+     * Resumes the last failed task with this id from the step that failed. Its `onEnd` runs again
+     * when it ends. Returns `false` if there is none, or if a task with this id has not ended.
+     * @throws LatticeError `failed_precondition` if the task has a `warning` and `force` is not set;
+     *   `overloaded` if the key has too many tasks; `unavailable` without a majority
+     */
+    readonly retryTask: (id: string, options?: { readonly force?: boolean }) => boolean;
+    /**
+     * Deletes the last failed task with this id, so that it cannot be retried. Returns whether there
+     * was one.
+     * @throws LatticeError `unavailable` without a majority
+     */
+    readonly discardTask: (id: string) => boolean;
+  }>;
 
 /** What `ctx.start` takes after the name of the task `F`. */
 export type StartArguments<F> =

@@ -84,10 +84,12 @@ type NamesFor<C extends WebhookCalls, F> = C extends unknown
     : never
   : never;
 
-export interface WebhookParts<C extends readonly WebhookCalls[], R = WebhookRequest> extends Pick<
-  FunctionOptions,
-  "deadlineMs" | "description"
-> {
+/** The argument of `defineWebhook`. `verify` gets the request `R`, and `handle` the request `H`. */
+export interface WebhookParts<
+  C extends readonly WebhookCalls[],
+  R = WebhookRequest,
+  H = R,
+> extends Pick<FunctionOptions, "deadlineMs" | "description"> {
   /**
    * Checks the signature. Anybody can send a request, so it is refused with status 403 unless this
    * returns `true`.
@@ -98,7 +100,7 @@ export interface WebhookParts<C extends readonly WebhookCalls[], R = WebhookRequ
   /** Handles a request that has passed `verify`. If it returns no `Response`, the status is 200. */
   readonly handle: (
     ctx: WebhookContext<NoInfer<C>[number]>,
-    request: R,
+    request: H,
   ) => Response | void | Promise<Response | void>;
   /**
    * How long the idempotency keys of the webhook's calls are remembered, in milliseconds, up to 30
@@ -145,7 +147,11 @@ const rules = {
  * @throws LatticeError `invalid_argument` that names what cannot be used and why.
  */
 export function defineWebhook<const C extends readonly WebhookCalls[]>(
-  parts: WebhookParts<C, ReceivedWebhookRequest>,
+  parts: WebhookParts<
+    C,
+    ReceivedWebhookRequest,
+    ReceivedWebhookRequest & { readonly method: "GET" | "POST" }
+  >,
 ): WebhookDefinition {
   const checked = checkOptions(where, parts, rules, "{ verify, calls, handle }");
   const webhook: Webhook = { ...checked, calls: checkCalls(checked.calls) };

@@ -52,7 +52,12 @@ export type { BucketOptions, FromOptions } from "../node/bucket-options.ts";
 export type { BucketStatus } from "../features/bucket/bucket-status.ts";
 export type { BucketCredentials, StoreAddress } from "../features/bucket/stores/store-address.ts";
 export type { IdleOptions } from "../node/serverless-options.ts";
-export type { UsageData, UsageEvent, UsageOptions } from "../features/usage/usage-event.ts";
+export type {
+  ReportedUsageEvent,
+  UsageData,
+  UsageEvent,
+  UsageOptions,
+} from "../features/usage/usage-event.ts";
 export type { Demand, NodeDemand } from "../views/nodes-wanted.ts";
 export type {
   CodeStatus,

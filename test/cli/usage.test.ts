@@ -9,13 +9,13 @@ import fc from "fast-check";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { csvOf } from "../../src/cli/usage/csv.ts";
 import { Ledger } from "../../src/cli/usage/ledger.ts";
-import type { UsageEvent } from "../../src/entry/node.ts";
+import type { ReportedUsageEvent } from "../../src/entry/node.ts";
 import { usageFile } from "../../src/features/usage/usage-file.ts";
 import { runCli } from "./cli-process.ts";
 
 const sample = path.join(repositoryRoot, "test/cli/usage/events.ndjson");
 const text = readFileSync(sample, "utf8");
-const event = JSON.parse(text.split("\n")[0]!) as UsageEvent;
+const event = JSON.parse(text.split("\n")[0]!) as ReportedUsageEvent;
 const cwd = mkdtempSync(path.join(tmpdir(), "latticework-usage-"));
 after(() => rmSync(cwd, { recursive: true }));
 const write = (name: string, data: string | Uint8Array): string => (

@@ -1,7 +1,23 @@
 /** Users build these values by hand in their tests, so a new field must not be required. */
 import type { RedisMessage } from "../../src/entry/connectors.ts";
-import { defineWebhook, type WebhookParts, type WebhookRequest } from "../../src/entry/main.ts";
-import type { UsageEvent } from "../../src/entry/node.ts";
+import {
+  crdt,
+  defineFunction,
+  defineWebhook,
+  event,
+  internal,
+  type ContextOf,
+  type Emitter,
+  type FailedTaskControls,
+  type HandlerContext,
+  type Queries,
+  type QueryContext,
+  type Task,
+  type TaskStarter,
+  type WebhookParts,
+  type WebhookRequest,
+} from "../../src/entry/main.ts";
+import type { UsageEvent, UsageOptions } from "../../src/entry/node.ts";
 
 const request: WebhookRequest = {
   method: "POST",
@@ -18,3 +34,53 @@ export const message: RedisMessage = { id: "1-0", stream: "orders", fields: {} }
 
 declare const usage: Omit<UsageEvent["data"], "byteHours">;
 export const data: UsageEvent["data"] = usage;
+
+declare const withoutSubject: Omit<UsageEvent, "subject">;
+export const usageEvent: UsageEvent = withoutSubject;
+usageEvent.subject satisfies string;
+declare function ingest(events: readonly { subject: string }[]): void;
+declare function store(events: readonly UsageEvent[]): void;
+export const receivers: UsageOptions[] = [{ to: ingest }, { to: store }];
+
+const state = { cents: crdt.counter() };
+const events = { paid: event<number>() };
+const tasks = { pay: (task: Task<typeof events>) => task.id };
+type OrderContext = ContextOf<typeof state, typeof events, typeof tasks>;
+const retryAll = (ctx: FailedTaskControls) => ctx.failedTasks().map(({ id }) => ctx.retryTask(id));
+const outputOf = (ctx: OrderContext) => ctx.taskOutput("a").map(({ type }) => type);
+
+const cart = defineFunction({
+  state,
+  handlers: {},
+  queries: { total: (ctx) => ctx.state.cents.value, failed: (ctx) => ctx.failedTasks().length },
+});
+const order = defineFunction({
+  state,
+  events,
+  tasks,
+  handlers: {
+    place: (ctx) => ctx.start("pay"),
+    repair: internal((ctx) => [retryAll(ctx), outputOf(ctx), ctx.discardTask("a")]),
+    // @ts-expect-error -- the methods that may be left out still have their types
+    wrong: (ctx) => ctx.retryTask(1),
+  },
+  queries: { total: (ctx) => ctx.state.cents.value },
+});
+
+declare const queryContext: QueryContext<typeof state>;
+declare const queries: Queries<typeof state>;
+cart.queries.total(queryContext) satisfies number;
+order.queries.total(queryContext);
+queries["any"]?.(queryContext, null as never);
+
+declare const ctx: HandlerContext<typeof state> &
+  Emitter<typeof events> &
+  TaskStarter<typeof tasks>;
+order.handlers.place(ctx);
+order.handlers.repair(ctx);
+cart.queries.total(ctx);
+export const named: OrderContext = { ...ctx };
+export const derived: Parameters<typeof order.handlers.place>[0] = {
+  ...ctx,
+  retryTask: () => true,
+};

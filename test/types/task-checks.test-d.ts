@@ -24,21 +24,13 @@ interface Tree {
   byName: Record<string, Date>;
 }
 
-export async function wrongResults(task: Task) {
-  // @ts-expect-error -- a date as the result
-  await task.step("a", () => new Date());
-  // @ts-expect-error -- a map as the result
-  await task.step("a", ({ attempt }) => Promise.resolve(new Map([[attempt, 1]])));
-  // @ts-expect-error -- an instance of a class
-  await task.step("a", () => new Money());
-  // @ts-expect-error -- a function
-  await task.step("a", () => () => 1);
-  // @ts-expect-error -- a response
-  await task.step("a", make<Response>);
-  // @ts-expect-error -- a date in each row
+/** Parsed JSON is plain data whatever its type says, so results are checked only at run time. */
+export async function parsedResults(task: Task) {
+  (await task.step("a", make<{ createdAt: Date }>)).createdAt satisfies Date;
   await task.step("a", make<{ order: { at: Date } }[]>);
-  // @ts-expect-error -- a BigInt
-  await task.step("a", () => ({ id: 1n }));
+  await task.step("a", make<{ id: bigint; tags: Map<string, string> }>);
+  await task.step("a", make<Money>);
+  await task.step("a", make<Date>);
 }
 
 export async function rightResults<T, V extends Value, O extends { id: string }>(
@@ -86,7 +78,7 @@ export const names = defineFunction({
   state: {},
   tasks: {
     helper,
-    wrongResults,
+    parsedResults,
     async work(task) {
       await task.sleepUntil("then", new Date());
       await task.call("book", { input: "12a" });
@@ -98,7 +90,7 @@ export const names = defineFunction({
       await task.call("book", { seat: "12a" });
       await task.call("first", "generated");
       await helper(task);
-      await wrongResults(task);
+      await parsedResults(task);
     },
   },
   handlers: {

@@ -1,5 +1,11 @@
 /** A webhook's `ctx.get` has what it declares, with the types of the handlers. */
-import { crdt, defineFunction, defineWebhook, internal } from "../../src/entry/main.ts";
+import {
+  crdt,
+  defineFunction,
+  defineWebhook,
+  internal,
+  type ReceivedWebhookRequest,
+} from "../../src/entry/main.ts";
 
 const order = defineFunction({
   state: { cents: crdt.counter() },
@@ -39,3 +45,13 @@ defineWebhook({
 
 // @ts-expect-error -- a status needs a Response
 defineWebhook({ verify: () => true, calls: [], handle: () => ({ status: 400 }) });
+
+declare function record(request: ReceivedWebhookRequest): void;
+defineWebhook({
+  verify: ({ method }) => method === "OPTIONS",
+  calls: [],
+  handle(_, request) {
+    record(request);
+    return new Response({ GET: "ready", POST: "taken" }[request.method]);
+  },
+});

@@ -1,9 +1,9 @@
 /** Delivers usage events to their receiver, in order and at least once. */
 import { fullJitterMs } from "../../model/back-off.ts";
 import type { Platform, Timer } from "../../platform/platform.ts";
-import type { UsageEvent } from "./usage-event.ts";
+import type { ReportedUsageEvent } from "./usage-event.ts";
 
-export type Receiver = (events: readonly UsageEvent[]) => void | Promise<void>;
+export type Receiver = (events: readonly ReportedUsageEvent[]) => void | Promise<void>;
 
 const batchSize = 1_000;
 export const backlogMax = 250_000;
@@ -22,7 +22,7 @@ export class UsageDelivery {
   readonly #platform: Platform;
   readonly #receiver: Receiver;
   /** The queued batches of events. The first is the one being delivered. */
-  readonly #batches: (readonly UsageEvent[])[] = [];
+  readonly #batches: (readonly ReportedUsageEvent[])[] = [];
   #waitingCount = 0;
   #failureCount = 0;
   #timer: Timer | undefined;
@@ -38,7 +38,7 @@ export class UsageDelivery {
     return this.#waitingCount;
   }
 
-  add(events: readonly UsageEvent[]): void {
+  add(events: readonly ReportedUsageEvent[]): void {
     const kept = events.slice(0, backlogMax - this.#waitingCount);
     this.#lose(events.length - kept.length, `${backlogMax} are waiting already`);
     const wasIdle = this.#waitingCount === 0;

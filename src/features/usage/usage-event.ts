@@ -5,7 +5,7 @@ export interface UsageOptions {
    * Where usage events go: a file, to which they are appended as JSON lines, or a function. A
    * function that throws or rejects gets the same events again later.
    */
-  readonly to: string | ((events: readonly UsageEvent[]) => void | Promise<void>);
+  readonly to: string | ((events: readonly ReportedUsageEvent[]) => void | Promise<void>);
   /**
    * How often usage is reported, in milliseconds. A crash loses the usage since the last report.
    * @default 60,000
@@ -30,11 +30,18 @@ export interface UsageEvent {
   readonly time: string;
   /**
    * The id of the billed principal. If there is none, it is `(none)`, because metering services
-   * refuse events without a subject.
+   * refuse events without a subject. Nodes always set this string, so it can be read without a check,
+   * but an event that is built by hand may leave it out.
    */
-  readonly subject: string;
+  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- no other type allows both
+  readonly subject?: any;
   readonly datacontenttype: "application/json";
   readonly data: UsageData;
+}
+
+/** A usage event as a node reports it. */
+export interface ReportedUsageEvent extends UsageEvent {
+  readonly subject: string;
 }
 
 export interface UsageData {

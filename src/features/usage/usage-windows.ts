@@ -11,7 +11,7 @@ import type { Turn } from "../../runtime/turns/turn.ts";
 import { StoredBytesScan } from "./stored-bytes.ts";
 import { Tally, type Counters } from "./tally.ts";
 import { UsageDelivery, type Receiver } from "./usage-delivery.ts";
-import type { UsageEvent } from "./usage-event.ts";
+import type { ReportedUsageEvent } from "./usage-event.ts";
 
 export interface UsageSettings {
   readonly cluster: string;
@@ -74,7 +74,7 @@ export class UsageWindows {
   slept(since: number, stored: ReadonlyMap<string, number>): void {
     const tally = new Tally();
     for (const [name, bytes] of stored) tally.of(name, "").storedBytes = bytes;
-    const windows: UsageEvent[][] = [];
+    const windows: ReportedUsageEvent[][] = [];
     for (let from = since; from < this.#startedAt;) {
       const to = Math.min(this.#startedAt, from - (from % dayMs) + dayMs);
       windows.push(this.#eventsOf(tally, ++this.#windowCount, from, to));
@@ -140,7 +140,12 @@ export class UsageWindows {
     if (isUrgent) this.#scan.finish();
   }
 
-  #eventsOf({ rows }: Tally, window: number, openedAt: number, closedAt: number): UsageEvent[] {
+  #eventsOf(
+    { rows }: Tally,
+    window: number,
+    openedAt: number,
+    closedAt: number,
+  ): ReportedUsageEvent[] {
     const { self, boot } = this.#runtime;
     const [from, to] = [isoTime(openedAt), isoTime(closedAt)];
     const source = `/latticework/${encodeURIComponent(this.#settings.cluster)}/${encodeURIComponent(self)}`;

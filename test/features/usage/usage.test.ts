@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
-import type { UsageEvent } from "../../../src/entry/node.ts";
+import type { ReportedUsageEvent } from "../../../src/entry/node.ts";
 import { backlogMax, UsageDelivery } from "../../../src/features/usage/usage-delivery.ts";
 import { usageOf } from "../../../src/gateway/views/usage.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
@@ -26,8 +26,8 @@ const everyMs = 60_000;
 
 async function started(hosts: readonly string[]) {
   const cluster = new VirtualCluster();
-  const receiver = { events: [] as UsageEvent[], isDown: false };
-  const receive = (events: readonly UsageEvent[]): void => {
+  const receiver = { events: [] as ReportedUsageEvent[], isDown: false };
+  const receive = (events: readonly ReportedUsageEvent[]): void => {
     if (receiver.isDown) throw new Error("billing is down");
     receiver.events.push(...events);
   };
@@ -95,7 +95,7 @@ test("a receiver that never answers is asked again, and what is given up is coun
     askedCount += 1;
     return new Promise(() => undefined);
   });
-  delivery.add(new Array<UsageEvent>(backlogMax + 7).fill({} as UsageEvent));
+  delivery.add(new Array<ReportedUsageEvent>(backlogMax + 7).fill({} as ReportedUsageEvent));
   await cluster.sleep(40_000);
   assert.deepEqual([askedCount, delivery.lostCount], [2, 7]);
   await cluster.settled(delivery.finish());
