@@ -27,6 +27,7 @@ const files = {
     import word, { add, count } from "modern";
     import * as again from "./again.mjs";
     import compiled, { named } from "compiled";
+    import own from "./own.cjs";
     import dual from "dual";
     import letters from "letters";
     class Declined { static of = () => new Declined(); }
@@ -36,10 +37,11 @@ const files = {
       external: [word, add() === count, typeof again.add, compiled, named, (await import("modern")).default],
       computed: [await load("./plugins/a.mjs"), await load("modern"), (await import(\`./plugins/\${ctx.key}.mjs\`)).default],
       names: [Declined.name, settings.Declined.name, go.name, settings.go.name],
+      own: own.places(),
       files: letters("./texts/de", "de"),
       others: [dual, typeof __dirname, "__dirname require(x) import(x)", go()],
     }) } });`,
-  "own.cjs": "console.log(__dirname);",
+  "own.cjs": `exports.places = () => [__dirname, __filename, require.resolve("./settings.mjs")];`,
 };
 
 test("deployed code imports, finds files and names things as under start", async (t) => {
@@ -52,5 +54,5 @@ test("deployed code imports, finds files and names things as under start", async
   assert.equal(how, 0, stderr);
   assert.match(stderr, /letters uses .* --external letters/);
   assert.deepEqual(await probe["run"]!(), started);
-  assert.match((await run("deploy own.cjs")).stderr, /own.cjs: .* cannot use __dirname: import/);
+  assert.match(stderr, /own.cjs uses .* finds only files on the nodes/);
 });

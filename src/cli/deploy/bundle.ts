@@ -62,10 +62,7 @@ export async function bundleOf(
   });
   const textOf = (end: string): string => outputFiles.find((each) => each.path.endsWith(end))!.text;
   const { code, uses } = bindFileUses(withOptionalExtensions(textOf(".js")), metafile);
-  // Many packages need their files only for a feature that few use, so they get a warning.
-  const refused = uses.filter((use) => use.needsFiles && packageOf(use.file) === undefined);
-  if (refused.length > 0)
-    throw refusal(refused.map((use) => `${use.file}: ${cannotUse(use.what, use.file)}`));
+  // Such code often never runs on a node, so it gets only a warning.
   const byOwner = new Map(uses.map((use) => [packageOf(use.file) ?? use.file, use]));
   for (const use of byOwner.values()) warn?.(warningOf(use));
   const map = Buffer.from(textOf(".js.map")).toString("base64");

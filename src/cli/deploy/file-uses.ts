@@ -26,12 +26,6 @@ export interface FileUse {
   /** The path of the source file, relative to the working directory. */
   readonly file: string;
   readonly what: string;
-  /**
-   * Whether this use of a file's location works only if the source files exist on the node. It is
-   * false if the code guards the use with `typeof`, and for `require()` and `import()`, which may
-   * just load a package.
-   */
-  readonly needsFiles: boolean;
 }
 
 /**
@@ -87,7 +81,6 @@ export function bindFileUses(
 ): { readonly code: string; readonly uses: readonly FileUse[] } {
   const pattern = new RegExp(`^// (.+)$|(typeof )?${placeholder}(?=\\.(\\w+))`, "gm");
   const indexes = new Map<string, number>();
-  const testing = new Set<string>();
   const uses: FileUse[] = [];
   let file = "";
   const bind = (match: string, comment?: string, test?: string, property?: string): string => {
@@ -95,12 +88,10 @@ export function bindFileUses(
       if (Object.hasOwn(inputs, comment)) file = comment;
       return match;
     }
-    if (test !== undefined) testing.add(file);
     // An ES module has none of these names, and its test must say so.
     if (test !== undefined && inputs[file]?.format === "esm")
       return "typeof {}".padEnd(match.length);
-    const needsFiles = !testing.has(file) && property !== "require" && property !== "import";
-    uses.push({ file, what: spellings[property as keyof typeof spellings], needsFiles });
+    uses.push({ file, what: spellings[property as keyof typeof spellings] });
     if (!indexes.has(file)) indexes.set(file, indexes.size);
     return `${test ?? ""}latticeworkFiles[${indexes.get(file)!}]`.padEnd(match.length);
   };
