@@ -80,7 +80,7 @@ export class EventsRoute {
     const found = await ask(after);
     const page = after === "now" ? { ...found, events: [] } : found;
     if (!acceptsEvents(http)) return jsonAnswer(bodyOf(page));
-    const stream = new FeedStream(this.#platform.timers, page, ask);
+    const stream = new FeedStream(this.#platform.timers, page, ask, node.parts.clusterNow());
     const input = eventsInput("now", task);
     const watch = () =>
       node.reader.watch({ functionName, key, query: eventsOperation, input, options: {} });
@@ -130,10 +130,10 @@ class FeedStream implements AsyncIterableIterator<string>, Follower<EventPage> {
   #ending: { readonly error: unknown } | undefined;
   #wake: (() => void) | undefined;
 
-  constructor(timers: Timers, first: EventPage, ask: Ask) {
+  constructor(timers: Timers, first: EventPage, ask: Ask, openedAt: number) {
     this.#timers = timers;
     this.#ask = ask;
-    this.#texts = this.#write(first);
+    this.#texts = this.#write(first, openedAt);
   }
 
   show(newest: EventPage): void {
@@ -161,9 +161,9 @@ class FeedStream implements AsyncIterableIterator<string>, Follower<EventPage> {
     return this;
   }
 
-  async *#write(first: EventPage): AsyncGenerator<string, void> {
+  async *#write(first: EventPage, openedAt: number): AsyncGenerator<string, void> {
     let last = first;
-    yield textOf(first) ?? positionEvent(first.to);
+    yield textOf(first) ?? positionEvent(first.to, Math.floor(openedAt));
     while (this.#ending === undefined) {
       if (last.hasEnded === true) {
         this.end();
@@ -206,10 +206,12 @@ class FeedStream implements AsyncIterableIterator<string>, Follower<EventPage> {
 /**
  * Formats a server-sent event that gives a client a resume position before its first real event. It
  * has a `data` field because libraries ignore the id of an event without data. It has a name so
- * that it does not reach `onmessage`.
+ * that it does not reach `onmessage`. Its data has the shape of an event, for parsers that ignore
+ * names.
  */
-function positionEvent(cursor: string): string {
-  return `id: ${cursor}\nevent: position\ndata: null\n\n`;
+function positionEvent(cursor: string, at: number): string {
+  const data = JSON.stringify({ type: "(position)", data: {}, at, cursor });
+  return `id: ${cursor}\nevent: position\ndata: ${data}\n\n`;
 }
 
 /**

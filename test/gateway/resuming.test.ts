@@ -72,3 +72,19 @@ describe("a reader misses nothing and gets nothing twice", { concurrency: true }
     }
   }
 });
+
+test("a parser that reads only the data lines finds the shape of an event in a position", async (t) => {
+  const options = { listen: { port: 0 }, partitions: 16, logger: "silent" } as const;
+  const node = await startNode({ ...options, functions: { tally } });
+  t.after(() => node.leave());
+  const url = `${node.address.replace("ws:", "http:")}/fn/tally/a/events`;
+  const { body } = await fetch(url, { headers: { accept: "text/event-stream" } });
+  let text = "";
+  for await (const chunk of body!.pipeThrough(new TextDecoderStream())) {
+    text += chunk;
+    if (/^data: .*\n/m.test(text)) break;
+  }
+  const [, cursor, data] = /^id: (.*)\nevent: position\ndata: (.*)/m.exec(text)!;
+  const { at, ...rest } = JSON.parse(data!) as { at: unknown };
+  assert.deepEqual([typeof at, rest], ["number", { type: "(position)", data: {}, cursor }]);
+});
