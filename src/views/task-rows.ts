@@ -98,6 +98,19 @@ export function taskRemarks(
   });
 }
 
+/** Describes failed tasks in two parts: those that their `onEnd` has handled, and the others. */
+export function failedTaskRemarks(
+  kinds: readonly TaskKindView[] = [],
+): Record<"handled" | "unhandled", readonly Remark[]> {
+  const handled = kinds.map((kind) => ({ ...kind, failed: kind.handled ?? 0 }));
+  const others = kinds.map((kind) => ({ ...kind, failed: kind.failed - (kind.handled ?? 0) }));
+  const advice = "onEnd has handled them, and they can be retried for a week; to list them";
+  return {
+    handled: taskRemarks(handled).map((remark) => ({ ...remark, advice })),
+    unhandled: taskRemarks(others),
+  };
+}
+
 /** Describes a bulk action's progress, as in "retried 5 of 9 tasks; 4 must be forced". */
 export function tasksProgressText(verb: string, progress: TasksProgress): string {
   const left = [

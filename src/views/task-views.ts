@@ -38,6 +38,8 @@ export interface TasksView {
 export interface TaskKindView extends Readonly<Record<TaskStatus, number>> {
   readonly function: string;
   readonly name: string;
+  /** How many of the failed tasks their `onEnd` has handled, if any. Lists of tasks leave it out. */
+  readonly handled?: number;
 }
 
 /** The error of a task or step. Its message is absent if the requester may not see it. */

@@ -22,6 +22,8 @@ export type FailedTask = FailedTaskView & {
   readonly token: string;
   /** The error's message with what a handler threw, which only operators may see. */
   readonly operatorMessage?: string;
+  /** Set if the task's `onEnd` was told of the failure, and has committed. */
+  readonly isHandled?: true;
   /** The task's records, packed by `packRecords`. */
   readonly records: Uint8Array;
 };

@@ -67,15 +67,17 @@ export function changeableFailedTasks(turn: Turn): FailedTasks {
 
 /**
  * Removes a task's records. From format 10 on, the task is kept for a retry if it has failed.
- * @param ofOnEnd the error of its `onEnd`, which makes any task a failed one
+ * @param ofOnEnd `handled` in the commit of its `onEnd`, or the error of its `onEnd`, which makes any
+ *   task a failed one
  */
 export function retire(
   { format, clusterNow }: Runtime,
   draft: Draft,
   task: StoredTask,
-  ofOnEnd?: KeptError,
+  ofOnEnd?: KeptError | "handled",
 ): void {
-  const reason = reasonToKeep(task, ofOnEnd);
+  const isHandled = ofOnEnd === "handled";
+  const reason = reasonToKeep(task, isHandled ? undefined : ofOnEnd);
   if (reason !== undefined && format.current >= 10 && !draft.isFork) {
     format.require(10, "keeping a failed task");
     const { token, start } = task;
@@ -88,6 +90,7 @@ export function retire(
       retryCount: start.retryCount ?? 0,
       records: packRecords(draft.taskRecords, token),
       ...reason,
+      ...(isHandled && { isHandled }),
     };
     // Both sides of a network split may have started a task with this id.
     const hasTwin = withId(draft, start.id).some(

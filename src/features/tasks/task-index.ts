@@ -19,9 +19,11 @@ const refreshMs = 1_000;
 /** After running for this long, a scan pauses so that the node can serve calls. */
 const sliceMs = 4;
 
-/** The tasks that share a function, a name and a status. */
+/** The tasks that share a function, a name, a status and `isHandled`. */
 export interface TaskGroup extends Pick<TaskSummary, "name" | "status"> {
   readonly functionName: string;
+  /** Whether these are failed tasks that their `onEnd` has handled. */
+  readonly isHandled: boolean;
   readonly byEntity: Map<EntityName, readonly TaskSummary[]>;
   count: number;
 }
@@ -163,31 +165,32 @@ export class TaskIndex {
     if (!this.#led.has(partition, name)) return;
     const entity = given ?? partitions.replica(partition)?.glance(name);
     const { functionName } = splitEntityName(name);
-    const found = new Map<string, TaskSummary[]>();
-    const add = (task: TaskSummary): void => {
-      const id = `${task.status} ${functionName} ${task.name}`;
-      if (found.has(id)) found.get(id)!.push(task);
-      else found.set(id, [task]);
+    const found = new Map<string, { tasks: TaskSummary[]; isHandled: boolean }>();
+    const add = (task: TaskSummary, isHandled = false): void => {
+      const id = `${isHandled ? "handled" : task.status} ${functionName} ${task.name}`;
+      if (found.has(id)) found.get(id)!.tasks.push(task);
+      else found.set(id, { tasks: [task], isHandled });
     };
     for (const task of StoredTask.all(taskRecordsOf(entity, expiryNow())))
       add(this.summarise(name, task));
     const failed = failedTasksOf(entity, expiryNow());
     for (const task of failed.all()) {
-      add(failedSummaryOf(name, failed, task));
+      add(failedSummaryOf(name, failed, task), task.isHandled);
       yield;
     }
     if (!this.#led.has(partition, name)) return;
     this.#remove(name);
     if (failed.droppedCount > 0) this.dropped.set(name, failed.droppedCount);
-    for (const [id, tasks] of found) this.#add(id, functionName, tasks);
+    for (const [id, { tasks, isHandled }] of found) this.#add(id, functionName, tasks, isHandled);
   }
 
-  #add(id: string, functionName: string, tasks: readonly TaskSummary[]): void {
+  #add(id: string, functionName: string, tasks: readonly TaskSummary[], isHandled: boolean): void {
     const { entity, name, status } = tasks[0]!;
     const group: TaskGroup = this.#groups.get(id) ?? {
       functionName,
       name,
       status,
+      isHandled,
       byEntity: new Map(),
       count: 0,
     };

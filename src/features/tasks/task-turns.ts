@@ -189,7 +189,7 @@ export class TaskTurns {
       const task = StoredTask.find(draft.taskRecords, token);
       if (task?.isEnding !== true || endOf(task).status !== end.status) throw superseded();
       if (task.start.retryCount !== retryCount) throw superseded();
-      retire(this.#runtime, draft, task);
+      retire(this.#runtime, draft, task, "handled");
     };
     const input = this.#runtime.values.encode(end as unknown as Value);
     await this.#run(entity, { operation: start.onEnd, input, principal: start.principal, trigger });

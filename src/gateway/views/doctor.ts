@@ -5,7 +5,7 @@ import type { Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { refusalText } from "../../views/failure-rows.ts";
 import { quarantineRemarks } from "../../views/quarantine-text.ts";
-import { taskRemarks, uncountedNotes } from "../../views/task-rows.ts";
+import { failedTaskRemarks, uncountedNotes } from "../../views/task-rows.ts";
 import type { DoctorView, Finding, RefusedView, Remark } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
 import { bucketFindingsOf } from "./bucket.ts";
@@ -40,8 +40,9 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
   const troubles = troublesOf(members, health).map((trouble) => ({ isGood: false, ...trouble }));
   const well = { isGood: true, what: "all nodes answer, and every key has its copies" };
   const slow = slowReadRemarks([...health.values()].map(({ status }) => status));
+  const failedTasks = failedTaskRemarks(counts.tasks);
   // Warnings leave the cluster healthy, and so change no exit code.
-  const warnings: readonly Remark[] = [...strainRemarks(strain)];
+  const warnings: readonly Remark[] = [...strainRemarks(strain), ...failedTasks.handled];
   const findings: readonly Finding[] = [
     ...(troubles.length === 0 ? [well] : troubles),
     ...quarantineRemarks(quarantine).map((remark) => ({ isGood: false, ...remark })),
@@ -51,7 +52,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     upgradeFindingOf(node.parts.format.stages, health),
     ...uncountedNotes(counts.tasksNotReported).map((what) => ({ isGood: true, what })),
     refusedSends(refused),
-    ...[...lost, ...full, ...slow, ...taskRemarks(counts.tasks)].map((remark) => ({
+    ...[...lost, ...full, ...slow, ...failedTasks.unhandled].map((remark) => ({
       isGood: false,
       ...remark,
     })),

@@ -47,8 +47,10 @@ export async function taskCountsOf(parts: NodeParts): Promise<TaskKindView[]> {
   const index = parts.feature(tasksFeature)?.index;
   await index?.refresh();
   const tally = new TaskTally();
-  for (const { functionName, name, status, count } of index?.groups ?? [])
+  for (const { functionName, name, status, count, isHandled } of index?.groups ?? []) {
     tally.add(functionName, name, status, count);
+    if (isHandled) tally.add(functionName, name, "handled", count);
+  }
   return tally.kinds;
 }
 

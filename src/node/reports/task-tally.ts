@@ -7,7 +7,10 @@ import {
 } from "../../views/task-views.ts";
 
 export class TaskTally {
-  readonly #kinds = new Map<string, TaskKindView & Record<TaskStatus, number>>();
+  readonly #kinds = new Map<
+    string,
+    TaskKindView & Record<TaskStatus, number> & { handled?: number }
+  >();
   readonly #errors = new Map<string, CommonErrorView>();
 
   /** The counts by kind, sorted by function and name. */
@@ -15,19 +18,20 @@ export class TaskTally {
     return [...this.#kinds.keys()].sort().map((id) => this.#kinds.get(id)!);
   }
 
-  add(functionName: string, name: string, status: TaskStatus, count: number): void {
+  add(functionName: string, name: string, status: TaskStatus | "handled", count: number): void {
     const id = `${functionName} ${name}`;
     let kind = this.#kinds.get(id);
     if (kind === undefined) {
       kind = { function: functionName, name, failed: 0, stuck: 0, running: 0, waiting: 0 };
       this.#kinds.set(id, kind);
     }
-    kind[status] += count;
+    kind[status] = (kind[status] ?? 0) + count;
   }
 
   addKinds(kinds: readonly TaskKindView[]): void {
     for (const kind of kinds) {
       for (const status of taskStatuses) this.add(kind.function, kind.name, status, kind[status]);
+      if (kind.handled !== undefined) this.add(kind.function, kind.name, "handled", kind.handled);
     }
   }
 
