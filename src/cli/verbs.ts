@@ -96,7 +96,13 @@ export const verbs: readonly Verb[] = [
     group: "Use",
     summary: "Call a handler or query",
     details: "INPUT is parsed as JSON. Anything that is not JSON is passed as a string.",
-    options: [anyNode, { flags: "--timeout <ms>", says: "timeout for the call, in milliseconds" }],
+    options: [
+      anyNode,
+      {
+        flags: "--timeout <time>",
+        says: "timeout for the call: milliseconds, or a time such as 3s",
+      },
+    ],
     examples: [
       ["call cart/alice add tea", "pass a string"],
       [`call cart/alice add '{"sku":"tea","quantity":2}'`, "pass an object"],

@@ -1,6 +1,7 @@
 /** `latticework call cart/alice add tea`: calls a handler or query, and prints its result. */
 import type { Reply } from "latticework";
 import { connected } from "../connected.ts";
+import { durationOf } from "../duration.ts";
 import { givenNode } from "../given-node.ts";
 import { operationOf } from "../operation-of.ts";
 import { targetOf } from "../target.ts";
@@ -11,8 +12,8 @@ export const run: RunVerb = async (invocation, terminal) => {
   const [target, operation = "", input] = invocation.words;
   const { functionName, key } = targetOf(target);
   const { timeout } = invocation.options;
+  const timeoutMs = typeof timeout === "string" ? timeoutMsOf(timeout) : undefined;
   await connected(invocation, async (client) => {
-    const timeoutMs = timeout === undefined ? undefined : Number(timeout);
     const handle = client.get(functionName, key).with({ reply: "full", timeoutMs });
     const call = operationOf(handle, operation);
     const startedAt = performance.now();
@@ -27,3 +28,9 @@ export const run: RunVerb = async (invocation, terminal) => {
   });
   terminal.next(["watch", `${functionName}/${key}`, ...givenNode(invocation)]);
 };
+
+/** Reads a number of milliseconds, or a time with its unit. */
+function timeoutMsOf(text: string): number {
+  const ms = Number(text);
+  return Number.isNaN(ms) ? durationOf("--timeout", text) : ms;
+}
