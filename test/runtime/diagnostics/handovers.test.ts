@@ -8,9 +8,12 @@ test("a primary that begins to serve without a majority logs no change of hands"
   const cluster = new VirtualCluster();
   await cluster.form(["a", "b", "c"]);
   await cluster.sleep(1_000);
+  const client = await cluster.client("app", ["a"], { direct: false });
+  const ledger = client.get("ledger", cluster.keyLedBy("a"));
   cluster.log.length = 0;
   for (const host of ["b", "c"]) cluster.crash(host);
-  await cluster.sleep(30_000);
+  await cluster.settled(ledger.with({ timeoutMs: 30_000 }).add(1));
+  await cluster.sleep(1_000);
   const messages = cluster.log.map(({ message }) => message);
   assert.ok(messages.includes("serves without a majority of the owners"));
   assert.ok(!messages.includes("partitions changed hands"));
