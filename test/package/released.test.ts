@@ -20,12 +20,14 @@ const root = path.join(repositoryRoot, "test/released");
 const records = [
   { version: "0.1.0", source: root, testFileCount: 22 },
   { version: "0.2.0", source: path.join(root, "0.2.0"), testFileCount: 11 },
+  { version: "0.3.0", source: path.join(root, "0.3.0"), testFileCount: 7 },
 ];
 /** The other packages that pages and examples use. */
 const borrowed = [
   "@types/react",
   "@types/react-dom",
   "fast-diff",
+  "openai",
   "quill",
   "quill-cursors",
   "vega-datasets",
@@ -101,7 +103,10 @@ describe("what was released", { concurrency: 2 }, () => {
   test("the verbs of the command line take their arguments and flags", async () => {
     const table = path.join(project.folder, "node_modules/latticework/dist/cli/verbs.js");
     const { verbs } = (await import(pathToFileURL(table).href)) as { verbs: readonly Verb[] };
-    const released = JSON.parse(read(root, "0.2.0/verbs.json")) as readonly Verb[];
+    // The first release had no command line.
+    const released = records
+      .slice(1)
+      .flatMap(({ source }) => JSON.parse(read(source, "verbs.json")) as readonly Verb[]);
     for (const then of released.map(syntaxOf)) {
       const now = verbs.map(syntaxOf).find(({ name }) => name === then.name);
       assert.ok(now, `${then.name} is gone`);
