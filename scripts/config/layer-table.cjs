@@ -110,6 +110,7 @@ exports.layers = {
     imports: [
       ...["features/bucket/stores", "runtime/keeper", "runtime/links/handshake"],
       ...["runtime/cluster/generation", "runtime/cluster/living"],
+      ...["runtime/cluster/format-stage", "runtime/cluster/format-steps"],
     ],
     builtins: ["*"],
   },

@@ -106,7 +106,7 @@ export interface Runtime extends TurnServices {
    * The cluster's format version. It restricts what may be stored and sent, so that members running
    * an older release can still read it.
    */
-  readonly format: Pick<ClusterFormat, "current" | "require" | "speaks">;
+  readonly format: Pick<ClusterFormat, "current" | "require" | "speaks" | "stages" | "inherit">;
   readonly clients: Pick<ClientSessions, "isConnected" | "push" | "hasRoom">;
 
   /**

@@ -8,7 +8,7 @@ import { pause } from "../../platform/pause.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { readIndex, readRecords, type Block, type SavedRecord } from "./format/data-object.ts";
 import type { Gzip } from "./format/gzip.ts";
-import { bucketFormat, decodeHead, encodeHead, headKey, type Head } from "./format/head.ts";
+import { decodeHead, encodeHead, headKey, type Head } from "./format/head.ts";
 import {
   instantFolder,
   instantKey,
@@ -18,6 +18,7 @@ import {
   type InstantName,
   type SavedObject,
 } from "./format/instant.ts";
+import { newestBucketFormat } from "./format/version.ts";
 import type { ByteRange, ObjectStore } from "./stores/object-store.ts";
 
 /** A request is repeated a few times, so that one 503 does not waste a long upload. */
@@ -131,7 +132,7 @@ export class Archive {
       this.gzip.decompress(bytes),
     );
     const instant = JSON.parse(decodeUtf8(text, 0, text.length)) as Instant;
-    if (instant.format === bucketFormat) return instant;
+    if (instant.format <= newestBucketFormat) return instant;
     const message = `${this.url} was written by a later version of latticework: upgrade this node`;
     throw new LatticeError("failed_precondition", message);
   }

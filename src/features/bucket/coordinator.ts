@@ -9,8 +9,9 @@ import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
 import type { Backups } from "../backup/feature.ts";
-import { bucketFormat, type Head } from "./format/head.ts";
+import type { Head } from "./format/head.ts";
 import { instantNameOf, storedBytesOf, type Instant, type SavedObject } from "./format/instant.ts";
+import { firstBucketFormat } from "./format/version.ts";
 import { HeadKeeper, type NewHead } from "./head-keeper.ts";
 import type { Parent } from "./next-instant.ts";
 import type { Buckets, OwnBucket } from "./open-buckets.ts";
@@ -183,7 +184,7 @@ export class Coordinator {
     await this.#change(({ instant, oldestAt = newest.instant.at }) => {
       if (instant !== parentKey)
         throw new LatticeError("unavailable", "another node has saved an instant meanwhile");
-      return { instant: newest.key, oldestAt, isClosed: isLast };
+      return { format: newest.instant.format, instant: newest.key, oldestAt, isClosed: isLast };
     });
     this.#parent = newest;
     this.#hasEnded ||= isLast;
@@ -197,7 +198,7 @@ export class Coordinator {
     const { genesis } = fence.generation!;
     const { cluster, hasDisk: hasDisks, source } = this.#buckets;
     const { partitionCount } = this.#runtime.routes;
-    const first = { format: bucketFormat, cluster, partitionCount, genesis, sweptAt: 0 };
+    const first = { format: firstBucketFormat, cluster, partitionCount, genesis, sweptAt: 0 };
     const next = (found: Head | undefined): NewHead | undefined => {
       if (found !== undefined && found.genesis !== genesis) throw new Taken(this.#own.archive.url);
       if (found?.isClosed === true && this.#hasEnded) return undefined;
@@ -290,7 +291,7 @@ export class Coordinator {
     const { cluster } = this.#buckets;
     const owner = { cluster, partitionCount: routes.partitionCount, generation: 1, genesis };
     const closed = { members: [], isClosed: true, hasDisks: false, heldAt, sweptAt: 0 };
-    const head = { format: bucketFormat, ...owner, ...closed, ...saved };
+    const head = { format: instant.format, ...owner, ...closed, ...saved };
     await new HeadKeeper(archive, platform).change(() => head);
     return archive.url;
   }

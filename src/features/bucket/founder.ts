@@ -15,8 +15,9 @@ import { codeFunction, historyName } from "../deploy/code-store.ts";
 import { isTransient, type Archive } from "./archive.ts";
 import { checkCount, checkHead, instantToCopy } from "./check-start.ts";
 import { renewMs } from "./coordinator.ts";
-import { bucketFormat, type Head } from "./format/head.ts";
+import type { Head } from "./format/head.ts";
 import { instantFolder, type Instant } from "./format/instant.ts";
+import { firstBucketFormat, stagesAt } from "./format/version.ts";
 import type { HeadKeeper, NewHead } from "./head-keeper.ts";
 import { loadInstant, withWayOut } from "./load.ts";
 import { instantOfSuccessor } from "./next-instant.ts";
@@ -193,7 +194,13 @@ export class Founder {
     const { members } = this.#runtime.cluster;
     await this.#checkPrefix(old);
     const { partitionCount } = this.#runtime.routes;
-    const first = { format: bucketFormat, cluster, partitionCount, hasDisks: false, heldAt: 0 };
+    const first = {
+      format: firstBucketFormat,
+      cluster,
+      partitionCount,
+      hasDisks: false,
+      heldAt: 0,
+    };
     const head: NewHead = {
       ...(old ?? { ...first, sweptAt: 0 }),
       ...(old?.instant === undefined && { copyOf: source?.archive.url, copyAt: source?.at }),
@@ -255,10 +262,11 @@ export class Founder {
     archive: Archive,
     find: () => Promise<Instant>,
   ): Promise<Instant> {
-    const { platform, routes } = this.#runtime;
+    const { platform, routes, format } = this.#runtime;
     try {
       const instant = await this.#patiently(find);
       checkCount(archive.url, instant.partitions.length, routes.partitionCount);
+      format.inherit(stagesAt(instant), archive.url);
       await loadInstant({ platform, archive, instant, founding, signal: this.#stopping.signal });
       this.#checkCode(founding, archive);
       return instant;

@@ -1,13 +1,14 @@
 /** Decides what the next instant saves, and builds it from what the nodes have uploaded. It is pure. */
 import type { PartitionId } from "../../model/ids.ts";
 import type { StreamPosition } from "../../wire/replication-messages.ts";
-import { bucketFormat } from "./format/head.ts";
+import type { FormatStages } from "../../wire/messages.ts";
 import {
   livePartitions,
   type Instant,
   type SavedObject,
   type SavedPartition,
 } from "./format/instant.ts";
+import { bucketFormatAt } from "./format/version.ts";
 
 const mebibyte = 1024 * 1024;
 
@@ -95,7 +96,7 @@ export interface Parent {
 export function instantAfter(
   parent: Parent | undefined,
   { number, isCheckpoint }: Plan,
-  { at, generation }: Pick<Instant, "at" | "generation">,
+  { at, generation, stages }: Pick<Instant, "at" | "generation"> & { stages: FormatStages },
   uploads: readonly Uploaded[],
 ): Instant {
   const before = parent?.instant;
@@ -109,7 +110,8 @@ export function instantAfter(
       livePartitions(object, partitions).next().done !== true,
   );
   return {
-    format: bucketFormat,
+    format: bucketFormatAt(stages),
+    stages,
     number,
     generation,
     at: Math.max(Math.floor(at), (before?.at ?? 0) + 1),

@@ -1,9 +1,11 @@
 /** Takes a cut, and has every node upload its part. */
 import type { NodeId } from "../../model/ids.ts";
 import type { Timer } from "../../platform/platform.ts";
+import { areSameStages } from "../../runtime/cluster/format-stage.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Backups } from "../backup/feature.ts";
 import type { Instant, SavedObject } from "./format/instant.ts";
+import { stagesAt } from "./format/version.ts";
 import { instantAfter, planAfter, type Parent } from "./next-instant.ts";
 import { answerMs, unchangedRequest, uploadRequest, type UploadOrder } from "./requests.ts";
 
@@ -19,10 +21,11 @@ interface SaveOptions extends Pick<UploadOrder, "generation" | "isAside"> {
 
 /** Whether the cluster is known to be as it was at an instant. This pauses no call. */
 export async function isUnchangedSince(
-  { self, requests }: Runtime,
-  { partitions }: Instant,
+  { self, requests, format }: Runtime,
+  instant: Instant,
 ): Promise<boolean> {
-  const marks = partitions.map(({ mark }) => mark);
+  if (!areSameStages(stagesAt(instant), format.stages)) return false;
+  const marks = instant.partitions.map(({ mark }) => mark);
   const ask = (node: NodeId): Promise<number> =>
     requests.ask(node, unchangedRequest, marks, { timeoutMs: answerMs }).catch(() => 0);
   const counts = await Promise.all([self, ...requests.peers].map(ask));
@@ -55,7 +58,9 @@ export async function saveCut(
       const order = { ...plan, ...how, cut, partitions };
       return requests.ask(node, uploadRequest, order, { timeoutMs: uploadMs });
     });
-    return instantAfter(parent, plan, { ...how, at }, await Promise.all(uploads));
+    const uploaded = await Promise.all(uploads);
+    // By now, each node has announced the format of everything that it has uploaded.
+    return instantAfter(parent, plan, { ...how, at, stages: runtime.format.stages }, uploaded);
   } finally {
     timer.cancel();
     backups.endCut(cut);

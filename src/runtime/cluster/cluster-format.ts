@@ -84,6 +84,15 @@ export class ClusterFormat {
   }
 
   /**
+   * Takes over the upgrade stages of an earlier cluster, whose state this node is about to load.
+   * @param what names that state in the error message
+   * @throws LatticeError `failed_precondition` if this node is bound to an older format
+   */
+  inherit(stages: FormatStages, what: string): void {
+    if (!this.advance(stages)) this.require(formatAt(stages), what);
+  }
+
+  /**
    * Whether another node is linked with at least this protocol version, regardless of the cluster
    * format.
    */

@@ -13,30 +13,37 @@ import { rows } from "../../node/data-folders/tables/functions.ts";
 import { collect } from "../../support/collect.ts";
 import { functionsThat } from "./samples/functions.ts";
 
-test("a cluster goes on from a bucket of format 1", async (t) => {
-  const folder = await mkdtemp(path.join(tmpdir(), "bucket-sample-"));
-  t.after(() => rm(folder, { recursive: true }));
-  await cp(path.join(import.meta.dirname, "samples/format-1"), folder, { recursive: true });
-  await using node = await startNode({
-    functions: functionsThat({ isOpen: true }),
-    bucket: pathToFileURL(folder).href,
-    listen: { port: 0 },
-    logger: "silent",
+for (const [sample, format] of [
+  ["format-1", 10],
+  ["0.3.0", 10],
+  ["format-2", 11],
+] as const) {
+  test(`a cluster goes on from a bucket of ${sample}, in cluster format ${format}`, async (t) => {
+    const folder = await mkdtemp(path.join(tmpdir(), "bucket-sample-"));
+    t.after(() => rm(folder, { recursive: true }));
+    await cp(path.join(import.meta.dirname, "samples", sample), folder, { recursive: true });
+    await using node = await startNode({
+      functions: functionsThat({ isOpen: true }),
+      bucket: pathToFileURL(folder).href,
+      listen: { port: 0 },
+      logger: "silent",
+    });
+    assert.equal(node.status().format, format);
+    const statesOf = async (name: "box" | "thing") =>
+      Object.fromEntries(
+        (await collect(node.exportState([name]))).map((one) => [one.key, one.state]),
+      );
+    await until("the letter arrives", patienceMs, async () => "one" in (await statesOf("box")));
+    assert.deepEqual(await statesOf("box"), { one: { letters: 1 } });
+    const things = await statesOf("thing");
+    for (const number of [1, 2, 3]) {
+      assert.deepEqual(things[`key-${number}`], filledThing(number));
+    }
+    assert.equal(node.status().timers, 3);
+    assert.deepEqual(await node.get("room", "lobby").read(), ["tea", rows]);
+    const job = node.get("job", "waiting");
+    assert.equal(await job.notify(), true);
+    await until("the task ends", patienceMs, async () => (await job.end()) !== "");
+    assert.equal(await job.end(), "größer once 1 go");
   });
-  const statesOf = async (name: "box" | "thing") =>
-    Object.fromEntries(
-      (await collect(node.exportState([name]))).map((one) => [one.key, one.state]),
-    );
-  await until("the letter arrives", patienceMs, async () => "one" in (await statesOf("box")));
-  assert.deepEqual(await statesOf("box"), { one: { letters: 1 } });
-  const things = await statesOf("thing");
-  for (const number of [1, 2, 3]) {
-    assert.deepEqual(things[`key-${number}`], filledThing(number));
-  }
-  assert.equal(node.status().timers, 3);
-  assert.deepEqual(await node.get("room", "lobby").read(), ["tea", rows]);
-  const job = node.get("job", "waiting");
-  assert.equal(await job.notify(), true);
-  await until("the task ends", patienceMs, async () => (await job.end()) !== "");
-  assert.equal(await job.end(), "größer once 1 go");
-});
+}

@@ -2,12 +2,12 @@
 import { decodeUtf8, textEncoder } from "../../../codec/utf8.ts";
 import { isRecord } from "../../../definition/checks/options.ts";
 import { LatticeError } from "../../../model/error.ts";
+import { newestBucketFormat } from "./version.ts";
 
 export const headKey = "head.json";
-/** The version of everything under a prefix. */
-export const bucketFormat = 1;
 
 export interface Head {
+  /** The format of the newest instant, so that an earlier release stops before it claims the head. */
   readonly format: number;
   readonly cluster: string;
   readonly partitionCount: number;
@@ -47,11 +47,11 @@ export function encodeHead(head: Head): Uint8Array {
  */
 export function decodeHead(bytes: Uint8Array, url: string): Head {
   const head = parsed(bytes);
-  if (isRecord(head) && typeof head["format"] === "number" && head["format"] > bucketFormat) {
+  if (isRecord(head) && typeof head["format"] === "number" && head["format"] > newestBucketFormat) {
     throw new LatticeError(
       "failed_precondition",
       `${url} was written by a later version of latticework (format ${head["format"]}, this one ` +
-        `knows ${bucketFormat}): upgrade this node`,
+        `knows ${newestBucketFormat}): upgrade this node`,
     );
   }
   if (isHead(head)) return head;

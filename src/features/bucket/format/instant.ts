@@ -2,10 +2,13 @@
 import { decodeBase64, encodeBase64 } from "../../../codec/base64.ts";
 import type { PartitionId } from "../../../model/ids.ts";
 import { isoTime } from "../../../platform/iso-time.ts";
+import type { FormatStages } from "../../../wire/messages.ts";
 import type { StreamPosition } from "../../../wire/replication-messages.ts";
 
 export interface Instant {
   readonly format: number;
+  /** How far the cluster was in upgrading its format. Version 0.3.0 does not record it. */
+  readonly stages?: Partial<FormatStages>;
   /** Counts the prefix's instants, across generations. */
   readonly number: number;
   readonly generation: number;

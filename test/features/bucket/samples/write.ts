@@ -1,5 +1,5 @@
 /**
- * Writes a sample bucket: `node --import tsx test/features/bucket/samples/write.ts format-1`.
+ * Writes a sample bucket: `node --import tsx test/features/bucket/samples/write.ts format-2`.
  * The sample of a format that was released is never written again.
  */
 import { rmSync } from "node:fs";
@@ -8,6 +8,7 @@ import { pathToFileURL } from "node:url";
 import { launchInspectable } from "../../../../scripts/cluster/launch-inspectable.ts";
 import { until } from "../../../../scripts/cluster/until.ts";
 import { chainLimits } from "../../../../src/features/bucket/next-instant.ts";
+import { newestFormat } from "../../../../src/model/version.ts";
 import { recentLimits } from "../../../../src/replication/copy/recent-commits.ts";
 import { partitionCount, type Known } from "../../../node/data-folders/functions.ts";
 import { fill as fillTasks } from "../../../node/data-folders/tasks/fill.ts";
@@ -17,7 +18,13 @@ import { functionsThat } from "./functions.ts";
 chainLimits.checkpointEvery = 2;
 Object.assign(recentLimits, { tableBytesMin: 1, shareMax: 1 });
 
-const folder = path.join(import.meta.dirname, process.argv[2]!);
+const releasedFormats = ["format-1", "0.3.0"];
+
+const [format = "format-2"] = process.argv.slice(2);
+if (releasedFormats.includes(format)) {
+  throw new Error(`${format} is released, so its sample is frozen: name the newest format`);
+}
+const folder = path.join(import.meta.dirname, format);
 const node = await launchInspectable(
   {
     functions: functionsThat({ isOpen: false }),
@@ -28,6 +35,7 @@ const node = await launchInspectable(
   },
   { ways: new Map(), partitionCount },
 );
+node.parts.format.require(newestFormat, "a sample");
 const saved = async (): Promise<void> => {
   const now = node.parts.clusterNow();
   const isSaved = (): boolean => node.parts.clusterNow() - node.figures().bucket!.lagMs > now;
