@@ -14,6 +14,7 @@ const samples = [
   "../backups/format-1/exported.ndjson",
   "../backups/format-2/exported.ndjson",
   "../backups/tables/exported.ndjson",
+  "../backups/0.3.0/exported.ndjson",
   "0.2.0.ndjson",
 ];
 
@@ -33,20 +34,22 @@ for (const sample of samples) {
   });
 }
 
-test("a backup with a table is restored, and saved again in a format that 0.2.0 refuses", async () => {
-  await using node = await startNode({
-    functions: tables.functionsThat(),
-    partitions: 16,
-    listen: { port: 0 },
-    logger: "silent",
+for (const sample of ["tables", "0.3.0"]) {
+  test(`the backup ${sample} is restored with its table, and saved again in a format that 0.2.0 refuses`, async () => {
+    await using node = await startNode({
+      functions: tables.functionsThat(),
+      partitions: 16,
+      listen: { port: 0 },
+      logger: "silent",
+    });
+    const folder = path.join(import.meta.dirname, "../backups", sample);
+    const restored = await runCli(["state", "restore", folder, "--node", node.address]);
+    assert.equal(restored.how, 0, restored.stderr);
+    assert.deepEqual(await node.get("room", "lobby").read(), ["tea", tables.rows]);
+    const { stdout } = await runCli(["state", "backup", "-", "--node", node.address]);
+    assert.match(stdout, /^\{"format":3,/m);
   });
-  const folder = path.join(import.meta.dirname, "../backups/tables");
-  const restored = await runCli(["state", "restore", folder, "--node", node.address]);
-  assert.equal(restored.how, 0, restored.stderr);
-  assert.deepEqual(await node.get("room", "lobby").read(), ["tea", tables.rows]);
-  const { stdout } = await runCli(["state", "backup", "-", "--node", node.address]);
-  assert.match(stdout, /^\{"format":3,/m);
-});
+}
 
 /** Parses an export, without the times that change when an overdue timer fires. */
 function entriesOf(text: string): unknown[] {

@@ -30,12 +30,13 @@ async function formatsOf(sample: string): Promise<string[]> {
 const kindFormats = await formatsOf(".");
 const eventFormats = await formatsOf("events-and-texts");
 const taskFormats = await formatsOf("tasks");
+const coldSamples = ["cold-keys/format-3", "cold-keys/0.3.0"];
 
 test("there are data folders of the first format", () => {
   assert.ok(kindFormats.includes("format-1") && eventFormats.includes("format-1"));
 });
 
-for (const format of [...kindFormats, "image-parts/format-3", "cold-keys/format-3"]) {
+for (const format of [...kindFormats, "image-parts/format-3", ...coldSamples]) {
   test(`a cluster goes on with its data folders of ${format}`, async (t) => {
     const nodes = await open(t, format, functionsThat({ isOpen: true }));
     // The fifth is there once what was sent before has arrived.
@@ -50,7 +51,7 @@ for (const format of [...kindFormats, "image-parts/format-3", "cold-keys/format-
     const hasGeneration = nodes[0]!.parts.fence.features.some((each) =>
       each.startsWith("restored="),
     );
-    assert.equal(hasGeneration, ["format-3", "cold-keys/format-3"].includes(format));
+    assert.equal(hasGeneration, ["format-3", ...coldSamples].includes(format));
   });
 }
 
@@ -103,6 +104,7 @@ for (const format of taskFormats) {
   });
 
   test(`transactions and connectors go on from data folders of ${format}`, async (t) => {
+    transactions.published.length = 0;
     const functions = transactions.functionsThat({ isOpen: true });
     const [node] = await open(t, `transactions/${format}`, functions);
     await until("all is published", patienceMs, () => transactions.published.includes(300));
@@ -113,20 +115,22 @@ for (const format of taskFormats) {
   });
 }
 
-test("a task replays the order, causes and buffers in data folders of format-3", async (t) => {
-  const functions = outcomes.functionsThat({ isOpen: true });
-  const job = outcomes.jobOf(await open(t, "task-outcomes/format-3", functions));
-  assert.equal(await job.notify(), true);
-  await until("the task ends", patienceMs, async () => (await job.end()) !== "");
-  assert.equal(await job.end(), "0,300,600; 1,größer; CardError: declined; 402; Error: expired");
-});
+for (const format of ["format-3", "0.3.0"]) {
+  test(`a task replays the order, causes and buffers in data folders of ${format}`, async (t) => {
+    const functions = outcomes.functionsThat({ isOpen: true });
+    const job = outcomes.jobOf(await open(t, `task-outcomes/${format}`, functions));
+    assert.equal(await job.notify(), true);
+    await until("the task ends", patienceMs, async () => (await job.end()) !== "");
+    assert.equal(await job.end(), "0,300,600; 1,größer; CardError: declined; 402; Error: expired");
+  });
 
-test("a table has its rows in data folders of format-3", async (t) => {
-  const functions = tables.functionsThat();
-  const [node] = await open(t, "tables/format-3", functions);
-  const lobby = node!.get<typeof functions.room>("room", "lobby");
-  assert.deepEqual(await lobby.with({ timeoutMs: patienceMs }).read(), ["tea", tables.rows]);
-});
+  test(`a table has its rows in data folders of ${format}`, async (t) => {
+    const functions = tables.functionsThat();
+    const [node] = await open(t, `tables/${format}`, functions);
+    const lobby = node!.get<typeof functions.room>("room", "lobby");
+    assert.deepEqual(await lobby.with({ timeoutMs: patienceMs }).read(), ["tea", tables.rows]);
+  });
+}
 
 /** Starts both nodes on copies of their folders. */
 async function open(t: TestContext, from: string, functions: Functions): Promise<LatticeNode[]> {

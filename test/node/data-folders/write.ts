@@ -1,8 +1,8 @@
 /**
  * Writes what the disks of a cluster of two hold after a power cut:
- * `node --import tsx test/node/data-folders/write.ts format-3`, and the same with
- * `events-and-texts/format-3`, `tables/format-3`, `tasks/format-3`,
- * `cold-keys/format-3`, `task-outcomes/format-3` and `transactions/format-3`.
+ * `node --import tsx test/node/data-folders/write.ts format-4`, and the same with
+ * `events-and-texts/format-4`, `tables/format-4`, `tasks/format-4`,
+ * `cold-keys/format-4`, `task-outcomes/format-4` and `transactions/format-4`.
  * Every format that was released has its folders, which are never written again.
  */
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
@@ -22,9 +22,9 @@ import { fill as fillTasks } from "./tasks/fill.ts";
 import { functionsThat as taskFunctionsThat } from "./tasks/functions.ts";
 import * as transactions from "./transactions/functions.ts";
 
-const releasedFormats = ["format-1", "format-2"];
+const releasedFormats = ["format-1", "format-2", "format-3", "0.3.0"];
 
-const [format = "format-3"] = process.argv.slice(2);
+const [format = "format-4"] = process.argv.slice(2);
 if (releasedFormats.includes(path.basename(format))) {
   throw new Error(`${format} is released, so its samples are frozen: name the newest format`);
 }

@@ -1,11 +1,12 @@
 /**
- * Writes `format-3`: the folders of `../format-2`, followed by an image in parts of each partition, and
+ * Writes `format-4`: the folders of `../format-2`, followed by an image in parts of each partition, and
  * another that lacks its last part. A node would cut only images that are too large for a sample.
  */
 import { cpSync, rmSync } from "node:fs";
 import path from "node:path";
 import { nodeFolder } from "../../../../src/platform/node/node-folder.ts";
 import { nodePlatform } from "../../../../src/platform/node/node-platform.ts";
+import { stagesBy } from "../../../../src/runtime/cluster/format-stage.ts";
 import { cutIntoParts } from "../../../../src/runtime/disk/image-parts.ts";
 import { NodeDisk } from "../../../../src/runtime/disk/node-disk.ts";
 import { DiskLog } from "../../../../src/storage/disk-log.ts";
@@ -14,11 +15,11 @@ const platform = nodePlatform({ logLevel: "silent" });
 const ignore = (): void => undefined;
 
 for (const id of ["a", "b"]) {
-  const target = path.join(import.meta.dirname, "format-3", id);
+  const target = path.join(import.meta.dirname, "format-4", id);
   rmSync(target, { recursive: true, force: true });
   cpSync(path.join(import.meta.dirname, "../format-2", id), target, { recursive: true });
   const disk = await NodeDisk.open({ folder: nodeFolder(target), platform });
-  disk.note({ stage10: "finished" });
+  disk.note(stagesBy(() => "finished"));
   await disk.close();
   const log = new DiskLog({
     folder: nodeFolder(target),
