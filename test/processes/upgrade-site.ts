@@ -1,4 +1,4 @@
-/** Nodes `n0`, `n1` … on fixed ports, each of which runs any of three versions, and their operator. */
+/** Nodes `n0`, `n1` … on fixed ports, each of which runs any of four versions, and their operator. */
 import assert from "node:assert/strict";
 import {
   cpSync,
@@ -20,19 +20,25 @@ import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import type { Overview } from "../../src/views/views.ts";
 import { CliProcess, type Ended } from "../cli/cli-process.ts";
-import { buildRelease, earlierRelease, lastRelease } from "../support/last-release.ts";
+import {
+  buildRelease,
+  earlierRelease,
+  earliestRelease,
+  lastRelease,
+} from "../support/last-release.ts";
 import { pickPorts } from "../support/pick-ports.ts";
 import type { Functions } from "./functions/upgraded-bank.ts";
 import type { Attempt } from "./functions/upgraded-orders.ts";
 
-/** The release before the last, the last release, and this checkout. */
-export const versions = ["older", "old", "new"] as const;
+/** The last three releases, and this checkout. */
+export const versions = ["oldest", "older", "old", "new"] as const;
 type Version = (typeof versions)[number];
 type Packages = Readonly<Record<Version, string>>;
 
 export interface SiteOptions {
   readonly hasDisks: boolean;
-  /** Leave it out for the older release, which always has 1,024. */
+  readonly hasBucket?: boolean;
+  /** Leave it out for the oldest release, which always has 1,024. */
   readonly partitionCount?: number;
   /** Matches the problems that a test causes on purpose. The cluster counts as whole despite them. */
   readonly expectedTrouble?: RegExp;
@@ -69,6 +75,15 @@ export class Site {
     return site;
   }
 
+  /** The URL of the nodes' bucket, if they have one. */
+  get bucket(): string {
+    return pathToFileURL(path.join(this.#folder, "bucket")).href;
+  }
+
+  dataDir(at: number): string {
+    return path.join(this.#folder, `n${at}`);
+  }
+
   /** Starts nodes one after the other, and waits for their copies. */
   async add(version: Version, ...which: readonly number[]): Promise<void> {
     for (const at of which) {
@@ -94,11 +109,12 @@ export class Site {
 
   /** Launches a node that may exit. Unless it is given flags, it joins the running nodes. */
   launch(version: Version, at: number, flags?: readonly string[]): CliProcess {
-    const { hasDisks, partitionCount } = this.#options;
+    const { hasDisks, hasBucket = false, partitionCount } = this.#options;
     const words = ["start", "functions.mjs", "--id", `n${at}`, "--port", `${this.#ports[at]!}`];
-    if (hasDisks) words.push("--data-dir", path.join(this.#folder, `n${at}`));
+    if (hasDisks) words.push("--data-dir", this.dataDir(at));
+    if (hasBucket) words.push("--bucket", this.bucket);
     if (partitionCount !== undefined) words.push("--partitions", `${partitionCount}`);
-    if (version !== "older") words.push("--accept-deploys");
+    if (version !== "oldest") words.push("--accept-deploys");
     return this.#spawn(version, [...words, ...(flags ?? this.joining(...this.#nodes.keys()))]);
   }
 
@@ -193,8 +209,12 @@ export class Site {
 }
 
 async function buildPackages(): Promise<Packages> {
-  const [older, old] = await Promise.all([buildRelease(earlierRelease), buildRelease(lastRelease)]);
-  return { older, old, new: repositoryRoot };
+  const [oldest, older, old] = await Promise.all([
+    buildRelease(earliestRelease),
+    buildRelease(earlierRelease),
+    buildRelease(lastRelease),
+  ]);
+  return { oldest, older, old, new: repositoryRoot };
 }
 
 /** Writes a user's project that has the functions, and one version of the package installed. */

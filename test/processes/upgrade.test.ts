@@ -1,27 +1,36 @@
-/** Processes of the last two releases and of this version together, driven as an operator would. */
+/** Processes of the last three releases and of this version together, driven as an operator would. */
 import assert from "node:assert/strict";
 import { describe, test, type TestContext } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { version } from "../../src/model/version.ts";
+import { newestFormat, version } from "../../src/model/version.ts";
+import { nodeFolder } from "../../src/platform/node/node-folder.ts";
+import { nodePlatform } from "../../src/platform/node/node-platform.ts";
+import { NodeDisk } from "../../src/runtime/disk/node-disk.ts";
 import { nextOf } from "../support/next-of.ts";
 import { requires } from "../support/requires.ts";
 import { Site, versions } from "./upgrade-site.ts";
 
+const lastVersion = "0.3.0";
+const lastFormat = newestFormat - 1;
 const partitionCount = 16;
 const keys = Array.from({ length: 40 }, (_, at) => `{k${at}}`);
+const wayOut = /must be upgraded to 0\.3\.0 first.*on their data folders/;
 
 describe("with earlier releases", { ...requires("history"), concurrency: 4 }, () => {
-  test("a cluster with disks goes up, back and up under load, and then shuts old nodes out", async (t) => {
-    const site = await Site.open(t, { hasDisks: true, partitionCount });
+  test("a cluster with disks, tables and a bucket goes up, back and up under load, and then shuts old nodes out", async (t) => {
+    const site = await Site.open(t, { hasDisks: true, hasBucket: true, partitionCount });
     await site.add("old", 0, 1, 2);
     await site.deploy("old", 0, "first");
-    const check = await load(t, site);
+    const end = await load(t, site, { hasTables: true });
 
     await site.replace("new", 0);
     await checkEdition(site, "first");
     const { stdout, stderr } = await site.run("new", 0, "status");
-    assert.match(stdout, new RegExp(`n0 .* ${version}.*\n {2}n1 .* 0\\.2\\.0`));
-    assert.match(stderr, /to unlock .*, upgrade n1, n2, then .*upgrade finish/);
+    assert.match(stdout, new RegExp(`n0 .* ${version}.*\n {2}n1 .* ${lastVersion}`));
+    assert.match(
+      stderr,
+      /to (keep the new version|unlock \w.*), upgrade n1, n2, then .*upgrade finish/,
+    );
     for (const at of [0, 1]) {
       const early = await site.run("new", at, "upgrade", "finish");
       assert.notEqual(early.how, 0);
@@ -42,18 +51,38 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     await checkEdition(site, "before going back");
     await site.replace("new", 0, 1, 2);
     const advice = await site.run("new", 1, "doctor");
-    assert.match(advice.stdout, /✔ version \S+ on 3 nodes.*format 9.*\n.*upgrade finish/);
+    assert.match(advice.stdout, /✔ version \S+ on 3 nodes.*format 10.*\n.*upgrade finish/);
 
-    await finish(site, 9);
-    const joined = await site.launch("old", 3).ended;
-    assert.match(joined.stderr, /finished its upgrade to format 10.*upgrade this node/);
+    await finish(site);
     await site.stop(2);
     const opened = await site.launch("old", 2).ended;
     assert.match(opened.stderr, /written by a later version/);
     await site.add("new", 2);
     await site.succeed("new", 2, "rollback", "1");
     await checkEdition(site, "first");
+    const check = await end();
     await check();
+
+    // Both versions have written parts of the bucket, which alone must now give the same totals.
+    await Promise.all([0, 1, 2].map((at) => site.stop(at)));
+    site.start("new", 3, ["--from", site.bucket]);
+    assert.equal((await site.whole(3)).format, newestFormat);
+    await check();
+  });
+
+  test("a cluster that lives in its bucket changes version at every start, until the finish", async (t) => {
+    const site = await Site.open(t, { hasDisks: false, hasBucket: true, partitionCount });
+    await site.add("old", 0);
+    await site.deploy("old", 0, "first");
+    for (const [line, next] of (["new", "old", "new"] as const).entries()) {
+      await site.succeed("new", 0, "call", "journal/kept", "append", `${line}`);
+      await site.replace(next, 0);
+      assert.equal((await site.whole(0)).format, lastFormat);
+    }
+    assert.deepEqual(await (await site.connect("old")).get("journal", "kept").lines(), [0, 1, 2]);
+    await site.succeed("old", 0, "upgrade", "finish");
+    await site.stop(0);
+    assert.match((await site.launch("old", 0).ended).stderr, /written by a later version/);
   });
 
   test("sends and events that old nodes had under way arrive once and in order", async (t) => {
@@ -76,7 +105,7 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
       () => site.stop(1, "SIGKILL").then(() => site.add("new", 1)),
       () => site.stop(0, "SIGKILL").then(() => site.add("old", 0)),
       () => site.replace("new", 2, 0),
-      () => finish(site, 9),
+      () => finish(site),
     ];
 
     // Each step lets 30 through, so the old nodes' backlog outlasts the upgrade.
@@ -118,7 +147,7 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
       // The tasks that wait in the memory of the last new node fall to old ones.
       () => allAt("go 4").then(() => site.stop(2, "SIGKILL").then(() => site.add("old", 2))),
       () => site.replace("new", 0, 1, 2),
-      () => finish(site, 9),
+      () => finish(site),
       () => site.replace("new", 0),
     ];
 
@@ -153,11 +182,13 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     await checkBank(site);
     await checkKept(site);
     const { format, nodes } = await site.whole(1);
-    assert.deepEqual([format, ...nodes.map((node) => node.version)], [9, "0.2.0", version]);
+    assert.deepEqual(
+      [format, ...nodes.map((node) => node.version)],
+      [lastFormat, lastVersion, version],
+    );
   });
 
-  test("nodes of protocol 8 are turned away but run on, and one finish takes their data to format 10", async (t) => {
-    const wayOut = /must be upgraded to 0\.2\.0 first.*on their data folders/;
+  test("nodes of protocol 8 are turned away but run on, and one finish takes their data to the newest format", async (t) => {
     const site = await openInFormat8(t);
     const total = (await site.connect("new")).get("total", "kept");
     assert.equal(await nextOf(total.with({ maxUpdatesPerSecond: 5 }).watch("count"))(), 1);
@@ -172,11 +203,11 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     assert.match(joined.stderr, wayOut);
 
     // An older node dials a new one, which has taken the place of a member.
-    await site.add("older", 1);
+    await site.add("oldest", 1);
     await site.stop(1, "SIGKILL");
     const replaced = site.launch("new", 1, ["--data-dir", "empty"]);
     await site.logged(0, wayOut);
-    assert.equal(await site.succeed("older", 0, "call", "total/kept", "count"), "1\n");
+    assert.equal(await site.succeed("oldest", 0, "call", "total/kept", "count"), "1\n");
     replaced.signal("SIGKILL");
     await replaced.ended;
 
@@ -188,47 +219,54 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     await checkKept(site);
   });
 
-  test("an old node's finish takes a mixed cluster from format 8 to 9, and no further", async (t) => {
+  test("an old node's finish takes a mixed cluster from format 8 to 10, and no further", async (t) => {
     const site = await openInFormat8(t);
     await site.replace("old", 0);
     await site.add("new", 1);
     assert.equal((await site.whole(1)).format, 8);
-    assert.match(await site.succeed("old", 0, "upgrade", "finish"), /is finished.*format 9/);
-    assert.equal((await site.whole(1)).format, 9);
+    assert.match(await site.succeed("new", 0, "upgrade", "finish"), /is finished.*format 10/);
+    assert.equal((await site.whole(1)).format, lastFormat);
     await site.deploy("new", 1, "first");
     await checkBank(site);
     await site.replace("old", 1);
     await checkKept(site);
   });
 
-  test("a cluster that has finished the upgrade to format 9 keeps its features during the next", async (t) => {
-    const site = await openInFormat8(t);
-    await site.replace("old", 0);
-    assert.match(await site.succeed("old", 0, "upgrade", "finish"), /is finished.*format 9/);
+  test("a cluster that is halfway from format 9 to 10 keeps its features, up, back and up", async (t) => {
+    const site = await Site.open(t, { hasDisks: true, partitionCount });
+    await site.add("older", 0);
+    await site.stop(0);
+    await interruptFinish(site.dataDir(0));
+    await site.add("old", 0);
     await site.deploy("old", 0, "first");
-    const check = await load(t, site);
+    const end = await load(t, site, { hasTables: false });
     await site.add("new", 1);
-    await site.replace("new", 0);
+    const { upgrade } = await site.whole(1);
+    assert.match(JSON.stringify(upgrade), /format 10 was interrupted.*upgrade n0, then run/);
+    await site.replace("old", 1);
+    await site.replace("new", 0, 1);
     await finish(site, 9);
+    const check = await end();
     await check();
-    await checkKept(site);
   });
 
-  for (const stage of ["fresh", "native"]) {
-    test(`a ${stage} cluster without disks is upgraded`, async (t) => {
-      const site = await Site.open(t, { hasDisks: false, partitionCount });
-      await site.add("old", 0, 1);
-      await site.succeed("old", 0, "call", "total/kept", "add");
-      // The first use of format 9 makes a fresh cluster native.
-      if (stage === "native") await site.deploy("old", 0, "first");
-      await site.replace("new", 0, 1);
-      await site.logged(1, new RegExp(`"stage":"${stage}","stage10":"upgrading"`));
-      await finish(site, 9);
-      if (stage === "fresh") await site.deploy("new", 0, "first");
-      await checkBank(site);
-      await checkKept(site);
-    });
-  }
+  test("a cluster without disks is upgraded, and then tells nodes of earlier releases what to do", async (t) => {
+    const site = await Site.open(t, { hasDisks: false, partitionCount });
+    await site.add("old", 0, 1);
+    await site.succeed("old", 0, "call", "total/kept", "add");
+    await site.replace("new", 0, 1);
+    await site.logged(1, /"stage10":"fresh","stage11":"upgrading"/);
+    await finish(site);
+    await site.deploy("new", 0, "first");
+    await checkBank(site);
+    await checkKept(site);
+
+    const joined = await site.launch("old", 2).ended;
+    assert.match(joined.stderr, /finished its upgrade to format 11.*upgrade this node/);
+    site.start("older", 2);
+    await site.logged(2, wayOut);
+    await site.logged(2, /serving alone/);
+  });
 
   test("an old backup with deployed code and a waiting task is restored into a new cluster", async (t) => {
     const site = await Site.open(t, { hasDisks: false, partitionCount });
@@ -246,20 +284,29 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
   });
 });
 
-/** Opens a site where `n0` runs the older release, and has counted `total/kept` once. */
+/** Opens a site where `n0` runs the oldest release, and has counted `total/kept` once. */
 async function openInFormat8(t: TestContext): Promise<Site> {
   const site = await Site.open(t, { hasDisks: true });
-  await site.add("older", 0);
-  await site.succeed("older", 0, "call", "total/kept", "add");
+  await site.add("oldest", 0);
+  await site.succeed("oldest", 0, "call", "total/kept", "add");
   return site;
 }
 
+/** Leaves a data folder as the last release does if it dies between the two rounds of a finish. */
+async function interruptFinish(dataDir: string): Promise<void> {
+  const platform = nodePlatform({ logLevel: "silent" });
+  const disk = await NodeDisk.open({ folder: nodeFolder(dataDir), platform });
+  disk.note({ stage10: "promised" });
+  await disk.close();
+  platform.close();
+}
+
 /** Finishes the upgrade through `n0`, and checks the format of `n1` before and after. */
-async function finish(site: Site, formatBefore: number): Promise<void> {
+async function finish(site: Site, formatBefore = lastFormat): Promise<void> {
   assert.equal((await site.whole(1)).format, formatBefore);
-  assert.match(await site.succeed("new", 0, "upgrade", "finish"), /is finished.*format 10/);
+  assert.match(await site.succeed("new", 0, "upgrade", "finish"), /is finished.*format 11/);
   const { format, upgrade } = await site.whole(1);
-  assert.deepEqual([format, upgrade], [10, undefined]);
+  assert.deepEqual([format, upgrade], [newestFormat, undefined]);
 }
 
 /** Checks that clients of all versions connect, and read what was written before the upgrade. */
@@ -302,10 +349,10 @@ async function checkBank(site: Site): Promise<void> {
 /**
  * Keeps a client of each version busy with calls, sends, timers, transactions and tasks, and types into
  * a document. One more task waits throughout.
- * @returns a function that ends the load, and checks that everything took effect exactly once
+ * @returns a function that ends the load. Its result checks that everything took effect exactly once
  */
-async function load(t: TestContext, site: Site): Promise<() => Promise<void>> {
-  const client = await site.connect("new");
+async function load(t: TestContext, site: Site, { hasTables }: { hasTables: boolean }) {
+  let client = await site.connect("new");
   const callers = await Promise.all(versions.map((each) => site.connect(each)));
   const note = await client.open("note", "letter");
   const held = client.get("account", "held");
@@ -319,8 +366,9 @@ async function load(t: TestContext, site: Site): Promise<() => Promise<void>> {
       note.state.body.insert(state.typed.length, `${round} `);
       state.typed += `${round} `;
       const calls = [caller.get("tally", key).add(), caller.get("account", key).save()];
+      if (hasTables) calls.push(caller.get("journal", key).append(round));
       await Promise.all(calls).catch((error: unknown) => state.failures.push(error));
-      await pause(80);
+      await pause(120);
     }
   });
   const effects = async () => ({
@@ -331,6 +379,20 @@ async function load(t: TestContext, site: Site): Promise<() => Promise<void>> {
     credits: await sum((key) => client.get("account", `${key}savings`).balance()),
     tasks: await sum((key) => client.get("account", key).booked()),
   });
+  const check = async (): Promise<void> => {
+    client = await site.connect("new");
+    for (const [name, count] of Object.entries(await effects())) {
+      assert.equal(count, state.roundCount, `${count} ${name} in ${state.roundCount} rounds`);
+    }
+    assert.equal(await client.get("account", "held").booked(), 1);
+    assert.equal(await client.get("note", "letter").body(), state.typed);
+    const lines = await Promise.all(keys.map((key) => client.get("journal", key).lines()));
+    const rounds = hasTables ? [...Array(state.roundCount).keys()] : [];
+    assert.deepEqual(
+      lines.flat().sort((a, b) => a - b),
+      rounds,
+    );
+  };
   return async () => {
     state.isBusy = false;
     await Promise.all([...loops, note.saved()]);
@@ -340,12 +402,8 @@ async function load(t: TestContext, site: Site): Promise<() => Promise<void>> {
       const { calls, timers, sends, debits, tasks } = await effects();
       return Math.min(timers, sends) >= calls && tasks >= debits && (await held.booked()) > 0;
     });
-    for (const [name, count] of Object.entries(await effects())) {
-      assert.equal(count, state.roundCount, `${count} ${name} in ${state.roundCount} rounds`);
-    }
-    assert.equal(await held.booked(), 1);
-    assert.equal(await client.get("note", "letter").body(), state.typed);
     t.diagnostic(`${state.roundCount} rounds`);
+    return check;
   };
 }
 

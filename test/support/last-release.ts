@@ -5,10 +5,12 @@ import path from "node:path";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { runNode } from "./run-command.ts";
 
-/** The commit of version 0.2.0, whose nodes form one cluster with today's. */
-export const lastRelease = "4b9877f";
-/** The commit of the release before it, with protocol 8. */
-export const earlierRelease = "9f73823";
+/** The commit of version 0.3.0, whose nodes form one cluster with today's. */
+export const lastRelease = "b709d9a";
+/** The commit of version 0.2.0, with protocol 9. */
+export const earlierRelease = "4b9877f";
+/** The commit of the 0.2.0 prerelease, with protocol 8. It was the first to store data. */
+export const earliestRelease = "9f73823";
 
 /** Resolves with the folder of the package. It is built once, and uses today's dependencies. */
 export async function buildRelease(commit: string): Promise<string> {

@@ -1,5 +1,6 @@
-/** What the upgrade tests deploy: the start file's functions, a queue, orders, and a bank that needs format 9. */
+/** What the upgrade tests deploy: the start file's functions, a queue, orders, a table, and a bank that needs format 9. */
 import { crdt, defineFunction, type TaskEnd } from "latticework";
+import { journal } from "./upgraded-journal.ts";
 import { order } from "./upgraded-orders.ts";
 import { consumer, producer } from "./upgraded-queue.ts";
 import { functions } from "./upgraded.ts";
@@ -33,7 +34,7 @@ export function functionsOf(edition: string) {
       edition: () => edition,
     },
   });
-  return { ...functions, account, order, producer, consumer };
+  return { ...functions, account, journal, order, producer, consumer };
 }
 
 export type Functions = ReturnType<typeof functionsOf>;
