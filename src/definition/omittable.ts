@@ -8,5 +8,4 @@
  * `undefined` to an optional member whose type mentions `void`, and `T[K] & void` admits no value
  * that `T[K]` does not.
  */
-// eslint-disable-next-line @typescript-eslint/no-invalid-void-type -- explained above
 export type Omittable<T> = { [K in keyof Partial<T>]: T[K] | (T[K] & void) };
