@@ -112,7 +112,7 @@ export class Site {
     const { hasDisks, hasBucket = false, partitionCount } = this.#options;
     const words = ["start", "functions.mjs", "--id", `n${at}`, "--port", `${this.#ports[at]!}`];
     if (hasDisks) words.push("--data-dir", this.dataDir(at));
-    if (hasBucket) words.push("--bucket", this.bucket);
+    if (hasBucket) words.push("--bucket", this.bucket, "--bucket-every", "3s");
     if (partitionCount !== undefined) words.push("--partitions", `${partitionCount}`);
     if (version !== "oldest") words.push("--accept-deploys");
     return this.#spawn(version, [...words, ...(flags ?? this.joining(...this.#nodes.keys()))]);
@@ -186,6 +186,15 @@ export class Site {
       return isWell === true && full?.length === this.#nodes.size;
     });
     return view!;
+  }
+
+  /** Waits until a node finds that the bucket holds all that has happened so far. */
+  saved(at: number): Promise<void> {
+    const since = performance.now();
+    return this.until("the bucket has caught up", async () => {
+      const elapsedMs = performance.now() - since;
+      return (await this.whole(at)).bucket!.lagMs < elapsedMs;
+    });
   }
 
   /** Waits for a condition, and fails as soon as a node has ended by itself. */

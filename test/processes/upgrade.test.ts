@@ -64,8 +64,9 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     await check();
 
     // Both versions have written parts of the bucket, which alone must now give the same totals.
-    await Promise.all([0, 1, 2].map((at) => site.stop(at)));
-    site.start("new", 3, ["--from", site.bucket]);
+    await site.saved(0);
+    await Promise.all([0, 1, 2].map((at) => site.stop(at, "SIGKILL")));
+    site.start("new", 3, ["--bucket", `${site.bucket}-copy`, "--from", site.bucket]);
     assert.equal((await site.whole(3)).format, newestFormat);
     await check();
   });
