@@ -46,6 +46,12 @@ export function linkError(
   return new LatticeError(errorCodeOf(code), `${title(call)}: ${text}`, details);
 }
 
+/** Builds the error for a call that spent all its time waiting for room on its link. */
+export function crowdedError(call: PendingCall, node: string): LatticeError {
+  const why = `it cannot begin in time, because other calls to ${node} are ahead of it`;
+  return new LatticeError("overloaded", `${title(call)}: ${why}; it was not sent`, names(call));
+}
+
 export function deadlineError(call: PendingCall, node: string, problem: string): LatticeError {
   const asked = node === "" ? "no node could be reached" : `no reply from ${node}`;
   const because = problem === "" ? "" : ` (last: ${problem})`;

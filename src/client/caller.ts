@@ -18,7 +18,13 @@ import { CallEngine, type AttemptFailure } from "../routing/call-engine.ts";
 import type { RoutingTable } from "../routing/routing-table.ts";
 import { tokenOf, type SessionPositions } from "../routing/session-positions.ts";
 import { replyFlags, type FailureMessage, type ReplyMessage } from "../wire/messages.ts";
-import { cancelledError, deadlineError, failureError, linkError } from "./call-errors.ts";
+import {
+  cancelledError,
+  crowdedError,
+  deadlineError,
+  failureError,
+  linkError,
+} from "./call-errors.ts";
 import { catalogueEntry, encodeInput, entryFor, isQuery } from "./call-preparation.ts";
 import { CallDispatch } from "./call-dispatch.ts";
 import { CallSlots, maxPendingCalls } from "./call-slots.ts";
@@ -273,7 +279,8 @@ export class Caller implements CallOwner {
     const node = call.isSent && link !== undefined ? link.node : "";
     if (node !== "") link?.doubt();
     this.#settle(call, false);
-    call.reject(deadlineError(call, node, link?.problem ?? this.#links.problem()));
+    if (!call.wasSent && link?.isReady === true) call.reject(crowdedError(call, link.node));
+    else call.reject(deadlineError(call, node, link?.problem ?? this.#links.problem()));
   }
 
   /**

@@ -11,6 +11,7 @@ import { demand, type AdmittedRequest } from "./authorization.ts";
 import { callOptionsOf } from "./call-headers.ts";
 import { inputOf, inputOfQuery, jsonAnswer } from "./json.ts";
 import { checkMethod } from "./router.ts";
+import { refuseIfStale } from "./stale-request.ts";
 
 /** The untyped handle of a function that is known only by name. */
 type Operations = Readonly<Record<string, (input?: unknown) => Promise<unknown>>> & {
@@ -35,6 +36,7 @@ export async function answerCall(node: LatticeNode, request: AdmittedRequest): P
     principal: principal.id,
   }) as unknown as Operations;
   const options = callOptionsOf(http.headers);
+  if (options !== undefined) refuseIfStale(node.parts.calls, http, options);
   const called = options === undefined ? handle : handle.with(options);
   return jsonAnswer(await called[operation]!(input));
 }

@@ -41,6 +41,8 @@ export const limits = {
   /** The maximum number of calls in flight per connection, and per node. */
   callsPerConnectionMax: 1_024,
   callsPerNodeMax: 16_384,
+  /** The fraction of a node's heap for further calls, which wait for its event loop. */
+  backlogHeapShare: 0.05,
   /**
    * The maximum total size of the webhook bodies that a node holds at once. The limit is needed
    * because anyone can send them without authenticating.

@@ -59,6 +59,7 @@ import { RunningHandlers } from "../runtime/partitions/running-handlers.ts";
 import type { ConnectionCalls } from "../runtime/clients/connection-calls.ts";
 import { ClientSessions } from "../runtime/clients/client-sessions.ts";
 import type { DiskEvents } from "../runtime/disk/node-disk.ts";
+import { Pacer } from "../runtime/scheduler/pacer.ts";
 import { Scheduler } from "../runtime/scheduler/scheduler.ts";
 import { underReplicated } from "./under-replicated.ts";
 
@@ -129,6 +130,7 @@ export class NodeParts {
    */
   readonly ledTerms = new Map<PartitionId, number>();
   readonly scheduler: Scheduler;
+  readonly pacer: Pacer;
   readonly events: Announcer;
   readonly news: PartitionNews;
   readonly replicationWatch: ReplicationWatch;
@@ -155,6 +157,7 @@ export class NodeParts {
     this.registry = new Registry(settings.functions, settings.auth === undefined);
     this.addresses = new Addresses(settings.partitionCount);
     this.scheduler = new Scheduler(platform.timers, this.clusterNow);
+    this.pacer = new Pacer(platform.clock, platform.timers);
     this.events = this.#makeEvents();
     this.news = new PartitionNews(this.events);
     // Start after the disk's watermark: with a wall clock that was set back, every call would be
@@ -538,6 +541,7 @@ export class NodeParts {
     return new CallServer({
       ...this.#around(),
       clock,
+      loopDelay: this.foundation.platform.loopDelay,
       timers,
       tracer,
       turns,

@@ -104,4 +104,9 @@ export interface Logger {
 export interface LoopDelay {
   /** The 99th percentile of the event-loop delay since the last call, in milliseconds. */
   takeP99(): number;
+  /**
+   * The longest time, in milliseconds, that input which is read at the monotonic time `now` may have
+   * waited because the process stalled. It is 0 if there was no stall.
+   */
+  unreadMs?(now: number): number;
 }

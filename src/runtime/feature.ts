@@ -23,6 +23,7 @@ import type { Operations } from "./operations.ts";
 import type { DormantKeys } from "./partitions/dormant-keys.ts";
 import type { MemoryWatch } from "./partitions/memory-watch.ts";
 import type { Partitions } from "./partitions/partitions.ts";
+import type { Pacer } from "./scheduler/pacer.ts";
 import type { Scheduler } from "./scheduler/scheduler.ts";
 import type { TurnServices } from "./turns/turn-services.ts";
 import type { Turns } from "./turns/turns.ts";
@@ -56,6 +57,7 @@ export interface Runtime extends TurnServices {
   readonly expiryNow: () => number;
   /** Schedules delayed work. Its jobs are canceled when the node stops. */
   readonly scheduler: Scheduler;
+  readonly pacer: Pacer;
 
   readonly addresses: Addresses;
   /**

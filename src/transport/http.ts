@@ -23,6 +23,11 @@ export interface HttpRequest {
   /** The sender's `host:port`, or "" if an application has passed the request on. */
   readonly remoteAddress: string;
   /**
+   * The time since the previous answer on the request's connection, or `Infinity` on a new one. It is
+   * absent if the request was not read from a socket.
+   */
+  readonly ageMsMax?: number;
+  /**
    * Reads the whole body. Call this at most once.
    * @param onChunk receives the size of each chunk before it is kept, and can refuse it by throwing
    * @throws LatticeError `too_large` as soon as the body is known to exceed `bytesMax`; `cancelled`

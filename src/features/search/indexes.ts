@@ -17,6 +17,7 @@ import { ChangeLog } from "./query/change-log.ts";
 import type { ValueType } from "./query/expected-types.ts";
 import { KeyList } from "./query/key-list.ts";
 import { shareOf } from "./query/page.ts";
+import { sliceMs } from "../../runtime/scheduler/time-slice.ts";
 import type { Query } from "./query/query.ts";
 import type { Entity } from "../../state/entity.ts";
 import { PartitionIndex, visibleUntil, type IndexEvents } from "./partition-index.ts";
@@ -26,6 +27,8 @@ import { PartitionIndex, visibleUntil, type IndexEvents } from "./partition-inde
  * The initial pause lets changes accumulate into a batch, but does not delay searches.
  */
 const pace: Pace = { sliceSize: 512, pauseMs: 0, firstPauseMs: 50 };
+/** How many keys are indexed between two readings of the clock. */
+const keysPerVisit = 16;
 /**
  * How long a function's sorted key list is kept. Maintaining it costs a lookup per commit, so it is
  * dropped and rebuilt on demand.
@@ -214,9 +217,12 @@ export class Indexes {
   }
 
   readonly #update = (index: PartitionIndex, most: number): number => {
-    const count = index.update(this.#runtime.expiryNow(), most);
+    const { clock } = this.#runtime.platform;
+    const beganAt = clock.now();
+    const count = index.update(this.#runtime.expiryNow(), Math.min(most, keysPerVisit));
     // The index goes to the back of the queue, so that a busy partition cannot starve the others.
     if (!index.isCurrent) this.#due.add(index);
-    return count;
+    // A user's index may be slow, so time uses up the slice too.
+    return Math.max(count, ((clock.now() - beganAt) / sliceMs) * pace.sliceSize);
   };
 }

@@ -15,8 +15,6 @@ import type { Indexes } from "./indexes.ts";
 import { queryOf } from "./query-of.ts";
 
 export const scanOperation: RequestName<Scan, Scanned> = "(scan)";
-/** After running for this long, a search's scan pauses so that the node can serve other calls. */
-const sliceMs = 8;
 const againMs = 100;
 /**
  * How long a search retries unanswered partitions before it fails, so that the caller can try
@@ -152,8 +150,7 @@ export class Searches {
 
   /** Runs a search on the requested partitions of this node, and returns the partial result. */
   async scan({ functionName, input, isWanted }: NodeRequest<Scan>): Promise<Scanned> {
-    const { registry, platform, expiryNow } = this.#runtime;
-    const { clock, timers } = platform;
+    const { registry, platform, pacer, expiryNow } = this.#runtime;
     const { search, partitions } = input;
     const registered = registry.find(functionName);
     const query = queryOf(registered, search);
@@ -162,13 +159,10 @@ export class Searches {
     let isBuilding = false;
     const now = expiryNow();
     // The scan yields first, so that requests to other nodes go out and all nodes work in parallel.
-    let sliceEndsAt = -Infinity;
+    await new Promise<void>((resolve) => platform.timers.afterPoll(resolve));
     for (const partition of partitions) {
-      if (clock.now() >= sliceEndsAt) {
-        await new Promise<void>((resolve) => timers.afterPoll(resolve));
-        if (!isWanted()) throw new LatticeError("cancelled", "nobody waits for this search");
-        sliceEndsAt = clock.now() + sliceMs;
-      }
+      if (pacer.mustWait()) await pacer.wait(functionName);
+      if (!isWanted()) throw new LatticeError("cancelled", "nobody waits for this search");
       const part = this.#indexes.read(registered, partition, query, now);
       if (typeof part === "object") answer.add(part);
       else left.push(partition);

@@ -334,6 +334,8 @@ class Execution {
         }
         this.#record(name, begun);
         await this.#run.flush();
+        const { pacer } = this.#runtime;
+        if (pacer.mustWait()) await pacer.wait(this.#replay.registered.name);
         const ended = await this.#attempt(name, body, begun.attempt, rules.timeoutMs);
         release?.();
         if ("result" in ended) return this.#afterSuccess(name, ended.result);

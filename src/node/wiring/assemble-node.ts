@@ -38,6 +38,7 @@ function runtimeOf(parts: NodeParts): Runtime {
     dial: (address) => parts.links.dial(address),
     fence,
     scheduler,
+    pacer: parts.pacer,
     addresses,
     turns,
     partitions,

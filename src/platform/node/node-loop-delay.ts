@@ -5,6 +5,7 @@
  */
 import { monitorEventLoopDelay, type IntervalHistogram } from "node:perf_hooks";
 import type { LoopDelay } from "../platform.ts";
+import { StallWatch } from "./stall-watch.ts";
 
 const resolutionMs = 10;
 const nanosecondsPerMs = 1e6;
@@ -21,11 +22,14 @@ export interface NodeLoopDelay extends LoopDelay {
  */
 export function nodeLoopDelay(): NodeLoopDelay {
   let histogram: IntervalHistogram | undefined;
+  const stalls = new StallWatch();
   return {
+    unreadMs: (now) => stalls.unreadMs(now),
     takeP99() {
       if (histogram === undefined) {
         histogram = monitorEventLoopDelay({ resolution: resolutionMs });
         histogram.enable();
+        stalls.start();
       }
       // Without a sample the percentile is 0, or NaN in some releases.
       const sampleMs = histogram.count > 0 ? histogram.percentile(99) / nanosecondsPerMs : 0;
@@ -34,6 +38,7 @@ export function nodeLoopDelay(): NodeLoopDelay {
     },
     close() {
       histogram?.disable();
+      stalls.close();
     },
   };
 }

@@ -10,6 +10,8 @@ export class VirtualLoopDelay implements LoopDelay {
   readonly #now: () => number;
   #stalls: number[] = [];
   #since: number;
+  /** When the callback that is running was due. */
+  #dueAt = Infinity;
 
   constructor(now: () => number) {
     this.#now = now;
@@ -18,7 +20,13 @@ export class VirtualLoopDelay implements LoopDelay {
 
   /** Records that a callback ran `lateMs` after it was due. */
   add(lateMs: number): void {
+    this.#dueAt = this.#now() - lateMs;
     if (lateMs > 0 && this.#stalls.length < stallCountMax) this.#stalls.push(lateMs);
+  }
+
+  unreadMs(): number {
+    const lateMs = this.#now() - this.#dueAt;
+    return lateMs > sampleEveryMs ? lateMs : 0;
   }
 
   takeP99(): number {

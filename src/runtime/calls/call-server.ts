@@ -12,7 +12,7 @@ import { limits } from "../../model/limits.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
 import type { Turns } from "../turns/turns.ts";
 import type { Registry } from "../registry/registry.ts";
-import type { Clock, Span, Timers, Tracer } from "../../platform/platform.ts";
+import type { Clock, LoopDelay, Span, Timers, Tracer } from "../../platform/platform.ts";
 import { spanOf } from "../../platform/traced-call.ts";
 import { decideForward } from "../../routing/forward-decision.ts";
 import type { CallMessage, FailureMessage, ReplyMessage } from "../../wire/messages.ts";
@@ -54,6 +54,7 @@ export interface CallServerOptions {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly timers: Timers;
+  readonly loopDelay: LoopDelay;
   readonly tracer: Tracer | undefined;
   readonly addresses: Addresses;
   readonly registry: Registry;
@@ -118,6 +119,16 @@ export class CallServer {
   /** The number of calls that are waiting for their partition to get a primary. */
   get waitingCount(): number {
     return this.#waiting.count;
+  }
+
+  /** The number of calls that are waiting for the event loop. */
+  get backlogCount(): number {
+    return this.#options.turns.backlogCount;
+  }
+
+  /** The longest time that input which is read now may have waited because this node stalled. */
+  unreadMs(now: number): number {
+    return this.#options.loopDelay.unreadMs?.(now) ?? 0;
   }
 
   isAwaited(partition: PartitionId): boolean {

@@ -85,6 +85,12 @@ export class ServedCall implements TurnRequest {
   get trigger(): undefined {
     return undefined;
   }
+  get isRemote(): boolean {
+    return this.#origin.node !== this.#self;
+  }
+  get connection(): object | undefined {
+    return this.#origin.node === "" ? this.#origin : undefined;
+  }
   get deadlineAt(): number {
     return this.arrivedAt + this.#call.timeoutMs;
   }

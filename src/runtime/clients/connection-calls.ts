@@ -17,6 +17,7 @@ import { TransientMap } from "../../platform/transient-map.ts";
 import type { Principal } from "../../model/principal.ts";
 import { anybody } from "./access.ts";
 import type { CallServer } from "../calls/call-server.ts";
+import { socketWaitMs } from "./socket-wait.ts";
 import { reserved } from "../operations.ts";
 import { oversizedInput } from "../../wire/codecs/call-codec.ts";
 import { failureOf, lateFailure, type CallUnderWay, type Origin } from "../calls/served-call.ts";
@@ -98,8 +99,19 @@ export class ConnectionCalls implements Origin {
    * @param known the entity's address, if it was already looked up
    */
   serve(call: CallMessage, known?: EntityAddress, arrivedAt = this.#server.now()): void {
+    const unreadMs = this.#server.unreadMs(arrivedAt);
+    const waitedMs = unreadMs === 0 ? 0 : socketWaitMs(call, unreadMs, this.#server.endAfter(0));
+    if (waitedMs === 0) this.#admit(call, known, arrivedAt);
+    else if (waitedMs < call.timeoutMs) {
+      this.#admit({ ...call, timeoutMs: call.timeoutMs - waitedMs }, known, arrivedAt);
+    } else this.answer(lateFailure(call.id, this.#server.endAfter(0), this.#self));
+  }
+
+  #admit(call: CallMessage, known: EntityAddress | undefined, arrivedAt: number): void {
+    // Nodes do not wait for room as clients do, so their bursts are bounded by the backlog.
+    const bound = this.node === "" ? this.#bound : this.#bound + this.#server.backlogCount;
     const isInUse = this.#underWay.get(call.id) !== undefined;
-    if (isInUse || this.count >= this.#bound) {
+    if (isInUse || this.count >= bound) {
       this.answer(failureOf(call.id, isInUse ? idInUse(call.id) : this.#tooMany(), this.#self));
       return;
     }
@@ -168,7 +180,7 @@ export class ConnectionCalls implements Origin {
       const now = this.#server.now();
       const timeoutMs = Math.max(0, call.timeoutMs - (now - arrivedAt));
       // The key table of the connection may have changed meanwhile.
-      this.serve({ ...call, timeoutMs, keySlot: noSlot }, undefined, now);
+      this.#admit({ ...call, timeoutMs, keySlot: noSlot }, undefined, now);
     }
   }
 

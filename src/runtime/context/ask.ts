@@ -48,15 +48,18 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
       turn.endAsk(open);
       const hasNotRun = end.type === "failed" && end.error.retryable && !end.error.indeterminate;
       if (mayChange && hasNotRun) turn.countChangingAsk(-1);
-      let hasSucceeded = false;
-      try {
-        if (end.type === "failed") throw passOnFailure(turn, end.error);
-        hasSucceeded = true;
-        turn.checkActive();
-        resolve(end.value.length === 0 ? undefined : services.values.decode(end.value));
-      } catch (error) {
-        reject(error, { isHarmless: hasSucceeded && turn.isRevoked });
+      if (end.type === "failed") {
+        reject(passOnFailure(turn, end.error));
+        return;
       }
+      turn.resume(() => {
+        try {
+          turn.checkActive();
+          resolve(end.value.length === 0 ? undefined : services.values.decode(end.value));
+        } catch (error) {
+          reject(error, { isHarmless: turn.isRevoked });
+        }
+      });
     });
   });
 }

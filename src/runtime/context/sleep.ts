@@ -24,8 +24,10 @@ export function sleep(turn: Turn, platform: TurnServices["platform"], ms: number
       reject(reason);
     });
     const timer = platform.timers.after(ms, () => {
-      forget();
-      resolve(undefined);
+      turn.resume(() => {
+        forget();
+        resolve(undefined);
+      });
     });
   });
 }

@@ -60,6 +60,11 @@ export class TurnMeter {
     this.#clock = platform.clock;
   }
 
+  /** The meter's latest reading of the clock, taken when a turn ended. */
+  get freeAt(): number {
+    return this.#freeAt;
+  }
+
   /**
    * Starts timing a turn that begins or resumes.
    * @param now may be one reading for several turns that arrived together

@@ -20,14 +20,12 @@ import { isFinal } from "./redelivery.ts";
  * rest again, so slow handlers do not use up the time of the calls behind them.
  */
 const beginsForMs = 100;
-/** How long a batch runs synchronous handlers before it yields to the event loop. */
-const yieldsAfterMs = 2;
 /** With this many calls in flight on a node, batches end early to leave room for other callers. */
 const inFlightMax = limits.callsPerNodeMax / 2;
 
 export interface BatchServices {
-  readonly platform: Pick<Platform, "clock" | "timers">;
-  readonly turns: Pick<Turns, "submit" | "inFlightCount">;
+  readonly platform: Pick<Platform, "clock">;
+  readonly turns: Pick<Turns, "submit" | "placedCount">;
 }
 
 export interface Batch extends Pick<CallMessage, "metadata" | "settled" | "retry" | "timeoutMs"> {
@@ -87,17 +85,12 @@ export class BatchRun implements TurnBatch, CallUnderWay {
 
   /** Submits calls for as long as each runs at once. One that has to wait continues in `ran`. */
   #goOn(): void {
-    const { clock, timers } = this.#services.platform;
-    const yieldAt = clock.now() + yieldsAfterMs;
+    const { clock } = this.#services.platform;
     this.#isSubmitting = true;
     while (!this.#isClosed && this.#runCount === this.#outcomes.length) {
       const now = clock.now();
       if (this.#hasRunEnough(now)) this.#isClosed = true;
-      else if (now < yieldAt) this.#submit(now);
-      else {
-        timers.defer(() => this.#goOn());
-        break;
-      }
+      else this.#submit(now);
     }
     this.#isSubmitting = false;
     this.#answerIfOver();
@@ -106,7 +99,7 @@ export class BatchRun implements TurnBatch, CallUnderWay {
   #hasRunEnough(now: number): boolean {
     if (this.#runCount === this.#batch.calls.length) return true;
     if (this.#runCount === 0) return false;
-    return now - this.#arrivedAt > beginsForMs || this.#services.turns.inFlightCount >= inFlightMax;
+    return now - this.#arrivedAt > beginsForMs || this.#services.turns.placedCount >= inFlightMax;
   }
 
   #submit(now: number): void {

@@ -139,6 +139,24 @@ export function nodeOverloaded(turn: Turn): LatticeError {
   return turnError(turn, "overloaded", `${why}; ${nothing}`, { retryAfterMs: overloadRetryMs });
 }
 
+/**
+ * Builds the error for a call that cannot begin in time. It asks for a retry only after the call's
+ * timeout, so that the call is not sent again and run after its caller's later calls.
+ */
+export function shed(turn: Turn, now: number, mayHaveRun: boolean): LatticeError {
+  const { deadlineAt } = turn.request.deadlineAt === Infinity ? turn : turn.request;
+  const retryAfterMs = Math.ceil(Math.max(0, deadlineAt - now)) + overloadRetryMs;
+  const what = `it cannot begin in time, because other calls are ahead of it; ${nothing}`;
+  // A stack trace would cost more than the rest of a refusal, and say nothing.
+  const { stackTraceLimit } = Error;
+  Reflect.set(Error, "stackTraceLimit", 0);
+  try {
+    return turnError(turn, "overloaded", what, { retryAfterMs, indeterminate: mayHaveRun });
+  } finally {
+    Reflect.set(Error, "stackTraceLimit", stackTraceLimit);
+  }
+}
+
 export function mustNotWait(turn: Turn): LatticeError {
   const why = "it would have to wait behind an older chain of calls";
   return turnError(turn, "aborted", `${why}; ${nothing}, try again with the same age`);

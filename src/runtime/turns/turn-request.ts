@@ -47,6 +47,10 @@ export interface TurnRequest {
   settle(outcome: TurnOutcome): void;
   /** The batch of sends that the call belongs to, if any. */
   readonly batch?: TurnBatch;
+  /** Whether the call came from a client or another node. */
+  readonly isRemote?: boolean;
+  /** Identifies the connection of the client that made the call, if it is connected to this node. */
+  readonly connection?: object | undefined;
 }
 
 /** Calls that run one after another, each without waiting for the copies of the one before. */
@@ -123,6 +127,11 @@ export function ownTurn({
     deadlineAt,
     settle,
   };
+}
+
+/** Whether a call is an ask or a later stage of a chain, and so part of a call that has begun. */
+export function isPartOfCall({ metadata }: Pick<TurnRequest, "metadata">): boolean {
+  return metadata.chain.length > 0 || metadata.path !== "";
 }
 
 /**

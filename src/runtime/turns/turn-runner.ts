@@ -527,7 +527,7 @@ function recordOf(turn: Turn, outcome: Outcome): Parameters<Draft["recordResult"
  * Returns the name under which a call is deduplicated: its caller id or its idempotency key. Keys
  * are prefixed so that they collide neither with caller ids nor with other principals' keys.
  */
-function dedupeName({ request }: Turn): string {
+export function dedupeName({ request }: Turn): string {
   const { caller, number, principal } = request.metadata;
   if (number !== 0) return caller;
   return principal === "" ? `=${caller}` : `=${principal}\n${caller}`;

@@ -45,6 +45,7 @@ export interface TurnWatcher {
   expired(turn: Turn): void;
   /** Called when a running turn starts to wait for a call to another entity. */
   beganAsking(turn: Turn): void;
+  resume(turn: Turn, goOn: () => void): void;
   /**
    * Creates the tracing span of a turn.
    * @param parent the caller's traceparent, or "" for none
@@ -274,6 +275,11 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   /** Called by the store when replication has confirmed the turn, or its outcome is unknown. */
   confirmed(confirmation: Confirmation): void {
     this.#watcher.confirmed(this, confirmation);
+  }
+
+  /** Calls `goOn`, which settles a promise that the handler awaits, when there is time for it. */
+  resume(goOn: () => void): void {
+    this.#watcher.resume(this, goOn);
   }
 
   cancel(): void {

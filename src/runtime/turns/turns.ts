@@ -1,11 +1,12 @@
 /**
  * Schedules all function calls on this node. Handlers run one at a time per entity, in order of
- * arrival; queries take no lock and run immediately.
+ * arrival; queries take no lock.
  *
- *     submit ─▶ limits ─▶ queue of its entity ─▶ run (`turn-runner.ts`) ─▶ replicate ─▶ settle
+ *     submit ─▶ backlog ─▶ queue of its entity ─▶ run (`turn-runner.ts`) ─▶ replicate ─▶ settle
  *
- * Handlers never run inside one another's stack: calls that arrive while one runs synchronously are
- * queued and run right after it (`arrivals.ts`).
+ * A call runs at once unless another is running synchronously, turns are paused, or they have spent
+ * their slice of the event loop. Then it waits in the backlog (`backlog.ts`), and is refused if it
+ * cannot begin in time (`shedding.ts`).
  *
  * An entity has a queue only while a turn holds it, so a synchronous handler costs one map lookup.
  * A call that is sent twice waits behind its first attempt and is then answered from the dedupe
@@ -22,7 +23,8 @@ import type { Trace } from "../../definition/contexts.ts";
 import type { Draft } from "../../state/draft.ts";
 import { reentry, tooDeep } from "../context/ask.ts";
 import type { HookLists, Prelude } from "../hooks.ts";
-import { Arrivals } from "./arrivals.ts";
+import { JobCost, TimeSlice } from "../scheduler/time-slice.ts";
+import { Backlog, heapBytesOf } from "./backlog.ts";
 import { EntityQueue } from "./entity-queue.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import type { Confirmation, TurnOutcome } from "./ports.ts";
@@ -30,6 +32,7 @@ import type { RegisteredOperation } from "../registry/registry.ts";
 import { isInternalName } from "../registry/internal-name.ts";
 import { internalOperation } from "../registry/internal-operation.ts";
 import { Latencies } from "../metering/latencies.ts";
+import { mayHaveRun, mayShed, Shedding } from "./shedding.ts";
 import { StatelessStore } from "./stateless-store.ts";
 import { Transactions } from "./transaction.ts";
 import { Turn, type TurnWatcher } from "./turn.ts";
@@ -46,6 +49,9 @@ import {
 import { RecordedSpan, spanBelow } from "./turn-span.ts";
 import { TurnRunner, type TurnEnds } from "./turn-runner.ts";
 import type { TurnServices } from "./turn-services.ts";
+
+/** How long a node with a full backlog works without yielding before it refuses clients' calls. */
+const fullSliceMsMax = 250;
 
 export class Turns implements TurnWatcher, TurnEnds {
   readonly meter: TurnMeter;
@@ -71,20 +77,19 @@ export class Turns implements TurnWatcher, TurnEnds {
   /** Whether new turns must wait, because a turn is running synchronously or turns are paused. */
   #isBusy = false;
   #isStopped = false;
-  readonly #arrivals = new Arrivals();
-  readonly #freed: EntityQueue[] = [];
   #pauseCount = 0;
-  /**
-   * The callbacks that finish the asynchronous handlers which returned while turns were paused.
-   * They run when turns resume.
-   */
-  readonly #returned: (() => void)[] = [];
+  readonly #slice: TimeSlice;
+  readonly #backlog = new Backlog();
+  readonly #shedding = new Shedding();
+  /** What each asynchronous operation costs after it has begun, and after `ctx` has resumed it. */
+  readonly #jobCosts = new WeakMap<RegisteredOperation, Record<"begun" | "resumed", JobCost>>();
 
   constructor(services: TurnServices, hooks: HookLists) {
     this.#services = services;
     this.#hooks = hooks;
     const { clock, timers } = services.platform;
     this.#wheel = new DeadlineWheel(clock, timers);
+    this.#slice = new TimeSlice(clock, timers, () => this.#takeUp());
     this.transactions = new Transactions(services, hooks, {
       turnOf: (request, operation) => this.#turnOf(request, operation),
       holderOf: (name) => this.#queues.get(name)?.running,
@@ -100,6 +105,16 @@ export class Turns implements TurnWatcher, TurnEnds {
   /** The number of unanswered calls, including queries. */
   get inFlightCount(): number {
     return this.#inFlightCount;
+  }
+
+  /** The number of unanswered calls that still wait for the event loop. */
+  get backlogCount(): number {
+    return this.#backlog.turnCount;
+  }
+
+  /** The number of unanswered calls outside the backlog, which `callsPerNodeMax` limits. */
+  get placedCount(): number {
+    return this.#inFlightCount - this.#backlog.turnCount;
   }
 
   /** The unanswered turns that could not finish synchronously. */
@@ -205,8 +220,8 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   /**
-   * Stops turns from beginning or committing; they wait. If this is called
-   * inside a turn, it takes effect after the turns that are queued for the same entity.
+   * Stops turns from beginning or committing; they wait. If this is called inside a turn, it takes
+   * effect after that turn.
    * @returns a function that resumes turns, which must be called once, and soon
    */
   pause(): () => void {
@@ -253,7 +268,8 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   expired(turn: Turn): void {
-    if (turn.phase !== "confirming") this.#cutOff(turn, failures.expired(turn));
+    if (turn.phase === "waiting") this.#cutOff(turn, this.#overdue(turn, this.#now()));
+    else if (turn.phase === "running") this.#cutOff(turn, failures.expired(turn));
     else if (turn.operation.isQuery) {
       this.settle(turn, failed(failures.unstableAnswer(turn, "not confirmed in time")));
     } else this.settle(turn, failed(failures.unconfirmed(turn)));
@@ -274,6 +290,27 @@ export class Turns implements TurnWatcher, TurnEnds {
     }
   }
 
+  resume(turn: Turn, goOn: () => void): void {
+    const now = this.#now();
+    if (turn.isRevoked) goOn();
+    else if (!this.#slice.isSpent(now)) this.#resumeNow(turn, goOn, now);
+    else this.#backlog.addRest(turn, () => this.#resumeNow(turn, goOn, this.#now()));
+  }
+
+  #resumeNow(turn: Turn, goOn: () => void, now: number): void {
+    this.#slice.reserve(this.#jobCostsOf(turn).resumed, now);
+    goOn();
+  }
+
+  #jobCostsOf({ operation }: Turn): Record<"begun" | "resumed", JobCost> {
+    let costs = this.#jobCosts.get(operation);
+    if (costs === undefined) {
+      costs = { begun: new JobCost(), resumed: new JobCost() };
+      this.#jobCosts.set(operation, costs);
+    }
+    return costs;
+  }
+
   runFirst(turn: Turn, { call, failure }: Prelude): void {
     const now = this.#now();
     this.meter.pause(turn, now);
@@ -291,7 +328,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     const first = this.#turnOf(request, turn.operation.function.operations.get(call.operation)!);
     this.#enlist(first);
     this.#begin(first, queue, now);
-    if (queue.running === undefined) this.#freed.push(queue);
+    this.#release(queue, turn);
   }
 
   #operationOf(request: TurnRequest): RegisteredOperation {
@@ -315,7 +352,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   #admission(turn: Turn): LatticeError | undefined {
     const { chain } = turn.request.metadata;
     if (this.#isStopped) return failures.stopped(turn);
-    if (this.#inFlightCount >= limits.callsPerNodeMax) return failures.nodeOverloaded(turn);
+    if (this.placedCount >= limits.callsPerNodeMax) return failures.nodeOverloaded(turn);
     if (turn.deadlineAt <= turn.request.arrivedAt) return failures.expired(turn);
     if (chain.length === 0) return undefined;
     if (chain.length > limits.callDepthMax) return tooDeep(turn.label);
@@ -323,41 +360,104 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   #arrive(turn: Turn): void {
-    if (this.#isBusy) {
-      this.#noteOpen(turn);
-      this.#arrivals.push(turn);
+    const { arrivedAt } = turn.request;
+    // Calls that arrive together share `arrivedAt`, but the meter has read the clock since.
+    const now = Math.max(arrivedAt, this.meter.freeAt);
+    if (this.#isBusy || this.#slice.isSpent(now) || now >= turn.deadlineAt) {
+      this.#postpone(turn, now);
       return;
     }
     this.#isBusy = true;
     try {
-      this.#place(turn, turn.request.arrivedAt);
+      this.#place(turn, arrivedAt);
     } finally {
       this.#takeUp();
     }
   }
 
-  /**
-   * Runs pending work until turns are paused: first the calls queued for an entity that has been
-   * released, then the handlers that returned during a pause, then the calls that have arrived.
-   */
+  /** Puts a turn into the backlog, unless it is clear already that it cannot begin in time. */
+  #postpone(turn: Turn, now: number): void {
+    this.meter.endGroup();
+    const refusal = mayShed(turn) ? this.#backlogRefusal(turn, now) : undefined;
+    if (refusal !== undefined) {
+      this.settle(turn, failed(refusal));
+      return;
+    }
+    if (isUnattended(turn.request)) this.#noteOpen(turn);
+    else this.#watch(turn, now);
+    this.#backlog.add(turn);
+    if (!this.#isBusy) this.#takeUp();
+  }
+
+  #backlogRefusal(turn: Turn, now: number): LatticeError | undefined {
+    const isStuck = turn.request.isRemote === true && this.#slice.elapsedMs(now) > fullSliceMsMax;
+    const hasNoRoom = this.#isFull(heapBytesOf(turn)) && (isStuck || this.#pauseCount > 0);
+    const isHopeless = this.#shedding.isHopeless(turn, this.#backlog.expectedWaitMs(turn));
+    return hasNoRoom || isHopeless ? this.#shed(turn, now) : undefined;
+  }
+
+  #isFull(moreBytes = 0): boolean {
+    const bytesMax = limits.backlogHeapShare * this.#services.platform.heapBytesMax;
+    return this.#backlog.heapBytes + moreBytes > bytesMax;
+  }
+
+  /** Works on the backlog until it is empty, the slice is spent or turns are paused. */
   #takeUp(): void {
+    this.#isBusy = true;
     try {
-      while (this.#pauseCount === 0) {
-        if (this.#freed.length > 0) this.#runQueue(this.#freed.shift()!);
-        else if (this.#returned.length > 0) this.#returned.shift()!();
-        else if (!this.#arrivals.isEmpty) this.#placeLate(this.#arrivals.shift());
-        else return;
-      }
+      if (this.#backlog.isEmpty) return;
+      for (let now = this.#now(); this.#mayGoOn(now);) now = this.#runNext(now);
+    } catch (error) {
+      // A defect in one piece of work must not strand the rest.
+      this.#slice.end();
+      throw error;
     } finally {
       this.#isBusy = this.#pauseCount > 0;
     }
   }
 
-  #placeLate(turn: Turn): void {
-    if (turn.phase !== "waiting") return;
-    const now = this.#now();
-    if (turn.request.deadlineAt > now) this.#place(turn, now);
-    else this.settle(turn, failed(failures.expired(turn)));
+  #mayGoOn(now: number): boolean {
+    if (this.#pauseCount > 0 || this.#backlog.isEmpty) return false;
+    // A full backlog is worked off without yielding, which slows down whoever fills it.
+    return !this.#slice.isSpent(now) || this.#isFull();
+  }
+
+  /** Does the next piece of work of the backlog, and returns the time after it. */
+  #runNext(now: number): number {
+    const { reservedMs } = this.#slice;
+    const work = this.#backlog.take(now);
+    if (work instanceof Turn) this.#placeLate(work, now);
+    else if (work instanceof EntityQueue) this.#runQueue(work, now);
+    else work();
+    const endedAt = this.meter.freeAt > now ? this.meter.freeAt : this.#now();
+    this.#backlog.charge(endedAt - now + this.#slice.reservedMs - reservedMs);
+    return endedAt;
+  }
+
+  #placeLate(turn: Turn, now: number): void {
+    const { request } = turn;
+    const lastAt = isUnattended(request) ? request.deadlineAt : this.#shedding.lastStartAt(turn);
+    if (now >= lastAt) this.settle(turn, failed(this.#overdue(turn, now)));
+    else if (this.placedCount > limits.callsPerNodeMax && mayShed(turn)) {
+      this.settle(turn, failed(failures.nodeOverloaded(turn)));
+    } else {
+      this.#place(turn, now);
+      // The key's handler can go on only after this slice, which would first fill up its queue.
+      if (turn.isQueued && this.placedCount > limits.entityQueueMax / 2) this.#slice.end();
+    }
+  }
+
+  /** Returns the error for a turn that has waited too long to begin. */
+  #overdue(turn: Turn, now: number): LatticeError {
+    if (!mayShed(turn)) return failures.expired(turn);
+    this.#backlog.noteOverdue(turn);
+    return this.#shed(turn, now);
+  }
+
+  #shed(turn: Turn, now: number): LatticeError {
+    this.#shedding.noteShed(turn, now);
+    const holder = this.#queues.get(turn.name)?.running;
+    return failures.shed(turn, now, mayHaveRun(turn, holder, this.#services.store));
   }
 
   /** Runs a turn, or queues it if its entity is busy. */
@@ -418,6 +518,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     if (promise === undefined) return;
     const pausedAt = this.#now();
     this.meter.pause(turn, pausedAt);
+    this.#slice.reserve(this.#jobCostsOf(turn).begun, pausedAt);
     if (!turn.isStateless) this.#services.moves?.began(request.address.partition, turn, operation);
     if (!operation.isQuery && !turn.isStateless) this.#holdEntity(turn, queue);
     this.#watch(turn, pausedAt);
@@ -453,14 +554,15 @@ export class Turns implements TurnWatcher, TurnEnds {
     this.#noteOpen(turn);
     if (turn.deadlineAt === Infinity) return;
     this.#wheel.cancel(turn);
-    this.#wheel.add(turn, turn.deadlineAt - now, now);
+    const endsAt = turn.phase === "waiting" ? this.#shedding.lastStartAt(turn) : turn.deadlineAt;
+    this.#wheel.add(turn, endsAt - now, now);
   }
 
   /** Continues a turn whose promise settled, and then runs those that waited for its entity. */
   #enter(turn: Turn, goOn: () => void): void {
     if (turn.phase !== "running") return;
     if (this.#pauseCount > 0) {
-      this.#returned.push(() => this.#continue(turn, goOn));
+      this.#backlog.addRest(turn, () => this.#continue(turn, goOn));
       return;
     }
     this.#isBusy = true;
@@ -488,31 +590,40 @@ export class Turns implements TurnWatcher, TurnEnds {
     const queue = this.#queues.get(turn.name);
     if (queue?.running !== turn) return;
     queue.running = undefined;
-    this.#freed.push(queue);
+    this.#release(queue, turn);
   }
 
-  #runQueue(queue: EntityQueue): void {
-    while (queue.running === undefined) {
-      const turn = queue.shift();
-      if (turn === undefined) {
-        if (this.#queues.get(queue.name) === queue) this.#queues.delete(queue.name);
-        return;
-      }
-      const now = this.#now();
-      if (turn.deadlineAt > now) this.#beginUnlessMoving(turn, queue, now);
-      else this.settle(turn, failed(failures.expired(turn)));
+  /** Lets the next turn of an entity follow `last`, unless a turn holds the entity. */
+  #release(queue: EntityQueue, last: Turn): void {
+    if (queue.running !== undefined) return;
+    if (queue.waitingCount > 0) this.#backlog.addReleased(queue, last.request.address.functionName);
+    else this.#forget(queue);
+  }
+
+  #forget(queue: EntityQueue): void {
+    if (this.#queues.get(queue.name) === queue) this.#queues.delete(queue.name);
+  }
+
+  #runQueue(queue: EntityQueue, now: number): void {
+    if (queue.running !== undefined) return;
+    const turn = queue.shift();
+    if (turn === undefined) {
+      this.#forget(queue);
+      return;
     }
+    if (now < this.#shedding.lastStartAt(turn)) this.#beginUnlessMoving(turn, queue, now);
+    else this.settle(turn, failed(this.#overdue(turn, now)));
+    this.#release(queue, turn);
   }
 
   /** Aborts a waiting or running turn. The handler may keep running, but its context is revoked. */
   #cutOff(turn: Turn, error: LatticeError): void {
     this.#queues.get(turn.name)?.drop(turn);
+    this.#backlog.remove(turn);
     turn.revoke(error);
     this.settle(turn, failed(error));
     this.#free(turn);
-    if (this.#isBusy || this.#freed.length === 0) return;
-    this.#isBusy = true;
-    this.#takeUp();
+    if (!this.#isBusy && !this.#isStopped) this.#takeUp();
   }
 
   #now(): number {
@@ -528,6 +639,7 @@ export class Turns implements TurnWatcher, TurnEnds {
       if (!isInternal) this.meter.succeeded(turn, resultBytes);
     } else if (outcome.type === "failed" && !isInternal) this.meter.failed(turn, outcome.error);
     this.#noteLatency(turn);
+    if (turn.hasRun && turn.queuedMs > 0) this.#shedding.noteEnded(turn, this.#now());
     // A call that is offered degraded service will be repeated, and is counted then.
     this.#report(turn, outcome);
     if (isInternal || resultBytes > largeResultBytes) this.meter.skip();

@@ -3,9 +3,13 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { LatticeError } from "../../model/error.ts";
+import { nodeClock } from "../../platform/node/node-clock.ts";
 import { bodyTooLarge, joined } from "../http-body.ts";
 import type { HttpHandler, HttpHeaders, HttpRequest } from "../http.ts";
 import { stuckMsDefault, streamSilenceMsMax } from "../limits.ts";
+
+/** When each socket last got an answer. */
+const answeredAt = new WeakMap<object, number>();
 
 /**
  * Answers a `node:http` request with the result of `handler`. A client that stops reading the
@@ -16,7 +20,9 @@ export async function answerExchange(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
+  const { socket } = request;
   const { status, headers, body } = await handler(new IncomingRequest(request));
+  answeredAt.set(socket, nodeClock.now());
   if (typeof body === "string" || ArrayBuffer.isView(body)) {
     // RFC 9110, 8.6: a 204 has no length.
     if (status === 204) response.writeHead(status, headers);
@@ -74,6 +80,10 @@ class IncomingRequest implements HttpRequest {
   get remoteAddress(): string {
     const { remoteAddress = "?", remotePort = 0 } = this.#request.socket;
     return `${remoteAddress}:${remotePort}`;
+  }
+
+  get ageMsMax(): number {
+    return nodeClock.now() - (answeredAt.get(this.#request.socket) ?? -Infinity);
   }
 
   readBody(bytesMax: number, onChunk?: (byteCount: number) => void): Promise<Uint8Array> {

@@ -36,7 +36,7 @@ function start() {
     principal,
   }));
   const run = new BatchRun(
-    { platform: new VirtualTime({ seed: 1 }).node("a"), turns: { submit, inFlightCount: 0 } },
+    { platform: new VirtualTime({ seed: 1 }).node("a"), turns: { submit, placedCount: 0 } },
     {
       address: new Addresses(16).of("ledger", "all"),
       calls: messages.decodeBatch(messages.encodeBatch(calls)),

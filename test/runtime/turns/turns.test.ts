@@ -206,7 +206,7 @@ test("a turn whose promise never settles is cut off at its deadline, and the key
   assert.equal(stuck.end, "open");
   await s.pass(1_100);
   assert.equal(stuck.end, "deadline_exceeded");
-  assert.equal(next.end, "deadline_exceeded");
+  assert.equal(next.end, "overloaded");
   assert.equal(s.call("box/a add", 5).end, "5");
 });
 

@@ -1,0 +1,27 @@
+/**
+ * Refuses a call that may have spent its whole timeout in a socket while this node stalled. HTTP
+ * does not say when a request was sent. Only a timeout that the caller has stated counts, because
+ * some hosts suspend a process until its next request arrives.
+ */
+import type { CallOptions } from "../definition/calling/call-options.ts";
+import { LatticeError } from "../model/error.ts";
+import type { CallServer } from "../runtime/calls/call-server.ts";
+import type { HttpRequest } from "../transport/http.ts";
+
+/** Shorter stalls, such as garbage collections, are too common to refuse calls on suspicion. */
+const stallMsMin = 500;
+
+/** @throws LatticeError `overloaded` */
+export function refuseIfStale(
+  calls: Pick<CallServer, "now" | "unreadMs">,
+  http: Pick<HttpRequest, "ageMsMax">,
+  { timeoutMs, idempotencyKey }: CallOptions,
+): void {
+  if (timeoutMs === undefined) return;
+  const waitedMsMax = Math.min(calls.unreadMs(calls.now()), http.ageMsMax ?? 0);
+  if (waitedMsMax < Math.max(timeoutMs, stallMsMin)) return;
+  const why = `this node has stalled for longer than the call's timeout of ${timeoutMs} ms`;
+  // An earlier request with the same idempotency key may have run.
+  const indeterminate = idempotencyKey !== undefined;
+  throw new LatticeError("overloaded", `${why}; nothing took effect`, { indeterminate });
+}

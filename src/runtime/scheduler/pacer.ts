@@ -1,0 +1,41 @@
+/**
+ * Lets many asynchronous jobs, such as searches or the steps of tasks, share one slice of the event
+ * loop. Functions take turns, and the jobs of a function go on in the order in which they asked.
+ */
+import type { Clock, Timers } from "../../platform/platform.ts";
+import { LinkedList } from "./linked-list.ts";
+import { TimeSlice } from "./time-slice.ts";
+
+export class Pacer {
+  readonly #clock: Clock;
+  readonly #slice: TimeSlice;
+  /** The waiting jobs by function, the function that is next first. */
+  readonly #waiting = new Map<string, LinkedList<() => void>>();
+
+  constructor(clock: Clock, timers: Timers) {
+    this.#clock = clock;
+    this.#slice = new TimeSlice(clock, timers, () => void this.#wake());
+  }
+
+  /** Whether a job must await `wait` before its next piece of work. */
+  mustWait(): boolean {
+    return this.#slice.isSpent(this.#clock.now()) || this.#waiting.size > 0;
+  }
+
+  wait(functionName: string): Promise<void> {
+    const jobs = this.#waiting.get(functionName) ?? new LinkedList();
+    this.#waiting.set(functionName, jobs);
+    return new Promise((resolve) => void jobs.push(resolve));
+  }
+
+  async #wake(): Promise<void> {
+    for (const [functionName, jobs] of this.#waiting) {
+      if (this.#slice.isSpent(this.#clock.now())) return;
+      jobs.shift()!();
+      this.#waiting.delete(functionName);
+      if (jobs.length > 0) this.#waiting.set(functionName, jobs);
+      // The job does its piece of work during this await.
+      await Promise.resolve();
+    }
+  }
+}

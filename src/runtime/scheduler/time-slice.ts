@@ -1,0 +1,110 @@
+/**
+ * Limits how long one source of work keeps the event loop. A slice opens with the first piece of
+ * work and closes when the loop has polled for I/O, however many callbacks and promise jobs lie in
+ * between. Work that finds the slice spent waits for the next one.
+ *
+ * Asynchronous code runs in promise jobs, after its starter has looked at the clock. So the starter
+ * reserves the time that such code took before.
+ */
+import type { Clock, Timers } from "../../platform/platform.ts";
+
+export const sliceMs = 5;
+/** An iteration of the event loop that is shorter than this has found no input. */
+const emptyPollMs = 0.05;
+/** The longest time for which input is read between two slices. */
+const pollingMsMax = 2;
+
+/** The expected time of the promise jobs of one kind of code. It is high until it is measured. */
+export class JobCost {
+  ms = sliceMs / 8;
+}
+
+export class TimeSlice {
+  readonly #clock: Clock;
+  readonly #timers: Timers;
+  readonly #onRenewed: () => void;
+  /** When the slice opened, or `Infinity` while it is closed. */
+  #openedAt = Infinity;
+  #reservedMs = 0;
+  /** Whether some work waits for the next slice. */
+  #isAwaited = false;
+  #polledAt = -Infinity;
+  #pollsUntilAt = Infinity;
+  /** The reservations whose promise jobs have not all run yet, and when the first was made. */
+  readonly #unmeasured = new Set<JobCost>();
+  #unmeasuredCount = 0;
+  #unmeasuredAt = -Infinity;
+
+  /** @param onRenewed is called when work that found a slice spent may go on */
+  constructor(clock: Clock, timers: Timers, onRenewed: () => void) {
+    this.#clock = clock;
+    this.#timers = timers;
+    this.#onRenewed = onRenewed;
+  }
+
+  /** The time that this slice has reserved for promise jobs. */
+  get reservedMs(): number {
+    return this.#reservedMs;
+  }
+
+  /** How long the slice has kept the event loop. */
+  elapsedMs(now: number): number {
+    return Math.max(0, now - this.#openedAt);
+  }
+
+  /** Whether work must wait for `onRenewed`. Ask before each piece of work. */
+  isSpent(now: number): boolean {
+    if (this.#openedAt === Infinity) {
+      this.#openedAt = now;
+      this.#timers.afterPoll(this.#polled);
+    } else if (now - this.#openedAt >= sliceMs || this.#reservedMs >= sliceMs) this.end();
+    return this.#isAwaited;
+  }
+
+  /** Gives up the rest of the open slice. */
+  end(): void {
+    this.#isAwaited = true;
+  }
+
+  /** Reserves time for the promise jobs of code that was just started or resumed. */
+  reserve(cost: JobCost, now: number): void {
+    this.#reservedMs += cost.ms;
+    this.#unmeasured.add(cost);
+    if (++this.#unmeasuredCount > 1) return;
+    this.#unmeasuredAt = now;
+    // What a promise job defers runs after all other promise jobs.
+    void Promise.resolve().then(() => this.#timers.defer(this.#measure));
+  }
+
+  readonly #measure = (): void => {
+    const ms = (this.#clock.now() - this.#unmeasuredAt) / this.#unmeasuredCount;
+    for (const cost of this.#unmeasured) cost.ms = Math.min(sliceMs, Math.max(ms, cost.ms / 2));
+    this.#unmeasured.clear();
+    this.#unmeasuredCount = 0;
+  };
+
+  readonly #polled = (): void => {
+    const isAwaited = this.#isAwaited;
+    if (isAwaited && this.#mayHaveInput()) {
+      this.#timers.afterPoll(this.#polled);
+      return;
+    }
+    this.#openedAt = this.#pollsUntilAt = Infinity;
+    this.#polledAt = -Infinity;
+    this.#reservedMs = 0;
+    this.#isAwaited = false;
+    if (isAwaited) this.#onRenewed();
+  };
+
+  /**
+   * Whether to poll again. Node.js accepts only one connection per poll, so with one poll per slice
+   * a health check would wait behind all other new connections.
+   */
+  #mayHaveInput(): boolean {
+    const now = this.#clock.now();
+    const wasBusy = now - this.#polledAt > emptyPollMs;
+    this.#polledAt = now;
+    this.#pollsUntilAt = Math.min(this.#pollsUntilAt, now + pollingMsMax);
+    return wasBusy && now < this.#pollsUntilAt;
+  }
+}

@@ -1,0 +1,266 @@
+/**
+ * The work that waits for the event loop, and the order in which it is done.
+ *
+ * - Functions share the time equally: the one that has used least is next (start-time fair queueing;
+ *   Goyal, Vin, Cheng 1996).
+ * - A function finishes what it has begun before it begins more. Asks count as work of the function
+ *   at the root of their chain, so that it begins calls no faster than their asks are served.
+ * - Then its callers, its background work and its released keys take turns.
+ * - Each key keeps its order of arrival: a call whose turn has come passes it to the oldest call
+ *   that waits for the same key.
+ */
+import { splitEntityName, type EntityName } from "../../model/ids.ts";
+import { TransientMap } from "../../platform/transient-map.ts";
+import { entityOf } from "../context/call-chain.ts";
+import { DueQueue, notQueued, type QueueItem } from "../scheduler/due-queue.ts";
+import { LinkedList, type Link } from "../scheduler/linked-list.ts";
+import type { EntityQueue } from "./entity-queue.ts";
+import { isPartOfCall, isUnattended } from "./turn-request.ts";
+import type { Turn } from "./turn.ts";
+
+/** A turn to begin, a released key whose next turn may begin, or the rest of a running turn. */
+export type Work = Turn | EntityQueue | (() => void);
+
+/** The estimated memory of a waiting call besides its input. */
+const callHeapBytes = 1_024;
+/**
+ * The bounds of what one piece of work is charged. Functions take turns even if the clock stands
+ * still, and none pays for a pause of the whole process.
+ */
+const chargeMs = { min: 0.001, max: 25 } as const;
+/** A caller's pace is known after `min` calls, and is the mean of about the last `max`. */
+const paceCalls = { min: 32, max: 256 } as const;
+/** A longer gap between two calls counts as this long, because it may be a single stall. */
+const paceMsMax = 100;
+/** An empty backlog forgets its functions if it knows more than this many. */
+const idleSharesMax = 1_024;
+
+export class Backlog {
+  readonly #shares = new Map<string, Share>();
+  readonly #active = new DueQueue<Share>();
+  readonly #keys = new TransientMap<EntityName, LinkedList<Turn>>();
+  readonly #places = new TransientMap<number, Place>();
+  /** The function whose work was taken last, and the time that it had used until then. */
+  #current: Share | undefined = undefined;
+  #virtualMs = 0;
+  #heapBytes = 0;
+
+  get isEmpty(): boolean {
+    return this.#active.length === 0;
+  }
+
+  /** The number of turns that wait here. */
+  get turnCount(): number {
+    return this.#places.size;
+  }
+
+  /** The estimated memory of those turns. */
+  get heapBytes(): number {
+    return this.#heapBytes;
+  }
+
+  /** Adds a turn that has not begun. It must have its `openId`. */
+  add(turn: Turn): void {
+    const { request, operation } = turn;
+    const share = this.#shareOf(rootFunctionOf(turn));
+    const goesFirst = isPartOfCall(request) || operation.isUrgent === true;
+    const isInBackground = isUnattended(request) || operation.isUpkeep === true;
+    const caller = goesFirst || isInBackground ? undefined : share.lineOf(callerOf(turn));
+    const list: LinkedList<Work> = caller?.turns ?? (goesFirst ? share.begun : share.background);
+    const key = goesFirst || turn.isStateless ? undefined : this.#keyOf(turn.name);
+    const place = { share, caller, list, link: list.push(turn), key, keyLink: key?.push(turn) };
+    this.#places.set(turn.openId, place);
+    this.#heapBytes += heapBytesOf(turn);
+    this.#count(share, 1);
+  }
+
+  /** Adds a callback that continues a running turn. */
+  addRest(turn: Turn, goOn: () => void): void {
+    const share = this.#shareOf(rootFunctionOf(turn));
+    share.begun.push(goOn);
+    this.#count(share, 1);
+  }
+
+  addReleased(queue: EntityQueue, functionName: string): void {
+    const share = this.#shareOf(functionName);
+    share.released.push(queue);
+    this.#count(share, 1);
+  }
+
+  /** Removes a turn, if it waits here. */
+  remove(turn: Turn): void {
+    const place = this.#places.get(turn.openId);
+    if (place === undefined) return;
+    const { share, caller, list, link, key, keyLink } = place;
+    this.#places.delete(turn.openId);
+    list.remove(link);
+    key?.remove(keyLink!);
+    if (key?.length === 0) this.#keys.delete(turn.name);
+    if (caller?.turns.length === 0) share.close(caller);
+    this.#heapBytes -= heapBytesOf(turn);
+    this.#count(share, -1);
+  }
+
+  /** Removes and returns the work that is next. There must be some. */
+  take(now: number): Work {
+    const share = this.#active.first!;
+    this.#current = share;
+    this.#virtualMs = share.wakeAt;
+    const list = share.nextList();
+    const work = list.first!;
+    if (!("request" in work)) {
+      list.shift();
+      this.#count(share, -1);
+      return work;
+    }
+    const turn = this.#places.get(work.openId)!.key?.first ?? work;
+    this.#places.get(turn.openId)!.caller?.advanced(now);
+    this.remove(turn);
+    return turn;
+  }
+
+  /** Charges the time that the work taken last has needed to its function. */
+  charge(ms: number): void {
+    const share = this.#current!;
+    this.#active.remove(share);
+    share.wakeAt += Math.min(chargeMs.max, Math.max(chargeMs.min, ms));
+    if (share.workCount > 0) this.#active.add(share);
+    else if (this.isEmpty && this.#shares.size > idleSharesMax) this.#shares.clear();
+  }
+
+  /**
+   * Notes that a turn has waited too long. That shows that its caller asks for too much, unless older
+   * calls still wait: then the turn only had a shorter timeout.
+   */
+  noteOverdue(turn: Turn): void {
+    const caller = this.#lineIfAny(turn);
+    if (caller !== undefined && turn.openId <= caller.turns.first!.openId) caller.hadOverdue = true;
+  }
+
+  /**
+   * Estimates how long a new turn would wait. It is 0 until a call of the same caller has waited too
+   * long, because the pace of a burst says too little about its rest.
+   */
+  expectedWaitMs(turn: Turn): number {
+    const caller = this.#lineIfAny(turn);
+    return caller?.hadOverdue === true ? caller.expectedWaitMs : 0;
+  }
+
+  #lineIfAny(turn: Turn): CallerLine | undefined {
+    return this.#shares.get(rootFunctionOf(turn))?.lines.get(callerOf(turn));
+  }
+
+  #count(share: Share, change: 1 | -1): void {
+    share.workCount += change;
+    if (share.workCount === 0) this.#active.remove(share);
+    else if (share.queueIndex === notQueued) {
+      // A function saves up no time while it is idle.
+      share.wakeAt = Math.max(share.wakeAt, this.#virtualMs);
+      this.#active.add(share);
+    }
+  }
+
+  #shareOf(functionName: string): Share {
+    let share = this.#shares.get(functionName);
+    if (share === undefined) this.#shares.set(functionName, (share = new Share()));
+    return share;
+  }
+
+  #keyOf(name: EntityName): LinkedList<Turn> {
+    let key = this.#keys.get(name);
+    if (key === undefined) this.#keys.set(name, (key = new LinkedList()));
+    return key;
+  }
+}
+
+export function heapBytesOf({ request }: Turn): number {
+  return callHeapBytes + request.input.length;
+}
+
+/** Where a turn waits: in one list of its function and, if its order matters, in that of its key. */
+interface Place {
+  readonly share: Share;
+  readonly caller: CallerLine | undefined;
+  readonly list: LinkedList<Work>;
+  readonly link: Link<Work>;
+  readonly key: LinkedList<Turn> | undefined;
+  readonly keyLink: Link<Turn> | undefined;
+}
+
+/** The waiting work of one function. */
+class Share implements QueueItem {
+  readonly begun = new LinkedList<Work>();
+  readonly background = new LinkedList<Work>();
+  readonly released = new LinkedList<Work>();
+  readonly lines = new Map<CallerId, CallerLine>();
+  readonly #rotation = new LinkedList<CallerLine>();
+  /** Which of released keys (0), callers (1) and background work (2) had the last turn. */
+  #lastKind = 2;
+  workCount = 0;
+  /** The time that the function has used, by which the functions are sorted. */
+  wakeAt = -Infinity;
+  queueIndex: number = notQueued;
+
+  lineOf(id: CallerId): CallerLine {
+    let line = this.lines.get(id);
+    if (line === undefined) this.lines.set(id, (line = new CallerLine(id, this.#rotation)));
+    return line;
+  }
+
+  close(line: CallerLine): void {
+    this.lines.delete(line.id);
+    this.#rotation.remove(line.link);
+  }
+
+  /** Returns the list whose turn it is. The function must have work. */
+  nextList(): LinkedList<Work> {
+    let list: LinkedList<Work> | undefined = this.begun;
+    while (list === undefined || list.length === 0) {
+      this.#lastKind = (this.#lastKind + 1) % 3;
+      if (this.#lastKind === 1) list = this.#rotation.rotate()?.turns;
+      else list = this.#lastKind === 0 ? this.released : this.background;
+    }
+    return list;
+  }
+}
+
+/** The waiting calls of one caller to one function. It ends when it is empty. */
+class CallerLine {
+  readonly id: CallerId;
+  readonly link: Link<CallerLine>;
+  readonly turns = new LinkedList<Turn>();
+  hadOverdue = false;
+  #takenCount = 0;
+  #takenAt = -Infinity;
+  /** The mean time from one call to the next. */
+  #paceMs = 0;
+
+  constructor(id: CallerId, rotation: LinkedList<CallerLine>) {
+    this.id = id;
+    this.link = rotation.push(this);
+  }
+
+  get expectedWaitMs(): number {
+    return this.#takenCount < paceCalls.min ? 0 : this.turns.length * this.#paceMs;
+  }
+
+  advanced(now: number): void {
+    const gapCount = Math.min(this.#takenCount++, paceCalls.max);
+    const gapMs = Math.min(paceMsMax, now - this.#takenAt);
+    if (gapCount > 0) this.#paceMs += (gapMs - this.#paceMs) / gapCount;
+    this.#takenAt = now;
+  }
+}
+
+type CallerId = object | string;
+
+/** Tells callers apart by their connection, or else by their principal or their caller id. */
+function callerOf({ request }: Turn): CallerId {
+  const { principal, caller, number } = request.metadata;
+  return request.connection ?? (principal === "" && number > 0 ? caller : principal);
+}
+
+function rootFunctionOf({ request: { metadata, address } }: Turn): string {
+  if (metadata.chain.length === 0) return address.functionName;
+  return splitEntityName(entityOf(metadata.chain[0]!)).functionName;
+}
