@@ -9,6 +9,7 @@ import { bucketBench } from "./bucket/bench.ts";
 import { coldKeysBench } from "./cold-keys/bench.ts";
 import { copiesBench } from "./copies-bench.ts";
 import { flowBench } from "./flow-bench.ts";
+import { overloadBench } from "./overload-bench.ts";
 import { durableSteps, inMemory, onDisk } from "./peer-benches.ts";
 import { tablesBench } from "./tables-bench.ts";
 import { taskListBench, taskStepsName } from "./task-benches.ts";
@@ -189,6 +190,7 @@ export const clusterBenches: readonly ClusterBench[] = [
   onDisk,
   durableSteps,
   flowBench,
+  overloadBench,
   copiesBench(),
   {
     name: "disks",

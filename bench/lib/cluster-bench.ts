@@ -63,7 +63,9 @@ export function atPlaces(places: readonly Place[]) {
 export type Measured = keyof Pick<
   Measurement,
   | "callsPerS"
+  | "shareOfCapacity"
   | "p50Us"
+  | "p99Us"
   | "maxUs"
   | "serverUsPerCall"
   | "lost"

@@ -11,6 +11,7 @@ import type { HostArguments, HostReport, HostRequest } from "./host-messages.ts"
 import { keyOf, type Load, type LoadResult } from "./load.ts";
 import { Latencies } from "./latencies.ts";
 import { openLoop } from "./open-loop.ts";
+import { overload } from "./overload.ts";
 import type { Caller } from "./subject.ts";
 import { loadSubject } from "./subjects.ts";
 
@@ -122,6 +123,7 @@ async function run(
 ): Promise<LoadResult> {
   latencies ??= new Latencies();
   if (load.type === "open") return openLoop(client, load, timing, latencies);
+  if (load.timesCapacity !== undefined) return overload(client, load, timing, latencies);
   const { operation, keys, callCount } = load;
   const used = operation === undefined ? client : client.of!(operation);
   lastUsed = used;

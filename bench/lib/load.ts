@@ -37,6 +37,8 @@ export interface ClosedLoad {
   readonly weighedAfterMs?: number;
   /** Also measures the longest block of a server's event loop. */
   readonly timesBlocks?: true;
+  /** The callers only find the capacity. Then so many times that rate is offered (`overload.ts`). */
+  readonly timesCapacity?: number;
 }
 
 export interface OpenLoad {
@@ -70,6 +72,8 @@ export interface LoadResult extends LatencySummary {
   readonly callsInAll: number;
   /** Calls whose change is not there afterwards; only known where all calls had one key. */
   readonly lost?: number;
+  /** Under overload, `callsPerS` as a share of the rate without it. */
+  readonly shareOfCapacity?: number;
 }
 
 /** The keys of a workload that does not say how many: uniform over so many. */
@@ -110,6 +114,7 @@ export function isSameLoad(a: Load, b: Load): boolean {
 /** `c = 256`, or `10,000/s`, with what is special. */
 export function loadName(load: Load): string {
   if (load.type === "open") return `${load.callsPerS.toLocaleString("en-US")}/s`;
+  if (load.timesCapacity !== undefined) return `${load.timesCapacity} × capacity`;
   const { concurrency, keys, operation, ageMs, kills, callCount } = load;
   const parts = [
     operation,

@@ -8,6 +8,7 @@ const copies = async (options: Copies) => (await import("../cluster/copies.ts"))
 const stream = () => import("../cluster/stream.ts");
 const transfers = () => import("../cluster/transfers.ts");
 const flow = () => import("../cluster/flow.ts");
+const busy = async () => (await import("../cluster/busy.ts")).busy;
 const restate = () => import("../peers/restate.ts");
 const redis = () => import("../peers/redis.ts");
 
@@ -45,6 +46,8 @@ const subjects = {
   "one-durable-stepping": [1, async () => (await tasks()).steppingOnDisk],
   flow: [3, async () => (await flow()).flowing({ hasDisks: false })],
   "flow-logged": [3, async () => (await flow()).flowing({ hasDisks: true })],
+  "one-busy": [1, busy],
+  "three-busy": [3, busy],
   tables: [3, async () => (await import("../cluster/tables.ts")).tables],
   "one-node": [1, () => copies({ nodeCount: 1 })],
   "three-nodes": [3, () => copies({ nodeCount: 3 })],
