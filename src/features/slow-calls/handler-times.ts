@@ -24,10 +24,11 @@ export class HandlerTimes {
 
   /** Notes an ended call. It allocates nothing unless the call is sampled or ranked. */
   note(turn: Turn, totalMs: number, outcome: string): void {
-    const now = turn.request.arrivedAt + totalMs;
-    if (turn.hasRun && this.#samples.current(now) === undefined) {
-      const { queuedMs, runningMs } = turn;
-      this.#samples.begin(now, { runningMs, copiesMs: totalMs - queuedMs - runningMs });
+    const { request, queuedMs, runningMs } = turn;
+    // A struggling node answers in rare bursts, so samples are spaced by when the calls ran.
+    const ranAt = request.arrivedAt + queuedMs + runningMs;
+    if (turn.hasRun && this.#samples.current(ranAt) === undefined) {
+      this.#samples.begin(ranAt, { runningMs, copiesMs: totalMs - queuedMs - runningMs });
     }
     if (totalMs >= slowMs) this.#rank(turn, totalMs, outcome);
   }

@@ -49,17 +49,14 @@ function overload(id: string, { refusedCount, longQueuedCount }: Strain): readon
   ];
 }
 
-/**
- * Reports the first measure by which a node is slow. The node's quick times are compared with the
- * long times of its median peer, so that a handler whose times vary widely raises no alarm.
- */
+/** Reports the first measure by which a node is far slower than its median peer. */
 function slowness(id: string, strain: Strain, peers: readonly Strain[]): readonly Remark[] {
   for (const { of, harmfulMs, what, advice } of measuresOf(strain)) {
     const own = of(strain);
-    const others = peers.flatMap((peer) => of(peer) ?? []).sort((a, b) => a.highMs - b.highMs);
+    const others = peers.flatMap((peer) => of(peer) ?? []).sort((a, b) => a.medianMs - b.medianMs);
     const usual = others[Math.floor(others.length / 2)];
     if (own === undefined || usual === undefined) continue;
-    if (own.lowMs < Math.max(harmfulMs, slowFactor * usual.highMs)) continue;
+    if (own.lowMs < harmfulMs || !isFarAbove(own, usual)) continue;
     return [
       {
         what: `${id} is slow: ${what} ${medianText(own)}, against ${medianText(usual)} on other nodes`,
@@ -69,6 +66,11 @@ function slowness(id: string, strain: Strain, peers: readonly Strain[]): readonl
     ];
   }
   return [];
+}
+
+/** The quartiles must lie well apart too, or a handler whose times vary widely would raise alarms. */
+function isFarAbove(own: Spread, usual: Spread): boolean {
+  return own.medianMs >= slowFactor * usual.medianMs && own.lowMs >= 2 * usual.highMs;
 }
 
 function measuresOf(strain: Strain): readonly Measure[] {
@@ -96,5 +98,5 @@ function measuresOf(strain: Strain): readonly Measure[] {
 }
 
 function medianText({ medianMs }: Spread): string {
-  return medianMs < 1 ? "under 1 ms" : `${rounded(medianMs)} ms`;
+  return medianMs < 1 ? "under 1 ms" : `${rounded(medianMs).toLocaleString("en-US")} ms`;
 }

@@ -281,13 +281,24 @@ export class ClusterDriver {
 
   #look(): void {
     const { platform, events } = this.#options;
+    const dueAt = this.#now() + lookIntervalMs;
     this.#lookTimer = platform.timers.after(lookIntervalMs, () => {
       this.#look();
       const delayMs = platform.loopDelay.takeP99();
-      this.loopDelaysMs = [...this.loopDelaysMs, delayMs].slice(-loopDelaysKept);
+      this.#keepLoopDelay(delayMs, Math.max(0, this.#now() - dueAt));
       this.#membership.loopDelay(delayMs);
       events.secondPassed();
     });
+  }
+
+  /**
+   * Keeps a reading once for each second that it covers. The platform measures nothing if the loop
+   * has turned only once since the last reading, but then the reading itself is late.
+   */
+  #keepLoopDelay(measuredMs: number, lateMs: number): void {
+    const length = Math.min(loopDelaysKept, 1 + Math.round(lateMs / lookIntervalMs));
+    const delaysMs = Array.from({ length }, () => Math.max(measuredMs, lateMs));
+    this.loopDelaysMs = [...this.loopDelaysMs, ...delaysMs].slice(-loopDelaysKept);
   }
 
   #now(): number {

@@ -127,6 +127,21 @@ test("a throttled node is slow even without calls", async () => {
   assert.equal(await warnings(), "");
 });
 
+test("a node that gets to run only every few seconds reports a delay for each of them", async () => {
+  await cluster.sleep(10_000);
+  const { platform, node } = cluster.nodes.get("b")!;
+  // Node.js reports no delay if the event loop has turned only once since the last reading.
+  platform.loopDelay.takeP99 = () => 0;
+  for (let round = 0; round < 4; round += 1) {
+    platform.pause();
+    await cluster.sleep(2_500);
+    platform.resume();
+    await cluster.sleep(5);
+  }
+  const { loopDelay } = node.parts.feature(slowCallsFeature)!.reports.strain();
+  assert.ok(loopDelay!.lowMs >= 1_000);
+});
+
 test("a node behind a slow network waits long for copies", async () => {
   const link = { delayMs: () => 80, bytesPerMs: 1_000_000 };
   for (const peer of ["a", "b"]) cluster.network.setLink("c", peer, link);

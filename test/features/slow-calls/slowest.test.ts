@@ -90,3 +90,12 @@ test("a quick handler that is slow once is listed, and marked if others were tim
     ["0 work 0+300+0 ok", "0 work 0+200+0 ok *", "1 work 0+200+0 ok *"],
   );
 });
+
+test("calls that are confirmed in one burst are sampled by when they ran", async () => {
+  stage = new TurnStage({ box }, {}, { cluster: { members: new Map(), loopDelaysMs: [] } });
+  stage.store.isImmediate = false;
+  await frame(repeated(300, 20));
+  stage.store.release();
+  const { handlers } = stage.runtime.use(slowCallsFeature).reports.strain();
+  assert.equal(handlers["box.work"]?.running.medianMs, 20);
+});
