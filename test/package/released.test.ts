@@ -33,6 +33,7 @@ const borrowed = [
   "vega-datasets",
   "y-quill",
   "y-websocket",
+  "zod",
 ];
 /** Matches the files that need the types of a browser. */
 const browserCode = /(\.tsx|\bpage\.ts|\bbind-textarea\.ts)$/;
