@@ -526,6 +526,7 @@ export class NodeParts {
       platform,
       settings: {
         acksDefault: this.#acksDefault,
+        hasDisk: this.foundation.disk !== undefined,
         replicas,
         exposeErrors,
         traceShare,

@@ -90,6 +90,7 @@ test("more rejected messages than a queue holds delay no others, and are resent 
   const { cluster, receiver, put, sink } = await start(t, rejectLarge, { nodes: 3 });
   await put(...large(7), "-1");
   assert.deepEqual(receiver.taken.splice(0), ["-1"]);
+  for await (const { setAside } of sink.watch("status")) if (setAside === 7) break;
   assert.deepEqual(await sink.resend(), { lag: 7, problem: "" });
   await put();
   assert.deepEqual([(await sink.status()).setAside, receiver.attempts.length], [7, 15]);

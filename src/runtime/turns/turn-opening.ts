@@ -1,5 +1,7 @@
 /** The steps before a handler runs: open the entity, check that the turn may run on it, and make a draft. */
 import { whenSplitFor } from "../../model/call-metadata.ts";
+import { withDetails } from "../../model/error.ts";
+import { limits } from "../../model/limits.ts";
 import type { HybridTime } from "../../model/time.ts";
 import { Draft } from "../../state/draft.ts";
 import type { Admission, HookLists } from "../hooks.ts";
@@ -44,11 +46,21 @@ export function refusalTo(
   }
   if (operation.isQuery) return undefined;
   if (turn.acks === "durable" && !request.metadata.outbox) {
-    return services.store.writesDisks(address) ? undefined : failed(failures.tooFewDisks(turn));
+    return services.store.writesDisks(address) ? undefined : disksRefusal(turn, services);
   }
   const { settings } = operation.function;
   if (!settings.strictAcks) return undefined;
   return copiesRefusal(turn, open, services);
+}
+
+/**
+ * A failing disk may recover at any moment, but a missing one takes an operator. Callers are then
+ * asked to wait longer than they usually can, which makes them give up at once.
+ */
+function disksRefusal(turn: Turn, { settings }: TurnServices): TurnOutcome {
+  const error = failures.tooFewDisks(turn);
+  if (turn.isOwn || settings.hasDisk) return failed(error);
+  return failed(withDetails(error, { retryAfterMs: limits.deadlineMsDefault }));
 }
 
 function degradedRefusal(turn: Turn): TurnOutcome | undefined {

@@ -37,6 +37,8 @@ export interface TurnSettings extends Upkeep {
    * `acks: "all"` promises.
    */
   readonly replicas: number;
+  /** Whether this node has a data folder, even one that it cannot write to. */
+  readonly hasDisk: boolean;
   /** Whether callers see the messages of errors that handlers throw. */
   readonly exposeErrors: boolean;
   /** Share of the traces started here that are marked as sampled, 0 … 1. */
@@ -46,6 +48,7 @@ export interface TurnSettings extends Upkeep {
 export const turnSettingsDefault: TurnSettings = {
   acksDefault: 2,
   replicas: 3,
+  hasDisk: false,
   exposeErrors: true,
   traceShare: 1,
   ...upkeepDefault,

@@ -1,6 +1,7 @@
 /** Clusters whose nodes write down what they hold, on virtual disks. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { createTestCluster } from "latticework/testing";
 import type { Client } from "../../../src/client/client.ts";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import type { LatticeError } from "../../../src/model/error.ts";
@@ -214,6 +215,18 @@ test("full disks refuse durable calls before they run; others go on, and so do t
   assert.equal(await time.settled(client.get("account", "alice").balance()), 6);
   assert.deepEqual(await time.settled(client.get("log", "x").read()), ["one"]);
   await time.settled(client.close());
+});
+
+test("a cluster without disks refuses a durable call without waiting for its timeout", async () => {
+  const cart = defineFunction({ state: {}, handlers: { add: () => 1, now: (ctx) => ctx.now() } });
+  await using cluster = await createTestCluster({ functions: { cart } });
+  for (const caller of [cluster.client, ...cluster.nodes]) {
+    const handle = caller.get("cart", "a");
+    const startedAt = await handle.now();
+    const refusal = { code: "unavailable", message: /dataDir/ };
+    await assert.rejects(handle.with({ acks: "durable" }).add(), refusal);
+    assert.ok((await handle.now()) - startedAt < 1_000);
+  }
 });
 
 test("all nodes stop in order, at once, and go on with what they held", async () => {
