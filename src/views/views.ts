@@ -4,7 +4,7 @@
  * the epoch.
  */
 import type { Change } from "./changes.ts";
-import type { SlowView } from "./slow-calls.ts";
+import type { SlowView } from "./slow-views.ts";
 import type { TaskDetailView, TaskKindView, TasksView } from "./task-views.ts";
 
 /** The response type of each view, by its path below `/admin/`. */

@@ -4,7 +4,7 @@ import { after, test } from "node:test";
 import { crdt, defineFunction } from "latticework";
 import { startNode } from "latticework/node";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
-import type { SlowView } from "../../src/views/slow-calls.ts";
+import type { SlowView } from "../../src/views/slow-views.ts";
 import { runCli } from "./cli-process.ts";
 
 const report = defineFunction({

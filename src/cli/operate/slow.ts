@@ -1,5 +1,5 @@
 /** `latticework slow`: the slowest recent calls, and where they spent their time. */
-import { noSlowCalls, slowCallRow, slowLists, slowNotes } from "../../views/slow-calls.ts";
+import { noSlowCalls, slowCallRow, slowLists, slowNotes } from "../../views/slow-rows.ts";
 import { givenNode } from "../given-node.ts";
 import { tableOf } from "../table.ts";
 import { timeText } from "../time-text.ts";

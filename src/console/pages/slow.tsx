@@ -1,12 +1,6 @@
 /** The page that lists the slowest recent calls, and where they spent their time. */
-import {
-  noSlowCalls,
-  slowCallRow,
-  slowLists,
-  slowNotes,
-  type SlowCallView,
-  type SlowView,
-} from "../../views/slow-calls.ts";
+import { noSlowCalls, slowCallRow, slowLists, slowNotes } from "../../views/slow-rows.ts";
+import type { SlowCallView, SlowView } from "../../views/slow-views.ts";
 import { Card } from "../parts/card.tsx";
 import { Elsewhere } from "../parts/elsewhere.tsx";
 import { Notes } from "../parts/notes.tsx";

@@ -26,11 +26,8 @@ export const slowCallsFeature = (runtime: Runtime) => {
     onTimed: (turn, totalMs, outcome) => {
       times.of(turn.operation).note(turn, totalMs, outcome);
       if (turn.queuedMs >= longQueuedMs) longQueued.add(turn.request.arrivedAt + turn.queuedMs);
-    },
-    onSettled: (turn, outcome) => {
       // Once a turn has begun, `overloaded` means another limit, such as memory or a full outbox.
-      if (turn.hasBegun || outcome.type !== "failed") return;
-      if (outcome.error.code === "overloaded") refused.add(clock.now());
+      if (!turn.hasBegun && outcome === "overloaded") refused.add(turn.request.arrivedAt + totalMs);
     },
     reports: {
       slowCalls: ([functionName = ""]) => times.slowest(functionName),

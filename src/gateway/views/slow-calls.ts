@@ -4,7 +4,7 @@ import { entityName } from "../../model/ids.ts";
 import type { Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { Visibility } from "../../node/reports/visibility.ts";
-import type { SlowCallView, SlowView } from "../../views/slow-calls.ts";
+import type { SlowCallView, SlowView } from "../../views/slow-views.ts";
 import { notReported, survey } from "./survey.ts";
 
 /**

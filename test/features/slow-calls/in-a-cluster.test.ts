@@ -10,7 +10,7 @@ import { limits } from "../../../src/model/limits.ts";
 import type { Grant } from "../../../src/model/principal.ts";
 import { allFeatures } from "../../../src/node/features.ts";
 import { anybody } from "../../../src/runtime/clients/access.ts";
-import { slowNotes } from "../../../src/views/slow-calls.ts";
+import { slowNotes } from "../../../src/views/slow-rows.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 
 const box = defineFunction({
