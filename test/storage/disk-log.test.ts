@@ -7,6 +7,7 @@ import { VirtualFolder } from "../../src/platform/virtual/virtual-folder.ts";
 import type { VirtualNode } from "../../src/platform/virtual/virtual-node.ts";
 import { VirtualTime } from "../../src/platform/virtual/virtual-time.ts";
 import { DiskLog, logSizes } from "../../src/storage/disk-log.ts";
+import { formatVersion } from "../../src/storage/format.ts";
 import { ofNode, type RecordKind } from "../../src/storage/records.ts";
 import { Registers, smallSizes } from "./registers.ts";
 
@@ -206,12 +207,12 @@ test("a log of a later version is left as it is", async () => {
   registers.change(1);
   await stage.time.settled(registers.log.close());
   const header = Buffer.from(stage.file("log-1", 0).bytes.buffer, 0, 24);
-  header.writeUInt32LE(4, 8);
+  header.writeUInt32LE(formatVersion + 1, 8);
   header.writeUInt32LE(crc32(header.subarray(0, 20)), 20);
   for (let count = 0; count < 2; count++) {
     const after = stage.start();
     const outcome = await stage.time.settled(after.read());
-    assert.deepEqual(outcome, { type: "newer", version: 4, known: 3 });
+    assert.deepEqual(outcome, { type: "newer", version: formatVersion + 1, known: formatVersion });
     after.change(1);
     await stage.time.sleep(100);
     assert.deepEqual([after.synced.size, stage.names], [0, ["log-1"]]);
