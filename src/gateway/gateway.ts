@@ -15,6 +15,7 @@ import { demand, principalOf, type AdmittedRequest } from "./authorization.ts";
 import { answerAdmin, permissionFor } from "./admin/admin-route.ts";
 import { answerExports } from "./admin/forwarded-export.ts";
 import { answerCall } from "./call-route.ts";
+import { HangUps } from "./hang-ups.ts";
 import { ConsoleRoute } from "./console-route.ts";
 import { answeringPages } from "./cross-origin.ts";
 import { EventsRoute, isOfEvents } from "./events-route.ts";
@@ -48,6 +49,7 @@ export class Gateway {
     this.#yjs = new YjsRoute(platform);
     const watches = new WatchRoute(platform);
     const events = new EventsRoute(platform);
+    const hangUps = new HangUps();
     this.#add("fn", (node, request) => {
       const { length } = request.path;
       if (isSearch(request)) return answerSearch(node, request);
@@ -58,7 +60,8 @@ export class Gateway {
       if (isOfRows(request)) return answerRows(node, request);
       if (isOfEvents(node, request.path)) return events.answer(node, request);
       if (acceptsEvents(request.http)) return watches.follow(node, request);
-      return length === 3 ? answerCall(node, request) : watches.state(node, request);
+      if (length === 2) return watches.state(node, request);
+      return hangUps.limit(node.parts.calls, request, () => answerCall(node, request));
     });
     this.router.add("webhooks", (request) => this.#webhooks.answer(this.#started, request));
     this.router.add("healthz", (request) => {

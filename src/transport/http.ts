@@ -27,6 +27,8 @@ export interface HttpRequest {
    * absent if the request was not read from a socket.
    */
   readonly ageMsMax?: number;
+  /** Whether the sender has closed its connection, if that is known. */
+  readonly hasHungUp?: boolean;
   /**
    * Reads the whole body. Call this at most once.
    * @param onChunk receives the size of each chunk before it is kept, and can refuse it by throwing

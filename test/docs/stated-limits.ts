@@ -118,6 +118,7 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "bodies of all unanswered requests to webhooks": bytes(limits.webhookBodiesBytesMax),
   "calls in flight, per connection": count(limits.callsPerConnectionMax),
   "calls in flight": count(limits.callsPerNodeMax),
+  "further calls, in the [backlog](overload.md)": `${count(limits.backlogHeapShare * 100)} % of its heap`,
   "results kept for retries": `${count(limits.retryHeapShare * 100)} % of its heap`,
   "memory in use when a key is created": `${count(fullShare * 100)} %`,
   "changes to a partition without a majority": count(partitionLimits.forkCommits),

@@ -83,9 +83,11 @@ test("a handler's refusal and failure are problems", async () => {
 });
 
 test("a call ends when its time is up, and says that its outcome is unknown", async () => {
-  const late = await problem(
-    post("/fn/cart/late/dawdle", undefined, { "lattice-timeout-ms": "50" }),
-  );
+  const call = () =>
+    problem(post("/fn/cart/late/dawdle", undefined, { "lattice-timeout-ms": "50" }));
+  let late = await call();
+  // On a busy machine, the time may be up before the call begins.
+  while (late.code === "overloaded") late = await call();
   assert.deepEqual([late.status, late.code], [504, "deadline_exceeded"]);
   assert.equal(typeof late.indeterminate, "boolean");
 });

@@ -9,10 +9,8 @@
 import type { Clock, Timers } from "../../platform/platform.ts";
 
 export const sliceMs = 5;
-/** An iteration of the event loop that is shorter than this has found no input. */
+/** A poll has found no input if it took less than this, or than twice the quickest poll. */
 const emptyPollMs = 0.05;
-/** The longest time for which input is read between two slices. */
-const pollingMsMax = 2;
 
 /** The expected time of the promise jobs of one kind of code. It is high until it is measured. */
 export class JobCost {
@@ -30,6 +28,7 @@ export class TimeSlice {
   #isAwaited = false;
   #polledAt = -Infinity;
   #pollsUntilAt = Infinity;
+  #quickestPollMs = sliceMs / 10;
   /** The reservations whose promise jobs have not all run yet, and when the first was made. */
   readonly #unmeasured = new Set<JobCost>();
   #unmeasuredCount = 0;
@@ -47,17 +46,18 @@ export class TimeSlice {
     return this.#reservedMs;
   }
 
-  /** How long the slice has kept the event loop. */
-  elapsedMs(now: number): number {
-    return Math.max(0, now - this.#openedAt);
+  /** Opens the slice unless it is open, and returns when it opened. */
+  open(now: number): number {
+    if (this.#openedAt === Infinity) {
+      this.#openedAt = now;
+      this.#timers.afterPoll(this.#polled);
+    }
+    return this.#openedAt;
   }
 
   /** Whether work must wait for `onRenewed`. Ask before each piece of work. */
   isSpent(now: number): boolean {
-    if (this.#openedAt === Infinity) {
-      this.#openedAt = now;
-      this.#timers.afterPoll(this.#polled);
-    } else if (now - this.#openedAt >= sliceMs || this.#reservedMs >= sliceMs) this.end();
+    if (now - this.open(now) >= sliceMs || this.#reservedMs >= sliceMs) this.end();
     return this.#isAwaited;
   }
 
@@ -98,13 +98,15 @@ export class TimeSlice {
 
   /**
    * Whether to poll again. Node.js accepts only one connection per poll, so with one poll per slice
-   * a health check would wait behind all other new connections.
+   * a health check would wait behind all other new connections. Polling lasts at most one slice.
    */
   #mayHaveInput(): boolean {
     const now = this.#clock.now();
-    const wasBusy = now - this.#polledAt > emptyPollMs;
+    const pollMs = now - this.#polledAt;
+    this.#quickestPollMs = Math.min(this.#quickestPollMs, pollMs);
+    const wasBusy = pollMs > Math.max(emptyPollMs, 2 * this.#quickestPollMs);
     this.#polledAt = now;
-    this.#pollsUntilAt = Math.min(this.#pollsUntilAt, now + pollingMsMax);
+    this.#pollsUntilAt = Math.min(this.#pollsUntilAt, now + sliceMs);
     return wasBusy && now < this.#pollsUntilAt;
   }
 }

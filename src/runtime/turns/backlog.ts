@@ -43,15 +43,19 @@ export class Backlog {
   /** The function whose work was taken last, and the time that it had used until then. */
   #current: Share | undefined = undefined;
   #virtualMs = 0;
+  /** A turn that is the only work, as a send often is. It is filed only if more work comes. */
+  #lone: Turn | undefined = undefined;
   #heapBytes = 0;
+  #heldCount = 0;
 
+  /** Whether there is no work to take. The work of a held function does not count. */
   get isEmpty(): boolean {
-    return this.#active.length === 0;
+    return this.#lone === undefined && this.#active.length === 0;
   }
 
   /** The number of turns that wait here. */
   get turnCount(): number {
-    return this.#places.size;
+    return this.#lone === undefined ? this.#places.size : 1;
   }
 
   /** The estimated memory of those turns. */
@@ -61,6 +65,18 @@ export class Backlog {
 
   /** Adds a turn that has not begun. It must have its `openId`. */
   add(turn: Turn): void {
+    this.#heapBytes += heapBytesOf(turn);
+    this.#fileLone();
+    if (this.isEmpty && this.#heldCount === 0) this.#lone = turn;
+    else this.#file(turn);
+  }
+
+  #fileLone(): void {
+    if (this.#lone !== undefined) this.#file(this.#lone);
+    this.#lone = undefined;
+  }
+
+  #file(turn: Turn): void {
     const { request, operation } = turn;
     const share = this.#shareOf(rootFunctionOf(turn));
     const goesFirst = isPartOfCall(request) || operation.isUrgent === true;
@@ -70,18 +86,19 @@ export class Backlog {
     const key = goesFirst || turn.isStateless ? undefined : this.#keyOf(turn.name);
     const place = { share, caller, list, link: list.push(turn), key, keyLink: key?.push(turn) };
     this.#places.set(turn.openId, place);
-    this.#heapBytes += heapBytesOf(turn);
     this.#count(share, 1);
   }
 
   /** Adds a callback that continues a running turn. */
   addRest(turn: Turn, goOn: () => void): void {
+    this.#fileLone();
     const share = this.#shareOf(rootFunctionOf(turn));
     share.begun.push(goOn);
     this.#count(share, 1);
   }
 
   addReleased(queue: EntityQueue, functionName: string): void {
+    this.#fileLone();
     const share = this.#shareOf(functionName);
     share.released.push(queue);
     this.#count(share, 1);
@@ -89,6 +106,7 @@ export class Backlog {
 
   /** Removes a turn, if it waits here. */
   remove(turn: Turn): void {
+    this.#fileLone();
     const place = this.#places.get(turn.openId);
     if (place === undefined) return;
     const { share, caller, list, link, key, keyLink } = place;
@@ -103,6 +121,12 @@ export class Backlog {
 
   /** Removes and returns the work that is next. There must be some. */
   take(now: number): Work {
+    const lone = this.#lone;
+    if (lone !== undefined) {
+      this.#lone = this.#current = undefined;
+      this.#heapBytes = 0;
+      return lone;
+    }
     const share = this.#active.first!;
     this.#current = share;
     this.#virtualMs = share.wakeAt;
@@ -121,11 +145,30 @@ export class Backlog {
 
   /** Charges the time that the work taken last has needed to its function. */
   charge(ms: number): void {
-    const share = this.#current!;
+    const share = this.#current;
+    if (share === undefined) return;
     this.#active.remove(share);
     share.wakeAt += Math.min(chargeMs.max, Math.max(chargeMs.min, ms));
-    if (share.workCount > 0) this.#active.add(share);
-    else if (this.isEmpty && this.#shares.size > idleSharesMax) this.#shares.clear();
+    this.#count(share, 0);
+    const isIdle = this.isEmpty && this.#heldCount === 0;
+    if (isIdle && this.#shares.size > idleSharesMax) this.#shares.clear();
+  }
+
+  /** Holds back the work of a turn's function, until the returned function is called. */
+  hold(turn: Turn): () => void {
+    this.#fileLone();
+    const share = this.#shareOf(rootFunctionOf(turn));
+    const change = (by: 1 | -1): void => {
+      this.#heldCount += by;
+      share.holdCount += by;
+      this.#count(share, 0);
+    };
+    change(1);
+    return () => change(-1);
+  }
+
+  isHeld(turn: Turn): boolean {
+    return this.#heldCount > 0 && this.#shareOf(rootFunctionOf(turn)).holdCount > 0;
   }
 
   /**
@@ -150,9 +193,10 @@ export class Backlog {
     return this.#shares.get(rootFunctionOf(turn))?.lines.get(callerOf(turn));
   }
 
-  #count(share: Share, change: 1 | -1): void {
+  /** Changes the amount of a function's work, and lines the function up if it can go on. */
+  #count(share: Share, change: 1 | 0 | -1): void {
     share.workCount += change;
-    if (share.workCount === 0) this.#active.remove(share);
+    if (share.workCount === 0 || share.holdCount > 0) this.#active.remove(share);
     else if (share.queueIndex === notQueued) {
       // A function saves up no time while it is idle.
       share.wakeAt = Math.max(share.wakeAt, this.#virtualMs);
@@ -197,6 +241,7 @@ class Share implements QueueItem {
   /** Which of released keys (0), callers (1) and background work (2) had the last turn. */
   #lastKind = 2;
   workCount = 0;
+  holdCount = 0;
   /** The time that the function has used, by which the functions are sorted. */
   wakeAt = -Infinity;
   queueIndex: number = notQueued;

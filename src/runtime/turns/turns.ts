@@ -23,7 +23,8 @@ import type { Trace } from "../../definition/contexts.ts";
 import type { Draft } from "../../state/draft.ts";
 import { reentry, tooDeep } from "../context/ask.ts";
 import type { HookLists, Prelude } from "../hooks.ts";
-import { JobCost, TimeSlice } from "../scheduler/time-slice.ts";
+import { TimeSlice } from "../scheduler/time-slice.ts";
+import { AsyncCost } from "./async-cost.ts";
 import { Backlog, heapBytesOf } from "./backlog.ts";
 import { EntityQueue } from "./entity-queue.ts";
 import type { EntityAddress } from "./entity-address.ts";
@@ -81,8 +82,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   readonly #slice: TimeSlice;
   readonly #backlog = new Backlog();
   readonly #shedding = new Shedding();
-  /** What each asynchronous operation costs after it has begun, and after `ctx` has resumed it. */
-  readonly #jobCosts = new WeakMap<RegisteredOperation, Record<"begun" | "resumed", JobCost>>();
+  readonly #asyncCosts = new WeakMap<RegisteredOperation, AsyncCost>();
 
   constructor(services: TurnServices, hooks: HookLists) {
     this.#services = services;
@@ -298,17 +298,14 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   #resumeNow(turn: Turn, goOn: () => void, now: number): void {
-    this.#slice.reserve(this.#jobCostsOf(turn).resumed, now);
+    this.#slice.reserve(this.#asyncCostOf(turn).resumed, now);
     goOn();
   }
 
-  #jobCostsOf({ operation }: Turn): Record<"begun" | "resumed", JobCost> {
-    let costs = this.#jobCosts.get(operation);
-    if (costs === undefined) {
-      costs = { begun: new JobCost(), resumed: new JobCost() };
-      this.#jobCosts.set(operation, costs);
-    }
-    return costs;
+  #asyncCostOf({ operation }: Turn): AsyncCost {
+    let cost = this.#asyncCosts.get(operation);
+    if (cost === undefined) this.#asyncCosts.set(operation, (cost = new AsyncCost()));
+    return cost;
   }
 
   runFirst(turn: Turn, { call, failure }: Prelude): void {
@@ -363,7 +360,8 @@ export class Turns implements TurnWatcher, TurnEnds {
     const { arrivedAt } = turn.request;
     // Calls that arrive together share `arrivedAt`, but the meter has read the clock since.
     const now = Math.max(arrivedAt, this.meter.freeAt);
-    if (this.#isBusy || this.#slice.isSpent(now) || now >= turn.deadlineAt) {
+    const mustWait = this.#isBusy || this.#slice.isSpent(now) || this.#backlog.isHeld(turn);
+    if (mustWait || now >= turn.deadlineAt) {
       this.#postpone(turn, now);
       return;
     }
@@ -390,10 +388,14 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   #backlogRefusal(turn: Turn, now: number): LatticeError | undefined {
-    const isStuck = turn.request.isRemote === true && this.#slice.elapsedMs(now) > fullSliceMsMax;
-    const hasNoRoom = this.#isFull(heapBytesOf(turn)) && (isStuck || this.#pauseCount > 0);
+    const hasNoRoom = this.#isFull(heapBytesOf(turn)) && !this.#mayMakeRoom(turn, now);
     const isHopeless = this.#shedding.isHopeless(turn, this.#backlog.expectedWaitMs(turn));
     return hasNoRoom || isHopeless ? this.#shed(turn, now) : undefined;
+  }
+
+  #mayMakeRoom(turn: Turn, now: number): boolean {
+    if (this.#pauseCount > 0 || this.#backlog.isHeld(turn)) return false;
+    return turn.request.isRemote !== true || now - this.#slice.open(now) <= fullSliceMsMax;
   }
 
   #isFull(moreBytes = 0): boolean {
@@ -518,7 +520,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     if (promise === undefined) return;
     const pausedAt = this.#now();
     this.meter.pause(turn, pausedAt);
-    this.#slice.reserve(this.#jobCostsOf(turn).begun, pausedAt);
+    this.#leaveTimeFor(turn, pausedAt);
     if (!turn.isStateless) this.#services.moves?.began(request.address.partition, turn, operation);
     if (!operation.isQuery && !turn.isStateless) this.#holdEntity(turn, queue);
     this.#watch(turn, pausedAt);
@@ -534,6 +536,19 @@ export class Turns implements TurnWatcher, TurnEnds {
         });
       },
     );
+  }
+
+  /** Leaves time for the rest of an asynchronous turn that has just begun. */
+  #leaveTimeFor(turn: Turn, now: number): void {
+    const cost = this.#asyncCostOf(turn);
+    this.#slice.reserve(cost.begun, now);
+    const waitMs = cost.began(now);
+    if (waitMs === 0) return;
+    const release = this.#backlog.hold(turn);
+    this.#services.platform.timers.after(waitMs, () => {
+      release();
+      this.#takeUp();
+    });
   }
 
   #holdEntity(turn: Turn, existing: EntityQueue | undefined): void {
@@ -576,7 +591,9 @@ export class Turns implements TurnWatcher, TurnEnds {
   #continue(turn: Turn, goOn: () => void): void {
     if (turn.phase !== "running") return;
     this.#wheel.cancel(turn);
-    this.meter.begin(turn, this.#now());
+    const now = this.#now();
+    this.#asyncCostOf(turn).ended(now, this.#slice.open(now), this.meter.freeAt);
+    this.meter.begin(turn, now);
     try {
       goOn();
     } finally {

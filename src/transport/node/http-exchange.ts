@@ -86,6 +86,10 @@ class IncomingRequest implements HttpRequest {
     return nodeClock.now() - (answeredAt.get(this.#request.socket) ?? -Infinity);
   }
 
+  get hasHungUp(): boolean {
+    return !this.#request.socket.writable;
+  }
+
   readBody(bytesMax: number, onChunk?: (byteCount: number) => void): Promise<Uint8Array> {
     const request = this.#request;
     return new Promise((resolve, reject) => {

@@ -33,13 +33,17 @@ const indexed = defineFunction({
 const busy = defineFunction({
   state,
   handlers: {
-    work: (_ctx, ms: number = 1) => work(ms),
+    work: (_ctx, ms: number) => work(ms),
     async afterAwait() {
       await Promise.resolve();
       work();
     },
     async afterSleep(ctx) {
       await ctx.sleep(20);
+      work();
+    },
+    async afterFetch() {
+      await new Promise<void>((resolve) => time.timers.after(20, resolve));
       work();
     },
     hold: (ctx, ms: number) => ctx.sleep(ms),
@@ -103,6 +107,10 @@ const sources: Record<string, (stage: Stage) => Promise<unknown>[]> = {
   "stateless calls": ({ client }) => times(300, () => client.get("stateless", "a").work()),
   "handlers that work after an await": ({ key }) => times(300, (at) => key(at).afterAwait()),
   "handlers that work after a sleep": ({ key }) => times(300, (at) => key(at).afterSleep()),
+  "handlers that work after a foreign promise": ({ key }) => {
+    const calls = (count: number) => Promise.all(times(count, (at) => key(at).afterFetch()));
+    return [calls(30).then(() => calls(270))];
+  },
   asks: ({ key }) => times(300, (at) => key(at).ask()),
   "the calls queued for a key": ({ key }) => [key(0).hold(9), ...times(300, () => key(0).work(1))],
   "a chain of sends": ({ key }) => [key(0).rounds(300)],
@@ -181,7 +189,8 @@ for (const [name, [callMs, call]] of Object.entries(overloads)) {
     const calls: Promise<unknown>[] = [];
     const codes: string[] = [];
     const note = (code: string) => time.now > begunAt + 1_500 && codes.push(code);
-    for (; time.now < begunAt + 3_000; await time.sleep(5)) {
+    while (time.now < begunAt + 3_000) {
+      await time.sleep(5);
       while (calls.length < (5 * (time.now - begunAt)) / callMs)
         calls.push(codeOf(call(stage, calls.length)).then(note));
     }
