@@ -26,6 +26,34 @@ export const proofs: Readonly<Record<Mutant, SizedProof>> = {
     bounds: { nodes: 5, isWilling: true },
     trace: "takeOver 0 2; call 0 2; degrade 0 2; call 0 1",
   },
+  forkIgnoresLog: {
+    promise: "P11",
+    calls: ["plain", "plain", "plain"],
+    bounds: { clients: 2, isWilling: true },
+    trace:
+      "call 0 0; arrive 0#1; degrade 0 0; call 0 0; arrive 0#2; answer 0#2; call 0 0; arrive 0#3",
+  },
+  forgetsFirstRun: {
+    promise: "P12",
+    calls: ["transact", "plain", "plain", "plain"],
+    bounds: { nodes: 4, clients: 2, isWilling: true },
+    trace:
+      "cut 0 1; call 1 1; call 3 0; arrive 3#1; takeOver 0 2; receive 0 1 2; degrade 0 0; call 3 0; arrive 3#2; answer 3#2; call 3 0",
+  },
+  mergesWholeLog: {
+    promise: "P2",
+    calls: ["plain", "plain", "transact", "plain"],
+    bounds: { nodes: 4, clients: 2, isWilling: true },
+    trace:
+      "call 1 1; arrive 1#1; call 0 3; cut 0 2; arrive 1#1; takeOver 0 1; degrade 0 0; receive 0 2 1; receive 0 1 2; call 0 0; arrive 0#2; answer 0#2; call 1 3; call 0 0; call 1 2",
+  },
+  servesBeforeMerge: {
+    promise: "P11",
+    calls: ["plain", "plain", "plain"],
+    bounds: { clients: 2, isWilling: true },
+    trace:
+      "call 0 0; call 2 1; arrive 0#1; degrade 0 0; call 1 0; call 0 0; cut 1 2; arrive 1#1; answer 1#1; call 1 2; call 1 2",
+  },
   deposedSaysNotRun: {
     promise: "P6",
     calls: ["plain", "plain"],

@@ -3,7 +3,6 @@
  * clients call, partition 1 the one that its handler asks, and to which it sends.
  */
 import {
-  committedWatermark,
   committedDeliveryDeadline,
   hasEntry,
   watermarkOf,
@@ -15,6 +14,7 @@ import {
   sendOf,
   type RunEntry,
 } from "./copies.ts";
+import { keep, rebase, uncommittedRuns } from "./forks.ts";
 import type { Place } from "./messages.ts";
 import { copyAt, selfOf } from "./owner-sets.ts";
 import { advance, answer, commit, cutOff, hasPrimary, timeAt } from "./stream.ts";
@@ -26,6 +26,7 @@ import {
   termAfter,
   type Answer,
   type Copy,
+  type Entry,
   type Maker,
   type Request,
 } from "./world.ts";
@@ -132,10 +133,13 @@ function run(place: Place, request: Request): void {
 function entryOf(place: Place, request: Request): RunEntry {
   const { name, call, attempt, end, client, number, settledBelow, sends } = request;
   const ran = { name, call, attempt, end, client, number, settledBelow, sends };
+  const copy = copyAt(place);
+  if (request.hasConsent && hasRun([...uncommittedRuns(copy), ...copy.kept, ...copy.fork], name))
+    place.world.fault ??= `P11 ${name} ran again in a process that holds its first run`;
   return {
     type: "run",
     id: newId(place),
-    term: copyAt(place).promised,
+    term: copy.promised,
     changesOther: false,
     ...ran,
   };
@@ -147,7 +151,7 @@ function newId(place: Place): string {
   return `${selfOf(place)}.${copy.commitCount}${place.partition === 0 ? "" : "b"}`;
 }
 
-/** Rules 15 and 16: on what is known to be committed, and for those who agree. */
+/** Rules 15, 16 and 33: on the whole copy and the fork, and for those who agree. */
 function serveDegraded(place: Place, request: Request): void {
   const { rules } = place.world;
   const copy = copyAt(place);
@@ -155,20 +159,39 @@ function serveDegraded(place: Place, request: Request): void {
     answer(place, request, "offer");
     return;
   }
-  const known = recordOf(copy, request.name);
-  const isKnown =
-    (known !== undefined && isCommitted(copy, known.commit)) ||
-    copy.fork.some((entry) => entry.type === "run" && entry.name === request.name);
-  if (!isKnown && request.end < committedWatermark(copy)) {
-    answer(place, request, "late", { time: timeAt(place) });
-    return;
-  }
-  if (!isKnown && (isAsking(place, request) || isTransacting(place, request))) {
+  rebase(place);
+  const log = rules.forkIgnoresLog === true ? [] : uncommittedRuns(copy);
+  if (log.some(({ changesOther }) => changesOther)) answer(place, request, "notRun");
+  else if (recalls(place, request, log)) answerDegraded(place, request);
+  else if (isSettled(copy, request)) answer(place, request, "indeterminate");
+  else if (request.end < watermarkOf(copy)) answer(place, request, "late", { time: timeAt(place) });
+  else if (isAsking(place, request) || isTransacting(place, request)) {
     answer(place, request, "notRun");
-    return;
+  } else {
+    if (rules.mergesWholeLog === true) for (const entry of log) keep(copy, entry);
+    copy.fork.push(entryOf(place, request));
+    answerDegraded(place, request);
   }
-  if (!isKnown) copy.fork.push(entryOf(place, request));
+}
+
+/** Whether the call has run. If its commit is in `log`, the fork keeps it from now on. */
+function recalls(place: Place, { name }: Request, log: readonly RunEntry[]): boolean {
+  const copy = copyAt(place);
+  if (hasRun(copy.fork, name)) return true;
+  const known = recordOf(copy, name);
+  if (known === undefined) return false;
+  const first = log.find(({ id }) => id === known.commit);
+  if (first !== undefined && place.world.rules.forgetsFirstRun !== true) keep(copy, first);
+  return first !== undefined || isCommitted(copy, known.commit);
+}
+
+function answerDegraded(place: Place, request: Request): void {
+  place.world.degraded[request.name] = selfOf(place);
   answer(place, request, "ok", { isDegraded: true });
+}
+
+function hasRun(entries: readonly Entry[], name: string): boolean {
+  return entries.some((entry) => entry.type === "run" && entry.name === name);
 }
 
 function maker(place: Place, type: Maker["type"]): Maker {

@@ -6,7 +6,7 @@ import { sendOf, type RunEntry } from "./copies.ts";
 import { apply } from "./events.ts";
 import { copyAt, ownersOf } from "./owner-sets.ts";
 import { heal, leaderOf, places, settle } from "./settle.ts";
-import { newCall, nodeOf, type World } from "./world.ts";
+import { newCall, nodeOf, processOn, type World } from "./world.ts";
 
 /** Ends the faults, lets everything come to rest, and says which promise is broken, if any. */
 export function judge(world: World, chance: Chance): string | null {
@@ -27,6 +27,10 @@ function problemOf(world: World): string | null {
   }
   for (const id of Object.keys(world.shown)) {
     if (!ids.has(id)) return `P5 a reader was shown ${id}, which never was`;
+  }
+  for (const [name, process] of Object.entries(world.degraded)) {
+    if (processOn(world, nodeOf(process)) !== process) continue;
+    if (!entries.some((entry) => entry.name === name)) return `P12 the degraded ${name} is lost`;
   }
   for (const { call, attempt, name } of entries) {
     if (`${call}#${attempt}` in world.notRun) return `P6 attempt ${attempt} of ${name} has run`;

@@ -3,11 +3,12 @@ import type { Event } from "../exploration/machine.ts";
 import { arrive, ask, deliver, isOver, moveTime, nextTime, onAnswer, tellOver } from "./calls.ts";
 import { makeAttempt, makeCopy, mayCall, receiveAnswer } from "./clients.ts";
 import { committedDeliveryDeadline, forget, outboxOf, sendOf, type RunEntry } from "./copies.ts";
+import { flush } from "./forks.ts";
 import { tell, type Place } from "./messages.ts";
 import { changeOwners, isUpToDate, nextOwnerStep } from "./owner-changes.ts";
 import { committedLength, copyAt, ownersOf, peersOf, selfOf } from "./owner-sets.ts";
 import { receive } from "./receive.ts";
-import { advance, cutOff, hasPrimary, merge, sendSnapshot, standingOf } from "./stream.ts";
+import { advance, cutOff, hasPrimary, sendSnapshot, standingOf } from "./stream.ts";
 import { beginTakeover, mayHandOver, mayTakeOver } from "./takeover.ts";
 import { newCopy, nodeOf, processOn, type World } from "./world.ts";
 
@@ -118,7 +119,7 @@ const replicaEvents: Record<string, (place: Place, other: number, name: string) 
     return true;
   },
   abandon: (place) => change(copyAt(place), "election", null),
-  /** Rule 15. */
+  /** Rule 15. A process may judge the others lost at any moment, so nothing more is asked. */
   degrade(place) {
     const copy = copyAt(place);
     const isStuck =
@@ -162,15 +163,10 @@ const replicaEvents: Record<string, (place: Place, other: number, name: string) 
   },
   merge(place) {
     const copy = copyAt(place);
-    if (copy.fork.length === 0 || copy.isDegraded) return false;
-    if (copy.role === "primary") {
-      if (copy.waiting.some(({ type }) => type === "merged")) return false;
-      merge(place, copy.fork, selfOf(place));
-      return true;
-    }
-    if (!hasPrimary(place) || isBusy(place, nodeOf(copy.primary))) return false;
-    tell(place, copy.primary, { type: "forked", entries: [...copy.fork] });
-    return true;
+    if (copy.isDegraded) return false;
+    if (copy.role === "primary")
+      return !copy.waiting.some(({ type }) => type === "merged") && flush(place);
+    return hasPrimary(place) && !isBusy(place, nodeOf(copy.primary)) && flush(place);
   },
   moveTime(place) {
     const time = copyAt(place).role === "primary" ? nextTime(place) : undefined;

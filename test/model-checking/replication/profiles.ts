@@ -35,6 +35,18 @@ const profiles = {
     length: 100 + (seed % 5) * 60,
     weights: { setClock: 0, setClientClock: 0 },
   }),
+  /** Much degraded service, for clients that agree to it. */
+  forks: (seed) => ({
+    bounds: {
+      nodes: 3 + (seed % 3),
+      replicas: 3,
+      clients: 2,
+      calls: kindsOf(3 + (seed % 3), (at) => (at === seed % 11 ? "transact" : "plain")),
+      isWilling: true,
+    },
+    length: 100 + (seed % 5) * 40,
+    weights: { setClock: 0, setClientClock: 0, degrade: 40, cut: 4 },
+  }),
   /** One partition with time. */
   watermark: (seed) => ({
     bounds: {

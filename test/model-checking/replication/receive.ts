@@ -1,5 +1,6 @@
 /** What a process does with a message: rules 1–3 for those who follow, and the rest by name. */
 import { append, install } from "./copies.ts";
+import { flush } from "./forks.ts";
 import { tell, type Place } from "./messages.ts";
 import { committedLength, copyAt, majority, ownersOf, previousSets, selfOf } from "./owner-sets.ts";
 import {
@@ -63,7 +64,10 @@ function lead(place: Place, message: Message): void {
   if (message.type === "need") sendSnapshot(place, message.from);
   if (message.type !== "ack") return;
   copy.acked[message.from] = Math.max(copy.acked[message.from] ?? -1, message.length);
-  if (copy.isDegraded && committedLength(place) >= 0) copy.isDegraded = false;
+  if (copy.isDegraded && committedLength(place) >= 0) {
+    copy.isDegraded = false;
+    if (place.world.rules.servesBeforeMerge !== true) flush(place);
+  }
   advance(place);
 }
 
@@ -110,9 +114,7 @@ function follow(place: Place, message: Extract<Message, { type: "snapshot" | "de
   if (isPair(place, from)) learnCommitted(copy, copy.log.length);
   copy.isDegraded = false;
   tell(place, from, { type: "ack", term, length: copy.log.length });
-  if (message.type === "snapshot" && copy.fork.length > 0) {
-    tell(place, from, { type: "forked", entries: [...copy.fork] });
-  }
+  if (message.type === "snapshot") flush(place);
 }
 
 /** Whether what this process and the primary hold is held by a majority. */

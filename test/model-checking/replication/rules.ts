@@ -13,6 +13,10 @@ export const mutants = {
   newestSetDecides: "a replaced owner set has no say while its replacement is not committed",
   asksNoWitnesses: "dead members fill a majority and nobody is asked who may know better",
   splitsTransactions: "the commits of a transaction take adjacent positions",
+  forkIgnoresLog: "degraded service runs on the committed state, without the log",
+  forgetsFirstRun: "a call is answered from the log, and its commit is left to the next primary",
+  mergesWholeLog: "a fork is merged with the whole log that it was built on",
+  servesBeforeMerge: "a primary runs calls before it has merged its own fork",
   // The watermark.
   forwarderRestartsEnd: "a forwarder gives a call a new end",
   answerFreesAsk: "the answer to the asker frees the record of its ask",

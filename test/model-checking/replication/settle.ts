@@ -4,6 +4,7 @@ import type { Event } from "../exploration/machine.ts";
 import { takeAny } from "../exploration/take-any.ts";
 import { outboxOf, sendOf } from "./copies.ts";
 import { apply, deliverable, greet, laggards, overAt } from "./events.ts";
+import { hasFork } from "./forks.ts";
 import type { Place } from "./messages.ts";
 import { copyAt, ownersOf } from "./owner-sets.ts";
 import { hasPrimary } from "./stream.ts";
@@ -150,8 +151,8 @@ function isSettled(world: World, partition: number): boolean {
   const leader = copyAt(place);
   if (leader.waiting.length > 0 || leader.turn !== null || hasDuties(place)) return false;
   const isAstray = copies.some(
-    ({ fork, isDegraded, role }, other) =>
-      fork.length > 0 || isDegraded || (other !== node && role === "primary"),
+    (copy, other) =>
+      hasFork(copy) || copy.isDegraded || (other !== node && copy.role === "primary"),
   );
   const owners = [...ownersOf(leader)].sort((one, other) => one - other);
   const wanted = table.map((other) => processOn(world, other)).sort((one, other) => one - other);

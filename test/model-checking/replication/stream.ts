@@ -66,7 +66,10 @@ export function advance(place: Place): void {
   const committed = committedLength(place);
   learnCommitted(copy, committed);
   forgetLeftMembers(place);
-  if (copy.isDegraded && ownersOf(copy).length === 1) copy.isDegraded = false;
+  if (copy.isDegraded && ownersOf(copy).length === 1) {
+    copy.isDegraded = false;
+    merge(place, copy.fork, selfOf(place));
+  }
   const isDone = ({ length }: Waiting) => length <= committed;
   const done = copy.waiting.filter(isDone);
   copy.waiting = copy.waiting.filter((waiting) => !isDone(waiting));

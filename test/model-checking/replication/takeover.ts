@@ -1,5 +1,6 @@
 /** Rules 6–9, 11 and 12: how a process becomes primary. */
 import { imageOf, install } from "./copies.ts";
+import { flush } from "./forks.ts";
 import { isReachable, tell, type Place } from "./messages.ts";
 import {
   agrees,
@@ -12,7 +13,7 @@ import {
   previousSets,
   selfOf,
 } from "./owner-sets.ts";
-import { advance, hasPrimary, merge, sendSnapshot, standingOf, stepDown } from "./stream.ts";
+import { advance, hasPrimary, sendSnapshot, standingOf, stepDown } from "./stream.ts";
 import {
   nodeOf,
   processOn,
@@ -139,7 +140,7 @@ function lead(place: Place, best: Image, living: readonly ProcessId[] | null): v
   copy.election = null;
   copy.isDegraded = false;
   for (const peer of peersOf(place)) sendSnapshot(place, peer);
-  if (copy.fork.length > 0) merge(place, copy.fork, selfOf(place));
+  flush(place);
   advance(place);
 }
 

@@ -5,6 +5,7 @@ import type { Event } from "../exploration/machine.ts";
 import { isOpen, mayCall } from "./clients.ts";
 import { watermarkOf, sendOf } from "./copies.ts";
 import { deliverable, laggards, overAt } from "./events.ts";
+import { hasFork } from "./forks.ts";
 import type { Place } from "./messages.ts";
 import { nextOwnerStep } from "./owner-changes.ts";
 import { copyAt, ownersOf } from "./owner-sets.ts";
@@ -146,7 +147,7 @@ function offerReplica(place: Place, weights: Weights, draw: Draw): void {
     draw.offer(weights.abandon * rate, "abandon", partition, node);
     draw.offer(weights.degrade * rate, "degrade", partition, node);
   }
-  if (copy.fork.length > 0) draw.offer(0.3, "merge", partition, node);
+  if (hasFork(copy)) draw.offer(0.3, "merge", partition, node);
   if (copy.table !== table) draw.offer(0.3, "learnTable", partition, node);
   if (watermarkOf(copy) >= 0) draw.offer(weights.forget * 0.5, "forget", partition, node);
   if (copy.role === "primary") offerLeader(place, weights, draw);

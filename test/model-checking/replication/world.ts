@@ -141,6 +141,8 @@ export interface Copy {
   waiting: Waiting[];
   election: Election | null;
   fork: Entry[];
+  /** The uncommitted entries of the log from which degraded service has answered a call. */
+  kept: Extract<Entry, { type: "run" }>[];
   isDegraded: boolean;
   /** It has heard of an owner set without itself. */
   isRemoved: boolean;
@@ -235,6 +237,8 @@ export interface World {
   /** Commits that callers were told of, and that readers were shown. */
   readonly acknowledged: Record<string, true>;
   readonly shown: Record<string, true>;
+  /** The calls that were answered as degraded, and the process that answered. */
+  readonly degraded: Record<string, ProcessId>;
   /** Attempts that are over and were answered as not run. */
   readonly notRun: Record<string, true>;
   /** The first thing that went wrong before the end. */
@@ -286,6 +290,7 @@ export function newWorld(bounds: Bounds): World {
     mayCrash: true,
     acknowledged: {},
     shown: {},
+    degraded: {},
     notRun: {},
     fault: null,
   };
@@ -335,6 +340,7 @@ export function newCopy(table: readonly number[]): Copy {
     waiting: [],
     election: null,
     fork: [],
+    kept: [],
     isDegraded: false,
     isRemoved: false,
     handingTo: -1,
