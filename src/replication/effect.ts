@@ -31,11 +31,25 @@ export type ReplicationEffect =
       readonly from: ProcessId;
       readonly entities: readonly EntityName[];
     }
+  | ForkConflict
+  /**
+   * Degraded calls on these entities saw uncommitted changes, which a takeover has since left out.
+   */
+  | { readonly type: "fork-rebased"; readonly entities: readonly EntityName[] }
   /**
    * The primary has merged and committed changes that this process made in degraded service.
    * `commits` says how many.
    */
   | { readonly type: "fork-merged"; readonly commits: number };
+
+/** Reports that merging a commit of `from`'s fork lets one write override another. */
+export interface ForkConflict {
+  readonly type: "fork-conflict";
+  readonly from: ProcessId;
+  readonly entity: EntityName;
+  /** The field of each overridden write. */
+  readonly fields: readonly string[];
+}
 
 /**
  * Reports a defect: this copy differs from the primary's, or cannot apply a commit. It is being

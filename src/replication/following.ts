@@ -275,6 +275,7 @@ function askWhoLeads(s: PartitionState): void {
 export function dropCopy(s: PartitionState): void {
   s.dropAt = Infinity;
   if (s.isOwner) return;
+  s.rebaseFork(true);
   s.drop();
   s.infers = false;
   s.outlet.emit({ type: "replaced" });

@@ -2,7 +2,7 @@
  * Merges a fork, the commits made in degraded service, into the next primary's stream (rules 17 and
  * 18).
  */
-import type { ProcessId } from "../model/ids.ts";
+import { nodeOf, type ProcessId } from "../model/ids.ts";
 import type { PartitionMessage } from "../wire/replication-messages.ts";
 import { commitId, type CommitId } from "./copy/fork.ts";
 import { presentProcesses } from "./primary/owner-changes.ts";
@@ -17,18 +17,30 @@ export function flushFork(s: PartitionState, now: number): void {
   s.forkAt = Infinity;
   if (s.degraded !== undefined && s.leadership === undefined) askPrimary(s, now);
   if (s.fork === undefined || s.degraded !== undefined) return;
-  const commits = s.fork.chunk();
+  s.rebaseFork(!expectsSnapshot(s));
+  if (s.fork.commitCount === 0) {
+    s.fork = undefined;
+    return;
+  }
   if (s.leadership !== undefined) {
+    const commits = s.fork.chunk(true);
     s.leadership.merge(s.self, commits, commits.map(commitId), now);
     return;
   }
   s.forkAt = now + timing.forkRetryMs;
   const { peers } = s.options;
   if (s.primary !== "" && peers.reachable(s.primary)) {
-    s.outlet.send(s.primary, { type: "forked", commits });
+    // The primary's snapshot will tell what has become of the log.
+    if (s.fork.dependsOnLog) s.hello(s.primary);
+    else s.outlet.send(s.primary, { type: "forked", commits: s.fork.chunk(false) });
     return;
   }
   for (const process of presentProcesses(s.table, s.self, peers)) s.hello(process);
+}
+
+/** Whether this process is an owner or will be one again, and so will get the primary's copy. */
+function expectsSnapshot(s: PartitionState): boolean {
+  return s.role !== "removed" || s.table.includes(nodeOf(s.self));
 }
 
 /**

@@ -4,7 +4,7 @@ import type { Random } from "../model/random.ts";
 import type { ColdPort } from "./copy/cold.ts";
 import type { Journal } from "./copy/journal.ts";
 import type { Peers } from "./peers.ts";
-import type { EntityFactory, ReplicatedEntity } from "./replicated-entity.ts";
+import type { EntityFactory, ForkRules, ReplicatedEntity } from "./replicated-entity.ts";
 
 /** The settings and dependencies of a replica, which are fixed for its lifetime. */
 export interface ReplicaOptions<E extends ReplicatedEntity<E>> {
@@ -14,6 +14,7 @@ export interface ReplicaOptions<E extends ReplicatedEntity<E>> {
   readonly peers: Peers;
   readonly random: Random;
   readonly entities: EntityFactory<E>;
+  readonly forks: ForkRules<E>;
   /**
    * The nodes that the placement table initially names for this partition, the preferred primary
    * first.

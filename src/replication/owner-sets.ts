@@ -35,6 +35,12 @@ export function agrees(set: Set, does: Test, peers: Peers): boolean {
   return fills(set, does, (process) => peers.provenDead(process)) || allHeard(set, does, peers);
 }
 
+/** Whether the owners that are not judged lost are a quorum of each set that counts (rule 15). */
+export function mayAgree({ processes, previous }: Owners, peers: Peers): boolean {
+  const isThere: Test = (process) => !peers.lost(process);
+  return agrees(processes, isThere, peers) && previous.every((set) => agrees(set.processes, isThere, peers));
+}
+
 /**
  * Whether `does` is true for a majority of `set`. Exactly half is also enough if `missing` is true
  * for one of the other members.

@@ -6,7 +6,7 @@ import type { NodeId, ProcessId } from "../model/ids.ts";
 import type { Term } from "../model/term.ts";
 import { forkWriter } from "../model/writer.ts";
 import type { Owners, PartitionMessage, Standing } from "../wire/replication-messages.ts";
-import type { Election } from "./election/election.ts";
+import { offerOf, type Election } from "./election/election.ts";
 import type { Copy } from "./copy/copy.ts";
 import type { Role, Serving } from "./effect.ts";
 import { Fork } from "./copy/fork.ts";
@@ -14,7 +14,7 @@ import type { Handover } from "./primary/handover.ts";
 import type { ReplicaOptions } from "./options.ts";
 import { Outlet } from "./outlet.ts";
 import { OwnDisk } from "./copy/journal.ts";
-import { disksDecide, everyOwner, voiceOf } from "./owner-sets.ts";
+import { disksDecide, everyOwner, mayAgree, voiceOf } from "./owner-sets.ts";
 import type { Leadership } from "./primary/leadership.ts";
 import type { AnyEntity, ReplicatedEntity } from "./replicated-entity.ts";
 
@@ -117,6 +117,8 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
    * majority (rule 15). It is `undefined` at other times.
    */
   degraded: object | undefined;
+  /** Since when the owners that are not judged lost have been no majority; otherwise `Infinity`. */
+  cutOffSince = Infinity;
   forkAt = Infinity;
   /**
    * When this removed owner next asks for permission to drop its copy; `Infinity` if it is not
@@ -231,6 +233,7 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
    */
   beginDegraded(): void {
     if (this.copy === undefined || this.degraded !== undefined) return;
+    this.rebaseFork(false);
     this.degraded = {};
     // A fork that waits to be merged may have been merged in part, so its numbers must not be
     // reused.
@@ -248,7 +251,26 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
     else this.forkAt = now;
   }
 
+  /**
+   * Adapts the fork to what has become of the log that it was built on (rule 33).
+   * @param givesUp whether this process will never learn the fate of what is still in its log
+   */
+  rebaseFork(givesUp: boolean): void {
+    if (this.fork === undefined || this.copy === undefined) return;
+    const entities = this.fork.rebase(this.copy, givesUp, () => forkWriter(this.options.random));
+    if (entities.length > 0) this.outlet.emit({ type: "fork-rebased", entities });
+  }
+
+  /** Updates `cutOffSince`. Only the failure detector decides this, never the speed of a peer. */
+  watchMajority(now: number): void {
+    const { peers } = this.options;
+    const { copy, election, self } = this;
+    const owners = copy && (election?.best(offerOf(self, copy)) ?? copy).owners;
+    const isCutOff = owners !== undefined && !mayAgree(owners, peers);
+    this.cutOffSince = isCutOff ? Math.min(this.cutOffSince, now) : Infinity;
+  }
+
   newFork(): Fork<E> {
-    return new Fork(this.options.entities, forkWriter(this.options.random));
+    return new Fork(this.options.entities, this.options.forks, forkWriter(this.options.random));
   }
 }

@@ -304,8 +304,8 @@ export class Replica<E extends ReplicatedEntity<E>> {
 
   /**
    * The entity state that handlers and queries run on. On a primary, this is the newest state.
-   * While serving without a majority, it is the committed state plus the local unmerged commits.
-   * Otherwise it is `undefined`. With `create`, a missing entity is returned empty.
+   * While serving without a majority, it includes the local unmerged commits too. With `create`, a
+   * missing entity is returned empty, and `undefined` means that the entity is not served.
    */
   tip(name: EntityName, create: boolean): E | undefined {
     const { degraded, fork, copy, leadership } = this.#state;
@@ -313,6 +313,13 @@ export class Replica<E extends ReplicatedEntity<E>> {
       return fork.tip(copy, name, create);
     }
     return leadership?.tips.get(name, create);
+  }
+
+  /** The entity state that watchers see: what is committed, or what degraded service has answered. */
+  visibleEntity(name: EntityName): E | undefined {
+    const { degraded, fork } = this.#state;
+    const isForked = degraded !== undefined && fork?.holds(name) === true;
+    return (isForked ? this.tip(name, false) : undefined) ?? this.committedEntity(name);
   }
 
   /**
@@ -368,7 +375,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
   /** The estimated size of the user's state in an entity that is served here. */
   stateBytes(name: EntityName): number {
     const { copy, degraded } = this.#state;
-    if (degraded !== undefined) return this.tip(name, false)?.stateBytes ?? 0;
+    if (degraded !== undefined) return this.visibleEntity(name)?.stateBytes ?? 0;
     return copy?.stateBytes(name) ?? 0;
   }
 
@@ -437,6 +444,16 @@ export class Replica<E extends ReplicatedEntity<E>> {
     if (s.isSteady) return s.outlet.take();
     leading.lead(s, now);
     return this.#effects();
+  }
+
+  /**
+   * Reports that degraded service answers a call from its first run. If that commit is still in the
+   * log, the fork carries it from now on (rule 33).
+   */
+  keepFirstRun(name: EntityName, call: string): Effects {
+    const { fork, outlet } = this.#state;
+    if (fork?.keep(name, call) === true) outlet.emit({ type: "committed", entities: [name] });
+    return outlet.take();
   }
 
   /** Confirms `waiter` once everything appended so far is committed (rule 5). */

@@ -6,6 +6,8 @@ import type { Chunked } from "../model/chunked.ts";
 import type { EntitySummary } from "../model/entity-summary.ts";
 import type { EntityName, WriterId } from "../model/ids.ts";
 import type { HybridTime } from "../model/time.ts";
+import type { LoggedCommit } from "../state/forks/logged-commit.ts";
+import type { RebaseStep } from "../state/forks/rebase.ts";
 import type { Commit } from "../wire/replication-messages.ts";
 
 /** One entity's state. All methods are synchronous and deterministic. */
@@ -91,4 +93,13 @@ export interface EntityFactory<E> {
    */
   create(name: EntityName, incarnation?: number): E;
   decode(name: EntityName, image: Chunked): E;
+}
+
+/** What degraded service needs to know about the contents of commits (`state/forks`). */
+export interface ForkRules<E> {
+  describe(commit: Commit): LoggedCommit;
+  /** Rewrites a fork's commits after a takeover has left out some that they were built on. */
+  rebase(base: E, steps: readonly RebaseStep[], writer: WriterId): readonly (Commit | undefined)[];
+  /** The field of each write that overrides another, or is overridden, if `commit` is merged. */
+  conflictsOf(entity: E, commit: Commit): readonly string[];
 }

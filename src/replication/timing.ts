@@ -1,8 +1,8 @@
 /** The timeouts and backoff factors of replication. No safety rule depends on any of them. */
 export const timing = {
   /**
-   * How long a candidate or primary waits for a majority before it starts serving calls without one
-   * (rule 15).
+   * How long a candidate or primary that has judged its majority lost waits for it, before it starts
+   * serving calls without one (rule 15).
    */
   takeoverWaitMs: 500,
   /**

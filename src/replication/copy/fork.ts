@@ -1,15 +1,18 @@
 /**
  * A fork holds the commits made in degraded service (rules 15–18), without a primary's authority,
- * on top of the committed state. It keeps them until a primary has merged them into its stream, and
- * is lost if its process dies.
+ * on top of the copy and its log (rule 33). It keeps them until a primary has merged them into its
+ * stream, and is lost if its process dies.
  */
+import { assert } from "../../model/assert.ts";
 import { isCold, type ColdImage } from "../../model/cold-image.ts";
 import type { EntityName, WriterId } from "../../model/ids.ts";
 import type { Commit } from "../../wire/replication-messages.ts";
 import { deltaBytesOf, withDelta } from "../../wire/transaction.ts";
 import type { ColdPort } from "./cold.ts";
 import { addCommit, refitCommit, type Copy } from "./copy.ts";
-import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
+import { ForkBasis, type FateOf } from "./fork-basis.ts";
+import { LogIndex, type IndexedCommit } from "./log-index.ts";
+import type { EntityFactory, ForkRules, ReplicatedEntity } from "../replicated-entity.ts";
 import { limits } from "../timing.ts";
 
 /** Identifies a commit that was made in degraded service, for merging by a primary. */
@@ -26,21 +29,33 @@ export class Fork<E extends ReplicatedEntity<E>> {
    */
   writer: WriterId;
   readonly #factory: EntityFactory<E>;
+  readonly #rules: ForkRules<E>;
   #commits: Commit[] = [];
   #bytes = 0;
   #byEntity = new Map<EntityName, Commit[]>();
-  readonly #tips = new Map<EntityName, E>();
+  /** The entities as degraded service sees them; `undefined` for those that it cannot serve. */
+  readonly #tips = new Map<EntityName, E | undefined>();
+  readonly #bases = new Map<EntityName, ForkBasis<E>>();
+  #log: LogIndex | undefined = undefined;
   /** The images of the commits that stand for cold entities. Those commits hold no bytes. */
   readonly #cold = new Map<Commit, ColdImage>();
   #unpin: (() => void) | undefined = undefined;
 
-  constructor(factory: EntityFactory<E>, writer: WriterId) {
+  constructor(factory: EntityFactory<E>, rules: ForkRules<E>, writer: WriterId) {
+    this.#rules = rules;
     this.#factory = factory;
     this.writer = writer;
   }
 
+  /** The number of commits that this fork must see committed, including those kept from the log. */
   get commitCount(): number {
-    return this.#commits.length;
+    let count = this.#commits.length;
+    for (const basis of this.#bases.values()) count += basis.keptCount;
+    return count;
+  }
+  /** Whether, as of the last `rebase`, the fork builds on commits that are still uncommitted. */
+  get dependsOnLog(): boolean {
+    return this.#bases.size > 0;
   }
   /**
    * Whether the fork has reached its limit of commits or bytes, so further calls must be refused.
@@ -49,27 +64,56 @@ export class Fork<E extends ReplicatedEntity<E>> {
     return this.#commits.length >= limits.forkCommits || this.#bytes >= limits.forkBytes;
   }
 
-  /** The entity as degraded service sees it: its known-committed state plus this fork's commits. */
+  /**
+   * The entity as degraded service sees it: its known-committed state, its commits in the log, and
+   * this fork's commits. It is `undefined` even with `create` if the fork cannot build on that log.
+   */
   tip(copy: Copy<E>, name: EntityName, create: boolean): E | undefined {
-    const known = this.#tips.get(name);
-    if (known !== undefined) return known;
-    const committed = copy.entity(name);
-    const own = this.#byEntity.get(name);
-    if (own === undefined) {
-      return committed ?? (create ? this.#factory.create(name, copy.newIncarnation) : undefined);
-    }
-    return this.#build(committed, name, own);
+    if (this.#tips.has(name)) return this.#tips.get(name);
+    if (this.#byEntity.has(name) || this.#logOf(copy, name).length > 0) return this.#build(copy, name);
+    return copy.entity(name) ?? (create ? this.#factory.create(name, copy.newIncarnation) : undefined);
+  }
+
+  /** Whether degraded service has changed the entity, or answered a call from its log. */
+  holds(name: EntityName): boolean {
+    return this.#byEntity.has(name) || this.#bases.get(name)?.isUsed === true;
   }
 
   /** Adds a commit to the fork, and applies it to the entity's newest state. */
   add(copy: Copy<E>, commit: Commit): void {
     const name = commit.entity;
-    const own = this.#byEntity.get(name) ?? [];
-    const committed = copy.entity(name);
-    const tip = this.#tips.get(name) ?? this.#build(committed, name, own);
+    const tip = this.#tips.get(name) ?? this.#build(copy, name);
+    assert(tip !== undefined, "a commit is made on an entity that is served");
     addCommit(tip, commit);
-    const isFirst = committed === undefined && own.length === 0;
-    this.#push(isFirst ? beginning(commit) : commit);
+    const isFirst = copy.entity(name) === undefined && !this.#byEntity.has(name);
+    const own = isFirst ? beginning(commit) : commit;
+    this.#push(own);
+    this.#bases.get(name)?.add(own);
+  }
+
+  /** Makes sure that a call's commit in the log is merged. Returns false if the log has none. */
+  keep(name: EntityName, call: string): boolean {
+    return this.#bases.get(name)?.keep(call) ?? false;
+  }
+
+  /**
+   * Brings the fork in line with what has become of the log that it was built on (rule 33).
+   * @param givesUp whether commits that are still in the log count as left out
+   * @returns the entities whose acknowledged commits were built on commits that are now dropped
+   */
+  rebase(copy: Copy<E>, givesUp: boolean, newWriter: () => WriterId): readonly EntityName[] {
+    if (this.#bases.size === 0) return [];
+    const log = new LogIndex(copy);
+    const results = [...this.#bases].flatMap(([name, basis]) => {
+      const fateOf = fatesIn(copy, name, log, givesUp);
+      const rebased = basis.isUsed ? basis.rebase(fateOf, newWriter) : undefined;
+      if (!basis.isUsed || !basis.isOpen(fateOf)) this.#bases.delete(name);
+      return rebased === undefined ? [] : { name, ...rebased };
+    });
+    const outdated = new Set(results.flatMap((result) => result.outdated));
+    for (const commit of this.#takeAll()) if (!outdated.has(commit)) this.#push(commit);
+    for (const { commits } of results) for (const commit of commits) this.#push(commit);
+    return results.filter(({ droppedCount }) => droppedCount > 0).map(({ name }) => name);
   }
 
   /**
@@ -80,24 +124,20 @@ export class Fork<E extends ReplicatedEntity<E>> {
    * merged. `writer` must be a fresh id.
    */
   addCopy(copy: Copy<E>, writer: WriterId, port?: ColdPort): void {
-    const logs = new Map<EntityName, Commit[]>();
-    for (const { commit } of copy.log()) {
-      const known = logs.get(commit.entity);
-      if (known === undefined) logs.set(commit.entity, [commit]);
-      else known.push(commit);
-    }
+    const log = new LogIndex(copy);
+    this.#bases.clear();
     const later = this.#takeAll();
     let sequence = 0;
     for (const name of copy.entityNames()) {
       const id = { entity: name, writer, sequence: ++sequence, kind: "whole" } as const;
-      this.#push(this.#wholeCommit(copy, id, logs.get(name)));
+      this.#push(this.#wholeCommit(copy, id, log.of(name)));
     }
     if (this.#cold.size > 0) this.#unpin ??= port?.pin?.();
     for (const commit of later) this.#push(commit);
     this.dropTips();
   }
 
-  #wholeCommit(copy: Copy<E>, id: Omit<Commit, "delta">, log: readonly Commit[] = []): Commit {
+  #wholeCommit(copy: Copy<E>, id: Omit<Commit, "delta">, log: readonly IndexedCommit[]): Commit {
     const slots = copy.slots();
     // An entity with commits in the log is awake.
     const image = slots.peek(id.entity) === undefined ? slots.image(id.entity) : undefined;
@@ -107,7 +147,7 @@ export class Fork<E extends ReplicatedEntity<E>> {
       return commit;
     }
     const entity = copy.glance(id.entity)?.clone() ?? this.#factory.create(id.entity);
-    for (const commit of log) addCommit(entity, commit);
+    for (const { commit } of log) addCommit(entity, commit);
     return withDelta(id, entity.encodeChunked());
   }
 
@@ -122,10 +162,15 @@ export class Fork<E extends ReplicatedEntity<E>> {
   /** Drops the cached entity states when degraded service ends. They are rebuilt on demand. */
   dropTips(): void {
     this.#tips.clear();
+    this.#log = undefined;
   }
 
-  /** The next commits to be merged, oldest first. */
-  chunk(): readonly Commit[] {
+  /**
+   * The next commits to be merged, oldest first. A primary takes its own all at once, so that no
+   * call runs without them. Only whole copies, which have no size limit, always go in chunks.
+   */
+  chunk(isOwn: boolean): readonly Commit[] {
+    if (isOwn && this.#commits[0]?.kind !== "whole") return [...this.#commits];
     const chunk: Commit[] = [];
     let bytes = 0;
     for (const commit of this.#commits) {
@@ -171,12 +216,53 @@ export class Fork<E extends ReplicatedEntity<E>> {
     else own.push(commit);
   }
 
-  #build(committed: E | undefined, name: EntityName, own: readonly Commit[]): E {
-    const tip = committed?.clone() ?? this.#factory.create(name);
-    for (const commit of own) addCommit(tip, refitCommit(tip, this.#load(commit)));
+  #logOf(copy: Copy<E>, name: EntityName): readonly IndexedCommit[] {
+    if (this.#log?.isCurrent(copy) !== true) this.#log = new LogIndex(copy);
+    return this.#log.of(name);
+  }
+
+  #build(copy: Copy<E>, name: EntityName): E | undefined {
+    const log = this.#logOf(copy, name);
+    const mayBuild = log.every((logged) => this.#isRebasable(logged));
+    if (mayBuild && log.length > 0) this.#borrow(copy, name, log);
+    const tip = mayBuild ? this.#stateAfter(copy, name, log) : undefined;
     this.#tips.set(name, tip);
     return tip;
   }
+
+  /** Whether a commit can be kept or dropped on its own, which a part of a transaction cannot. */
+  #isRebasable({ commit, sharesPosition }: IndexedCommit): boolean {
+    if (sharesPosition || commit.kind === "reap" || commit.kind === "whole") return false;
+    return this.#rules.describe(commit).isRebasable;
+  }
+
+  #borrow(copy: Copy<E>, name: EntityName, log: readonly IndexedCommit[]): void {
+    const isNew = copy.entity(name) === undefined;
+    const basis = this.#bases.get(name) ?? new ForkBasis(this.#rules, this.#stateAfter(copy, name, []), isNew);
+    this.#bases.set(name, basis);
+    const known = new Set([...basis.commits, ...(this.#byEntity.get(name) ?? [])].map(commitKey));
+    for (const { commit, at } of log) if (!known.has(commitKey(commit))) basis.borrow(commit, at);
+  }
+
+  /** A new entity with the committed state, the given commits of the log, and the fork's. */
+  #stateAfter(copy: Copy<E>, name: EntityName, log: readonly IndexedCommit[]): E {
+    const entity = copy.entity(name)?.clone() ?? this.#factory.create(name);
+    for (const { commit } of log) addCommit(entity, commit);
+    for (const commit of this.#byEntity.get(name) ?? [])
+      addCommit(entity, refitCommit(entity, this.#load(commit)));
+    return entity;
+  }
+}
+
+function fatesIn(copy: Copy, name: EntityName, log: LogIndex, givesUp: boolean): FateOf {
+  const logged = new Set(log.of(name).map(({ commit }) => commitKey(commit)));
+  const entity = copy.glance(name);
+  return (commit, at) => {
+    if (logged.has(commitKey(commit))) return givesUp ? "left out" : "logged";
+    // The entity forgets a retired writer, and the copy forgets its history with a full image.
+    const isHeld = (entity?.sequenceOf(commit.writer) ?? 0) >= commit.sequence || copy.includes(at);
+    return isHeld ? "committed" : "left out";
+  };
 }
 
 /** The id by which the primary confirms that it has merged a commit made in degraded service. */

@@ -130,3 +130,7 @@ export class Election {
     return mayTakeOver(owners, promised, peers);
   }
 }
+
+export function offerOf(process: ProcessId, { synced, position, owners }: Omit<Offer, "process">): Offer {
+  return { process, synced, position, owners };
+}

@@ -112,6 +112,7 @@ function switchGenesis(s: PartitionState, genesis: string, now: number): void {
   endLeadership(s, now);
   s.endDegraded(now);
   if (s.copy !== undefined) {
+    s.rebaseFork(false);
     s.fork ??= s.newFork();
     s.fork.addCopy(s.copy, forkWriter(s.options.random), s.options.cold);
     s.forkAt = now;

@@ -5,7 +5,7 @@
 import { nodeOf, type NodeId, type ProcessId } from "../../model/ids.ts";
 import { compareTerms, eraOf, nextEra, sameTerm, type Term } from "../../model/term.ts";
 import type { Owners, PartitionMessage } from "../../wire/replication-messages.ts";
-import { Election, type Offer } from "./election.ts";
+import { Election, offerOf, type Offer } from "./election.ts";
 import type { Copy } from "../copy/copy.ts";
 import { awaitDismissal, answersStale } from "../following.ts";
 import { askPrimary } from "../forking.ts";
@@ -228,7 +228,7 @@ export function onCopy(
   if (election === undefined || copy === undefined || !sameTerm(election.term, term)) return;
   if (election.fetching !== from) return;
   election.fetching = undefined;
-  const best = election.best(ownOffer(s, copy));
+  const best = election.best(offerOf(s.self, copy));
   const isWanted =
     best.process === from &&
     sameTerm(best.synced, image.synced) &&
@@ -263,6 +263,7 @@ export function onHandover(
  * (rule 6).
  */
 export function watchPrimary(s: PartitionState, now: number): void {
+  s.watchMajority(now);
   if (s.leadership !== undefined) return;
   const isVoice = s.copy !== undefined && !s.excluded && mayStand(s, s.copy);
   if (!isVoice) {
@@ -324,8 +325,7 @@ function tryToLead(s: PartitionState, now: number): void {
     if (now >= s.attemptAt) startElection(s, false, now);
     return;
   }
-  const waited = now >= election.startedAt + timing.takeoverWaitMs;
-  if (waited && !election.refused && !election.handover && !election.leap) s.beginDegraded();
+  if (now >= degradedAt(s, election)) s.beginDegraded();
   if (now >= election.endsAt) startElection(s, false, now);
 }
 
@@ -353,11 +353,13 @@ function waitForTurn(s: PartitionState, now: number): void {
  */
 export function watchAt(s: PartitionState): number {
   const { election } = s;
-  if (election === undefined) return s.attemptAt;
-  const { refused: isRefused, handover, leap } = election;
-  const waits = s.degraded === undefined && !isRefused && !handover && !leap;
-  const degradedAt = waits ? election.startedAt + timing.takeoverWaitMs : Infinity;
-  return Math.min(election.endsAt, degradedAt);
+  return election === undefined ? s.attemptAt : Math.min(election.endsAt, degradedAt(s, election));
+}
+
+/** When this candidate begins degraded service, unless something changes (rule 15). */
+function degradedAt(s: PartitionState, election: Election): number {
+  if (s.degraded !== undefined || election.refused || election.handover || election.leap) return Infinity;
+  return Math.max(election.startedAt, s.cutOffSince) + timing.takeoverWaitMs;
 }
 
 /**
@@ -436,7 +438,7 @@ function startElection(s: PartitionState, handover: boolean, now: number): void 
 function countPromises(s: PartitionState, now: number): void {
   const { election, copy } = s;
   if (election === undefined || copy === undefined) return;
-  const best = election.best(ownOffer(s, copy));
+  const best = election.best(offerOf(s.self, copy));
   const { leap } = election;
   askOwners(s, election, [best.owners, copy.owners]);
   if (!s.speaksForOne(best.owners.processes)) {
@@ -512,10 +514,6 @@ function askWitnesses(s: PartitionState, election: Election, owners: Owners): bo
     isAnswered &&= election.hasAnswerOf(process);
   }
   return isAnswered;
-}
-
-function ownOffer(s: PartitionState, copy: Copy): Offer {
-  return { process: s.self, synced: copy.synced, position: copy.position, owners: copy.owners };
 }
 
 /**

@@ -35,7 +35,7 @@ import {
   voiceOf,
 } from "../owner-sets.ts";
 import type { Peers } from "../peers.ts";
-import type { AnyEntity, EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
+import type { AnyEntity, EntityFactory, ForkRules, ReplicatedEntity } from "../replicated-entity.ts";
 import type { Service, Slot, Touched } from "../copy/slot.ts";
 import { limits, timing } from "../timing.ts";
 import { Tips } from "../copy/tips.ts";
@@ -54,6 +54,7 @@ export interface LeadershipOptions<E extends ReplicatedEntity<E>> {
   readonly peers: Peers;
   readonly outlet: Outlet;
   readonly entities: EntityFactory<E>;
+  readonly forks: ForkRules<E>;
   readonly flow: Flow | undefined;
   readonly disk: OwnDisk;
 }
@@ -97,6 +98,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   readonly #copy: Copy<E>;
   readonly #peers: Peers;
   readonly #outlet: Outlet;
+  readonly #forks: ForkRules<E>;
   readonly #flow: Flow | undefined;
   readonly #disk: OwnDisk;
   /** The primary's record of each follower. There are so few that an array is faster than a map. */
@@ -148,13 +150,15 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   /** When to check next for silent followers that need another snapshot. */
   resyncAt = Infinity;
 
-  constructor({ term, writer, copy, peers, outlet, entities, flow, disk }: LeadershipOptions<E>) {
+  constructor(options: LeadershipOptions<E>) {
+    const { term, writer, copy, peers, outlet, entities, forks, flow, disk } = options;
     this.term = term;
     this.writer = writer;
     this.watermark = copy.calls.time;
     this.#copy = copy;
     this.#peers = peers;
     this.#outlet = outlet;
+    this.#forks = forks;
     this.#flow = flow;
     this.#disk = disk;
     this.tips = new Tips(entities, copy);
@@ -445,10 +449,18 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     const late: EntityName[] = [];
     for (const commit of commits) {
       if (this.tips.isLate(commit)) late.push(commit.entity);
-      else if (!this.tips.holds(commit)) this.commit(this.tips.refit(commit), now);
+      else if (!this.tips.holds(commit)) this.#mergeCommit(to, commit, now);
     }
     if (late.length > 0) this.#outlet.emit({ type: "fork-refused", from: to, entities: late });
     this.#merges.push({ to, commits: ids, position: this.#copy.position });
+  }
+
+  #mergeCommit(from: ProcessId, commit: Commit, now: number): void {
+    const { entity } = commit;
+    const newest = this.#copy.slot(entity)?.newest;
+    const fields = newest === undefined ? [] : this.#forks.conflictsOf(newest, commit);
+    if (fields.length > 0) this.#outlet.emit({ type: "fork-conflict", from, entity, fields });
+    this.commit(this.tips.refit(commit), now);
   }
 
   /** Appends a later dedupe watermark to the stream, and sends it to the followers. */

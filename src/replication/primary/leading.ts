@@ -35,6 +35,7 @@ export function beginLeadership(
     peers: s.options.peers,
     outlet: s.outlet,
     entities: s.options.entities,
+    forks: s.options.forks,
     flow: s.options.flow,
     disk: s.disk,
   });
@@ -215,18 +216,20 @@ function stepHandover(s: PartitionState, now: number): void {
   s.handover?.step({ peers, flow, table: s.table }, s.outlet, now);
 }
 
-/**
- * Runs a primary's timeouts, and starts degraded service if commits have been stuck for too long.
- */
+/** Runs a primary's timeouts, and starts degraded service if its majority is lost. */
 export function tickPrimary(s: PartitionState, now: number): void {
   const { leadership } = s;
   if (leadership === undefined) return;
   leadership.tick(now);
-  if (now >= leadership.stuckSince + timing.takeoverWaitMs && !isAwaitingDisks(s)) {
-    s.beginDegraded();
-  }
+  s.watchMajority(now);
+  if (now >= degradedAt(s, leadership) && !isAwaitingDisks(s)) s.beginDegraded();
   if (s.handover !== undefined && now >= s.handover.nextTickAt) stepHandover(s, now);
   lead(s, now);
+}
+
+/** When this primary begins degraded service, unless something changes (rule 15). */
+function degradedAt({ cutOffSince }: PartitionState, { stuckSince }: Leadership): number {
+  return Math.max(stuckSince, cutOffSince) + timing.takeoverWaitMs;
 }
 
 /**
@@ -242,10 +245,8 @@ export function primaryTickAt(s: PartitionState): number {
   const { leadership, handover } = s;
   if (leadership === undefined || handover === undefined) return Infinity;
   if (s.degraded === undefined) {
-    const degradedAt = leadership.awaitsDisks
-      ? Infinity
-      : leadership.stuckSince + timing.takeoverWaitMs;
-    return Math.min(leadership.nextTickAt, handover.nextTickAt, degradedAt);
+    const forkAt = leadership.awaitsDisks ? Infinity : degradedAt(s, leadership);
+    return Math.min(leadership.nextTickAt, handover.nextTickAt, forkAt);
   }
   // A handover that has not begun waits for the end of degraded service, whenever it was due.
   return handover.isUnderWay

@@ -48,7 +48,7 @@ export class CommitNotifier {
     if (replica?.serving === undefined) return;
     const cause = replica.serving === "primary" ? "commit" : "fork";
     for (const name of names) {
-      const entity = cause === "commit" ? replica.committedEntity(name) : replica.tip(name, false);
+      const entity = replica.visibleEntity(name);
       // A deleted and forgotten entity is reported as empty.
       this.tell(partition, entity ?? Entity.create(name), cause);
     }

@@ -15,6 +15,8 @@ import type { Replica } from "../../replication/replica.ts";
 import { timing } from "../../replication/timing.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import { Entity } from "../../state/entity.ts";
+import type { CallName } from "../../state/envelope/call-record.ts";
+import { callKey } from "../../state/forks/logged-commit.ts";
 import type { Commit } from "../../wire/replication-messages.ts";
 import { deltaBytesOf, transactionOf } from "../../wire/transaction.ts";
 import type { MinCopies } from "../cluster/min-copies.ts";
@@ -153,16 +155,23 @@ export class EntityStore implements Store {
     address.opened = replica.servedSlot(address.name);
     if (address.opened !== undefined) return address.opened;
     const entity = replica.tip(address.name, true);
-    if (entity === undefined) return undefined;
+    if (entity === undefined) throw needsMajority(address);
+    const degraded = replica.serving === "degraded";
     return {
       entity,
       writer: replica.writer,
       usedUp: replica.usedUp,
-      degraded: replica.serving === "degraded",
+      degraded,
+      keepFirstRun: degraded ? (call) => this.#keepFirstRun(address, call) : undefined,
       watermark: replica.watermark,
       leadership,
       copiesMax: replica.owners?.processes.length ?? 1,
     };
+  }
+
+  #keepFirstRun(address: EntityAddress, call: CallName): void {
+    const effects = this.#replica(address).keepFirstRun(address.name, callKey(call));
+    this.#partitions.perform(address.partition, effects);
   }
 
   #replica({ name, partition }: EntityAddress): Replica<Entity> {
@@ -177,5 +186,12 @@ function tooManyUnconfirmed({ name }: EntityAddress): LatticeError {
     "overloaded",
     `${name}: too many changes of its partition are waiting to be replicated: try again later`,
     { retryAfterMs: timing.standstillMs / 10 },
+  );
+}
+
+function needsMajority({ name }: EntityAddress): LatticeError {
+  return new LatticeError(
+    "unavailable",
+    `${name} has an unconfirmed change, such as a transaction, that only a majority of its owners can decide: try again later`,
   );
 }

@@ -24,6 +24,7 @@ import { timing } from "../../replication/timing.ts";
 import { partitionOf } from "../../ring/partition.ts";
 import type { Placement } from "../../ring/placement.ts";
 import { Entity } from "../../state/entity.ts";
+import { forkRules } from "../../state/forks/rules.ts";
 import type { PartitionMessage, ReplicationMessage } from "../../wire/replication-messages.ts";
 import type { Buggify } from "../buggify.ts";
 import type { Serving } from "../calls/call-server.ts";
@@ -353,7 +354,7 @@ export class Partitions implements Serving {
   ): { readonly entity: Entity | undefined; readonly degraded: boolean } {
     const replica = this.#replicas[partition];
     const degraded = replica?.serving === "degraded";
-    const entity = degraded ? replica.tip(name, false) : replica?.committedEntity(name);
+    const entity = replica?.visibleEntity(name);
     if (entity !== undefined) this.parsed.note(entity);
     return { entity, degraded };
   }
@@ -642,6 +643,7 @@ export class Partitions implements Serving {
       peers,
       random: platform.random,
       entities: Entity,
+      forks: forkRules,
       table: this.#placement?.ownersOf(partition) ?? noNodes,
       replicas: this.#options.replicas,
       ...(disk && { journal: disk.journalOf(partition) }),

@@ -6,6 +6,7 @@
 import type { EntityName, PartitionId, WriterId } from "../../model/ids.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import type { Entity } from "../../state/entity.ts";
+import type { CallName } from "../../state/envelope/call-record.ts";
 
 export class EntityAddress {
   readonly functionName: string;
@@ -43,6 +44,11 @@ export interface OpenEntity {
    */
   readonly usedUp: number;
   readonly degraded: boolean;
+  /**
+   * In degraded service, this must be called before a call is answered from its record. The first
+   * run may be uncommitted, and would otherwise be lost in a takeover.
+   */
+  readonly keepFirstRun?: ((call: CallName) => void) | undefined;
   /**
    * Deduplicated calls are refused if their deadline is before this cluster time, in milliseconds.
    */

@@ -184,13 +184,13 @@ export class TurnRunner {
     const known = open.entity.dedupe.lookup(dedupeName(turn), metadata, request);
     if (known.type === "forgotten") {
       // An outbox sends in order, so below its highest number everything has taken effect.
-      if (metadata.outbox) this.#answer(turn, okOutcome(noBytes));
+      if (metadata.outbox) this.#answer(turn, open, okOutcome(noBytes));
       else this.#ends.settle(turn, failed(failures.answeredLongAgo(turn)));
       return true;
     }
     if (known.type === "hit") {
       if (known.digest === callDigest(operation, input, metadata.principal))
-        this.#answer(turn, known.outcome);
+        this.#answer(turn, open, known.outcome);
       else this.#ends.settle(turn, failed(failures.numberReused(turn)));
       return true;
     }
@@ -210,7 +210,8 @@ export class TurnRunner {
    * Answers a retried call with its stored outcome, once enough copies hold the effect of its first
    * run.
    */
-  #answer(turn: Turn, outcome: Outcome): void {
+  #answer(turn: Turn, open: OpenEntity, outcome: Outcome): void {
+    open.keepFirstRun?.({ ...turn.request.metadata, caller: dedupeName(turn) });
     if (outcome.type === "ok") {
       if (outcome.seen !== undefined) turn.noteSeen(outcome.seen);
       this.#answerWhenConfirmed(turn, outcome.value, undefined, true);

@@ -11,11 +11,13 @@ import type { WriterId } from "../../model/ids.ts";
 import type { Scope } from "./scope.ts";
 import { seenByAll, type Seen } from "../crdt/seen.ts";
 
+type Remover = Pick<Scope, "entity" | "writer">;
+
 /**
  * The operation that removes `node` at `path`, or `undefined` if it is absent or only tombstones.
  */
 export function removalAt(
-  scope: Scope,
+  scope: Remover,
   path: Path,
   node: StateNode | undefined,
 ): RemoveOperation | undefined {
@@ -57,7 +59,7 @@ function collectRetired(
   }
 }
 
-function collectFloors(scope: Scope, path: Path, node: StateNode, floors: Floor[]): void {
+function collectFloors(scope: Remover, path: Path, node: StateNode, floors: Floor[]): void {
   if (node.type === "cell" || node.type === "table") return;
   if (node.type === "dict") {
     for (const [key, child] of node.children) collectFloors(scope, [...path, key], child, floors);

@@ -190,6 +190,17 @@ export class Feed {
     return number === this.#first - 1 ? this.#stampBefore : this.event(number)?.stamp;
   }
 
+  /** The events that a commit has emitted, given the feed as it was just before that commit. */
+  emittedSince(before: Feed): readonly StoredEvent[] {
+    const waiting = this.keys(unplacedTable).filter((key) => !before.#cell(unplacedTable, key));
+    // Events that had been waiting for a number come first.
+    const placedCount = before.sizeOf(unplacedTable) + waiting.length - this.sizeOf(unplacedTable);
+    const values = waiting.sort().map((key) => this.get(unplacedTable, key));
+    for (let number = before.next + placedCount; number < this.next; number += 1)
+      values.push(this.get(this.id, String(number)));
+    return values.filter((value) => value !== undefined).map(eventOf);
+  }
+
   append(event: StoredEvent): void {
     this.set(this.id, String(this.#next++), valueOf(event));
     this.#bytes += eventBytes(event);

@@ -1,0 +1,122 @@
+/**
+ * The uncommitted commits of one entity on which a fork has built (rule 33). A takeover may leave
+ * them out, so they are remembered, with the fork's commits on top, until their fate is known.
+ */
+import type { WriterId } from "../../model/ids.ts";
+import { isTermWriter } from "../../model/writer.ts";
+import type { RebaseStep } from "../../state/forks/rebase.ts";
+import type { Commit, StreamPosition } from "../../wire/replication-messages.ts";
+import { withDelta } from "../../wire/transaction.ts";
+import type { ForkRules } from "../replicated-entity.ts";
+
+interface Step {
+  readonly commit: Commit;
+  /** Where the commit stood in the log; `undefined` for the fork's own commits. */
+  readonly at: StreamPosition | undefined;
+  /** Whether the fork must carry this commit of the log if a takeover leaves it out. */
+  isKept: boolean;
+}
+
+/** Tells what has become of a commit that was in the log at a position. */
+export type FateOf = (commit: Commit, at: StreamPosition) => "committed" | "logged" | "left out";
+
+export interface Rebased {
+  /** The fork's commits that are out of date. */
+  readonly outdated: readonly Commit[];
+  /** The commits that take their place, in order. */
+  readonly commits: readonly Commit[];
+  /** How many commits are gone although a later, acknowledged one was built on them. */
+  readonly droppedCount: number;
+}
+
+export class ForkBasis<E> {
+  readonly #rules: ForkRules<E>;
+  /** The entity before the first step. */
+  readonly #base: E;
+  /** Whether the entity had no committed state, so that a primary may not know it. */
+  readonly #isNew: boolean;
+  #steps: Step[] = [];
+  readonly #byCall = new Map<string, Step>();
+
+  constructor(rules: ForkRules<E>, base: E, isNew: boolean) {
+    this.#rules = rules;
+    this.#base = base;
+    this.#isNew = isNew;
+  }
+
+  get commits(): readonly Commit[] {
+    return this.#steps.map(({ commit }) => commit);
+  }
+
+  get keptCount(): number {
+    return this.#steps.reduce((count, { isKept }) => count + Number(isKept), 0);
+  }
+
+  /** Whether an answer depends on these commits. Until then, they have only been read. */
+  get isUsed(): boolean {
+    return this.#steps.findLast(isCarried) !== undefined;
+  }
+
+  /** Adds a commit of the log. */
+  borrow(commit: Commit, at: StreamPosition): void {
+    const step = { commit, at, isKept: false };
+    this.#steps.push(step);
+    // The commit of another fork is that fork's to carry.
+    if (!isTermWriter(commit.writer)) return;
+    const { call, isIdempotent } = this.#rules.describe(commit);
+    step.isKept = isIdempotent;
+    if (call !== undefined) this.#byCall.set(call, step);
+  }
+
+  /** Adds a commit of the fork. */
+  add(commit: Commit): void {
+    this.#steps.push(ownStep(commit));
+  }
+
+  /** Keeps the commit of a call, and returns whether it is one of the log's. */
+  keep(call: string): boolean {
+    const step = this.#byCall.get(call);
+    if (step !== undefined) step.isKept = true;
+    return step !== undefined;
+  }
+
+  /** Whether a commit is still in the log, where it may yet be committed or left out. */
+  isOpen(fateOf: FateOf): boolean {
+    return this.#steps.some(({ commit, at }) => at && fateOf(commit, at) === "logged");
+  }
+
+  /** Rewrites all that follows the first commit that was left out; `undefined` if there is none. */
+  rebase(fateOf: FateOf, newWriter: () => WriterId): Rebased | undefined {
+    const steps = this.#steps;
+    const isLeftOut = steps.map(({ commit, at }) => at && fateOf(commit, at) === "left out");
+    const first = isLeftOut.indexOf(true);
+    if (first < 0) return undefined;
+    const plan = steps.map(({ commit, at, isKept }, index): RebaseStep => {
+      if (isLeftOut[index] === true) return { commit, fate: isKept ? "kept" : "dropped" };
+      return { commit, fate: at === undefined && index > first ? "own" : "intact" };
+    });
+    const kind = this.#isNew ? ({ kind: "begin" } as const) : {};
+    const rewritten = this.#rules
+      .rebase(this.#base, plan, newWriter())
+      .map((commit) => commit && { ...withDelta(commit, commit.delta), ...kind });
+    this.#steps = steps.flatMap((step, index) => {
+      const commit = rewritten[index];
+      if (commit !== undefined) return ownStep(commit);
+      return isLeftOut[index] === true ? [] : step;
+    });
+    const builtOn = plan.slice(0, steps.findLastIndex(isCarried) + 1);
+    return {
+      outdated: plan.filter(({ fate }) => fate === "own").map(({ commit }) => commit),
+      commits: rewritten.filter((commit) => commit !== undefined),
+      droppedCount: builtOn.filter(({ fate, commit }) => fate === "dropped" && isTermWriter(commit.writer)).length,
+    };
+  }
+}
+
+function ownStep(commit: Commit): Step {
+  return { commit, at: undefined, isKept: false };
+}
+
+function isCarried({ at, isKept }: Step): boolean {
+  return at === undefined || isKept;
+}

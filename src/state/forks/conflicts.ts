@@ -1,0 +1,95 @@
+/**
+ * Finds the places where merging a fork lets one write override another that it had not seen.
+ * Counters, extremes and documents combine concurrent changes, and so conflict only with a deletion.
+ */
+import type { Chunked } from "../../model/chunked.ts";
+import type { CommitLike } from "../commit-like.ts";
+import { StateCommit } from "../commit.ts";
+import { entriesOf, type CellEntry } from "../crdt/cell-entry.ts";
+import type { StateNode } from "../crdt/dict-node.ts";
+import { kindOf } from "../crdt/field-tag.ts";
+import { isSeen } from "../crdt/seen.ts";
+import { Entity } from "../entity.ts";
+import type { Operation, Path, RemoveOperation, WriteOperation } from "../operation.ts";
+
+/** Stands for all fields in a conflict with the deletion of the key. */
+const wholeKey = "*";
+
+/** The name of the field of each conflict that merging `commit` into `entity` would cause. */
+export function conflictsOf(
+  entity: Entity,
+  commit: CommitLike & { readonly kind?: string; readonly chunks?: Chunked },
+): readonly string[] {
+  if (commit.kind === "whole")
+    return conflictsWithCopy(entity, Entity.decode(entity.name, commit.chunks ?? commit.delta));
+  const decoded = StateCommit.decode(commit);
+  const { incarnation, hybridTime, operations } = decoded;
+  if (incarnation < entity.incarnation) return operations.some(addsState) ? [wholeKey] : [];
+  // A deletion does not say what it had seen, but it cannot have seen a later change.
+  if (incarnation > entity.incarnation)
+    return !entity.isBlank && entity.hybridTime > hybridTime ? [wholeKey] : [];
+  return operations
+    .filter((operation) => operation.type === "write" || operation.type === "remove")
+    .filter((operation) => nameOf(operation.path) !== "" && collides(entity, decoded, operation))
+    .map(({ path }) => nameOf(path));
+}
+
+function addsState(operation: Operation): boolean {
+  if (operation.type === "write" || operation.type === "add") return nameOf(operation.path) !== "";
+  return operation.type === "text";
+}
+
+function collides(
+  entity: Entity,
+  { writer, sequence }: StateCommit,
+  operation: WriteOperation | RemoveOperation,
+): boolean {
+  const { path, seen } = operation;
+  const node = entity.contents.at(path);
+  // The other side has removed the value that this write replaces.
+  if (node === undefined) return operation.type === "write" && seen.length > 0;
+  if (node.type !== "cell") return false;
+  const removal = { writer, sequence, seen, floors: undefined };
+  // If the cell holds a seen entry beside the others, an earlier commit has caused the conflict.
+  if (entriesOf(node).some((entry) => isSeen(removal, entry.writer, entry.sequence))) return false;
+  return operation.type === "remove" || competes(path, node, operation);
+}
+
+/**
+ * Whether only one of two concurrent writes can take effect. Equal values of a register count too:
+ * both sides may have handed out the same next number.
+ */
+function competes([field = ""]: Path, cell: CellEntry, { value }: Pick<CellEntry, "value">): boolean {
+  const { kind } = kindOf(field.charAt(field.indexOf("/") - 1));
+  if (kind === "flag") return cell.value !== value;
+  return kind === "register" || kind === "value-map" || kind === "table";
+}
+
+/** Compares with a copy from a separately bootstrapped cluster. */
+function conflictsWithCopy(ours: Entity, theirs: Entity): readonly string[] {
+  if (ours.incarnation !== theirs.incarnation)
+    return (ours.incarnation < theirs.incarnation ? ours : theirs).isBlank ? [] : [wholeKey];
+  const found: string[] = [];
+  const visit = (path: Path, node: StateNode): void => {
+    const own = ours.contents.at(path);
+    if (own === undefined || node.type === "counter") return;
+    if (node.type !== "cell") {
+      const children = node.type === "table" ? node.rows() : node.children;
+      for (const [key, child] of children) visit([...path, key], child);
+    } else if (own.type === "cell" && isNewTo(ours, node) && isNewTo(theirs, own)) {
+      if (competes(path, own, node)) found.push(nameOf(path));
+    }
+  };
+  for (const [field, node] of theirs.contents.entries(true))
+    if (nameOf([field]) !== "") visit([field], node);
+  return found;
+}
+
+function isNewTo({ context }: Entity, cell: CellEntry): boolean {
+  return entriesOf(cell).every(({ writer, sequence }) => !context.covers(writer, sequence));
+}
+
+/** The name that the user gave the field of a path; "" for a hidden field. */
+function nameOf([field = ""]: Path): string {
+  return field.slice(field.indexOf("/") + 1);
+}

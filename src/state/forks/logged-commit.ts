@@ -1,0 +1,50 @@
+/** Tells a fork how to treat an uncommitted commit in its process's log. */
+import { editorIdsEnd } from "../../model/documents.ts";
+import type { CommitLike } from "../commit-like.ts";
+import { StateCommit } from "../commit.ts";
+import { documentField, expiryField, reservedField } from "../crdt/field-tag.ts";
+import type { CallName } from "../envelope/call-record.ts";
+import type { Operation } from "../operation.ts";
+import { loadedYjs } from "../yjs.ts";
+
+export interface LoggedCommit {
+  /** The protected call that made the commit, as `callKey` names it. */
+  readonly call: string | undefined;
+  /** Whether the commit has no further effect if it was also made on the other side of a split. */
+  readonly isIdempotent: boolean;
+  /** Whether a rebase can keep or drop the commit. It cannot if the commit replaces a document. */
+  readonly isRebasable: boolean;
+}
+
+export function describe(commit: CommitLike): LoggedCommit {
+  const { operations } = StateCommit.decode(commit);
+  const record = operations.find((operation) => operation.type === "record");
+  return {
+    call: record && callKey(record.call),
+    isIdempotent: record === undefined && isOfEditor(operations),
+    isRebasable: !operations.some(
+      (operation) => isOn(documentField, operation) || isOn(reservedField, operation),
+    ),
+  };
+}
+
+export function callKey({ caller, number, path }: CallName): string {
+  return `${number} ${path} ${caller}`;
+}
+
+/** Whether the operations apply an editor's update, or do nothing but delete from the document. */
+function isOfEditor(operations: readonly Operation[]): boolean {
+  const text = operations.find((operation) => operation.type === "text");
+  const clients = text && loadedYjs()?.parseUpdateMeta(text.update).to;
+  if (clients === undefined) return false;
+  if (clients.size > 0) return [...clients.keys()].some((client) => client < editorIdsEnd);
+  return operations.every((operation) => operation === text || renewsExpiry(operation));
+}
+
+function renewsExpiry(operation: Operation): boolean {
+  return operation.type === "write" && isOn(expiryField, operation) && Number(operation.value) >= 0;
+}
+
+function isOn(field: string, operation: Operation): boolean {
+  return "path" in operation && operation.path[0] === field;
+}

@@ -1,0 +1,138 @@
+/**
+ * Rewrites a fork's commits after a takeover has left out commits that they were built on
+ * (`../README.md`, "Forks"). The result is what the fork would hold if it had made the kept commits
+ * itself, and had never seen the dropped ones. No handler runs again.
+ */
+import type { WriterId } from "../../model/ids.ts";
+import type { CommitLike } from "../commit-like.ts";
+import { StateCommit } from "../commit.ts";
+import { seenInCell } from "../crdt/cell-entry.ts";
+import { openRun } from "../crdt/counter-run.ts";
+import { asCell, asCounter } from "../crdt/dict-node.ts";
+import { feedField } from "../crdt/field-tag.ts";
+import { OperationList } from "../drafts/operation-list.ts";
+import { removalAt } from "../drafts/removal-draft.ts";
+import type { Entity } from "../entity.ts";
+import { carriesEvent, Feed, type StoredEvent } from "../envelope/feed.ts";
+import type { Operation, Path } from "../operation.ts";
+import { TextRebase } from "./text-rebase.ts";
+
+export interface RebaseStep {
+  readonly commit: CommitLike;
+  /**
+   * - `intact`: the commit is in the stream, or depends on nothing that was left out.
+   * - `own`: the fork made it. It keeps its id.
+   * - `kept`: it was left out, and the fork must carry it. It gets a new id.
+   * - `dropped`: it was left out, and must have no effect.
+   */
+  readonly fate: "intact" | "own" | "kept" | "dropped";
+}
+
+/**
+ * Returns the new form of each `own` and `kept` step, and `undefined` for the others.
+ * @param base the entity before the first step, which stays unchanged
+ * @param writer a fresh fork writer for the kept commits
+ */
+export function rebase(
+  base: Entity,
+  steps: readonly RebaseStep[],
+  writer: WriterId,
+): readonly (CommitLike | undefined)[] {
+  const replay = new Replay(base, writer);
+  return steps.map(({ commit, fate }) => replay.take(StateCommit.decode(commit), fate));
+}
+
+type Dot = Pick<CommitLike, "writer" | "sequence">;
+
+/** Replays the steps side by side as they were made, and as they are rewritten. */
+class Replay {
+  readonly #original: Entity;
+  readonly #rebased: Entity;
+  readonly #texts: TextRebase;
+  readonly #writer: WriterId;
+  #droppedDeletionCount = 0;
+
+  constructor(base: Entity, writer: WriterId) {
+    this.#original = base.clone();
+    this.#rebased = base.clone();
+    this.#texts = new TextRebase(this.#original, this.#rebased);
+    this.#writer = writer;
+  }
+
+  take(commit: StateCommit, fate: RebaseStep["fate"]): StateCommit | undefined {
+    if (fate === "own" || fate === "kept") return this.#rewrite(commit, fate === "kept");
+    if (fate === "intact") this.#rebased.apply(commit);
+    else this.#droppedDeletionCount += deletionsBy(commit, this.#original);
+    this.#original.apply(commit);
+    return undefined;
+  }
+
+  #rewrite(commit: StateCommit, isKept: boolean): StateCommit {
+    const rebased = this.#rebased;
+    const writer = isKept ? this.#writer : commit.writer;
+    const dot = { writer, sequence: isKept ? rebased.sequenceOf(writer) + 1 : commit.sequence };
+    const incarnation = Math.max(0, commit.incarnation - 2 * this.#droppedDeletionCount);
+    const texts = this.#texts.operationsOf(commit, dot, incarnation);
+    const feed = isKept ? new Feed(this.#original.feedIfAny?.clone()) : undefined;
+    this.#original.apply(commit);
+    const events = feed ? new Feed(this.#original.feedIfAny).emittedSince(feed) : [];
+    const others = commit.operations.filter(
+      (operation) => !isOfDocument(operation) && !(isKept && needsPrimary(operation)),
+    );
+    const operations = [
+      ...retarget(others, dot, incarnation === rebased.incarnation ? rebased : undefined),
+      ...texts,
+      ...unplaced(events, writer),
+    ];
+    const body = { incarnation, hybridTime: commit.hybridTime, operations, begins: false };
+    const rewritten = new StateCommit({ entity: commit.entity, ...dot }, body);
+    rebased.apply(rewritten);
+    return rewritten;
+  }
+}
+
+function deletionsBy({ incarnation }: StateCommit, entity: Entity): number {
+  // An entity without a commit takes the incarnation of its first one.
+  if (entity.hybridTime === 0) return incarnation % 2;
+  return Math.max(0, Math.ceil(incarnation / 2) - Math.ceil(entity.incarnation / 2));
+}
+
+function isOfDocument({ type }: Operation): boolean {
+  return type === "text" || type === "edits";
+}
+
+/** Whether an operation numbers or delivers events, or retires writers, which a fork may not do. */
+function needsPrimary(operation: Operation): boolean {
+  if ("path" in operation) return operation.path[0] === feedField;
+  return operation.type === "send" ? carriesEvent(operation) : operation.type === "retire";
+}
+
+/**
+ * Makes operations refer to what `entity` holds, in place of what they had seen.
+ * @param entity `undefined` if the commit starts a new generation, and so sees nothing
+ */
+function retarget(operations: readonly Operation[], dot: Dot, entity?: Entity): Operation[] {
+  const { writer, sequence } = dot;
+  const removed = new Set<string>();
+  const isRemoved = (path: Path): boolean =>
+    path.some((_, index) => removed.has(JSON.stringify(path.slice(0, index + 1))));
+  return operations.flatMap((operation): Operation | readonly Operation[] => {
+    if (!("path" in operation)) return operation;
+    const { path } = operation;
+    const node = isRemoved(path) ? undefined : entity?.contents.at(path);
+    if (operation.type === "write") return { ...operation, seen: seenInCell(asCell(node), writer) };
+    if (operation.type === "add")
+      return { ...operation, first: openRun(asCounter(node), writer) || sequence };
+    removed.add(JSON.stringify(path));
+    return (entity && removalAt({ entity, writer }, path, node)) ?? [];
+  });
+}
+
+/** The operations that leave events for the next primary to number. */
+function unplaced(events: readonly StoredEvent[], writer: WriterId): readonly Operation[] {
+  const feed = new Feed(undefined);
+  for (const [index, event] of events.entries()) feed.addUnplaced(event, writer, index);
+  const operations = new OperationList();
+  feed.collect(operations, writer);
+  return operations.take();
+}
