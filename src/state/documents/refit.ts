@@ -123,8 +123,9 @@ function hasArrived({ documentsIfAny }: EntityParts, { operations, writer }: Sta
   );
 }
 
-function updateOf(
-  { name, documentsIfAny }: EntityParts,
+/** The update that `change` makes to the entity's document, which itself stays unchanged. */
+export function updateOf(
+  { name, documentsIfAny }: Pick<EntityParts, "name" | "documentsIfAny">,
   writer: WriterId,
   change: (document: Doc) => void,
 ): Uint8Array | undefined {

@@ -55,7 +55,7 @@ class Replay {
   constructor(base: Entity, writer: WriterId) {
     this.#original = base.clone();
     this.#rebased = base.clone();
-    this.#texts = new TextRebase(this.#original, this.#rebased);
+    this.#texts = new TextRebase(this.#original, this.#rebased, writer);
     this.#writer = writer;
   }
 
@@ -72,7 +72,7 @@ class Replay {
     const writer = isKept ? this.#writer : commit.writer;
     const dot = { writer, sequence: isKept ? rebased.sequenceOf(writer) + 1 : commit.sequence };
     const incarnation = Math.max(0, commit.incarnation - 2 * this.#droppedDeletionCount);
-    const texts = this.#texts.operationsOf(commit, dot, incarnation);
+    const texts = this.#texts.operationsOf(commit, incarnation);
     const feed = isKept ? new Feed(this.#original.feedIfAny?.clone()) : undefined;
     this.#original.apply(commit);
     const events = feed ? new Feed(this.#original.feedIfAny).emittedSince(feed) : [];
