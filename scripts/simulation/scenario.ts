@@ -31,7 +31,9 @@ const commonFaults = [
   "storm",
   "wipe",
 ] as const;
-export const faultKinds = [...commonFaults, ...diskFaults];
+/** Of nodes that are only busy. */
+const busyFaults = ["stalled-majority", "throttle"] as const;
+export const faultKinds = [...commonFaults, ...diskFaults, ...busyFaults];
 export type FaultKind = (typeof faultKinds)[number];
 
 export const operations = ["put", "tag", "send", "ask", "linger", "decline", "seen"] as const;
@@ -158,6 +160,7 @@ const aimedShare = 0.5;
 /** Of all runs. */
 const standingShare = 0.05;
 const movingShare = 0.04;
+const busyShare = 0.08;
 const diskShare = 0.35;
 /** The share of the runs with disks in which keys go cold. */
 const coldShare = 0.6;
@@ -174,10 +177,21 @@ const onlyMoves: Partial<Scenario> = {
   taskCount: 60,
 };
 
+/** A busy day: nodes are slow or stall, nothing crashes or splits, and functions have default options. */
+const onlyBusy: Partial<Scenario> = {
+  nodeCount: 3,
+  replicas: 3,
+  faults: [...busyFaults, "stalled-majority", "slow"],
+  faultEveryMs: 5_000,
+  lostShare: 0,
+  serveShare: 1,
+};
+
 export function scenarioOf(seed: number): Scenario {
   const hasDisks = seededRandom(seed, "disks")() < diskShare;
   const scenario = drawScenario(seed);
   if (seededRandom(seed, "moving")() < movingShare) return { ...scenario, ...onlyMoves };
+  if (seededRandom(seed, "busy")() < busyShare) return { ...scenario, ...onlyBusy };
   return hasDisks ? withDisks(scenario) : scenario;
 }
 

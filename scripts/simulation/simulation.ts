@@ -301,7 +301,7 @@ class Simulation {
       (name) => this.#committed(name),
       (name) => deleted.has(name) || MotionCalls.mayGo(name) || Backups.mayGo(name),
     );
-    const history = this.#history(workload, faults);
+    const history = this.#history(workload, faults, observer);
     judge(history, final, this.#violations);
     if (motion !== undefined) judgeMotion(motion, history, this.#violations);
     const isCalm = this.#scenario.lostShare === 0 && this.#scenario.faults.every(isPlannedMove);
@@ -459,8 +459,8 @@ class Simulation {
     return committedEntity(this.#cluster.running(), name);
   }
 
-  #history(workload: Workload, faults: Faults): History {
-    const wasDegraded = this.#cluster.allLives.some(
+  #history(workload: Workload, faults: Faults, observer: Observer): History {
+    const wasDegraded = observer.majority.wasLost && this.#cluster.allLives.some(
       ({ node }) => (node?.parts.turns.degradedReplyCount ?? 0) > 0,
     );
     return {

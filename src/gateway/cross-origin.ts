@@ -4,6 +4,7 @@
  * WebSocket.
  */
 import type { HttpHandler, HttpRequest } from "../transport/http.ts";
+import { degradedHeader } from "./json.ts";
 
 /** How many seconds a browser may cache the answer to a CORS preflight. */
 const maxAgeS = "7200";
@@ -28,7 +29,7 @@ export function answeringPages(answer: HttpHandler): HttpHandler {
       return { status: 204, headers, body: "" };
     }
     const { status, headers, body } = await answer(request);
-    const exposed = { "access-control-expose-headers": "retry-after" };
+    const exposed = { "access-control-expose-headers": `retry-after, ${degradedHeader}` };
     return { status, headers: { ...headers, ...allowed, ...exposed }, body };
   };
 }

@@ -1,4 +1,5 @@
 /** Converts the inputs and results of calls from and to JSON. */
+import type { Reply } from "../definition/calling/reply.ts";
 import { checkJsonNumbers } from "../codec/json-numbers.ts";
 import { valueFromJson, valueToJson } from "../codec/value-json.ts";
 import { LatticeError } from "../model/error.ts";
@@ -9,6 +10,15 @@ import type { HttpAnswer } from "../transport/http.ts";
 export function jsonAnswer(value: unknown): HttpAnswer {
   if (value === undefined) return { status: 204, headers: {}, body: "" };
   return { status: 200, headers: jsonHeaders, body: JSON.stringify(valueToJson(value as Value)) };
+}
+
+/** The header that marks an answer which was given without a majority of the key's owners. */
+export const degradedHeader = "lattice-degraded";
+
+/** Answers with a call's result, and says whether it was served degraded. */
+export function replyAnswer({ value, degraded }: Pick<Reply<unknown>, "value" | "degraded">): HttpAnswer {
+  const answer = jsonAnswer(value);
+  return degraded ? { ...answer, headers: { ...answer.headers, [degradedHeader]: "true" } } : answer;
 }
 
 const jsonHeaders = Object.freeze({ "content-type": "application/json" });

@@ -91,6 +91,10 @@ const ofNode: Metrics<NodeFigures> = {
     "calls answered without a majority",
     ({ counters }) => counters.degradedReplies,
   ],
+  merge_conflicts_total: [
+    "acknowledged writes that a merge after a split has overridden",
+    ({ counters }) => counters.mergeConflicts ?? 0,
+  ],
   takeovers_total: ["partitions taken over", ({ counters }) => counters.takeovers],
   defects_total: ["faults of Latticework: please report", ({ counters }) => counters.defects],
 };

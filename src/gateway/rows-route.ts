@@ -4,6 +4,7 @@
  *   GET /fn/{function}/{key}/{table}:rows?gt=&gte=&lt=&lte=&prefix=&descending=&after=&limit=
  */
 import { mergeCallOptions, noCallOptions } from "../definition/calling/call-options.ts";
+import type { Reply } from "../definition/calling/reply.ts";
 import { quote } from "../definition/checks/known-names.ts";
 import { invalid } from "../definition/checks/options.ts";
 import { checkRowReader } from "../features/rows/feature.ts";
@@ -14,7 +15,7 @@ import type { LatticeNode } from "../node/lattice-node.ts";
 import type { HttpAnswer } from "../transport/http.ts";
 import type { AdmittedRequest } from "./authorization.ts";
 import { callOptionsOf } from "./call-headers.ts";
-import { inputOf, jsonAnswer } from "./json.ts";
+import { inputOf, replyAnswer } from "./json.ts";
 import { checkMethod } from "./router.ts";
 
 const suffix = ":rows";
@@ -37,9 +38,9 @@ export async function answerRows(node: LatticeNode, request: AdmittedRequest): P
     key,
     operation: rowsOperation,
     input: { table, range },
-    options: { ...given, timeoutMs: given.timeoutMs ?? limits.deadlineMsDefault },
+    options: { ...given, timeoutMs: given.timeoutMs ?? limits.deadlineMsDefault, reply: "full" },
   });
-  return jsonAnswer(page);
+  return replyAnswer(page as Reply<unknown>);
 }
 
 function parameterOf(name: string, text: string): unknown {

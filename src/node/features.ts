@@ -6,6 +6,7 @@ import { backupFeature } from "../features/backup/feature.ts";
 import { broadcastFeature } from "../features/broadcast/feature.ts";
 import { bucketFeature } from "../features/bucket/feature.ts";
 import { computeFeature } from "../features/compute/feature.ts";
+import { conflictsFeature } from "../features/conflicts/feature.ts";
 import { connectorsFeature } from "../features/connectors/feature.ts";
 import { deployFeature } from "../features/deploy/feature.ts";
 import { documentsFeature } from "../features/documents/feature.ts";
@@ -62,5 +63,6 @@ export const allFeatures: readonly Feature[] = [
   bucketFeature,
   usageFeature,
   slowCallsFeature,
+  conflictsFeature,
   idleFeature,
 ] satisfies Feature<CheckedHooks>[];

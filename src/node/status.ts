@@ -215,6 +215,8 @@ export interface NodeCounters {
   /** The number of calls answered without a majority of the partition's owners. */
   readonly degradedReplies: number;
   readonly forksMerged: number;
+  /** The number of acknowledged writes that were overridden when this node merged the sides of a split. */
+  readonly mergeConflicts?: number;
   /** The number of internal failures. Each is a bug in Latticework, and the log has the details. */
   readonly defects: number;
   /**

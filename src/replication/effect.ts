@@ -22,6 +22,10 @@ export type ReplicationEffect =
   | Divergence
   /** This primary is finally removing `count` entities that were deleted long ago. */
   | { readonly type: "reaped"; readonly count: number }
+  | ForkNews;
+
+/** Reports what has become of changes that were made in degraded service. */
+export type ForkNews =
   /**
    * Changes made to these entities in degraded service were dropped, because the entities have
    * since been deleted and permanently removed.
@@ -31,7 +35,13 @@ export type ReplicationEffect =
       readonly from: ProcessId;
       readonly entities: readonly EntityName[];
     }
-  | ForkConflict
+  /** Merging a commit of `from` has overridden one write in each of `fields`. */
+  | {
+      readonly type: "fork-conflict";
+      readonly from: ProcessId;
+      readonly entity: EntityName;
+      readonly fields: readonly string[];
+    }
   /**
    * Degraded calls on these entities saw uncommitted changes, which a takeover has since left out.
    */
@@ -41,15 +51,6 @@ export type ReplicationEffect =
    * `commits` says how many.
    */
   | { readonly type: "fork-merged"; readonly commits: number };
-
-/** Reports that merging a commit of `from`'s fork lets one write override another. */
-export interface ForkConflict {
-  readonly type: "fork-conflict";
-  readonly from: ProcessId;
-  readonly entity: EntityName;
-  /** The field of each overridden write. */
-  readonly fields: readonly string[];
-}
 
 /**
  * Reports a defect: this copy differs from the primary's, or cannot apply a commit. It is being

@@ -223,6 +223,14 @@ type NodeChange =
    * any.
    */
   | { readonly type: "reloaded"; readonly releasedAt?: number | undefined }
+  /** Merging what `node` wrote in degraded service has overridden one write in each of `fields`. */
+  | {
+      readonly type: "conflict";
+      readonly partition: PartitionId;
+      readonly node: NodeId;
+      readonly entity: EntityName;
+      readonly fields: readonly string[];
+    }
   /** The cluster's clock has jumped. The scheduler has already adjusted its timer. */
   | { readonly type: "clock-set" }
   /**

@@ -73,6 +73,8 @@ const meanings: Readonly<Record<string, readonly [Tone, string]>> = {
   "degraded.began": ["bad", "started serving # without a majority"],
   "degraded.ended": ["good", "stopped serving # without a majority"],
   "fork.merged": ["good", "merged the changes it made to # without a majority"],
+  "fork.conflict": ["bad", "merged a split, in which one write overrode another"],
+  "fork.rebased": ["bad", "dropped unconfirmed changes that degraded calls had seen"],
   "fork.refused": ["bad", "dropped late changes to deleted keys"],
   diverged: ["bad", "replaced differing copies of #"],
   defect: ["bad", "had an internal failure"],

@@ -121,6 +121,8 @@ const eventTypes: Readonly<Record<NodeEvent["type"], true>> = {
   "degraded.ended": true,
   "fork.merged": true,
   "fork.refused": true,
+  "fork.conflict": true,
+  "fork.rebased": true,
   diverged: true,
   "clock.skew": true,
   defect: true,

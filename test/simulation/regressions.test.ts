@@ -10,6 +10,7 @@ import { Copy } from "../../src/replication/copy/copy.ts";
 import { Replica } from "../../src/replication/replica.ts";
 import { partitionOf } from "../../src/ring/partition.ts";
 import { Entity } from "../../src/state/entity.ts";
+import { forkRules } from "../../src/state/forks/rules.ts";
 import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
 import { whyBusy } from "../../src/testing/why-busy.ts";
 import { jitteryLink } from "../../src/testing/simulated-network.ts";
@@ -170,6 +171,7 @@ test("a follower that refuses a leap asks its primary, which may have promised i
     peers,
     random: () => 0.5,
     entities: Entity,
+    forks: forkRules,
     table: [],
   });
   const term = { number: 1, process: primary };

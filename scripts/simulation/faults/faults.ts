@@ -185,6 +185,10 @@ export class Faults {
         return this.#stalls();
       case "slow":
         return this.#slow();
+      case "stalled-majority":
+        return this.#stallMajority();
+      case "throttle":
+        return this.#throttle();
       case "clock-jump":
         return this.#jump();
       case "join":
@@ -282,6 +286,28 @@ export class Faults {
     this.#ledger.after(durationMs - this.#ledger.random() * 500, () => {
       if (!this.#ledger.isOver) this.#pauseOne(second, this.#ledger.lasting(6_000, 40_000));
     });
+    return true;
+  }
+
+  /** All nodes but one stall amid calls, so that its commits wait. */
+  #stallMajority(): boolean {
+    const [, ...others] = this.#ledger.shuffled(this.#ledger.living());
+    const durationMs = this.#ledger.lasting(600, 4_000);
+    this.#ambush.call(this.#ledger.pick(this.#ambush.entities), 8, durationMs);
+    return others.filter((life) => this.#pauseOne(life, durationMs)).length > 0;
+  }
+
+  /** For a few rounds, each node runs only a quarter of the time. */
+  #throttle(): boolean {
+    const ledger = this.#ledger;
+    const periodMs = ledger.lasting(100, 1_200);
+    for (const life of ledger.living()) {
+      for (let round = ledger.random(); round < 6; round += 1) {
+        ledger.after(round * periodMs, () => {
+          if (!ledger.isOver) this.#pauseOne(life, 0.75 * periodMs);
+        });
+      }
+    }
     return true;
   }
 

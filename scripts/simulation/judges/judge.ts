@@ -73,6 +73,8 @@ class Judgement {
     for (const call of this.#history.calls) {
       const { answer } = call;
       if (answer?.type !== "ok" || call.acks === 1) continue;
+      // A degraded call also sees the unconfirmed changes of its process.
+      if (answer.degraded && this.#history.wasDegraded) continue;
       const isOpen = !this.#isOnDisk(call);
       if (isOpen && !this.#mustStayVisible(answer.degraded, answeredAt(call))) continue;
       const gone = answer.seen.find((id) => this.#effects(call.functionName, call.key, id) === 0);
@@ -84,7 +86,7 @@ class Judgement {
     }
     for (const { functionName, key, at, ids } of this.#history.shown) {
       // A watcher is not told whether a majority stands behind what it is shown.
-      if (!this.#mustStayVisible(this.#history.wasDegraded, at)) continue;
+      if (!this.isStrict(functionName) || !this.#mustStayVisible(false, at)) continue;
       const gone = ids.find((id) => this.#effects(functionName, key, id) === 0);
       this.#violations.check(
         "P5",

@@ -13,6 +13,7 @@ import type { Entity } from "../../../src/state/entity.ts";
 import type { Life, SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import type { Faults } from "../faults/faults.ts";
 import { clockToleranceMs, type Violations } from "./invariants.ts";
+import { MajorityWatch } from "./majority-watch.ts";
 import { VerdictWatch, type Verdict } from "./verdict-watch.ts";
 
 const observeEveryMs = 250;
@@ -61,6 +62,7 @@ export class Observer {
   readonly #verdicts: Verdict[];
   readonly #isLossy: boolean;
   readonly #watch: VerdictWatch;
+  readonly majority: MajorityWatch;
   /** Times a partition got another primary after the first. */
   takeovers = 0;
   ownerChanges = 0;
@@ -84,6 +86,7 @@ export class Observer {
     this.#verdicts = verdicts;
     this.#isLossy = isLossy;
     this.#watch = new VerdictWatch(cluster, faults.ledger, violations);
+    this.majority = new MajorityWatch(violations);
     this.#partitions = Array.from({ length: cluster.partitionCount }, () => ({
       term: undefined,
       ownerCount: 0,
@@ -106,6 +109,7 @@ export class Observer {
     for (const life of this.#cluster.lives.values()) this.#watchIncarnation(life);
     for (const node of nodes) {
       this.#watchBounds(node);
+      this.majority.look(node);
       this.#watchClock(node, this.#learnCommitted(node));
     }
     for (let partition = 0; partition < this.#partitions.length; partition++) {

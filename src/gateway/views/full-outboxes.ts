@@ -9,11 +9,9 @@ import { survey } from "./survey.ts";
 
 export async function fullOutboxesOf(node: LatticeNode, principal: Principal): Promise<Remark[]> {
   const visibility = new Visibility(principal, node.registry);
-  const shown = (name: string): string =>
-    visibility.seesName(name) ? printable(name) : `a key of ${splitEntityName(name).functionName}`;
   const reports = await survey(node, "fullOutboxes");
   return [...reports.values()].flat().map(({ sender, target }) => {
-    const what = `the outbox of ${shown(sender)} stays full or nearly full; calls to ${shown(target)} take the most room`;
+    const what = `the outbox of ${visibility.describe(sender)} stays full or nearly full; calls to ${visibility.describe(target)} take the most room`;
     if (!visibility.seesName(sender) || !visibility.seesName(target)) return { what };
     const advice = "repair the target or make it faster; or, to drop those calls for good, run";
     return { what, advice, command: ["discard", sender, "--to", target] };

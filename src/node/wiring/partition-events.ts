@@ -1,6 +1,6 @@
 /** Passes the events of the partitions and the disk to the parts of a node. */
 import { nodeOf, type PartitionId } from "../../model/ids.ts";
-import type { RoleChange } from "../../replication/effect.ts";
+import type { ForkNews, RoleChange } from "../../replication/effect.ts";
 import type { PartitionEvents } from "../../runtime/partitions/partition-events.ts";
 import type { DiskEvents } from "../../runtime/disk/node-disk.ts";
 import type { NodeParts } from "../node-parts.ts";
@@ -30,16 +30,11 @@ export function partitionEvents(parts: NodeParts): PartitionEvents {
       if (replica?.owners === undefined) return;
       parts.news.ownersChanged(partition, replica.owners, replica.role === "primary");
     },
-    forkMerged: (partition, commitCount) => {
-      parts.counts.forksMerged += commitCount;
-      parts.events.tell({ type: "fork.merged", partition, commitCount });
+    fork: (partition, news) => {
+      reportFork(parts, partition, news);
     },
     reaped: (count) => {
       parts.counts.reaped += count;
-    },
-    forkRefused: (partition, from, entities) => {
-      parts.counts.lateCommits += entities.length;
-      parts.events.tell({ type: "fork.refused", partition, node: nodeOf(from), entities });
     },
     diverged: (partition, primary) => {
       parts.events.tell({ type: "diverged", partition, primary });
@@ -54,6 +49,25 @@ export function partitionEvents(parts: NodeParts): PartitionEvents {
     send: (to, message) =>
       parts.links.send(nodeOf(to), "data", { type: "replication", from: parts.self, to, message }),
   };
+}
+
+function reportFork(parts: NodeParts, partition: PartitionId, news: ForkNews): void {
+  const { counts, events, hooks } = parts;
+  switch (news.type) {
+    case "fork-merged":
+      counts.forksMerged += news.commits;
+      events.tell({ type: "fork.merged", partition, commitCount: news.commits });
+      return;
+    case "fork-refused":
+      counts.lateCommits += news.entities.length;
+      events.tell({ type: "fork.refused", partition, node: nodeOf(news.from), entities: news.entities });
+      return;
+    case "fork-rebased":
+      events.tell({ type: "fork.rebased", partition, entities: news.entities });
+      return;
+    case "fork-conflict":
+      for (const onNode of hooks.onNode) onNode({ ...news, type: "conflict", partition, node: nodeOf(news.from) });
+  }
 }
 
 function roleChanged(parts: NodeParts, partition: PartitionId, change: RoleChange): void {

@@ -13,6 +13,17 @@ const burstMs = 250;
 /** The maximum number of node names in one log line. Further nodes are only counted. */
 const namesMax = 16;
 const memberPrefix = "member.";
+/** The events that each get a line of their own. */
+const lines: Partial<Record<NodeEvent["type"], readonly ["info" | "warn" | "error", string]>> = {
+  "node.accused": ["info", "refuted a suspicion"],
+  "node.duplicate": ["error", "refused a second node with the same id"],
+  diverged: ["error", "a copy differed from the primary's and is being replaced"],
+  "fork.refused": ["warn", "dropped changes to entities that were deleted long ago"],
+  "fork.conflict": ["warn", "a merge after a split let one acknowledged write override another"],
+  "fork.rebased": ["warn", "degraded calls saw unconfirmed changes that the majority has not kept"],
+  "memory.full": ["warn", "short of memory: this node takes no new keys"],
+  "memory.free": ["info", "there is memory again: this node takes new keys"],
+};
 
 export class EventLog {
   readonly #timers: Pick<Timers, "after">;
@@ -99,18 +110,9 @@ export class EventLog {
   /** Immediately logs an event that needs an operator's attention. */
   #writeAtOnce(event: NodeEvent): void {
     const { type, at: _, ...fields } = event;
-    if (type === "node.accused") this.#logger.info("refuted a suspicion", fields);
-    else if (type === "node.duplicate") {
-      this.#logger.error("refused a second node with the same id", fields);
-    } else if (type === "diverged") {
-      this.#logger.error("a copy differed from the primary's and is being replaced", fields);
-    } else if (type === "fork.refused") {
-      this.#logger.warn("dropped changes to entities that were deleted long ago", fields);
-    } else if (type === "memory.full") {
-      this.#logger.warn("short of memory: this node takes no new keys", fields);
-    } else if (type === "memory.free") {
-      this.#logger.info("there is memory again: this node takes new keys", fields);
-    } else if (type.endsWith(".failed") || type === "clock.skew") {
+    const line = lines[type];
+    if (line !== undefined) this.#logger[line[0]](line[1], fields);
+    else if (type.endsWith(".failed") || type === "clock.skew") {
       if (this.#throttle.admits(type)) this.#logger.warn(type, fields);
     }
   }

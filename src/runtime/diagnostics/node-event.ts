@@ -152,6 +152,34 @@ export type NodeEvent =
       readonly entities: readonly string[];
     }
   /**
+   * Both sides of a split changed the same value, and the merge keeps only one of the changes.
+   * Emitted by the partition's primary.
+   */
+  | {
+      readonly type: "fork.conflict";
+      readonly at: number;
+      readonly partition: number;
+      /** The node that served without a majority. */
+      readonly node: string;
+      /** The key, as `function/key`. */
+      readonly entity: string;
+      /** The name of the field, or `*` if one side deleted the key. */
+      readonly field: string;
+      /** The number of values affected, such as entries of a map. */
+      readonly count: number;
+    }
+  /**
+   * Degraded calls on this node saw changes that were never acknowledged here, and that the majority
+   * has not kept. The degraded calls' own changes are merged without them.
+   */
+  | {
+      readonly type: "fork.rebased";
+      readonly at: number;
+      readonly partition: number;
+      /** The keys, as `function/key`. */
+      readonly entities: readonly string[];
+    }
+  /**
    * This node's copy of a partition differed from the primary's at the same log position, and is
    * being replaced. This indicates a bug.
    */

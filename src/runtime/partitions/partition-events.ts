@@ -3,7 +3,7 @@ import type { LatticeError } from "../../model/error.ts";
 import type { EntitySummary } from "../../model/entity-summary.ts";
 import type { EntityName, PartitionId, ProcessId } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
-import type { RoleChange } from "../../replication/effect.ts";
+import type { ForkNews, RoleChange } from "../../replication/effect.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { ReplicationMessage } from "../../wire/replication-messages.ts";
 import type { LinkRoom } from "./outgoing.ts";
@@ -28,13 +28,9 @@ export interface PartitionEvents {
     isPacked: boolean,
   ): void;
   ownersChanged(partition: PartitionId): void;
-  forkMerged(partition: PartitionId, commits: number): void;
+  /** Called with news of the changes that were made in degraded service. */
+  fork(partition: PartitionId, news: ForkNews): void;
   reaped(count: number): void;
-  /**
-   * Called when changes that `from` made without a majority are dropped, because their entities
-   * were deleted and forgotten in the meantime.
-   */
-  forkRefused(partition: PartitionId, from: ProcessId, entities: readonly EntityName[]): void;
   /**
    * Called when the local copy differs from the primary's at the same log position. This is a
    * defect, and the copy is being replaced.

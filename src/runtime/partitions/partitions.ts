@@ -525,14 +525,11 @@ export class Partitions implements Serving {
         if (effect.error !== undefined) this.#options.defects.note(effect.error);
         events.diverged(partition, effect.primary);
         return;
-      case "fork-merged":
-        events.forkMerged(partition, effect.commits);
-        return;
       case "reaped":
         events.reaped(effect.count);
         return;
-      case "fork-refused":
-        events.forkRefused(partition, effect.from, effect.entities);
+      default:
+        events.fork(partition, effect);
     }
   }
 

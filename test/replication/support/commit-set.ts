@@ -6,6 +6,7 @@
 import { blankSummary, type EntitySummary } from "../../../src/model/entity-summary.ts";
 import type {
   EntityFactory,
+  ForkRules,
   ReplicatedEntity,
 } from "../../../src/replication/replicated-entity.ts";
 import type { Commit } from "../../../src/wire/replication-messages.ts";
@@ -161,6 +162,19 @@ export class CommitSet implements ReplicatedEntity<CommitSet> {
 export const commitSets: EntityFactory<CommitSet> = {
   create: (_name, incarnation = 0) => new CommitSet({ incarnation, commits: [], known: [] }),
   decode: (_name, image) => new CommitSet(decode(image as Uint8Array)),
+};
+
+/** A commit's call is what it says. Commits depend on nothing, so a rebase only renumbers them. */
+export const commitSetForks: ForkRules<CommitSet> = {
+  describe: (commit) => ({ call: told(commit).says, isIdempotent: false, isRebasable: true }),
+  conflictsOf: () => [],
+  rebase(_base, steps, writer) {
+    let sequence = 0;
+    return steps.map(({ commit, fate }) => {
+      if (fate === "kept") return { ...commit, writer, sequence: ++sequence };
+      return fate === "own" ? commit : undefined;
+    });
+  },
 };
 
 export function commitThat(

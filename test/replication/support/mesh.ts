@@ -4,7 +4,7 @@ import type { Confirmation, ReplicationEffect } from "../../../src/replication/e
 import { Replica } from "../../../src/replication/replica.ts";
 import type { Waiter } from "../../../src/replication/primary/waiters.ts";
 import type { PartitionMessage } from "../../../src/wire/replication-messages.ts";
-import { commitSets, commitThat, type CommitSet } from "./commit-set.ts";
+import { commitSetForks, commitSets, commitThat, type CommitSet } from "./commit-set.ts";
 import { nextId } from "./slates.ts";
 import { seeded } from "./world.ts";
 
@@ -44,6 +44,7 @@ export class Mesh {
       self,
       random: seeded(node.length * 31 + node.charCodeAt(0) + boot),
       entities: commitSets,
+      forks: commitSetForks,
       table: this.table,
       peers: {
         reachable,

@@ -12,7 +12,7 @@ import type { ReplicationEffect } from "../../../src/replication/effect.ts";
 import type { Slot } from "../../../src/replication/copy/slot.ts";
 import type { Waiter } from "../../../src/replication/primary/waiters.ts";
 import type { Commit, PartitionMessage } from "../../../src/wire/replication-messages.ts";
-import { commitSets, commitThat, idOf, type CommitSet } from "./commit-set.ts";
+import { commitSetForks, commitSets, commitThat, idOf, type CommitSet } from "./commit-set.ts";
 import { ComparedReads } from "./compared-reads.ts";
 import { Disk } from "./disk.ts";
 import { isSlate, nextId, Slates, type Stroke } from "./slates.ts";
@@ -152,6 +152,7 @@ export class World {
       peers: this.#peersOf(i),
       random: this.random,
       entities: commitSets,
+      forks: commitSetForks,
       table: this.table.map((j) => `n${j}`),
       shunsShortcut: this.#shunsShortcut,
       ...(this.disks[i] && { journal: this.disks[i] }),
@@ -300,6 +301,8 @@ export class World {
         case "fork-merged":
           this.mergedCount += effect.commits;
           break;
+        case "fork-conflict":
+        case "fork-rebased":
         case "fork-refused":
           this.slates.refusedCount += effect.entities.length;
           break;
@@ -421,6 +424,7 @@ export class World {
     const deadlineAt = this.random() < 0.2 ? this.now + 2000 : Infinity;
     if (hit !== undefined) {
       const token: Token = { type: "call", request, id: `${entity} ${hit}` };
+      if (replica.serving === "degraded") this.perform(at, replica.keepFirstRun(entity, tip.commits.get(hit)!));
       const asked = acks === "durable" ? acks : 2;
       this.perform(at, replica.confirm({ acks: asked, token, deadlineAt }, this.now));
       return;

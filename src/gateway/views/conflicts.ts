@@ -1,0 +1,23 @@
+/** Warns of the writes that merges after a split have overridden. */
+import { splitEntityName } from "../../model/ids.ts";
+import type { Principal } from "../../model/principal.ts";
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import { Visibility } from "../../node/reports/visibility.ts";
+import type { Remark } from "../../views/views.ts";
+import { printable } from "../../views/wording.ts";
+import { survey } from "./survey.ts";
+
+export async function conflictsOf(node: LatticeNode, principal: Principal): Promise<Remark[]> {
+  const visibility = new Visibility(principal, node.registry);
+  const reports = [...(await survey(node, "conflicts"))].filter(([, { count }]) => count > 0);
+  return reports.map(([id, { count, places }]) => {
+    const examples = places.map(({ entity, field }) => {
+      const key = visibility.describe(entity);
+      return field === "*" ? `${key} (deleted)` : `${field} of ${key}`;
+    });
+    return {
+      what: `after a split, ${counted(count, "acknowledged write")} lost to the other side's, such as in ${[...new Set(examples)].join(", ")}`,
+      advice: `check these keys, which the log of ${id} lists; set whenSplit: "refuse" where no update may be lost`,
+    };
+  });
+}
