@@ -36,11 +36,13 @@ export class WatchSession {
   tried: readonly number[] = [];
   failures = 0;
   retryTimer: Timer | undefined = undefined;
+  readonly #saysDegraded: boolean;
   #version = "";
   #value: Value | undefined;
   #isShown = false;
 
-  constructor(id: number, target: WatchTarget, values: LatestValue<unknown>) {
+  constructor(id: number, target: WatchTarget, values: LatestValue<unknown>, saysDegraded = false) {
+    this.#saysDegraded = saysDegraded;
     this.id = id;
     this.target = target;
     this.values = values;
@@ -84,7 +86,8 @@ export class WatchSession {
     // Another node has versions of its own, and sends a result that this side may have already.
     const isNews = !this.#isShown || !this.target.query || differs(before, this.#value);
     this.#isShown = true;
-    if (isNews) this.values.push(this.#value);
+    const value = this.#value;
+    if (isNews) this.values.push(this.#saysDegraded ? { value, degraded: message.degraded } : value);
     return true;
   }
 }

@@ -85,7 +85,7 @@ export class Watches {
     try {
       const target = this.#targetOf(request);
       if (signal?.aborted === true) throw cancelled(request, signal.reason);
-      session = new WatchSession(this.#newId(request), target, values);
+      session = new WatchSession(this.#newId(request), target, values, request.saysDegraded);
     } catch (error) {
       values.end({ error });
       return values;

@@ -3,18 +3,19 @@
  * also be called with `GET`, passing its input as `?input=`.
  */
 import type { CallOptions } from "../definition/calling/call-options.ts";
+import type { Reply } from "../definition/calling/reply.ts";
 import { limits } from "../model/limits.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import { bodyText } from "../transport/http-body.ts";
 import type { HttpAnswer } from "../transport/http.ts";
 import { demand, type AdmittedRequest } from "./authorization.ts";
 import { callOptionsOf } from "./call-headers.ts";
-import { inputOf, inputOfQuery, jsonAnswer } from "./json.ts";
+import { inputOf, inputOfQuery, replyAnswer } from "./json.ts";
 import { checkMethod } from "./router.ts";
 import { refuseIfStale } from "./stale-request.ts";
 
 /** The untyped handle of a function that is known only by name. */
-type Operations = Readonly<Record<string, (input?: unknown) => Promise<unknown>>> & {
+type Operations = Readonly<Record<string, (input?: unknown) => Promise<Reply<unknown>>>> & {
   with(options: CallOptions): Operations;
 };
 
@@ -37,6 +38,6 @@ export async function answerCall(node: LatticeNode, request: AdmittedRequest): P
   }) as unknown as Operations;
   const options = callOptionsOf(http.headers);
   if (options !== undefined) refuseIfStale(node.parts.calls, http, options);
-  const called = options === undefined ? handle : handle.with(options);
-  return jsonAnswer(await called[operation]!(input));
+  const called = handle.with({ ...options, reply: "full" });
+  return replyAnswer(await called[operation]!(input));
 }

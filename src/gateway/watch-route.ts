@@ -9,6 +9,7 @@ import {
   noCallOptions,
   type CallOptions,
 } from "../definition/calling/call-options.ts";
+import type { Reply } from "../definition/calling/reply.ts";
 import { checkOption } from "../definition/checks/options.ts";
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
@@ -26,7 +27,7 @@ import {
   streamHeaders,
   takeLastEventId,
 } from "./event-stream.ts";
-import { inputOfQuery, jsonAnswer } from "./json.ts";
+import { inputOfQuery, replyAnswer } from "./json.ts";
 import { checkMethod } from "./router.ts";
 
 /** The methods of a stateful function's handle that are needed to watch it. */
@@ -77,16 +78,24 @@ export class WatchRoute {
   /** Answers with a key's current state. */
   async state(node: LatticeNode, request: AdmittedRequest): Promise<HttpAnswer> {
     checkMethod(request, "GET");
-    const handle = watchableOf(node, request);
+    watchableOf(node, request);
+    const [functionName = "", key = ""] = request.path;
     const { timeoutMs = limits.deadlineMsDefault } = checkWatchOptions(request);
     const late = new AbortController();
     const timer = this.#platform.timers.after(timeoutMs, () => {
       late.abort();
     });
+    const states = node.reader.watch({
+      functionName,
+      key,
+      query: undefined,
+      input: undefined,
+      principal: request.principal.id,
+      saysDegraded: true,
+      options: { signal: late.signal },
+    });
     try {
-      for await (const state of handle.with({ signal: late.signal }).watch()) {
-        return jsonAnswer(state);
-      }
+      for await (const state of states) return replyAnswer(state as Reply<unknown>);
     } catch (error) {
       if (!late.signal.aborted) throw error;
       throw new LatticeError("deadline_exceeded", "no node could show the state in time");

@@ -344,7 +344,7 @@ test("degraded service has its own writer, raises no term, and is merged (rules 
   }
 });
 
-test("a primary without a majority serves degraded from what is committed, and merges (rule 15)", () => {
+test("a primary without a majority serves degraded on top of its log, and merges (rules 15 and 33)", () => {
   const { mesh, a, b, c } = trio();
   mesh.cut(a, b);
   mesh.cut(a, c);
@@ -354,11 +354,53 @@ test("a primary without a majority serves degraded from what is committed, and m
   mesh.pass(600);
   assert.equal(mesh.at(a).serving, "degraded");
   assert.notEqual(mesh.at(a).leadership, leadership);
-  assert.deepEqual(mesh.tip(a), []);
+  assert.deepEqual(mesh.tip(a), ["waits"]);
   mesh.commit(a, "forked");
   mesh.heal(a, b);
   mesh.pass(3000);
   assert.deepEqual(mesh.committed(mesh.at(a).primary), ["forked", "waits"]);
+});
+
+test("neither a primary nor a candidate serves degraded because others are slow (rule 15)", () => {
+  const { mesh, a, b } = trio();
+  mesh.commit(a, "waits");
+  mesh.cuts.add(`${a}>${b}`);
+  for (let now = mesh.now; now < mesh.now + 10_000; now += 100) {
+    for (const process of [a, b]) mesh.at(process).tick(now);
+    assert.deepEqual([mesh.at(a).serving, mesh.at(b).serving], ["primary", undefined]);
+  }
+  assert.equal(mesh.at(b).role, "candidate");
+});
+
+test("a primary runs no call before all of its own fork is in its log (rule 17)", () => {
+  const { mesh, a, b, c } = trio();
+  for (const [one, other] of [[a, b], [a, c], [b, c]] as const) mesh.cuts.add(`${one}>${other}`).add(`${other}>${one}`);
+  mesh.commit(a, "waits");
+  mesh.at(a).peersChanged(mesh.now);
+  mesh.at(a).tick(mesh.now + 600);
+  for (let count = 0; count < 300; count++) mesh.commit(a, `forked ${count}`);
+  assert.equal(mesh.at(a).forkCommits, 300);
+  mesh.cuts.clear();
+  mesh.deliver(() => mesh.at(a).serving === "degraded");
+  assert.equal(mesh.at(a).serving, "primary");
+  assert.equal(mesh.tip(a).length, 301);
+});
+
+test("a removed owner that will get no snapshot still delivers the first runs that it kept (rule 33)", () => {
+  const { mesh, a, b, c } = trio();
+  mesh.cut(a, b);
+  mesh.cut(a, c);
+  for (const says of ["never answered", "answered"]) mesh.commit(a, says);
+  mesh.pass(600);
+  mesh.tip(a);
+  mesh.perform(a, mesh.at(a).keepFirstRun(entity, "answered"));
+  mesh.setTable(["b", "c"]);
+  mesh.pass(3000);
+  mesh.heal(a, b);
+  mesh.heal(a, c);
+  mesh.pass(3000);
+  assert.equal(mesh.at(a).role, "removed");
+  assert.deepEqual(mesh.committed(b), ["answered"]);
 });
 
 test("of two geneses the smaller id wins, the other's copies are merged (rule 20)", () => {

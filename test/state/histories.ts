@@ -64,7 +64,7 @@ export const tableGroups = [
  * Indexes into `actions`. A history keeps to one group, or what is rare in all of them (a removal
  * that is concurrent with what it removes, on the same key) would hardly ever happen.
  */
-const groups: readonly (readonly number[])[] = [
+export const groups: readonly (readonly number[])[] = [
   Array.from({ length: 25 }, (_, index) => index),
   [12, 12, 12, 13, 14, 15],
   [19, 19, 20, 12, 14],
@@ -80,8 +80,13 @@ const groups: readonly (readonly number[])[] = [
 
 const value = fc.oneof(fc.integer({ min: -3, max: 9 }), fc.constantFrom(0.1, 0.2, 0.7));
 
-function stepsOf(group: readonly number[]): fc.Arbitrary<Step[]> {
+/** The changes of one turn, drawn from some of `actions`. */
+export function changesOf(group: readonly number[]): fc.Arbitrary<Change[]> {
   const change = fc.record({ what: fc.constantFrom(...group), key: fc.nat(2), value });
+  return fc.array(change, { minLength: 1, maxLength: 4 });
+}
+
+function stepsOf(group: readonly number[]): fc.Arbitrary<Step[]> {
   const type: fc.Arbitrary<Step["type"]> = fc.constantFrom(
     "turn",
     "turn",
@@ -94,7 +99,7 @@ function stepsOf(group: readonly number[]): fc.Arbitrary<Step[]> {
       type,
       replica: fc.nat(2),
       other: fc.nat(2),
-      changes: fc.array(change, { minLength: 1, maxLength: 4 }),
+      changes: changesOf(group),
       order: fc.nat(),
     }),
     { minLength: 3, maxLength: 26 },

@@ -194,6 +194,8 @@ export interface HandleWatch {
    * @default none
    */
   readonly principal?: string | undefined;
+  /** Whether each item is `{ value, degraded }` rather than the value alone. */
+  readonly saysDegraded?: boolean;
   readonly options: CallOptions;
 }
 

@@ -1,10 +1,9 @@
 /** Warns of the writes that merges after a split have overridden. */
-import { splitEntityName } from "../../model/ids.ts";
 import type { Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { Visibility } from "../../node/reports/visibility.ts";
 import type { Remark } from "../../views/views.ts";
-import { printable } from "../../views/wording.ts";
+import { counted } from "../../views/wording.ts";
 import { survey } from "./survey.ts";
 
 export async function conflictsOf(node: LatticeNode, principal: Principal): Promise<Remark[]> {
@@ -16,7 +15,7 @@ export async function conflictsOf(node: LatticeNode, principal: Principal): Prom
       return field === "*" ? `${key} (deleted)` : `${field} of ${key}`;
     });
     return {
-      what: `after a split, ${counted(count, "acknowledged write")} lost to the other side's, such as in ${[...new Set(examples)].join(", ")}`,
+      what: `merging the sides of a split overrode ${counted(count, "acknowledged write")}, such as in ${[...new Set(examples)].join(", ")}`,
       advice: `check these keys, which the log of ${id} lists; set whenSplit: "refuse" where no update may be lost`,
     };
   });

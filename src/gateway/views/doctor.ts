@@ -10,6 +10,7 @@ import type { DoctorView, Finding, RefusedView, Remark } from "../../views/views
 import { counted } from "../../views/wording.ts";
 import { bucketFindingsOf } from "./bucket.ts";
 import { slowReadRemarks } from "./cold-reads.ts";
+import { conflictsOf } from "./conflicts.ts";
 import { connectorsOf } from "./connectors.ts";
 import { fullOutboxesOf } from "./full-outboxes.ts";
 import { quarantineOf } from "./quarantine.ts";
@@ -25,7 +26,7 @@ const nodesForSafety = 3;
 
 export async function doctorOf(node: LatticeNode, principal: Principal): Promise<DoctorView> {
   const members = membersOf(node);
-  const [health, setup, refused, lost, full, quarantine, connectors, counts, strain] =
+  const [health, setup, refused, lost, full, quarantine, connectors, counts, strain, conflicts] =
     await Promise.all([
       survey(node, "health"),
       survey(node, "setup"),
@@ -36,13 +37,14 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
       connectorsOf(node, principal),
       taskFieldsOf(node),
       survey(node, "strain"),
+      conflictsOf(node, principal),
     ]);
   const troubles = troublesOf(members, health).map((trouble) => ({ isGood: false, ...trouble }));
   const well = { isGood: true, what: "all nodes answer, and every key has its copies" };
   const slow = slowReadRemarks([...health.values()].map(({ status }) => status));
   const failedTasks = failedTaskRemarks(counts.tasks);
   // Warnings leave the cluster healthy, and so change no exit code.
-  const warnings: readonly Remark[] = [...strainRemarks(strain), ...failedTasks.handled];
+  const warnings: readonly Remark[] = [...conflicts, ...strainRemarks(strain), ...failedTasks.handled];
   const findings: readonly Finding[] = [
     ...(troubles.length === 0 ? [well] : troubles),
     ...quarantineRemarks(quarantine).map((remark) => ({ isGood: false, ...remark })),

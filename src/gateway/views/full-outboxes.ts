@@ -1,10 +1,8 @@
 /** Reports the outboxes that stay full, and the targets that fill them. */
-import { splitEntityName } from "../../model/ids.ts";
 import type { Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { Visibility } from "../../node/reports/visibility.ts";
 import type { Remark } from "../../views/views.ts";
-import { printable } from "../../views/wording.ts";
 import { survey } from "./survey.ts";
 
 export async function fullOutboxesOf(node: LatticeNode, principal: Principal): Promise<Remark[]> {

@@ -9,6 +9,7 @@ import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import { isGranted, type Permission, type Principal } from "../../model/principal.ts";
 import type { TaskErrorView } from "../../views/task-views.ts";
 import type { RefusedSendView, SendView } from "../../views/views.ts";
+import { printable } from "../../views/wording.ts";
 import { showsState } from "./sends.ts";
 
 export class Visibility {
@@ -25,6 +26,11 @@ export class Visibility {
   /** Whether the operator may learn that the key exists. */
   seesName(entity: EntityName): boolean {
     return this.mayOperate || this.#may("list", entity);
+  }
+
+  /** Names a key in a message, or only its function if the operator may not see the name. */
+  describe(entity: EntityName): string {
+    return this.seesName(entity) ? printable(entity) : `a key of ${splitEntityName(entity).functionName}`;
   }
 
   /**

@@ -66,7 +66,7 @@ function reportFork(parts: NodeParts, partition: PartitionId, news: ForkNews): v
       events.tell({ type: "fork.rebased", partition, entities: news.entities });
       return;
     case "fork-conflict":
-      for (const onNode of hooks.onNode) onNode({ ...news, type: "conflict", partition, node: nodeOf(news.from) });
+      hooks.tellNode({ ...news, type: "conflict", partition, node: nodeOf(news.from) });
   }
 }
 

@@ -7,6 +7,9 @@
  * then shows what happened to the peer, and calls go through a third node. A member that is
  * considered dead but answers is left alone, because it has been asked to refute its death (rule 6
  * of `replication/README.md`).
+ *
+ * A suspicion also puts all other quiet links to a longer test. A node on the small side of a split
+ * would otherwise have to probe the members one by one, ever more slowly, before it could serve.
  */
 import type { Member } from "../../membership/member.ts";
 import { processId, type NodeId, type ProcessId } from "../../model/ids.ts";
@@ -19,6 +22,11 @@ import type { Links } from "./links.ts";
  * failed or is considered dead.
  */
 const echoIntervalMs = 500;
+/**
+ * The link to an unsuspected member is closed after this many intervals without an answer. Counting
+ * them, rather than reading the clock, keeps this node's own stalls from looking like silence.
+ */
+const silentIntervalsMax = 10;
 
 export interface SilenceWatchOptions {
   readonly clock: Clock;
@@ -36,6 +44,7 @@ export interface SilenceWatchOptions {
 
 export class SilenceWatch {
   readonly #options: SilenceWatchOptions;
+  readonly #tests = new WeakMap<object, { readonly askedAt: number; intervalCount: number }>();
 
   constructor(options: SilenceWatchOptions) {
     this.#options = options;
@@ -45,7 +54,7 @@ export class SilenceWatch {
   start(): void {
     this.#options.timers.after(echoIntervalMs, () => {
       this.start();
-      this.#lookAtSuspects();
+      this.#lookAtOthers(this.#lookAtSuspects());
       this.#lookAtDoubts();
     });
   }
@@ -58,7 +67,8 @@ export class SilenceWatch {
     this.#ask(node);
   }
 
-  #lookAtSuspects(): void {
+  /** Returns whether any member is suspected. */
+  #lookAtSuspects(): boolean {
     let found = false;
     for (const member of this.#options.members()) {
       if (member.status !== "suspect" && member.status !== "dead") continue;
@@ -67,6 +77,23 @@ export class SilenceWatch {
       else this.#ask(member.id);
     }
     if (found) this.#options.suspectsWaited();
+    return found;
+  }
+
+  #lookAtOthers(hasSuspects: boolean): void {
+    const { clock, links } = this.#options;
+    const now = clock.now();
+    for (const { id, status } of this.#options.members()) {
+      const link = links.link(id);
+      if (link === undefined || status !== "alive") continue;
+      const test = this.#tests.get(link);
+      if (test === undefined) {
+        if (!hasSuspects || now - link.dataHeardAt < silentSuspectMs) continue;
+        this.#tests.set(link, { askedAt: now, intervalCount: 0 });
+        this.#ask(id);
+      } else if (link.dataHeardAt >= test.askedAt) this.#tests.delete(link);
+      else if (++test.intervalCount >= silentIntervalsMax) link.terminate();
+    }
   }
 
   #hasFallenSilent({ id, boot }: Member): boolean {
