@@ -87,7 +87,8 @@ export class WatchSession {
     const isNews = !this.#isShown || !this.target.query || differs(before, this.#value);
     this.#isShown = true;
     const value = this.#value;
-    if (isNews) this.values.push(this.#saysDegraded ? { value, degraded: message.degraded } : value);
+    if (isNews)
+      this.values.push(this.#saysDegraded ? { value, degraded: message.degraded } : value);
     return true;
   }
 }

@@ -16,9 +16,14 @@ export function jsonAnswer(value: unknown): HttpAnswer {
 export const degradedHeader = "lattice-degraded";
 
 /** Answers with a call's result, and says whether it was served degraded. */
-export function replyAnswer({ value, degraded }: Pick<Reply<unknown>, "value" | "degraded">): HttpAnswer {
+export function replyAnswer({
+  value,
+  degraded,
+}: Pick<Reply<unknown>, "value" | "degraded">): HttpAnswer {
   const answer = jsonAnswer(value);
-  return degraded ? { ...answer, headers: { ...answer.headers, [degradedHeader]: "true" } } : answer;
+  return degraded
+    ? { ...answer, headers: { ...answer.headers, [degradedHeader]: "true" } }
+    : answer;
 }
 
 const jsonHeaders = Object.freeze({ "content-type": "application/json" });

@@ -38,7 +38,10 @@ export function agrees(set: Set, does: Test, peers: Peers): boolean {
 /** Whether the owners that are not judged lost are a quorum of each set that counts (rule 15). */
 export function mayAgree({ processes, previous }: Owners, peers: Peers): boolean {
   const isThere: Test = (process) => !peers.lost(process);
-  return agrees(processes, isThere, peers) && previous.every((set) => agrees(set.processes, isThere, peers));
+  return (
+    agrees(processes, isThere, peers) &&
+    previous.every((set) => agrees(set.processes, isThere, peers))
+  );
 }
 
 /**

@@ -374,7 +374,12 @@ test("neither a primary nor a candidate serves degraded because others are slow 
 
 test("a primary runs no call before all of its own fork is in its log (rule 17)", () => {
   const { mesh, a, b, c } = trio();
-  for (const [one, other] of [[a, b], [a, c], [b, c]] as const) mesh.cuts.add(`${one}>${other}`).add(`${other}>${one}`);
+  for (const [one, other] of [
+    [a, b],
+    [a, c],
+    [b, c],
+  ] as const)
+    mesh.cuts.add(`${one}>${other}`).add(`${other}>${one}`);
   mesh.commit(a, "waits");
   mesh.at(a).peersChanged(mesh.now);
   mesh.at(a).tick(mesh.now + 600);

@@ -8,7 +8,17 @@ import { conflictsOf } from "../../src/state/forks/conflicts.ts";
 import { rebase, type RebaseStep } from "../../src/state/forks/rebase.ts";
 import { plainOf } from "../../src/state/plain.ts";
 import { loadYjs } from "../../src/state/yjs.ts";
-import { changesOf, groups, name, onTheWire, perform, shape, turn, type Change, type TurnDraft } from "./histories.ts";
+import {
+  changesOf,
+  groups,
+  name,
+  onTheWire,
+  perform,
+  shape,
+  turn,
+  type Change,
+  type TurnDraft,
+} from "./histories.ts";
 import { Stream } from "./terms.ts";
 
 await loadYjs();
@@ -39,7 +49,10 @@ function assertRebases(first: Run, turns: Turns): void {
     if (next !== undefined) assert.ok(merged.apply(onTheWire(StateCommit.decode(next))));
   }
   const expected = baseAfter(first);
-  play(expected, turns.filter(([fate]) => fate !== "dropped"));
+  play(
+    expected,
+    turns.filter(([fate]) => fate !== "dropped"),
+  );
   assert.deepEqual(plainOf(merged, shape), plainOf(expected, shape));
   assert.equal(merged.timers.length, expected.timers.length);
   assert.equal(merged.postponed, undefined, "nothing waits for a commit that will never come");
@@ -47,9 +60,12 @@ function assertRebases(first: Run, turns: Turns): void {
 
 function turnsOf(fate: RebaseStep["fate"], group: readonly number[]) {
   // Fractions would add up differently in another order.
-  const runOf = (changes: readonly Change[]): Run => (draft) => {
-    for (const change of changes) perform(draft, draft.entity, { ...change, value: Math.ceil(change.value) });
-  };
+  const runOf =
+    (changes: readonly Change[]): Run =>
+    (draft) => {
+      for (const change of changes)
+        perform(draft, draft.entity, { ...change, value: Math.ceil(change.value) });
+    };
   return changesOf(group).map((changes) => [fate, runOf(changes)] as const);
 }
 
@@ -58,13 +74,24 @@ function checkRebases(group: readonly number[], dropped: readonly number[]): voi
   const kept = turnsOf("kept", group);
   const log = dropped.length === 0 ? kept : fc.oneof(kept, turnsOf("dropped", dropped));
   const intact = turnsOf("intact", group);
-  const parts = fc.tuple(fc.array(intact, few), fc.array(log, few), fc.array(turnsOf("own", group), few));
-  fc.assert(fc.property(intact, parts, ([, first], turns) => assertRebases(first, turns.flat())), { numRuns: 25 });
+  const parts = fc.tuple(
+    fc.array(intact, few),
+    fc.array(log, few),
+    fc.array(turnsOf("own", group), few),
+  );
+  fc.assert(
+    fc.property(intact, parts, ([, first], turns) => assertRebases(first, turns.flat())),
+    { numRuns: 25 },
+  );
 }
 
 test("kept commits and the fork's own give the state that the fork had", () => {
   // An uncommitted send is never confirmed, as action 24 would do.
-  for (const group of groups) checkRebases(group.map((what) => (what === 24 ? 0 : what)), []);
+  for (const group of groups)
+    checkRebases(
+      group.map((what) => (what === 24 ? 0 : what)),
+      [],
+    );
 });
 
 test("dropped commits leave no trace, and later removals take no more than is there", () => {
@@ -74,7 +101,10 @@ test("dropped commits leave no trace, and later removals take no more than is th
   checkRebases([26, 27, 28], [26]);
 });
 
-const append = (text: string): Run => ({ live }) => live.text.insert(live.text.length, text);
+const append =
+  (text: string): Run =>
+  ({ live }) =>
+    live.text.insert(live.text.length, text);
 const count: Run = ({ live }) => live.counter.add(1);
 const erase: Run = (draft) => draft.delete();
 
@@ -91,15 +121,24 @@ test("text that was typed after dropped text stays, also in a new key", () => {
 });
 
 test("a dropped deletion deletes nothing, and a kept one does", () => {
-  for (const fate of ["dropped", "kept"] as const) assertRebases(count, [[fate, erase], ["own", count], ["own", append("new")]]);
+  for (const fate of ["dropped", "kept"] as const)
+    assertRebases(count, [
+      [fate, erase],
+      ["own", count],
+      ["own", append("new")],
+    ]);
 });
 
 const write: Run = ({ live }) => live.register.set("same");
-const set = (key: string): Run => ({ live }) => live.settings.set(key, 1);
+const set =
+  (key: string): Run =>
+  ({ live }) =>
+    live.settings.set(key, 1);
 const remove: Run = ({ live }) => live.settings.delete("old");
 const row: Run = ({ live }) => live.table.set(1, 1);
 const combine: Run = (draft) => {
-  for (const what of [0, 1, 4, 7, 12, 21, 22]) perform(draft, draft.entity, { what, key: 0, value: 1 });
+  for (const what of [0, 1, 4, 7, 12, 21, 22])
+    perform(draft, draft.entity, { what, key: 0, value: 1 });
 };
 const splits: Record<string, readonly [minority: Run[], majority: Run, fields: string[]]> = {
   "both write a register, one of them twice": [[write, write], write, ["register"]],
@@ -133,7 +172,13 @@ for (const [what, [minority, majority, fields]] of Object.entries(splits)) {
 test("copies of two clusters conflict where both wrote, and only at the first merge", () => {
   const [ours, theirs] = [new Stream(32), new Stream(32, 2 ** 45)];
   for (const side of [ours, theirs]) for (const run of [write, row, combine]) side.turn(run);
-  const whole = { entity: name, writer: 1, sequence: 1, kind: "whole", delta: theirs.primary.encode() };
+  const whole = {
+    entity: name,
+    writer: 1,
+    sequence: 1,
+    kind: "whole",
+    delta: theirs.primary.encode(),
+  };
   assert.deepEqual(conflictsOf(ours.primary, whole), ["table", "register"]);
   ours.primary.join(whole.delta);
   assert.deepEqual(conflictsOf(ours.primary, whole), []);

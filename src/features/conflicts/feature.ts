@@ -33,7 +33,10 @@ export const conflictsFeature = ({ platform: { clock }, events }: Runtime) => {
         const count = fields.filter((other) => other === field).length;
         const before = recent();
         const others = before.places.filter((at) => at.entity !== entity || at.field !== field);
-        latest = { count: before.count + count, places: [...others, { entity, field }].slice(-placesMax) };
+        latest = {
+          count: before.count + count,
+          places: [...others, { entity, field }].slice(-placesMax),
+        };
         latestAt = clock.now();
         total += count;
         events.tell({ type: "fork.conflict", partition, node, entity, field, count });

@@ -44,7 +44,11 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
   const slow = slowReadRemarks([...health.values()].map(({ status }) => status));
   const failedTasks = failedTaskRemarks(counts.tasks);
   // Warnings leave the cluster healthy, and so change no exit code.
-  const warnings: readonly Remark[] = [...conflicts, ...strainRemarks(strain), ...failedTasks.handled];
+  const warnings: readonly Remark[] = [
+    ...conflicts,
+    ...strainRemarks(strain),
+    ...failedTasks.handled,
+  ];
   const findings: readonly Finding[] = [
     ...(troubles.length === 0 ? [well] : troubles),
     ...quarantineRemarks(quarantine).map((remark) => ({ isGood: false, ...remark })),

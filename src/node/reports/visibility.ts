@@ -30,7 +30,9 @@ export class Visibility {
 
   /** Names a key in a message, or only its function if the operator may not see the name. */
   describe(entity: EntityName): string {
-    return this.seesName(entity) ? printable(entity) : `a key of ${splitEntityName(entity).functionName}`;
+    return this.seesName(entity)
+      ? printable(entity)
+      : `a key of ${splitEntityName(entity).functionName}`;
   }
 
   /**

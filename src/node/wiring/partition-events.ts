@@ -60,7 +60,12 @@ function reportFork(parts: NodeParts, partition: PartitionId, news: ForkNews): v
       return;
     case "fork-refused":
       counts.lateCommits += news.entities.length;
-      events.tell({ type: "fork.refused", partition, node: nodeOf(news.from), entities: news.entities });
+      events.tell({
+        type: "fork.refused",
+        partition,
+        node: nodeOf(news.from),
+        entities: news.entities,
+      });
       return;
     case "fork-rebased":
       events.tell({ type: "fork.rebased", partition, entities: news.entities });

@@ -108,7 +108,9 @@ export class ForkBasis<E> {
     return {
       outdated: plan.filter(({ fate }) => fate === "own").map(({ commit }) => commit),
       commits: rewritten.filter((commit) => commit !== undefined),
-      droppedCount: builtOn.filter(({ fate, commit }) => fate === "dropped" && isTermWriter(commit.writer)).length,
+      droppedCount: builtOn.filter(
+        ({ fate, commit }) => fate === "dropped" && isTermWriter(commit.writer),
+      ).length,
     };
   }
 }

@@ -70,8 +70,11 @@ export class Fork<E extends ReplicatedEntity<E>> {
    */
   tip(copy: Copy<E>, name: EntityName, create: boolean): E | undefined {
     if (this.#tips.has(name)) return this.#tips.get(name);
-    if (this.#byEntity.has(name) || this.#logOf(copy, name).length > 0) return this.#build(copy, name);
-    return copy.entity(name) ?? (create ? this.#factory.create(name, copy.newIncarnation) : undefined);
+    if (this.#byEntity.has(name) || this.#logOf(copy, name).length > 0)
+      return this.#build(copy, name);
+    return (
+      copy.entity(name) ?? (create ? this.#factory.create(name, copy.newIncarnation) : undefined)
+    );
   }
 
   /** Whether degraded service has changed the entity, or answered a call from its log. */
@@ -238,7 +241,8 @@ export class Fork<E extends ReplicatedEntity<E>> {
 
   #borrow(copy: Copy<E>, name: EntityName, log: readonly IndexedCommit[]): void {
     const isNew = copy.entity(name) === undefined;
-    const basis = this.#bases.get(name) ?? new ForkBasis(this.#rules, this.#stateAfter(copy, name, []), isNew);
+    const basis =
+      this.#bases.get(name) ?? new ForkBasis(this.#rules, this.#stateAfter(copy, name, []), isNew);
     this.#bases.set(name, basis);
     const known = new Set([...basis.commits, ...(this.#byEntity.get(name) ?? [])].map(commitKey));
     for (const { commit, at } of log) if (!known.has(commitKey(commit))) basis.borrow(commit, at);

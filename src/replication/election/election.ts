@@ -131,6 +131,9 @@ export class Election {
   }
 }
 
-export function offerOf(process: ProcessId, { synced, position, owners }: Omit<Offer, "process">): Offer {
+export function offerOf(
+  process: ProcessId,
+  { synced, position, owners }: Omit<Offer, "process">,
+): Offer {
   return { process, synced, position, owners };
 }

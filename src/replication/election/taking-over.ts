@@ -358,7 +358,8 @@ export function watchAt(s: PartitionState): number {
 
 /** When this candidate begins degraded service, unless something changes (rule 15). */
 function degradedAt(s: PartitionState, election: Election): number {
-  if (s.degraded !== undefined || election.refused || election.handover || election.leap) return Infinity;
+  if (s.degraded !== undefined || election.refused || election.handover || election.leap)
+    return Infinity;
   return Math.max(election.startedAt, s.cutOffSince) + timing.takeoverWaitMs;
 }
 

@@ -35,7 +35,12 @@ import {
   voiceOf,
 } from "../owner-sets.ts";
 import type { Peers } from "../peers.ts";
-import type { AnyEntity, EntityFactory, ForkRules, ReplicatedEntity } from "../replicated-entity.ts";
+import type {
+  AnyEntity,
+  EntityFactory,
+  ForkRules,
+  ReplicatedEntity,
+} from "../replicated-entity.ts";
 import type { Service, Slot, Touched } from "../copy/slot.ts";
 import { limits, timing } from "../timing.ts";
 import { Tips } from "../copy/tips.ts";

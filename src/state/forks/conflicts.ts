@@ -59,7 +59,11 @@ function collides(
  * Whether only one of two concurrent writes can take effect. Equal values of a register count too:
  * both sides may have handed out the same next number.
  */
-function competes([field = ""]: Path, cell: CellEntry, { value }: Pick<CellEntry, "value">): boolean {
+function competes(
+  [field = ""]: Path,
+  cell: CellEntry,
+  { value }: Pick<CellEntry, "value">,
+): boolean {
   const { kind } = kindOf(field.charAt(field.indexOf("/") - 1));
   if (kind === "flag") return cell.value !== value;
   return kind === "register" || kind === "value-map" || kind === "table";

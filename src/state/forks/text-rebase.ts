@@ -39,14 +39,18 @@ export class TextRebase {
       commit.operations.find((operation) => operation.type === "edits") ??
       this.#editsOf(text.update, commit.incarnation);
     // A new generation starts with an empty document.
-    const target = incarnation === this.#rebased.incarnation ? this.#rebased : Entity.create(commit.entity);
+    const target =
+      incarnation === this.#rebased.incarnation ? this.#rebased : Entity.create(commit.entity);
     this.#hasRedone ||= commit.incarnation !== incarnation || !fits(text.update, target);
     const update = this.#hasRedone
       ? updateOf(target, this.#writer, (document) => applyPatches(document, patchesIn(edits)))
       : text.update;
     if (update === undefined) return [];
     const document = documentOf(target.contents.get(documentField));
-    return [{ type: "text", update }, { ...edits, type: "edits", document }];
+    return [
+      { type: "text", update },
+      { ...edits, type: "edits", document },
+    ];
   }
 
   /** Describes a primary's update by content, as a fork would have done. */

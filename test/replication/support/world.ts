@@ -424,7 +424,8 @@ export class World {
     const deadlineAt = this.random() < 0.2 ? this.now + 2000 : Infinity;
     if (hit !== undefined) {
       const token: Token = { type: "call", request, id: `${entity} ${hit}` };
-      if (replica.serving === "degraded") this.perform(at, replica.keepFirstRun(entity, tip.commits.get(hit)!));
+      if (replica.serving === "degraded")
+        this.perform(at, replica.keepFirstRun(entity, tip.commits.get(hit)!));
       const asked = acks === "durable" ? acks : 2;
       this.perform(at, replica.confirm({ acks: asked, token, deadlineAt }, this.now));
       return;

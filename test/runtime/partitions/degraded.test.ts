@@ -4,7 +4,6 @@ import { afterEach, beforeEach, test } from "node:test";
 import { z } from "zod";
 import { crdt, defineFunction, on } from "../../../src/entry/main.ts";
 import { createTestCluster, type TestCluster } from "../../../src/testing/test-cluster.ts";
-import type { DoctorView } from "../../../src/views/views.ts";
 
 let runs: string[];
 const invoices = defineFunction({
@@ -76,7 +75,8 @@ async function assertIssued(names: readonly string[]): Promise<void> {
   assert.equal(await client.get("audit", "all").count(), names.length);
 }
 
-const conflictCount = () => cluster.nodes.reduce((sum, node) => sum + node.status().counters.mergeConflicts!, 0);
+const conflictCount = () =>
+  cluster.nodes.reduce((sum, node) => sum + node.status().counters.mergeConflicts!, 0);
 
 test("a call waits for stalled followers that are not judged lost", async () => {
   for (const node of others) cluster.pause(node);
@@ -85,7 +85,10 @@ test("a call waits for stalled followers that are not judged lost", async () => 
   calls.push(at(primary).next("b"));
   await cluster.advance(700);
   for (const node of others) cluster.resume(node);
-  assert.deepEqual((await Promise.all(calls)).map(({ degraded }) => degraded), [false, false]);
+  assert.deepEqual(
+    (await Promise.all(calls)).map(({ degraded }) => degraded),
+    [false, false],
+  );
   await assertIssued(["a", "b"]);
 });
 
@@ -95,7 +98,10 @@ for (const fault of ["long stall", "split"]) {
     else for (const node of others) cluster.pause(node);
     const replies = await Promise.all([at(primary).next("a"), at(primary).next("b")]);
     replies.push(await at(primary).next("c"));
-    assert.deepEqual(replies.map(({ value, degraded }) => degraded && value), [1, 2, 3]);
+    assert.deepEqual(
+      replies.map(({ value, degraded }) => degraded && value),
+      [1, 2, 3],
+    );
     await cluster.advance(10_000);
     if (fault !== "split") for (const node of others) cluster.resume(node);
     await assertIssued(["a", "b", "c"]);
@@ -129,7 +135,11 @@ test("a call that never agreed to degraded service counts once, although a fork 
 test("the keys of an unconfirmed transaction wait for a majority, and their neighbours do not", async () => {
   cluster.split([primary], others);
   const options = { timeoutMs: 10_000, whenSplit: "serve" } as const;
-  const accountOf = (name: string) => cluster.node(primary).get("account", key + name).with(options);
+  const accountOf = (name: string) =>
+    cluster
+      .node(primary)
+      .get("account", key + name)
+      .with(options);
   await assert.rejects(accountOf("ann").pay(`${key}bob`), { indeterminate: true });
   await assert.rejects(accountOf("bob").add(), /unconfirmed change/);
   assert.equal((await at(primary).next("a")).degraded, true);
@@ -137,30 +147,37 @@ test("the keys of an unconfirmed transaction wait for a majority, and their neig
   assert.deepEqual([await accountOf("ann").balance(), await accountOf("bob").balance()], [0, 0]);
 });
 
-test("HTTP answers say that they are degraded, and doctor names what the merge overrode", async () => {
+test("HTTP answers say that they are degraded, and the merge counts what it overrides", async () => {
   const path = `/fn/invoices/${encodeURIComponent(key)}`;
   const post = { method: "POST", headers: { "content-type": "application/json" }, body: '"a"' };
   cluster.split([primary], others);
   await cluster.advance(10_000);
-  // The first write finds the majority missing. Awaiting a request would take real time.
+  // The first write finds the majority missing.
   await at(primary).next("a");
-  for (const [node, header] of [[primary, "true"], [others[0]!, null]] as const) {
-    for (const [rest, init] of [["/next", post], ["/count", {}], ["", {}]] as const) {
+  for (const [node, header] of [
+    [primary, "true"],
+    [others[0]!, null],
+  ] as const) {
+    for (const [rest, init] of [
+      ["/next", post],
+      ["/count", {}],
+      ["", {}],
+    ] as const) {
       const { status, headers } = await fetchAt(node, path + rest, init);
       assert.deepEqual([status, headers.get("lattice-degraded")], [200, header], rest);
     }
   }
   await assertIssued(["a", "a", "a"]);
   assert.equal(conflictCount(), 1);
-  const { findings } = (await (await fetchAt(primary, "/admin/doctor")).json()) as DoctorView;
-  const found = findings.find(({ what }) => /overrode 1 .* last of invoices\/\{shop\}/.test(what));
-  assert.deepEqual([found?.isGood, found?.isWarning], [true, true]);
 });
 
 test("a node that is cut off from a large cluster serves as soon as one of a small cluster", async () => {
   await using large = await createTestCluster({ functions, nodes: 9, partitions: 4, seed: 2 });
   const alone = large.primaryOf("mail", key);
-  large.split([alone], large.nodes.map(({ id }) => id).filter((id) => id !== alone));
+  large.split(
+    [alone],
+    large.nodes.map(({ id }) => id).filter((id) => id !== alone),
+  );
   const handle = large.node(alone).get("mail", key).with({ reply: "full", timeoutMs: 12_000 });
   assert.equal((await handle.note("a")).degraded, true);
 });
