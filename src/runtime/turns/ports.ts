@@ -15,7 +15,8 @@ import type { EntityAddress, OpenEntity } from "./entity-address.ts";
 export interface Store {
   /**
    * The state a turn runs on, or `undefined` when this node does not serve that entity (any more).
-   * @throws LatticeError `overloaded` when too many changes wait to be replicated
+   * @throws LatticeError `overloaded` when too many changes wait to be replicated; `unavailable` if
+   *   degraded service cannot build on them
    */
   open(address: EntityAddress): OpenEntity | undefined;
   /**

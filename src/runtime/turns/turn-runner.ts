@@ -128,8 +128,7 @@ export class TurnRunner {
   complete(turn: Turn, result: unknown): void {
     if (turn.phase !== "running") return;
     try {
-      const { store } = this.#services;
-      if (turn.heldBy === 0 && store.open(turn.request.address)?.leadership !== turn.leadership) {
+      if (turn.heldBy === 0 && this.#reopen(turn)?.leadership !== turn.leadership) {
         turn.revoke();
         this.#ends.settle(turn, failed(failures.leadershipEnded(turn)));
         return;
@@ -137,6 +136,16 @@ export class TurnRunner {
       this.#finish(turn, result);
     } catch (error) {
       this.fail(turn, error);
+    }
+  }
+
+  /** Opens the entity of a running turn again; `undefined` if it takes no changes now. */
+  #reopen({ request }: Turn): OpenEntity | undefined {
+    try {
+      return this.#services.store.open(request.address);
+    } catch (error) {
+      if (error instanceof LatticeError && error.retryable) return undefined;
+      throw error;
     }
   }
 
@@ -339,7 +348,7 @@ export class TurnRunner {
   #confirmFailure(turn: Turn, error: LatticeError): void {
     let commit: StateCommit | undefined;
     const { store, platform } = this.#services;
-    const open = turn.heldBy > 0 ? undefined : store.open(turn.request.address);
+    const open = turn.heldBy > 0 ? undefined : this.#reopen(turn);
     if (turn.heldBy === 0 && open?.leadership !== turn.leadership) {
       this.#ends.settle(turn, failed(failures.leadershipEnded(turn)));
       return;

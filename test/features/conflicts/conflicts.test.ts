@@ -23,15 +23,15 @@ test("an overridden write is logged with key and field, and doctor warns of it",
     return findings.flatMap(({ isWarning, what }) => (isWarning ? what : [])).join("\n");
   };
   assert.equal(await warnings(), "");
-  cluster.network.split(["a"], ["b", "c"]);
+  for (const other of ["b", "c"]) cluster.network.cut("a", other);
   for (const host of ["a", "b"])
     await cluster.settled(cluster.node(host).get<typeof seat>("seat", "12F").take(host));
-  cluster.network.heal();
+  cluster.network.healAll();
   await cluster.sleep(40_000);
 
   const logged = cluster.lines("warn").filter(({ message }) => message.includes("override"));
   assert.deepEqual(
-    logged.map(({ fields }) => [fields?.["entity"], fields?.["field"]]),
+    logged.map(({ fields }) => [fields["entity"], fields["field"]]),
     [["seat/12F", "holder"]],
   );
   assert.match(await warnings(), /overrode 1 acknowledged write, such as in holder of seat\/12F$/);
