@@ -6,7 +6,7 @@ import { committedDeliveryDeadline, forget, outboxOf, sendOf, type RunEntry } fr
 import { flush } from "./forks.ts";
 import { tell, type Place } from "./messages.ts";
 import { changeOwners, isUpToDate, nextOwnerStep } from "./owner-changes.ts";
-import { committedLength, copyAt, ownersOf, peersOf, selfOf } from "./owner-sets.ts";
+import { committedLength, copyAt, ownersOf, peersOf } from "./owner-sets.ts";
 import { receive } from "./receive.ts";
 import { advance, cutOff, hasPrimary, sendSnapshot, standingOf } from "./stream.ts";
 import { beginTakeover, mayHandOver, mayTakeOver } from "./takeover.ts";
