@@ -101,7 +101,7 @@ exports.layers = {
       ...["runtime/turns", "runtime/context", "runtime/registry", "runtime/calls"],
       ...["runtime/context/call-id", "runtime/outbox/outbox-caller", "runtime/outbox/redelivery"],
       ...["runtime/clients/access", "runtime/clients/connected-client"],
-      ...["runtime/outbox/backlog", "runtime/partitions/memory-watch"],
+      ...["runtime/outbox/record-failures", "runtime/partitions/memory-watch"],
       "features/tasks/step-names",
     ],
     globals: ["Buffer"],
