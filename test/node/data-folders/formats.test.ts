@@ -1,9 +1,10 @@
 /** What older versions wrote down, opened by this one. */
 import assert from "node:assert/strict";
-import { cp, mkdtemp, readdir, rm } from "node:fs/promises";
+import { cp, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
+import { gunzipSync } from "node:zlib";
 import { LatticeError, type Functions } from "latticework";
 import { launchInspectable } from "../../../scripts/cluster/launch-inspectable.ts";
 import { patienceMs } from "../../../scripts/cluster/patience.ts";
@@ -15,6 +16,7 @@ import { hasFreshDocument } from "./events-and-texts/fill.ts";
 import * as events from "./events-and-texts/functions.ts";
 import { filledThing } from "./filled-thing.ts";
 import { functionsThat, partitionCount } from "./functions.ts";
+import * as sinks from "./sinks/functions.ts";
 import * as tables from "./tables/functions.ts";
 import * as outcomes from "./task-outcomes/functions.ts";
 import * as tasks from "./tasks/functions.ts";
@@ -54,6 +56,14 @@ for (const format of [...kindFormats, "image-parts/format-3", ...coldSamples]) {
     assert.equal(hasGeneration, ["format-3", ...coldSamples].includes(format));
   });
 }
+
+test("a sink resends its rejected messages from data folders of format-4", async (t) => {
+  const taken: unknown[] = [];
+  const nodes = await open(t, "sinks/format-4", sinks.functionsThat({ isOpen: true }, taken));
+  await sinks.sinkOf(nodes).resend();
+  await until("both are published", patienceMs, () => new Set(taken).size === 2);
+  assert.deepEqual([...new Set(taken)], sinks.messages);
+});
 
 for (const format of eventFormats) {
   test(`events, followers and texts go on from data folders of ${format}`, async (t) => {
@@ -137,6 +147,12 @@ async function open(t: TestContext, from: string, functions: Functions): Promise
   const folder = await mkdtemp(path.join(tmpdir(), "data-folders-"));
   t.after(() => rm(folder, { recursive: true }));
   await cp(path.join(import.meta.dirname, from), folder, { recursive: true });
+  for (const name of await readdir(folder, { recursive: true })) {
+    if (!name.endsWith(".gz")) continue;
+    const file = path.join(folder, name);
+    await writeFile(file.slice(0, -".gz".length), gunzipSync(await readFile(file)));
+    await rm(file);
+  }
   const nodes: LatticeNode[] = [];
   t.after(() => Promise.all(nodes.map((node) => node.leave())));
   const start = async (id: string, join: readonly string[]): Promise<string> => {
