@@ -130,10 +130,10 @@ for (const [name, begin] of Object.entries(sources)) {
     let lastAt = time.now;
     const all = Promise.all(begin(stage));
     do {
+      await time.sleep(1);
       await time.settled(stage.second.get("other", "quiet").touch());
       assert.ok(time.now - lastAt < 60, `it waited for ${time.now - lastAt} ms`);
       lastAt = time.now;
-      await time.sleep(1);
     } while (workedMs < 300 && time.now < 3_000);
     await time.settled(all);
     assert.equal(workedMs, 300);
