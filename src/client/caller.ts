@@ -65,6 +65,8 @@ export class Caller implements CallOwner {
   readonly #aborts: AbortListeners;
   readonly #engine: CallEngine<PendingCall, number>;
   readonly #slots = new CallSlots();
+  /** The attempts that were sent again elsewhere, by id. Their nodes count them until they answer. */
+  readonly #abandoned = new Map<number, NodeLink>();
   readonly #deadlines: DeadlineWheel;
   readonly #retries: DeadlineWheel;
   readonly #dispatch: CallDispatch;
@@ -188,7 +190,7 @@ export class Caller implements CallOwner {
 
   replied(link: NodeLink, reply: ReplyMessage): void {
     const call = this.#slots.find(reply.id);
-    if (call?.link !== link || !call.isSent) return;
+    if (call?.link !== link || !call.isSent) return this.#ignore(reply.id);
     this.#settle(call, true);
     if (reply.seen !== undefined) this.#session?.note(reply.seen);
     let value: unknown;
@@ -215,7 +217,7 @@ export class Caller implements CallOwner {
 
   failed(link: NodeLink, failure: FailureMessage): void {
     const call = this.#slots.find(failure.id);
-    if (call?.link !== link || !call.isSent) return;
+    if (call?.link !== link || !call.isSent) return this.#ignore(failure.id);
     if (failure.primary !== "" && failure.primary !== link.node) {
       this.#table.learnPrimary(call.partition, failure.primary);
     }
@@ -235,6 +237,7 @@ export class Caller implements CallOwner {
   /** Retries or fails the calls of a lost link. Those already sent may have run. */
   linkEnded(link: NodeLink): void {
     this.#dispatch.forget(link);
+    for (const [id, of] of this.#abandoned) if (of === link) this.#abandoned.delete(id);
     for (const call of this.#engine.open().filter((candidate) => candidate.link === link)) {
       const code = call.isSent ? "link_lost" : "not_sent";
       if (this.#retry(call, { code, indeterminate: false, retryAfterMs: 0 }, false)) continue;
@@ -346,10 +349,26 @@ export class Caller implements CallOwner {
     for (const call of stale) {
       // A call that was forwarded may be running at the primary; then the retry waits for its record.
       if (call.isQuery) call.link?.send({ type: "cancel", id: call.id });
-      else call.attemptsSoFar().mayHaveRun = true;
+      else this.#abandon(call, call.link!);
       this.#leave(call, false);
       this.#dispatch.send(call, now);
     }
+  }
+
+  #abandon(call: PendingCall, link: NodeLink): void {
+    call.attemptsSoFar().mayHaveRun = true;
+    if (!link.isReady) return;
+    link.inFlightCount += 1;
+    this.#abandoned.set(call.id, link);
+  }
+
+  /** Handles an answer for which no call waits. */
+  #ignore(id: number): void {
+    const link = this.#abandoned.get(id);
+    if (link === undefined) return;
+    this.#abandoned.delete(id);
+    link.inFlightCount -= 1;
+    this.#dispatch.drained(link);
   }
 
   /** Fails all unsent calls, because the cluster refused the client's credentials. */

@@ -130,10 +130,3 @@ export class Election {
     return mayTakeOver(owners, promised, peers);
   }
 }
-
-export function offerOf(
-  process: ProcessId,
-  { synced, position, owners }: Omit<Offer, "process">,
-): Offer {
-  return { process, synced, position, owners };
-}
