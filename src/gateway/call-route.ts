@@ -37,7 +37,7 @@ export async function answerCall(node: LatticeNode, request: AdmittedRequest): P
     principal: principal.id,
   }) as unknown as Operations;
   const options = callOptionsOf(http.headers);
-  if (options !== undefined) refuseIfStale(node.parts.calls, http, options);
   const called = handle.with({ ...options, reply: "full" });
+  if (options !== undefined) refuseIfStale(node.parts.calls, http, options);
   return replyAnswer(await called[operation]!(input));
 }

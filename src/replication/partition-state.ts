@@ -6,7 +6,7 @@ import type { NodeId, ProcessId } from "../model/ids.ts";
 import type { Term } from "../model/term.ts";
 import { forkWriter } from "../model/writer.ts";
 import type { Owners, PartitionMessage, Standing } from "../wire/replication-messages.ts";
-import { offerOf, type Election } from "./election/election.ts";
+import type { Election } from "./election/election.ts";
 import type { Copy } from "./copy/copy.ts";
 import type { Role, Serving } from "./effect.ts";
 import { Fork } from "./copy/fork.ts";
@@ -264,8 +264,7 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   /** Updates `cutOffSince`. Only the failure detector decides this, never the speed of a peer. */
   watchMajority(now: number): void {
     const { peers } = this.options;
-    const { copy, election, self } = this;
-    const owners = copy && (election?.best(offerOf(self, copy)) ?? copy).owners;
+    const owners = this.copy?.owners;
     const isCutOff = owners !== undefined && !mayAgree(owners, peers);
     this.cutOffSince = isCutOff ? Math.min(this.cutOffSince, now) : Infinity;
   }

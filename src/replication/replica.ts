@@ -315,6 +315,11 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return leadership?.tips.get(name, create);
   }
 
+  /** The entity without the commits of the log, if degraded service has built on any. */
+  forkBase(name: EntityName): E | undefined {
+    return this.#state.fork?.baseOf(name);
+  }
+
   /** The entity state that watchers see: what is committed, or what degraded service has answered. */
   visibleEntity(name: EntityName): E | undefined {
     const { degraded, fork } = this.#state;

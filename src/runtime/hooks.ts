@@ -231,6 +231,8 @@ type NodeChange =
       readonly entity: EntityName;
       readonly fields: readonly string[];
     }
+  /** Changes that this node made in degraded service have been merged. */
+  | { readonly type: "merged" }
   /** The cluster's clock has jumped. The scheduler has already adjusted its timer. */
   | { readonly type: "clock-set" }
   /**

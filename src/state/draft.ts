@@ -65,6 +65,8 @@ import {
 export interface DraftOptions<S extends Shape> {
   /** The newest state of the entity. */
   readonly entity: Entity;
+  /** In degraded service, the entity without the unconfirmed commits that a merge may drop. */
+  readonly confirmed?: Entity | undefined;
   readonly shape: S;
   /** The writer id under which the turn's commit is numbered. */
   readonly writer: WriterId;
@@ -149,6 +151,7 @@ export class Draft<S extends Shape = Shape> {
 
   constructor(options: DraftOptions<S>) {
     this.#scope = new Scope(options.entity, options.writer, options.hasExpired ?? false);
+    this.#scope.confirmed = options.confirmed;
     this.#hybridTime = options.hybridTime;
     this.#incarnation = options.entity.incarnation;
     this.#usedUp = options.usedUp ?? 0;
@@ -552,6 +555,7 @@ export class Draft<S extends Shape = Shape> {
     const sequence = this.#sequenceAfter(last);
     this.#collect(sequence, this.hasEditors ? { ...upkeep, hasEditors: true } : upkeep);
     const incarnation = this.#incarnationAfter(gathered.count);
+    if (this.#scope.latentRemovals !== undefined) this.#collectLatent(this.#scope.latentRemovals);
     this.#scope.revoke();
     this.#envelope?.collect(gathered);
     if (this.#record !== undefined) gathered.push({ type: "record", call: this.#record });
@@ -604,6 +608,11 @@ export class Draft<S extends Shape = Shape> {
     if (gathered.count === removalCount) gathered.begin();
     else if (beginsAnew && this.#scope.document === undefined) this.#removeTexts(rule);
     this.#collectVersion();
+  }
+
+  /** Adds removals that have seen nothing, and so take effect only after a rebase. */
+  #collectLatent(paths: readonly Path[]): void {
+    for (const path of paths) gathered.push({ type: "remove", path, seen: [], floors: [] });
   }
 
   #collectHidden(): void {

@@ -12,7 +12,8 @@ export interface RecentConflicts {
 
 declare module "../../runtime/hooks.ts" {
   interface FeatureReports {
-    conflicts(): RecentConflicts;
+    /** `wasDegraded` tells whether this node made changes without a majority in the last day. */
+    conflicts(): RecentConflicts & { readonly wasDegraded: boolean };
   }
 }
 
@@ -24,9 +25,11 @@ export const conflictsFeature = ({ platform: { clock }, events }: Runtime) => {
   let total = 0;
   let latest = none;
   let latestAt = -Infinity;
+  let mergedAt = -Infinity;
   const recent = (): RecentConflicts => (clock.now() - latestAt < recentMs ? latest : none);
   return {
     onNode: (change) => {
+      if (change.type === "merged") mergedAt = clock.now();
       if (change.type !== "conflict") return;
       const { partition, node, entity, fields } = change;
       for (const field of new Set(fields)) {
@@ -43,6 +46,6 @@ export const conflictsFeature = ({ platform: { clock }, events }: Runtime) => {
       }
     },
     counters: () => ({ mergeConflicts: total }),
-    reports: { conflicts: recent },
+    reports: { conflicts: () => ({ ...recent(), wasDegraded: clock.now() - mergedAt < recentMs }) },
   } satisfies Hooks;
 };

@@ -56,6 +56,7 @@ function reportFork(parts: NodeParts, partition: PartitionId, news: ForkNews): v
   switch (news.type) {
     case "fork-merged":
       counts.forksMerged += news.commits;
+      hooks.tellNode({ type: "merged" });
       events.tell({ type: "fork.merged", partition, commitCount: news.commits });
       return;
     case "fork-refused":

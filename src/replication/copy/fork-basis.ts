@@ -32,15 +32,17 @@ export interface Rebased {
 export class ForkBasis<E> {
   readonly #rules: ForkRules<E>;
   /** The entity before the first step. */
-  readonly #base: E;
+  readonly base: E;
   /** Whether the entity had no committed state, so that a primary may not know it. */
   readonly #isNew: boolean;
   #steps: Step[] = [];
   readonly #byCall = new Map<string, Step>();
+  /** For each request in the log, the last commit that had an effect, or else the first. */
+  readonly #byRequest = new Map<number | undefined, Step>();
 
   constructor(rules: ForkRules<E>, base: E, isNew: boolean) {
     this.#rules = rules;
-    this.#base = base;
+    this.base = base;
     this.#isNew = isNew;
   }
 
@@ -63,13 +65,21 @@ export class ForkBasis<E> {
     this.#steps.push(step);
     // The commit of another fork is that fork's to carry.
     if (!isTermWriter(commit.writer)) return;
-    const { call, isIdempotent } = this.#rules.describe(commit);
+    const { call, request, isEmpty, isIdempotent } = this.#rules.describe(commit);
     step.isKept = isIdempotent;
     if (call !== undefined) this.#byCall.set(call, step);
+    if (request !== undefined && !(isEmpty && this.#byRequest.has(request)))
+      this.#byRequest.set(request, step);
   }
 
-  /** Adds a commit of the fork. */
+  /**
+   * Adds a commit of the fork. If its call repeats one in the log and found nothing left to do, the
+   * earlier commit is kept, as the effect of this call.
+   */
   add(commit: Commit): void {
+    const { request, isEmpty } = this.#rules.describe(commit);
+    const repeated = isEmpty ? this.#byRequest.get(request) : undefined;
+    if (repeated !== undefined) repeated.isKept = true;
     this.#steps.push(ownStep(commit));
   }
 
@@ -97,7 +107,7 @@ export class ForkBasis<E> {
     });
     const kind = this.#isNew ? ({ kind: "begin" } as const) : {};
     const rewritten = this.#rules
-      .rebase(this.#base, plan, newWriter())
+      .rebase(this.base, plan, newWriter())
       .map((commit) => commit && { ...withDelta(commit, commit.delta), ...kind });
     this.#steps = steps.flatMap((step, index) => {
       const commit = rewritten[index];

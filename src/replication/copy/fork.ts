@@ -82,6 +82,10 @@ export class Fork<E extends ReplicatedEntity<E>> {
     return this.#byEntity.has(name) || this.#bases.get(name)?.isUsed === true;
   }
 
+  baseOf(name: EntityName): E | undefined {
+    return this.#bases.get(name)?.base;
+  }
+
   /** Adds a commit to the fork, and applies it to the entity's newest state. */
   add(copy: Copy<E>, commit: Commit): void {
     const name = commit.entity;

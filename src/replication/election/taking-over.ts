@@ -5,7 +5,7 @@
 import { nodeOf, type NodeId, type ProcessId } from "../../model/ids.ts";
 import { compareTerms, eraOf, nextEra, sameTerm, type Term } from "../../model/term.ts";
 import type { Owners, PartitionMessage } from "../../wire/replication-messages.ts";
-import { Election, offerOf, type Offer } from "./election.ts";
+import { Election, type Offer } from "./election.ts";
 import type { Copy } from "../copy/copy.ts";
 import { awaitDismissal, answersStale } from "../following.ts";
 import { askPrimary } from "../forking.ts";
@@ -228,7 +228,7 @@ export function onCopy(
   if (election === undefined || copy === undefined || !sameTerm(election.term, term)) return;
   if (election.fetching !== from) return;
   election.fetching = undefined;
-  const best = election.best(offerOf(s.self, copy));
+  const best = election.best(ownOffer(s, copy));
   const isWanted =
     best.process === from &&
     sameTerm(best.synced, image.synced) &&
@@ -439,7 +439,7 @@ function startElection(s: PartitionState, handover: boolean, now: number): void 
 function countPromises(s: PartitionState, now: number): void {
   const { election, copy } = s;
   if (election === undefined || copy === undefined) return;
-  const best = election.best(offerOf(s.self, copy));
+  const best = election.best(ownOffer(s, copy));
   const { leap } = election;
   askOwners(s, election, [best.owners, copy.owners]);
   if (!s.speaksForOne(best.owners.processes)) {
@@ -515,6 +515,10 @@ function askWitnesses(s: PartitionState, election: Election, owners: Owners): bo
     isAnswered &&= election.hasAnswerOf(process);
   }
   return isAnswered;
+}
+
+function ownOffer(s: PartitionState, copy: Copy): Offer {
+  return { process: s.self, synced: copy.synced, position: copy.position, owners: copy.owners };
 }
 
 /**

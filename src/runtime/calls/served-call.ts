@@ -145,7 +145,12 @@ export class ServedCall implements TurnRequest {
  */
 export function lateFailure(id: number, time: number, node: NodeId): FailureMessage {
   return notRun(
-    { id, code: "late", message: "its end is not in its time", node },
+    {
+      id,
+      code: "late",
+      message: "its time ran out before the node could read it, or the caller's clock is far off",
+      node,
+    },
     encodeValue(time),
   );
 }

@@ -162,6 +162,7 @@ export class EntityStore implements Store {
       writer: replica.writer,
       usedUp: replica.usedUp,
       degraded,
+      confirmed: degraded ? replica.forkBase(address.name) : undefined,
       keepFirstRun: degraded ? (call) => this.#keepFirstRun(address, call) : undefined,
       watermark: replica.watermark,
       leadership,

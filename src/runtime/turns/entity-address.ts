@@ -44,6 +44,8 @@ export interface OpenEntity {
    */
   readonly usedUp: number;
   readonly degraded: boolean;
+  /** The committed state, if degraded service has built `entity` on unconfirmed commits. */
+  readonly confirmed?: Entity | undefined;
   /**
    * In degraded service, this must be called before a call is answered from its record. The first
    * run may be uncommitted, and would otherwise be lost in a takeover.

@@ -96,13 +96,22 @@ export function draftOf(
   hybridTime: HybridTime,
   isEmpty = false,
 ): Draft {
-  const { entity, writer, usedUp } = open;
+  const { entity, confirmed, writer, usedUp } = open;
   // Later than the state it overwrites, even if that was stamped by a clock ahead of this one.
   const stamp = Math.max(hybridTime, entity.hybridTime + 1);
   const { isInternal, function: registered } = turn.operation;
   const { shape } = registered;
   const code = isInternal ? undefined : registered.code;
-  return new Draft({ entity, shape, writer, usedUp, hybridTime: stamp, hasExpired: isEmpty, code });
+  return new Draft({
+    entity,
+    confirmed,
+    shape,
+    writer,
+    usedUp,
+    hybridTime: stamp,
+    hasExpired: isEmpty,
+    code,
+  });
 }
 
 /** The verdict of the first `admit` hook that has one, or `undefined` if the turn may run as usual. */

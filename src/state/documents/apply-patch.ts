@@ -38,6 +38,22 @@ export function applyPatches(document: Doc, patches: Patches): void {
   });
 }
 
+/** Creates the maps, lists and texts that patches change and that are missing from their maps. */
+export function createContainers(document: Doc, patches: Patches): void {
+  document.transact((transaction) => {
+    const writer = new TreeWriter(transaction, document.clientID);
+    const createIn = (parent: SharedType | undefined, { nested }: Patch): void => {
+      for (const [key, inner] of nested) {
+        if (parent === undefined || typeof key !== "string") continue;
+        if (entryOf(parent, key) === undefined)
+          writer.set(parent, key, { type: inner.type, name: "", entries: [], parts: [] });
+        createIn(nestedIn(entryOf(parent, key)), inner);
+      }
+    };
+    for (const [name, patch] of patches) createIn(rootOf(document, name, patch.type), patch);
+  });
+}
+
 function apply(transaction: Transaction, type: SharedType, patch: Patch): void {
   const writer = new TreeWriter(transaction, transaction.doc.clientID);
   const isLookedUp = patch.nested.length + patch.list.length > 0;

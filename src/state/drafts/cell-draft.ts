@@ -165,6 +165,8 @@ class ExtremeHandle implements Extreme {
     const best = this.#draft.plain() as number | undefined;
     const isMax = this.#draft.place.kind.kind === "max";
     if (best === undefined || (isMax ? value > best : value < best)) this.#draft.write(value);
+    // The better value may come from an unconfirmed commit, and must then outlast it.
+    else if (this.#draft.place.scope.confirmed !== undefined) this.#draft.write(best);
   }
 
   toJSON(): number | undefined {

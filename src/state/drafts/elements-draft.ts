@@ -94,6 +94,7 @@ export class ElementsDraft implements DraftNode {
   }
 
   remove(key: string): void {
+    this.place.scope.noteRemoval(this.place.path, key);
     this.#count(key, 0);
     const cell = asCell(this.#committed()?.get(key));
     if (cell === undefined) {
@@ -106,6 +107,7 @@ export class ElementsDraft implements DraftNode {
   }
 
   clear(): void {
+    this.place.scope.noteRemoval(this.place.path);
     this.#cleared ??= removalAt(this.place.scope, this.place.path, this.place.committed());
     this.#dropChanges();
   }

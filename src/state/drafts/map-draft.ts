@@ -84,6 +84,7 @@ export class MapDraft implements DraftNode, Container {
   }
 
   remove(key: string): void {
+    this.place.scope.noteRemoval(this.place.path, key);
     const node = this.committedChild(key);
     this.#children?.get(key)?.reset();
     const removal = removalAt(this.place.scope, [...this.place.path, key], node);
@@ -93,6 +94,7 @@ export class MapDraft implements DraftNode, Container {
   }
 
   clear(): void {
+    this.place.scope.noteRemoval(this.place.path);
     this.#cleared ??= removalAt(this.place.scope, this.place.path, this.place.committed());
     this.#removals = undefined;
     for (const child of this.#children?.values() ?? []) child.reset();

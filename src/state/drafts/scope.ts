@@ -6,9 +6,10 @@ import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { WriterId } from "../../model/ids.ts";
 import type { Copies } from "./copies.ts";
-import type { StateNode } from "../crdt/dict-node.ts";
+import { isPresent, type StateNode } from "../crdt/dict-node.ts";
 import type { DocumentDraft } from "./document-draft.ts";
 import type { Entity } from "../entity.ts";
+import type { Path } from "../operation.ts";
 import { TableBudget } from "./table-budget.ts";
 
 /** The limit on an entity's encoded state, excluding tables, texts, lists and documents. */
@@ -32,6 +33,10 @@ export class Scope {
   isDeleted = false;
   /** Whether this turn has begun a write to a field. */
   isWritten = false;
+  /** In degraded service, the entity without the unconfirmed commits that a merge may drop. */
+  confirmed: Entity | undefined = undefined;
+  /** The removals that find nothing now, but will if unconfirmed commits are dropped. */
+  latentRemovals: Path[] | undefined = undefined;
   #isRevoked = false;
   #growth = 0;
 
@@ -39,6 +44,14 @@ export class Scope {
     this.entity = entity;
     this.writer = writer;
     this.isBlank = isBlank;
+  }
+
+  /** Notes that the handler has asked to remove a place, or one key of it. */
+  noteRemoval(place: Path, key?: string): void {
+    if (this.confirmed === undefined) return;
+    const path = key === undefined ? place : [...place, key];
+    if (isPresent(this.confirmed.contents.at(path)) && !isPresent(this.entity.contents.at(path)))
+      (this.latentRemovals ??= []).push(path);
   }
 
   /**

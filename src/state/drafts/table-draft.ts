@@ -112,6 +112,7 @@ export class TableDraft implements DraftNode {
 
   /** Writes a row, or deletes it if `value` is `undefined`. The state takes ownership of `value`. */
   change(key: string, value: Value | undefined): void {
+    if (value === undefined) this.place.scope.noteRemoval(this.place.path, key);
     const cell = this.#committed().get(key);
     const change =
       value === undefined && cell === undefined ? none : this.#changeOf(key, value, cell);
@@ -128,6 +129,7 @@ export class TableDraft implements DraftNode {
 
   clear(): void {
     const { scope, path } = this.place;
+    scope.noteRemoval(path);
     const cleared = this.#cleared ?? removalAt(scope, path, this.place.committed());
     this.reset();
     this.#cleared = cleared;

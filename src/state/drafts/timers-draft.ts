@@ -89,8 +89,9 @@ export class TimersDraft {
   /** Cancels a timer, and returns whether it existed. */
   cancel(id: string): boolean {
     this.#scope.checkReadable();
-    if (!this.#elements.has(id)) return false;
+    const wasSet = this.#elements.has(id);
     this.#elements.remove(id);
+    if (!wasSet) return false;
     this.#used = undefined;
     return true;
   }

@@ -1,6 +1,6 @@
 /**
  * Finds the places where merging a fork lets one write override another that it had not seen.
- * Counters, extremes and documents combine concurrent changes, and so conflict only with a deletion.
+ * Counters, extremes, texts and lists combine concurrent changes, and so conflict only with a deletion.
  */
 import type { Chunked } from "../../model/chunked.ts";
 import type { CommitLike } from "../commit-like.ts";
@@ -11,6 +11,7 @@ import { kindOf } from "../crdt/field-tag.ts";
 import { isSeen } from "../crdt/seen.ts";
 import { Entity } from "../entity.ts";
 import type { Operation, Path, RemoveOperation, WriteOperation } from "../operation.ts";
+import { documentConflicts } from "./document-conflicts.ts";
 
 /** Stands for all fields in a conflict with the deletion of the key. */
 const wholeKey = "*";
@@ -31,7 +32,12 @@ export function conflictsOf(
   return operations
     .filter((operation) => operation.type === "write" || operation.type === "remove")
     .filter((operation) => nameOf(operation.path) !== "" && collides(entity, decoded, operation))
-    .map(({ path }) => nameOf(path));
+    .map(({ path }) => nameOf(path))
+    .concat(
+      operations.flatMap((each) =>
+        each.type === "text" ? documentConflicts(entity, each.update) : [],
+      ),
+    );
 }
 
 function addsState(operation: Operation): boolean {
@@ -52,7 +58,7 @@ function collides(
   const removal = { writer, sequence, seen, floors: undefined };
   // If the cell holds a seen entry beside the others, an earlier commit has caused the conflict.
   if (entriesOf(node).some((entry) => isSeen(removal, entry.writer, entry.sequence))) return false;
-  return operation.type === "remove" || competes(path, node, operation);
+  return operation.type === "remove" ? seen.length > 0 : competes(path, node, operation);
 }
 
 /**

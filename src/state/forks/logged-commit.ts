@@ -10,6 +10,10 @@ import { loadedYjs } from "../yjs.ts";
 export interface LoggedCommit {
   /** The protected call that made the commit, as `callKey` names it. */
   readonly call: string | undefined;
+  /** A hash of that call's handler, input and principal, if it succeeded. */
+  readonly request: number | undefined;
+  /** Whether the commit does nothing but record its call, renew the expiry or delete the entity. */
+  readonly isEmpty: boolean;
   /** Whether the commit has no further effect if it was also made on the other side of a split. */
   readonly isIdempotent: boolean;
   /** Whether a rebase can keep or drop the commit. It cannot if the commit replaces a document. */
@@ -21,6 +25,8 @@ export function describe(commit: CommitLike): LoggedCommit {
   const record = operations.find((operation) => operation.type === "record");
   return {
     call: record && callKey(record.call),
+    request: record?.call.outcome.type === "ok" ? record.call.digest : undefined,
+    isEmpty: operations.every((operation) => operation === record || renewsExpiry(operation)),
     isIdempotent: record === undefined && isOfEditor(operations),
     isRebasable: !operations.some(
       (operation) => isOn(documentField, operation) || isOn(reservedField, operation),

@@ -5,7 +5,7 @@
 import type { WriterId } from "../../model/ids.ts";
 import type { StateCommit } from "../commit.ts";
 import { documentField } from "../crdt/field-tag.ts";
-import { applyPatches } from "../documents/apply-patch.ts";
+import { applyPatches, createContainers } from "../documents/apply-patch.ts";
 import { patchesOf } from "../documents/patch.ts";
 import { documentOf, updateOf } from "../documents/refit.ts";
 import { Step } from "../documents/step.ts";
@@ -43,7 +43,11 @@ export class TextRebase {
       incarnation === this.#rebased.incarnation ? this.#rebased : Entity.create(commit.entity);
     this.#hasRedone ||= commit.incarnation !== incarnation || !fits(text.update, target);
     const update = this.#hasRedone
-      ? updateOf(target, this.#writer, (document) => applyPatches(document, patchesIn(edits)))
+      ? updateOf(target, this.#writer, (document) => {
+          const patches = patchesIn(edits);
+          createContainers(document, patches);
+          applyPatches(document, patches);
+        })
       : text.update;
     if (update === undefined) return [];
     const document = documentOf(target.contents.get(documentField));

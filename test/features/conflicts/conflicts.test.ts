@@ -34,6 +34,7 @@ test("an overridden write is logged with key and field, and doctor warns of it",
     logged.map(({ fields }) => [fields["entity"], fields["field"]]),
     [["seat/12F", "holder"]],
   );
+  assert.match(await warnings(), /^a has served without a majority/);
   assert.match(await warnings(), /overrode 1 acknowledged write, such as in holder of seat\/12F$/);
   assert.match(
     await warnings({ id: "o", grants: [{ may: ["observe"] }] }),

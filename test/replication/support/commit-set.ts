@@ -166,7 +166,13 @@ export const commitSets: EntityFactory<CommitSet> = {
 
 /** A commit's call is what it says. Commits depend on nothing, so a rebase only renumbers them. */
 export const commitSetForks: ForkRules<CommitSet> = {
-  describe: (commit) => ({ call: told(commit).says, isIdempotent: false, isRebasable: true }),
+  describe: (commit) => ({
+    call: told(commit).says,
+    request: undefined,
+    isEmpty: false,
+    isIdempotent: false,
+    isRebasable: true,
+  }),
   conflictsOf: () => [],
   rebase(_base, steps, writer) {
     let sequence = 0;

@@ -298,14 +298,14 @@ export class World {
         case "role-changed":
           if (effect.role === "primary") this.takeoverCount++;
           break;
-        case "fork-conflict":
-        case "fork-rebased":
         case "fork-merged":
           this.mergedCount += effect.commits;
           break;
         case "fork-refused":
           this.slates.refusedCount += effect.entities.length;
           break;
+        case "fork-conflict":
+        case "fork-rebased":
         case "reaped":
           break;
         case "diverged":

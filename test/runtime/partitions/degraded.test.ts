@@ -181,3 +181,49 @@ test("a node that is cut off from a large cluster serves as soon as one of a sma
   const handle = large.node(alone).get("mail", key).with({ reply: "full", timeoutMs: 12_000 });
   assert.equal((await handle.note("a")).degraded, true);
 });
+
+test("what a degraded call asked for holds, although a dropped call had already done it", async () => {
+  const cart = defineFunction({
+    state: {
+      lines: crdt.map<number>(),
+      top: crdt.max(),
+      paid: crdt.counter(),
+      notes: crdt.document(),
+    },
+    handlers: {
+      fill: ({ state }) => state.lines.set("tea", 1),
+      change({ state }, value: number) {
+        state.lines.delete("tea");
+        state.top.observe(value);
+        state.notes.list("seen").push(value);
+      },
+      payOnce: ({ state }) => state.paid.add(1 - state.paid.value),
+      label: ({ state }, label: string) => state.notes.set("label", label),
+    },
+    queries: {
+      all: ({ state }) => [
+        state.lines.size,
+        state.top.value! >= 5,
+        state.paid.value,
+        state.notes.list("seen").length,
+      ],
+    },
+  });
+  await using shop = await createTestCluster({ functions: { cart }, partitions: 4, seed: 1 });
+  const alone = shop.primaryOf("cart", "k");
+  const rest = shop.nodes.map(({ id }) => id).filter((id) => id !== alone);
+  const here = shop.node(alone).get("cart", "k");
+  await here.fill();
+  shop.split([alone], rest);
+  await assert.rejects(here.with({ timeoutMs: 500 }).change(10));
+  await assert.rejects(here.with({ timeoutMs: 500 }).payOnce());
+  await shop.advance(15_000);
+  await here.change(5);
+  await here.payOnce();
+  for (const node of [alone, rest[0]!]) await shop.node(node).get("cart", "k").label(node);
+  shop.heal();
+  await shop.settled();
+  assert.deepEqual(await here.all(), [0, true, 1, 1]);
+  const conflicts = shop.nodes.map((node) => node.status().counters.mergeConflicts);
+  assert.deepEqual(conflicts.toSorted(), [0, 0, 1], "both sides set the label");
+});

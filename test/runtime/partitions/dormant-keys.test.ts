@@ -246,7 +246,7 @@ test("the timers of cold keys wait while there is no majority, and then fire onc
   const others = [...cluster.lives.keys()].filter((id) => id !== node.status().node);
   for (const id of others) cluster.pause(id);
   await time.sleep(90_000);
-  assert.deepEqual(await time.settled(node.get<typeof alarm>("alarm", "a").lateMs()), []);
+  assert.equal(node.status().counters.timersFired, 0);
   for (const id of others) cluster.resume(id);
   await time.sleep(minuteMs);
   const rings = await each((key) => get("alarm", key).lateMs());
