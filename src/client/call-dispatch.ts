@@ -110,6 +110,13 @@ export class CallDispatch {
     }
   }
 
+  /** Chooses anew the nodes for the calls that are queued for a link. */
+  reroute(link: NodeLink, now: number): void {
+    const queued: PendingCall[] = [];
+    this.#empty(link, queued);
+    for (const call of queued) if (!call.isOver) this.send(call, now);
+  }
+
   /** Drops the queue of a lost link. The caller must reroute the queued calls. */
   forget(link: NodeLink): void {
     this.#lines.delete(link);

@@ -353,6 +353,7 @@ export class Caller implements CallOwner {
       this.#leave(call, false);
       this.#dispatch.send(call, now);
     }
+    for (const link of new Set(this.#abandoned.values())) this.#dispatch.reroute(link, now);
   }
 
   #abandon(call: PendingCall, link: NodeLink): void {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ConnectOptions } from "../../src/client/connect-options.ts";
+import { limits } from "../../src/model/limits.ts";
 import { FakeCluster } from "./fake-node.ts";
 import { assertQuiet, refusal } from "./outcomes.ts";
 
@@ -47,6 +48,26 @@ test("a call at a primary that fell silent is sent again when the table names an
   assert.equal(await cluster.time.settled(result), 1);
   assert.equal(cluster.node("b").calls[0]?.metadata.number, a.calls[0]?.metadata.number);
   assert.equal(cluster.node("b").calls[0]?.retry, true);
+});
+
+test("attempts at a former primary take up room on its link until it answers them", async () => {
+  const cluster = await FakeCluster.start();
+  const client = await cluster.connect();
+  const [a, most] = [cluster.node("a"), limits.callsPerConnectionMax];
+  a.answer = () => undefined;
+  const calls = Array.from({ length: most + 1 }, () => client.get("cart", "alice").visit());
+  await cluster.until(() => a.calls.length === most);
+  cluster.move(["b", "c", "a"], "a");
+  await cluster.time.settled(Promise.all(calls));
+  assert.equal(a.calls.length, most, "the call that waited for room went to the new primary");
+  cluster.move(["a", "b", "c"], "a");
+  await cluster.time.sleep(10);
+  a.answer = () => ({});
+  const next = client.get("cart", "alice").visit();
+  await cluster.time.sleep(10);
+  assert.equal(a.calls.length, most);
+  a.respond(a.calls[0]!, {});
+  await cluster.time.settled(next);
 });
 
 test("a black hole before a node costs half a second, not the call", async () => {

@@ -105,6 +105,7 @@ test("wrong requests are refused with what would be right", async () => {
     [post("/fn/cart/ann/seal", { $bytes: "?" }), 400, /base64/],
     [post("/fn/cart/ann/add", {}, { "lattice-timeoutms": "5" }), 400, /lattice-timeout-ms/],
     [post("/fn/cart/ann/add", {}, { "lattice-acks": "most" }), 400, /acks/],
+    [post("/fn/cart/ann/add", {}, { "lattice-timeout-ms": "2s" }), 400, /timeoutMs/],
     [fetch(`${origin}/fn/cart/ann/seal`, { method: "POST", body: Buffer.of(0xff) }), 400, /UTF-8/],
   ];
   for (const [answering, status, detail] of cases) {
