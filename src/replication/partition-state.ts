@@ -17,6 +17,7 @@ import { OwnDisk } from "./copy/journal.ts";
 import { disksDecide, everyOwner, mayAgree, voiceOf } from "./owner-sets.ts";
 import type { Leadership } from "./primary/leadership.ts";
 import type { AnyEntity, ReplicatedEntity } from "./replicated-entity.ts";
+import { timing } from "./timing.ts";
 
 export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   readonly options: ReplicaOptions<E>;
@@ -228,11 +229,16 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /**
-   * Starts degraded service: without a majority, commits go into a fork that is merged later (rule
-   * 15).
+   * Starts degraded service if it is due: without a majority, commits go into a fork that is merged
+   * later (rule 15).
    */
-  beginDegraded(): void {
-    if (this.copy === undefined || this.degraded !== undefined) return;
+  beginDegraded(dueAt: number, now: number): void {
+    if (now < dueAt || this.copy === undefined || this.degraded !== undefined) return;
+    if (now - dueAt > timing.takeoverWaitMs) {
+      // This process has stalled, so what it knows of the others is old. It waits once more.
+      this.cutOffSince = now;
+      return;
+    }
     this.rebaseFork(false);
     this.degraded = {};
     // A fork that waits to be merged may have been merged in part, so its numbers must not be

@@ -372,6 +372,17 @@ test("neither a primary nor a candidate serves degraded because others are slow 
   assert.equal(mesh.at(b).role, "candidate");
 });
 
+test("a process that wakes from a pause gives the others time before it serves degraded (rule 15)", () => {
+  const { mesh, a, b, c } = trio();
+  mesh.cut(a, b);
+  mesh.cut(a, c);
+  mesh.commit(a, "waits");
+  mesh.pass(20_000, 20_000);
+  assert.equal(mesh.at(a).serving, "primary");
+  mesh.pass(600);
+  assert.equal(mesh.at(a).serving, "degraded");
+});
+
 test("a primary runs no call before all of its own fork is in its log (rule 17)", () => {
   const { mesh, a, b, c } = trio();
   for (const [one, other] of [

@@ -106,10 +106,13 @@ export class Observer {
   look(): void {
     const nodes = this.#cluster.running();
     this.#watch.look(this.#verdicts.splice(0));
-    for (const life of this.#cluster.lives.values()) this.#watchIncarnation(life);
+    for (const life of this.#cluster.lives.values()) {
+      this.#watchIncarnation(life);
+      const isAlive = life.state === "up" || life.state === "paused";
+      if (isAlive && life.node !== undefined) this.majority.look(life.node);
+    }
     for (const node of nodes) {
       this.#watchBounds(node);
-      this.majority.look(node);
       this.#watchClock(node, this.#learnCommitted(node));
     }
     for (let partition = 0; partition < this.#partitions.length; partition++) {

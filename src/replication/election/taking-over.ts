@@ -325,7 +325,7 @@ function tryToLead(s: PartitionState, now: number): void {
     if (now >= s.attemptAt) startElection(s, false, now);
     return;
   }
-  if (now >= degradedAt(s, election)) s.beginDegraded();
+  s.beginDegraded(degradedAt(s, election), now);
   if (now >= election.endsAt) startElection(s, false, now);
 }
 

@@ -222,7 +222,7 @@ export function tickPrimary(s: PartitionState, now: number): void {
   if (leadership === undefined) return;
   leadership.tick(now);
   s.watchMajority(now);
-  if (now >= degradedAt(s, leadership) && !isAwaitingDisks(s)) s.beginDegraded();
+  if (!isAwaitingDisks(s)) s.beginDegraded(degradedAt(s, leadership), now);
   if (s.handover !== undefined && now >= s.handover.nextTickAt) stepHandover(s, now);
   lead(s, now);
 }
