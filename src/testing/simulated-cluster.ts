@@ -9,7 +9,6 @@ import { connectToWatch } from "../client/watching-client.ts";
 import type { Functions } from "../definition/function-definition.ts";
 import { blockingGzip } from "../features/bucket/format/gzip.ts";
 import type { StoreAddress } from "../features/bucket/stores/store-address.ts";
-import { isSharedKind } from "../model/documents.ts";
 import { LatticeError } from "../model/error.ts";
 import type { Acks } from "../model/acks.ts";
 import type { NodeId } from "../model/ids.ts";
@@ -23,6 +22,7 @@ import { VirtualDisk } from "../platform/virtual/virtual-disk.ts";
 import { VirtualFolder } from "../platform/virtual/virtual-folder.ts";
 import type { VirtualNode } from "../platform/virtual/virtual-node.ts";
 import { VirtualTime } from "../platform/virtual/virtual-time.ts";
+import { lacksYjs } from "../state/lacks-yjs.ts";
 import { loadYjs } from "../state/yjs.ts";
 import type { LinkModel } from "../transport/memory-pipe.ts";
 import { InProcessCompute } from "./in-process-compute.ts";
@@ -132,8 +132,7 @@ export class SimulatedCluster {
    * time.
    */
   static async create(options: SimulatedClusterOptions): Promise<SimulatedCluster> {
-    const shapes = Object.values(options.functions).map(({ state }) => Object.values(state));
-    if (shapes.flat().some(({ kind }) => isSharedKind(kind))) await loadYjs();
+    if (lacksYjs(options.functions)) await loadYjs();
     return new SimulatedCluster(options);
   }
 
