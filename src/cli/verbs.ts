@@ -685,6 +685,7 @@ export const verbs: readonly Verb[] = [
         isList: true,
       },
       { flags: "--resume", says: "resume an interrupted export" },
+      { flags: "--no-versions", says: "omit the keys' versions, which Latticework 0.3.0 refuses" },
     ],
     examples: [
       ["state export all.ndjson", "everything"],
@@ -704,6 +705,11 @@ export const verbs: readonly Verb[] = [
       { flags: "--strict", says: "stop at the first rejected line" },
       { flags: "--rejects <file>", says: "save the lines that were not imported to this file" },
       { flags: "--no-timers", says: "skip timers and expiry; a later import can add them" },
+      {
+        flags: "--from-version <version>",
+        says: "the version of lines that have none: 2, cart=2 or current; repeatable (default: 1)",
+        isList: true,
+      },
       {
         flags: "--replace [time]",
         says: "also overwrite newer changes made before this time (default: now)",

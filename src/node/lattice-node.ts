@@ -59,6 +59,7 @@ import type {
   LazyEntry,
   StateEntry,
 } from "../features/backup/state-entry.ts";
+import { LogThrottle } from "../runtime/diagnostics/log-throttle.ts";
 import { withRowsRead } from "../features/backup/table-rows.ts";
 import { writeState, type WriteOptions, type Writing } from "../features/backup/write-state.ts";
 import { whereIs, type KeyPlace } from "./where-is.ts";
@@ -108,6 +109,7 @@ export class LatticeNode {
   #isLeaving = false;
   #isStopped = false;
   #failure: LatticeError | undefined;
+  #importLog: LogThrottle | undefined;
 
   constructor(settings: NodeSettings, ground: NodeGround) {
     this.#settings = settings;
@@ -355,11 +357,17 @@ export class LatticeNode {
   }
 
   /**
-   * Writes a key's state on whichever node is its primary.
+   * Writes a key's state on whichever node is its primary. By default, warnings are logged.
    * @throws LatticeError as the standalone function `writeState` does
    */
   writeState(entry: AnyEntry, options: WriteOptions = {}): Promise<Adoption> {
-    return writeState(this.#transfer, entry, options);
+    const { timers, logger } = this.#parts.foundation.platform;
+    const warn = (message: string): void => {
+      this.#importLog ??= new LogThrottle(timers, logger);
+      if (this.#importLog.admits("import"))
+        logger.warn(`import: ${message}`, { function: entry.function, key: entry.key });
+    };
+    return writeState(this.#transfer, entry, { warn, ...options });
   }
 
   /**

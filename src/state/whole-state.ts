@@ -60,7 +60,8 @@ export interface WholeState {
   /** The timestamp of the state's newest commit, or 0 if it is unknown. */
   readonly changedAt: HybridTime;
   /**
-   * The keys of the fields that this state replaces. Other fields keep their values.
+   * The keys of the fields that this state replaces. Other fields keep their values, except
+   * the code version. If that is not listed, it is unknown: a state that differs gets version 1.
    * @default all
    */
   readonly about?: readonly string[];
@@ -122,16 +123,21 @@ export function adoptionOf(
   if (entity.hybridTime === 0)
     return Object.keys(fields).length + document.length === 0 ? "same" : { ...state, fields };
   const all = { ...comparedFields(entity, state, known), ...sharedOf(entity.documents) };
-  // The code version of plain values is unknown, so drop the stamp and let `migrate` run again.
-  const present = about === undefined ? all : without(all, [versionField]);
+  const present = about?.includes(versionField) === false ? without(all, [versionField]) : all;
   const others = about === undefined ? {} : without(present, about);
   const wanted = { ...others, ...state.fields, ...sizesOf(load), ...sharedOf(documentOf(state)) };
   const mark = loadMarkIn(entity.contents);
   const isWhole = !entity.dead && mark === undefined;
-  if (isWhole && canonicalKey(present) === canonicalKey(wanted)) return "same";
+  if (isWhole && canonicalKey(versioned(present)) === canonicalKey(versioned(wanted)))
+    return "same";
   const until = hybridTimeToMs(Math.max(changedAt, before));
   if (hybridTimeToMs(mark?.changedAt ?? entity.hybridTime) > until) return "later";
   return { ...state, fields: { ...others, ...fields } };
+}
+
+/** Spells out version 1, which is stored only where older code has lowered the version. */
+function versioned(fields: Fields): Fields {
+  return { [versionField]: 1, ...fields };
 }
 
 /** The fields that make an entity act by itself. A load writes them last. */

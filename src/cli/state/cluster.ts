@@ -29,6 +29,7 @@ export class Cluster {
   #gone: ReadonlySet<string> = new Set();
   #leaders: ReadonlyMap<number, Operator> = new Map();
   #turn = 0;
+  #neededFormat = 0;
 
   private constructor(entry: Operator, all: AllNodes) {
     this.name = all.status.cluster;
@@ -83,6 +84,30 @@ export class Cluster {
   next(): Operator {
     this.#turn += 1;
     return this.#reached[this.#turn % this.#reached.length]!.operator;
+  }
+
+  /** Like `next`, but passes over nodes that are not upgraded yet, which refuse newer lines. */
+  nextOfNewest(): Operator {
+    const format = this.#newestFormat;
+    const newest = this.#reached.filter(({ status }) => (status.newestFormat ?? 0) === format);
+    if (format < this.#neededFormat)
+      throw new LatticeError("unavailable", "no upgraded node answers");
+    this.#turn += 1;
+    return newest[this.#turn % newest.length]!.operator;
+  }
+
+  /**
+   * Ensures that `nextOfNewest` picks only nodes that know a cluster format.
+   * @throws LatticeError `incompatible` if none is reachable
+   */
+  require(format: number, feature: string): void {
+    this.#neededFormat = format;
+    if (this.#newestFormat >= format) return;
+    throw new LatticeError("incompatible", `the nodes are too old for ${feature}: upgrade them`);
+  }
+
+  get #newestFormat(): number {
+    return Math.max(...this.#reached.map(({ status }) => status.newestFormat ?? 0));
   }
 
   /**

@@ -25,7 +25,8 @@ export const run: RunVerb = async (invocation, terminal) => {
   if (path !== "-") return exportToFile(path, cluster, { invocation, terminal, wanted });
   if (options["resume"] === true)
     throw new UsageError("--resume needs a file name: it cannot resume on standard output");
-  const keys = await copyOut({ cluster, terminal, wanted, write: writeToStandardOutput });
+  const write = (lines: Buffer): Promise<void> => writeToStandardOutput(edited(lines, invocation));
+  const keys = await copyOut({ cluster, terminal, wanted, write });
   terminal.comment(`${terminal.paint("green", "●")} ${keysOf(keys)}`);
   terminal.comment(lacking);
   return exitCodes.ok;
@@ -56,7 +57,7 @@ async function exportToFile(
   });
   const write = async (lines: Buffer): Promise<void> => {
     if (isStopped) throw new UsageError("stopped");
-    await file.append(lines);
+    await file.append(edited(lines, invocation));
   };
   try {
     const keys = await copyOut({ cluster, terminal, wanted: { ...wanted, ...from }, write });
@@ -75,11 +76,19 @@ async function exportToFile(
       "export",
       path,
       ...wanted.functions.flatMap((name) => ["--functions", name]),
+      ...(invocation.options["versions"] === false ? ["--no-versions"] : []),
     ];
     terminal.comment(`The partial export is in ${path}.part.`);
     terminal.next([...words, "--resume", ...givenNode(invocation)]);
     return code;
   }
+}
+
+/** Applies `--no-versions`. The nodes cannot, because an older one may forward the request. */
+function edited(lines: Buffer, { options }: Invocation): Buffer {
+  if (options["versions"] !== false) return lines;
+  const versioned = /^(\{"function":"[^"]*","key":"(?:[^"\\]|\\.)*"),"version":\d+/gm;
+  return Buffer.from(lines.toString("latin1").replace(versioned, "$1"), "latin1");
 }
 
 /** The partition and key of an exported line, after which a resumed export continues. */

@@ -12,7 +12,7 @@ import { beginGeneration } from "./begin-generation.ts";
 import { Cluster } from "./cluster.ts";
 import { copyIn } from "./copy-in.ts";
 import { keysOf } from "./copy-out.ts";
-import { Refusals } from "./refusals.ts";
+import { Causes, Refusals } from "./refusals.ts";
 import type { Answer } from "./write-lines.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
@@ -24,7 +24,11 @@ export const run: RunVerb = async (invocation, terminal) => {
   if (options["timers"] === false) query.set("no-timers", "");
   if (options["replace"] !== undefined)
     query.set("replace-before", await replaceBefore(invocation, cluster, terminal));
+  const versions = (options["fromVersion"] ?? []) as readonly string[];
+  if (versions.length > 0) cluster.require(11, "--from-version");
+  for (const version of versions) query.append("from-version", version);
   const refusals = new Refusals();
+  const warnings = new Causes();
   const reject = rejectsTo(options["rejects"]);
   if (!isDryRun && (await cluster.isEmpty())) await beginGeneration(cluster);
   const { written, same } = await copyIn({
@@ -32,6 +36,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     terminal,
     cluster,
     page: `import?${query.toString()}`,
+    warned: ({ number }, message) => warnings.add(number, { message }),
     refused: (line, problem) => {
       refusals.add(line, problem);
       reject(line.text);
@@ -41,10 +46,19 @@ export const run: RunVerb = async (invocation, terminal) => {
   });
   const { laterCount, failedCount, causes } = refusals;
   terminal.result(
-    { written, same, later: laterCount, failed: failedCount, problems: causes, dryRun: isDryRun },
+    {
+      written,
+      same,
+      later: laterCount,
+      failed: failedCount,
+      problems: causes,
+      dryRun: isDryRun,
+      ...(warnings.count > 0 && { warnings: warnings.all }),
+    },
     () =>
       `${keysOf(written)} ${isDryRun ? "would be " : ""}written, ${same.toLocaleString("en-US")} already up to date`,
   );
+  warnings.tell(terminal, terminal.paint("yellow", "●"));
   refusals.tell(terminal, "--replace");
   const nodes = givenNode(invocation);
   if (isDryRun && failedCount === 0) terminal.next(["state", "import", path, ...nodes]);

@@ -1,4 +1,5 @@
 /** Collects the lines that an import rejected, by cause, since thousands may share one. */
+import { printable } from "../../views/wording.ts";
 import type { Terminal } from "../terminal.ts";
 import { keysOf } from "./copy-out.ts";
 import type { Line, Problem } from "./write-lines.ts";
@@ -7,36 +8,63 @@ import type { Line, Problem } from "./write-lines.ts";
 const causesMax = 20;
 const linesShown = 5;
 
-interface Cause extends Problem {
-  /** The number of the first line that failed for this cause. */
-  readonly line: number;
+interface Cause extends Partial<Problem> {
+  readonly message: string;
+  /** The number of the first line with this cause. */
+  line: number;
   count: number;
 }
 
+/** Counts lines by what is wrong with them. */
+export class Causes {
+  count = 0;
+  readonly #byMessage = new Map<string, Cause>();
+
+  add(line: number, cause: Pick<Cause, "code" | "message">): void {
+    this.count += 1;
+    const known = this.#byMessage.get(cause.message);
+    if (known !== undefined) {
+      known.count += 1;
+      known.line = Math.min(known.line, line);
+    } else if (this.#byMessage.size < causesMax)
+      this.#byMessage.set(cause.message, { ...cause, line, count: 1 });
+  }
+
+  get all(): readonly Cause[] {
+    return [...this.#byMessage.values()].sort((a, b) => a.line - b.line);
+  }
+
+  tell(terminal: Terminal, mark: string): void {
+    let untold = this.count;
+    for (const { line, count, message } of this.all) {
+      const more = count === 1 ? "" : ` and ${(count - 1).toLocaleString("en-US")} more`;
+      terminal.comment(`${mark} line ${line}${more}: ${printable(message)}`);
+      untold -= count;
+    }
+    if (untold > 0)
+      terminal.comment(`  and ${untold.toLocaleString("en-US")} lines with other causes`);
+  }
+}
+
 export class Refusals {
-  failedCount = 0;
   /** The numbers of the first few lines that were skipped because the cluster has newer changes. */
   readonly laterLines: number[] = [];
   laterCount = 0;
-  readonly #causes = new Map<string, Cause>();
+  readonly #failed = new Causes();
 
   add({ number }: Line, problem: Problem | undefined): void {
     if (problem === undefined) {
       this.laterCount += 1;
       if (this.laterLines.length < linesShown) this.laterLines.push(number);
-      return;
-    }
-    this.failedCount += 1;
-    const known = this.#causes.get(problem.message);
-    if (known !== undefined) known.count += 1;
-    else if (this.#causes.size < causesMax) {
-      const { code, message } = problem;
-      this.#causes.set(message, { code, message, line: number, count: 1 });
-    }
+    } else this.#failed.add(number, { code: problem.code, message: problem.message });
+  }
+
+  get failedCount(): number {
+    return this.#failed.count;
   }
 
   get causes(): readonly Cause[] {
-    return [...this.#causes.values()].sort((a, b) => a.line - b.line);
+    return this.#failed.all;
   }
 
   /**
@@ -44,14 +72,7 @@ export class Refusals {
    * @param replacing the flag or command to suggest for overwriting newer changes
    */
   tell(terminal: Terminal, replacing: string): void {
-    let untold = this.failedCount;
-    for (const { line, count, message } of this.causes) {
-      const more = count === 1 ? "" : ` and ${(count - 1).toLocaleString("en-US")} more`;
-      terminal.comment(`${terminal.paint("red", "✖")} line ${line}${more}: ${message}`);
-      untold -= count;
-    }
-    if (untold > 0)
-      terminal.comment(`  and ${untold.toLocaleString("en-US")} lines with other causes`);
+    this.#failed.tell(terminal, terminal.paint("red", "✖"));
     if (this.laterCount === 0) return;
     const lines = `line${this.laterCount === 1 ? "" : "s"} ${this.laterLines.join(", ")}`;
     const more = this.laterCount > this.laterLines.length ? " …" : "";

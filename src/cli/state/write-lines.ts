@@ -12,6 +12,7 @@ export interface Answer {
   readonly same: number;
   readonly later: readonly number[];
   readonly failed: readonly (Problem & { readonly line: number; readonly retryable: boolean })[];
+  readonly warnings?: readonly { readonly message: string; readonly lines: readonly number[] }[];
 }
 
 export interface Problem {
@@ -33,6 +34,8 @@ export interface LineWriterOptions {
    * change.
    */
   readonly refused: (line: Line, problem: Problem | undefined) => void;
+  /** Called for each warning about a line that was written. */
+  readonly warned?: (line: Line, message: string) => void;
 }
 
 const batchesAtOnce = 4;
@@ -91,18 +94,14 @@ export class LineWriter {
       let answer: Answer;
       try {
         const body = left.map(({ text }) => text).join("\n");
-        answer = await cluster.next().send<Answer>(page, body, timeoutMsOf(body));
+        answer = await cluster.nextOfNewest().send<Answer>(page, body, timeoutMsOf(body));
       } catch (error) {
         await patience.after(error);
         continue;
       }
-      this.written += answer.written;
-      this.same += answer.same;
       const lineAt = (place: number): Line => left[place - 1]!;
-      for (const place of answer.later) refused(lineAt(place), undefined);
+      this.#count(answer, lineAt);
       const again = answer.failed.filter(({ retryable }) => retryable);
-      for (const problem of answer.failed)
-        if (!problem.retryable) refused(lineAt(problem.line), problem);
       const [first] = again;
       if (first === undefined) return;
       const isOver = await patience.after(new LatticeError("unavailable", first.message)).then(
@@ -112,5 +111,17 @@ export class LineWriter {
       if (isOver) for (const problem of again) refused(lineAt(problem.line), problem);
       left = isOver ? [] : again.map(({ line }) => lineAt(line));
     }
+  }
+
+  /** Counts and reports the lines whose outcome is final. */
+  #count(answer: Answer, lineAt: (place: number) => Line): void {
+    const { refused, warned } = this.#options;
+    this.written += answer.written;
+    this.same += answer.same;
+    for (const { message, lines } of answer.warnings ?? [])
+      for (const place of lines) warned?.(lineAt(place), message);
+    for (const place of answer.later) refused(lineAt(place), undefined);
+    for (const problem of answer.failed)
+      if (!problem.retryable) refused(lineAt(problem.line), problem);
   }
 }

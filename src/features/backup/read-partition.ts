@@ -11,12 +11,15 @@ import { splitEntityName, type EntityName, type PartitionId } from "../../model/
 import { hybridTimeToMs } from "../../model/time.ts";
 import { letOthersRun } from "../../platform/pause.ts";
 import type { Platform } from "../../platform/platform.ts";
+import { asCell } from "../../state/crdt/dict-node.ts";
+import { versionField } from "../../state/crdt/field-tag.ts";
+import { versionIn } from "../../state/envelope/code-version.ts";
 import type { Entity } from "../../state/entity.ts";
 import { writtenOf } from "../../state/plain.ts";
 import type { EntityTimer } from "../../state/envelope/timers.ts";
 import { tablesOf } from "../../state/whole-tables.ts";
 import { loadedYjs, loadYjs } from "../../state/yjs.ts";
-import type { Registry } from "../../runtime/registry/registry.ts";
+import type { RegisteredFunction, Registry } from "../../runtime/registry/registry.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { codeFunction } from "../deploy/code-store.ts";
 import { checkWhole, cutEntryOf } from "./cut-entry.ts";
@@ -171,7 +174,8 @@ export function entryOf(
 ): LazyEntry | undefined {
   checkWhole(entity);
   const { functionName, key } = splitEntityName(entity.name);
-  const shape = registry.has(functionName) ? registry.find(functionName).shape : undefined;
+  const definition = registry.has(functionName) ? registry.find(functionName) : undefined;
+  const shape = definition?.shape;
   if (shape === undefined && functionName === codeFunction) return undefined;
   const state = writtenOf(entity, shape);
   const { timers, expireAt } = entity;
@@ -180,12 +184,29 @@ export function entryOf(
   return {
     function: functionName,
     key,
+    ...versionOf(entity, definition),
     state,
     ...tablesIn(entity, shape),
     ...(timers.length === 0 ? {} : { timers: timers.map(timerOf) }),
     ...(expireAt === undefined ? {} : { expiresAt: expireAt }),
     changedAt: hybridTimeToMs(entity.hybridTime),
   };
+}
+
+/**
+ * The version of an exported state. After a rollback, an export lacks the fields that only the newer
+ * code declares. It then has the running version, so that `migrate` fills them again.
+ */
+function versionOf(
+  entity: Entity,
+  definition: RegisteredFunction | undefined,
+): Pick<LazyEntry, "version"> {
+  let version = versionIn(asCell(entity.contents.get(versionField)), entity.context, 0);
+  if (definition !== undefined && version > definition.code.version) {
+    const stored = Object.keys(writtenOf(entity, undefined));
+    if (stored.some((name) => !(name in definition.shape))) version = definition.code.version;
+  }
+  return version > 1 ? { version } : {};
 }
 
 /** The rows of the tables that `shape` declares, or of all tables if the function is not defined. */

@@ -8,6 +8,12 @@ import type { Value } from "../../model/value.ts";
 export interface StateEntry {
   readonly function: string;
   readonly key: string;
+  /**
+   * The function's `version` that the state fits, from which `migrate` continues after an import.
+   * Exports leave out version 1.
+   * @default 1
+   */
+  readonly version?: number;
   /** The state by field, as `watch` shows it. Fields that were never written are omitted. */
   readonly state: Readonly<Record<string, Value>>;
   /** The rows of each table, as `[key, value]` pairs. In `state`, a table shows only its size. */

@@ -32,6 +32,7 @@ import {
 } from "../../state/envelope/timers.ts";
 import { wholeStateOf, type Adoption, type WholeState } from "../../state/whole-state.ts";
 import { codeFunction } from "../deploy/code-store.ts";
+import { warningsFor } from "./import-warnings.ts";
 import { bytesOf, importedTables } from "./imported-rows.ts";
 import { stateBounds } from "./key-size.ts";
 import { loadKey, oneCommitBytesMax, type Loading } from "./load-rows.ts";
@@ -59,6 +60,8 @@ export interface WriteOptions {
   readonly isDryRun?: boolean;
   /** Whether the entry may hold deployed code, because the requester is allowed to deploy. */
   readonly mayBeCode?: boolean;
+  /** Receives the warnings about an entry that is written. */
+  readonly warn?: (message: string) => void;
 }
 
 /** The parts of a node that `writeState` needs. */
@@ -74,7 +77,16 @@ export interface Writing extends Loading {
  */
 const aheadMsMax = 24 * 3_600_000;
 
-const entryNames = ["function", "key", "state", "rows", "timers", "expiresAt", "changedAt"];
+const entryNames = [
+  "function",
+  "key",
+  "version",
+  "state",
+  "rows",
+  "timers",
+  "expiresAt",
+  "changedAt",
+];
 const timerNames = ["id", "handler", "at", "every", "input", "principal", "whileConnected"];
 
 /**
@@ -98,7 +110,9 @@ export async function writeState(
   if (leavesTimers && "state" in entry && (entry.expiresAt ?? Infinity) <= writing.now())
     return "same";
   const before = replaceBefore * hybridTicksPerMs;
-  return adopt(writing, name, key, { before, isOneOfMany, isDryRun });
+  const adoption = await adopt(writing, name, key, { before, isOneOfMany, isDryRun });
+  if (adoption === "written") key.warnings?.forEach((message) => options.warn?.(message));
+  return adoption;
 }
 
 /**
@@ -121,6 +135,7 @@ export async function writeFields(
     Object.entries(whole.fields).filter(([field]) => isState(field)),
   );
   const about = [
+    versionField,
     ...fieldKeysOf(shape),
     ...Object.keys(fields),
     ...tables.map(({ field }) => field),
@@ -134,6 +149,7 @@ export async function writeFields(
 interface CheckedKey {
   readonly state: WholeState;
   readonly tables: readonly TableRows[];
+  readonly warnings?: readonly string[];
 }
 
 async function checkedKey(
@@ -148,7 +164,18 @@ async function checkedKey(
   }
   const definition = registry.find(entry.function);
   const state = stateOf(definition, entry, { now: now(), leavesTimers });
-  return { state, tables: await importedTables(definition.shape, entry, platform) };
+  const tables = await importedTables(definition.shape, entry, platform);
+  // An empty state deletes its key, which a version would keep alive.
+  if (Object.keys(state.fields).length + tables.length === 0) return { state, tables };
+  return { state: withVersion(state, entry), tables, warnings: warningsFor(definition, entry) };
+}
+
+function withVersion(state: WholeState, { version }: LazyEntry): WholeState {
+  if (version === undefined) return state;
+  if (!Number.isSafeInteger(version) || version < 1)
+    throw refusal("version", `it must be an integer from 1, got ${shownForNumber(version)}`);
+  const fields = version === 1 ? state.fields : { ...state.fields, [versionField]: version };
+  return { ...state, fields, about: [...state.about!, versionField] };
 }
 
 function adopt(

@@ -27,6 +27,7 @@ export function lineOf(entry: AnyEntry): string {
   return JSON.stringify({
     function: entry.function,
     key: entry.key,
+    version: entry.version,
     state: valueToJson(state),
     timers: timers?.map(({ input, ...timer }) => ({
       ...timer,
@@ -76,10 +77,11 @@ function stateFrom(json: Readonly<Record<string, unknown>>): StateEntry {
   const { state } = json;
   if (!isRecord(state)) throw invalid(`state must be an object, got ${shown(state)}`);
   // Some programs write null for a missing field.
-  const { timers = null, expiresAt = null, changedAt = null, ...entry } = json;
+  const { version = null, timers = null, expiresAt = null, changedAt = null, ...entry } = json;
   return {
     ...(entry as unknown as StateEntry),
     state: valueFromJson(state, "state", stateBounds) as StateEntry["state"],
+    ...(version === null ? {} : { version: version as number }),
     ...(timers === null ? {} : { timers: timersOf(timers) }),
     ...(expiresAt === null ? {} : { expiresAt: expiryOf(expiresAt) }),
     ...(changedAt === null ? {} : { changedAt: timeOf("changedAt", changedAt) }),

@@ -11,6 +11,7 @@
  *   POST /admin/import                writes the keys in the body, at any node
  *          ?replace-before=TIME       also over later changes, if they were made before this time
  *          &dry-run                   reports the outcome without writing
+ *          &from-version=cart=2       the version of lines that have none; may be given again
  *          &no-timers                 leaves out timers and expiry
  *          &delete                    deletes these keys instead, if no node defines their function
  */
@@ -29,6 +30,7 @@ import { demandForKey } from "./deploy-route.ts";
 import { forwardedLines } from "./forwarded-export.ts";
 import { readEntry } from "./long-lines.ts";
 import { partitionLines } from "./partition-lines.ts";
+import { versionStater } from "./stated-versions.ts";
 
 /** The outcome of importing the lines of one request. */
 export interface WrittenLines {
@@ -46,6 +48,8 @@ export interface WrittenLines {
   /** The numbers of the lines that were skipped because their key has a later change. */
   readonly later: readonly number[];
   readonly failed: readonly FailedLine[];
+  /** What is probably not meant in lines that were written. Absent if there is nothing. */
+  readonly warnings?: readonly { readonly message: string; readonly lines: readonly number[] }[];
 }
 
 export interface FailedLine {
@@ -126,18 +130,20 @@ export function importLines(node: LatticeNode, request: AdmittedRequest): Promis
   const { registry, foundation } = node.parts;
   const isTable = (functionName: string, field: string): boolean =>
     registry.has(functionName) && registry.find(functionName).shape[field]?.kind === "table";
-  return writeLines(node, request, async (line) => {
+  const withVersion = versionStater(options.getAll("from-version"), registry);
+  return writeLines(node, request, async (line, warn) => {
     if (options.has("delete")) return deleteKey(node, request, bodyText(line), how);
     const entry = await readEntry(line, foundation.platform, isTable);
-    return node.writeState(entry, {
+    return node.writeState(withVersion(entry), {
       ...how,
+      warn,
       mayBeCode: demandForKey(node, request, entry.function),
     });
   });
 }
 
 /** Imports one line and returns the outcome, or `undefined` if the line is not to be counted. */
-type Apply = (line: Uint8Array) => Promise<Adoption | undefined>;
+type Apply = (line: Uint8Array, warn: (message: string) => void) => Promise<Adoption | undefined>;
 
 /** Imports each line of a request's body with `apply`, and returns a summary of the outcomes. */
 export async function writeLines(
@@ -149,9 +155,15 @@ export async function writeLines(
   const time = isoTime(clusterClock.read(foundation.platform.clock.now()));
   const lines = bodyLines(await http.readBody(bodyBytesMax));
   const ends: (Adoption | FailedLine | undefined)[] = [];
+  const warned = new Map<string, number[]>();
+  const warn = (message: string, line: number): void => {
+    if (!warned.has(message)) warned.set(message, []);
+    warned.get(message)!.push(line);
+  };
   for (let from = 0; from < lines.length; from += atOnce) {
     const some = lines.slice(from, from + atOnce);
-    ends.push(...(await Promise.all(some.map((line, at) => write(line, from + at + 1, apply)))));
+    const writes = some.map((line, at) => write(line, from + at + 1, apply, warn));
+    ends.push(...(await Promise.all(writes)));
     await letOthersRun(foundation.platform);
   }
   return {
@@ -160,6 +172,9 @@ export async function writeLines(
     same: ends.filter((end) => end === "same").length,
     later: ends.flatMap((end, index) => (end === "later" ? [index + 1] : [])),
     failed: ends.filter((end) => typeof end === "object"),
+    ...(warned.size > 0 && {
+      warnings: Array.from(warned, ([message, numbers]) => ({ message, lines: numbers })),
+    }),
   };
 }
 
@@ -168,10 +183,11 @@ async function write(
   bytes: Uint8Array,
   line: number,
   apply: Apply,
+  warn: (message: string, line: number) => void,
 ): Promise<Adoption | FailedLine | undefined> {
   if (!bytes.includes(openingBrace) && bodyText(bytes).trim() === "") return undefined;
   try {
-    return await apply(bytes);
+    return await apply(bytes, (message) => warn(message, line));
   } catch (error) {
     if (!(error instanceof LatticeError))
       return { line, code: "internal", message: String(error), retryable: false };

@@ -9,6 +9,7 @@ import { functions as kinds } from "../backups/functions.ts";
 import { functions as underWay } from "../backups/under-way.ts";
 import { runCli } from "../cli-process.ts";
 import { functions } from "./functions.ts";
+import { price } from "./versions.ts";
 
 const samples = [
   "../backups/format-1/exported.ndjson",
@@ -16,12 +17,13 @@ const samples = [
   "../backups/tables/exported.ndjson",
   "../backups/0.3.0/exported.ndjson",
   "0.2.0.ndjson",
+  "versions.ndjson",
 ];
 
 for (const sample of samples) {
   test(`${sample} is imported, and exported again as it was`, async () => {
     await using node = await startNode({
-      functions: { ...kinds, ...underWay, ...functions, ...tables.functionsThat() },
+      functions: { ...kinds, ...underWay, ...functions, price, ...tables.functionsThat() },
       partitions: 16,
       listen: { port: 0 },
       logger: "silent",
