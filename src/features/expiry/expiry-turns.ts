@@ -38,7 +38,10 @@ export function expiryInTurns(services: Runtime): Hooks {
     },
     beforeCommit: ({ operation, draft }) => {
       const { ttlMs } = operation.function.settings;
-      if (ttlMs !== undefined) draft!.keepUntil(Math.ceil(clusterMs(services) + ttlMs));
+      if (ttlMs === undefined) return;
+      // Housekeeping keeps the present expiry, even if it deletes the state and writes it anew.
+      const latestAt = operation.isUpkeep === true ? (draft!.entity.expireAt ?? 0) : Infinity;
+      draft!.keepUntil(Math.min(latestAt, Math.ceil(clusterMs(services) + ttlMs)));
     },
   };
 }

@@ -33,7 +33,7 @@ export const memoryFeature = (runtime: Runtime) => {
     },
     afterTurn: ({ operation, request, heldBy }) => {
       if (!operation.function.settings.cache || operation.isInternal || heldBy > 0) return;
-      caches.used(request.address);
+      if (operation.isUpkeep !== true) caches.used(request.address);
     },
     onPartition: (partition, leads) => {
       if (!leads) caches.partitionEnded(partition);

@@ -15,11 +15,13 @@ export function emptyHandler({ registry }: Runtime): TurnOperation {
     runsOn: "turn",
     resolve: ({ address }) => ({
       function: registry.find(address.functionName),
-      name: "<migrate>",
+      // Under an internal name it also sees expired state, which `onExpire` may yet need.
+      name: migrateOperation,
       isQuery: false,
       isInternal: false,
       isForClients: false,
       mayCreate: false,
+      isUpkeep: true,
       run: noop,
       schema: undefined,
       quickRuns: 0,

@@ -352,7 +352,10 @@ export interface RegisteredOperation {
   readonly mayCreate: boolean;
   /** Whether the operation goes ahead of the calls that are queued for its key. */
   readonly isUrgent?: boolean;
-  /** Whether the operation is housekeeping, which callers need not wait behind. */
+  /**
+   * Whether the operation is housekeeping. Callers need not wait behind it, and it does not count as
+   * a use of the key for `ttlMs` or `cache`.
+   */
   readonly isUpkeep?: boolean;
   readonly run: (ctx: unknown, input: unknown) => unknown;
   readonly schema: StandardSchema | undefined;

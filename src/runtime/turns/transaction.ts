@@ -114,8 +114,8 @@ export class Transactions {
       deadlineAt,
       settle: neverSettled,
     });
-    const operation = { ...turn.operation, name, function: registered, mayCreate: true };
-    return this.#turns.turnOf(request, operation);
+    const own = { name, function: registered, mayCreate: true, isUpkeep: false };
+    return this.#turns.turnOf(request, { ...turn.operation, ...own });
   }
 
   /**
