@@ -512,6 +512,9 @@ export class Draft<S extends Shape = Shape> {
     const adopted = adoptionOf(entity, state, { known: this.#shape.fields, before });
     if (typeof adopted === "string") return adopted;
     if (isDryRun) return "written";
+    // Only a majority can start a new document within an incarnation.
+    if (adopted.spared !== undefined && this.isFork)
+      throw new LatticeError("unavailable", `${entity.name} has no majority of its owners`);
     if (entity.hybridTime > 0) this.delete();
     this.#whole = adopted;
     if (before === 0 && adopted.changedAt > 0)
@@ -693,7 +696,8 @@ export class Draft<S extends Shape = Shape> {
 
   #collectWhole(sequence: number): void {
     if (this.#whole === undefined) return;
-    const { fields, document = [] } = this.#whole;
+    const { fields, document = [], spared } = this.#whole;
+    if (spared !== undefined) this.#clearExcept(spared);
     collectFields(fields, gathered, sequence);
     if (this.#loadStep === "last")
       gathered.push(removalAt(this.#scope, [reservedField], this.#internal(reservedField))!);
@@ -701,6 +705,16 @@ export class Draft<S extends Shape = Shape> {
     const hasDocument = document.length > 0 || this.#scope.document !== undefined;
     if (hasDocument && !this.isFork) this.#write(documentPath, true);
     for (const update of document) gathered.push({ type: "text", update });
+  }
+
+  /** Adds operations that have the effect of deleting the entity, except on some of its fields. */
+  #clearExcept(spared: readonly string[]): void {
+    const { contents, documentsIfAny } = this.#scope.entity;
+    for (const [field, node] of contents.entries(false)) {
+      const removal = spared.includes(field) ? undefined : removalAt(this.#scope, [field], node);
+      if (removal !== undefined) gathered.push(removal);
+    }
+    if (documentsIfAny !== undefined) this.#write(documentPath, true);
   }
 
   #collectTexts({ update, isFresh, edits }: DocumentChange): void {
@@ -738,6 +752,7 @@ export class Draft<S extends Shape = Shape> {
 
   /** The entity's incarnation after this commit. Deleting or recreating the entity raises it. */
   #incarnationAfter(contentChanges: number): number {
+    if (this.#whole?.spared !== undefined) return this.#incarnation;
     const isDead = this.#incarnation % 2 === 1;
     const isWritten = contentChanges > 0 || this.#whole?.isAlive === true;
     if (isWritten && (isDead || this.#scope.isDeleted)) return this.#incarnation + (isDead ? 1 : 2);

@@ -8,14 +8,14 @@
  * last write wins: a later change is never overwritten. Writing the same state repeatedly takes
  * effect only once.
  */
+import { sameValue } from "../codec/same-value.ts";
 import type { MapKind } from "../definition/kinds.ts";
 import { hybridTimeToMs, type HybridTime } from "../model/time.ts";
 import { setProperty, type Value } from "../model/value.ts";
-import { canonicalKey } from "./crdt/canonical-key.ts";
 import type { CausalVector } from "./crdt/causal-vector.ts";
 import { versionIn } from "./envelope/code-version.ts";
 import { counterValue } from "./crdt/counter-run.ts";
-import { asCell, isPresent, type StateNode } from "./crdt/dict-node.ts";
+import { asCell, isPresent, nodeBytes, type StateNode } from "./crdt/dict-node.ts";
 import { DocumentSection } from "./documents/document-section.ts";
 import type { AnyKind } from "./drafts/draft-node.ts";
 import type { Entity } from "./entity.ts";
@@ -27,6 +27,7 @@ import {
   documentField,
   expiryField,
   failedTasksField,
+  isTableField,
   kindOf,
   leafOf,
   pathLengthOf,
@@ -73,6 +74,11 @@ export interface WholeState {
   readonly isAlive?: boolean;
   /** Set if the tables are not among the fields, but follow in later commits. */
   readonly load?: Load;
+  /**
+   * The keys of the kept fields that are too large to be written again, as `adoptionOf` finds them.
+   * If there are any, the other fields are removed one by one, instead of by deleting the entity.
+   */
+  readonly spared?: readonly string[];
 }
 
 /**
@@ -122,17 +128,28 @@ export function adoptionOf(
   const fields = firstFieldsOf(state);
   if (entity.hybridTime === 0)
     return Object.keys(fields).length + document.length === 0 ? "same" : { ...state, fields };
-  const all = { ...comparedFields(entity, state, known), ...sharedOf(entity.documents) };
+  const sparing = { ...state, ...sparedIn(entity, state) };
+  const all = { ...comparedFields(entity, sparing, known), ...sharedOf(entity.documents) };
   const present = about?.includes(versionField) === false ? without(all, [versionField]) : all;
   const others = about === undefined ? {} : without(present, about);
   const wanted = { ...others, ...state.fields, ...sizesOf(load), ...sharedOf(documentOf(state)) };
   const mark = loadMarkIn(entity.contents);
   const isWhole = !entity.dead && mark === undefined;
-  if (isWhole && canonicalKey(versioned(present)) === canonicalKey(versioned(wanted)))
-    return "same";
+  if (isWhole && sameValue(versioned(present), versioned(wanted))) return "same";
   const until = hybridTimeToMs(Math.max(changedAt, before));
   if (hybridTimeToMs(mark?.changedAt ?? entity.hybridTime) > until) return "later";
-  return { ...state, fields: { ...others, ...fields } };
+  return { ...sparing, fields: { ...others, ...fields } };
+}
+
+const rewrittenBytesMax = 1024 * 1024;
+
+function sparedIn({ contents }: Entity, { about }: WholeState): Pick<WholeState, "spared"> {
+  const kept = contents.entries(false).filter(([field]) => about?.includes(field) === false);
+  const bytes = kept.reduce((sum, [, node]) => sum + nodeBytes(node), 0);
+  if (bytes <= rewrittenBytesMax) return {};
+  const mayBeLarge = (field: string): boolean =>
+    isTableField(field) || field === failedTasksField || field === taskRecordsField;
+  return { spared: kept.map(([field]) => field).filter(mayBeLarge) };
 }
 
 /** Spells out version 1, which is stored only where older code has lowered the version. */
@@ -163,6 +180,7 @@ function firstFieldsOf({ fields, changedAt, load }: WholeState): Fields {
 function comparedFields(entity: Entity, state: WholeState, known: readonly FieldShape[]): Fields {
   const contents = entity.contents.clone();
   if (loadMarkIn(contents) !== undefined) contents.forget(reservedField);
+  for (const field of state.spared ?? []) contents.forget(field);
   const sizes: Record<string, number> = {};
   for (const [field, { size }] of tablesOf(contents)) {
     const isKept = state.about?.includes(field) === false;

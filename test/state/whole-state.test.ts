@@ -209,3 +209,29 @@ test("a state that people have made too large is refused; one that was read off 
   );
   assert.equal(adopt(Entity.create(name), { fields, changedAt: 1 }), "written");
 });
+
+test("an import does not write large kept fields again, and still replaces all others", () => {
+  const hidden = { "o/hidden": { a: "x".repeat(1_100_000) } };
+  const stateOf = (entity: Entity): object => ({ ...imageOf(entity), hybridTime: 0 });
+  fc.assert(
+    fc.property(steps, steps, (one, other) => {
+      const [old, source] = [asKept(play(one).replicas[0]!), play(other).replicas[0]!];
+      const target = Entity.create(name);
+      adopt(target, { ...old, fields: { ...old.fields, ...hidden } });
+      const follower = Entity.decode(name, target.encode());
+      const draft = new Draft({ entity: target, shape, writer: 10, hybridTime: 2 * now });
+      draft.adopt(asRead(source), { before: 2 * now, isDryRun: false });
+      const commit = draft.finish();
+      if (commit === undefined) return;
+      assert.ok(commit.delta.length < 100_000);
+      target.apply(commit);
+      follower.apply(onTheWire(commit));
+      for (const copy of [target, follower, Entity.decode(name, target.encode())]) {
+        assert.deepEqual(stateOf(copy), stateOf(source));
+        assert.deepEqual(asKept(copy).fields["o/hidden"], hidden["o/hidden"]);
+        assert.equal(copy.stateHash(0), target.stateHash(0));
+      }
+    }),
+    { numRuns: 25 },
+  );
+});

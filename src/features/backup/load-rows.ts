@@ -3,6 +3,7 @@
  * writes the other fields and marks the key as a placeholder, each further one adds a batch of
  * rows, and the last removes the mark.
  */
+import { sameValue } from "../../codec/same-value.ts";
 import { decodeValue } from "../../codec/value-bytes.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
@@ -12,7 +13,6 @@ import type { NodeCaller } from "../../runtime/calls/node-caller.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
-import { canonicalKey } from "../../state/crdt/canonical-key.ts";
 import { asTable } from "../../state/crdt/dict-node.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -141,5 +141,5 @@ function holds({ contents }: Entity, { field, rows }: RowsInput): boolean {
   const table = asTable(contents.get(field));
   if (table === undefined) return false;
   const held = rowsOf(table, rows[0]![0]);
-  return rows.every((row) => canonicalKey(row) === canonicalKey(held.next().value ?? null));
+  return rows.every((row) => sameValue(row, held.next().value));
 }

@@ -3,6 +3,7 @@
  * use it to identify elements, so `{ a: 1, b: 2 }` and `{ b: 2, a: 1 }` are one element. The first
  * character encodes the type.
  */
+import { decodeUtf8 } from "../../codec/utf8.ts";
 import type { Value } from "../../model/value.ts";
 
 export function canonicalKey(value: Value): string {
@@ -39,8 +40,13 @@ function nested(value: Value): string {
   return `{${keys.map((key) => `${JSON.stringify(key)}:${nested(record[key]!)}`).join(",")}}`;
 }
 
+const hexDigits = "0123456789abcdef";
+
 function hex(bytes: Uint8Array): string {
-  let text = "";
-  for (const byte of bytes) text += byte.toString(16).padStart(2, "0");
-  return text;
+  const text = new Uint8Array(2 * bytes.length);
+  for (let at = 0; at < bytes.length; at += 1) {
+    text[2 * at] = hexDigits.charCodeAt(bytes[at]! >> 4);
+    text[2 * at + 1] = hexDigits.charCodeAt(bytes[at]! & 15);
+  }
+  return decodeUtf8(text, 0, text.length);
 }

@@ -3,7 +3,7 @@
  * and write back. This notices those that it changed and did not write back. Freezing them instead
  * would not do: sloppy mode ignores assignments to frozen objects, and bytes cannot be frozen.
  */
-import { sameBytes } from "../../codec/same-bytes.ts";
+import { sameValue } from "../../codec/same-value.ts";
 import { setProperty, type Value } from "../../model/value.ts";
 
 /** The field or entry that a value was read from. */
@@ -90,22 +90,6 @@ export function copyOf(value: Value): Value {
 }
 
 function isUnsaved({ value, original, read, isStored }: Copy): boolean {
-  if (isSame(original, value)) return false;
-  return isStored ? read() === original : isSame(original, read());
-}
-
-/** Tests deep equality. `other` may be anything, since a handler may have modified it. */
-function isSame(value: Value, other: unknown): boolean {
-  if (typeof value !== "object" || value === null) return value === other;
-  if (typeof other !== "object" || other === null) return false;
-  if (value instanceof Uint8Array) return other instanceof Uint8Array && sameBytes(value, other);
-  if (Array.isArray(value)) {
-    const items = value as readonly Value[];
-    if (!Array.isArray(other) || other.length !== items.length) return false;
-    return items.every((item, index) => isSame(item, other[index]));
-  }
-  const record = value as Readonly<Record<string, Value>>;
-  const keys = Object.keys(record);
-  if (keys.length !== Object.keys(other).length) return false;
-  return keys.every((key) => isSame(record[key]!, Reflect.get(other, key)));
+  if (sameValue(original, value)) return false;
+  return isStored ? read() === original : sameValue(original, read());
 }
