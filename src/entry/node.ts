@@ -163,7 +163,7 @@ export interface Node<F extends Functions> extends Searcher<F>, AsyncDisposable 
    * get all keys. Each key is read when the iteration reaches it.
    * @param functions the functions to export; by default all
    * @throws LatticeError `not_owner` if another node has taken over some of the keys meanwhile:
-   *   start again
+   *   start again; `failed_precondition`, after all other keys, if one is only partly imported
    */
   exportState(functions?: readonly (keyof F & string)[]): AsyncIterableIterator<StateEntry>;
   /**

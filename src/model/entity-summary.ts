@@ -32,6 +32,8 @@ export interface EntitySummary {
   /** Whether the entity keeps failed sends for an operator, or has dropped some. */
   readonly hasFailedSends: boolean;
   readonly hasPendingSends: boolean;
+  /** Whether a restore or an import has yet to fill the entity. Version 0.3.0 ignores this flag. */
+  readonly isReserved: boolean;
 }
 
 /** The summary of an entity that holds nothing. Most entities differ from it in few fields. */
@@ -53,12 +55,19 @@ export const blankSummary: EntitySummary = {
   hasTasks: false,
   hasFailedSends: false,
   hasPendingSends: false,
+  isReserved: false,
 };
 
 /** The size of an encoded summary. The encoding is a stored format. */
 export const summaryBytes = 75;
 
-const flags = { isDeleted: 1, hasTasks: 2, hasFailedSends: 4, hasPendingSends: 8 } as const;
+const flags = {
+  isDeleted: 1,
+  hasTasks: 2,
+  hasFailedSends: 4,
+  hasPendingSends: 8,
+  isReserved: 16,
+} as const;
 
 export function writeSummary(view: DataView, at: number, summary: EntitySummary): void {
   const { isDeleted } = summary;
@@ -80,7 +89,8 @@ export function writeSummary(view: DataView, at: number, summary: EntitySummary)
     (isDeleted ? flags.isDeleted : 0) |
       (summary.hasTasks ? flags.hasTasks : 0) |
       (summary.hasFailedSends ? flags.hasFailedSends : 0) |
-      (summary.hasPendingSends ? flags.hasPendingSends : 0),
+      (summary.hasPendingSends ? flags.hasPendingSends : 0) |
+      (summary.isReserved ? flags.isReserved : 0),
   );
 }
 
@@ -106,5 +116,6 @@ export function readSummary(view: DataView, at: number): EntitySummary {
     hasTasks: (bits & flags.hasTasks) !== 0,
     hasFailedSends: (bits & flags.hasFailedSends) !== 0,
     hasPendingSends: (bits & flags.hasPendingSends) !== 0,
+    isReserved: (bits & flags.isReserved) !== 0,
   };
 }

@@ -59,6 +59,7 @@ import type {
   LazyEntry,
   StateEntry,
 } from "../features/backup/state-entry.ts";
+import { stillReserved } from "../features/backup/cut-entry.ts";
 import { LogThrottle } from "../runtime/diagnostics/log-throttle.ts";
 import { withRowsRead } from "../features/backup/table-rows.ts";
 import { writeState, type WriteOptions, type Writing } from "../features/backup/write-state.ts";
@@ -347,13 +348,17 @@ export class LatticeNode {
 
   /** Reads all keys that this node leads. @throws LatticeError as `readPartition` does */
   async *exportState(functions?: readonly string[]): AsyncGenerator<StateEntry, void> {
-    const options = { functions, after: "", form: "values" } as const;
+    let unfinished: string | undefined;
+    const skip = (name: string): void => void (unfinished ??= name);
+    const options = { functions, after: "", form: "values", skip } as const;
     for (let partition = 0; partition < this.#parts.settings.partitionCount; partition += 1) {
       if (!this.#parts.partitions.isPrimary(partition)) continue;
       for await (const slice of this.readPartition(partition, options))
         for (const entry of slice)
           yield await withRowsRead(entry as LazyEntry, this.#parts.foundation.platform);
     }
+    if (unfinished !== undefined)
+      throw new LatticeError("failed_precondition", `${unfinished} ${stillReserved}`);
   }
 
   /**
@@ -397,8 +402,8 @@ export class LatticeNode {
       this.#parts;
     const { platform } = foundation;
     const now = (): number => clusterClock.read(platform.clock.now());
-    const { cuts } = this.backups;
-    return { partitions, registry, caller, format, platform, now, expiryNow, cuts };
+    const { cuts, loads } = this.backups;
+    return { partitions, registry, caller, format, platform, now, expiryNow, cuts, loads };
   }
 
   /**

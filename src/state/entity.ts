@@ -35,6 +35,7 @@ import {
   expiryField,
   failedTasksField,
   taskRecordsField,
+  reservedField,
   timersField,
   versionField,
 } from "./crdt/field-tag.ts";
@@ -324,6 +325,11 @@ export class Entity implements EntityParts {
     return this.contents.fieldCount === 0 && this.documentsIfAny === undefined;
   }
 
+  /** Whether the entity is a placeholder for a key that a restore or an import has yet to fill. */
+  get isReserved(): boolean {
+    return this.contents.get(reservedField) !== undefined;
+  }
+
   /** Whether the entity was deleted and has not been written since. */
   get dead(): boolean {
     return this.incarnation % 2 === 1;
@@ -343,7 +349,7 @@ export class Entity implements EntityParts {
   get isPlain(): boolean {
     if (this.dead || this.hasTasks || this.hasFailedTasks || this.hasFailedSends) return false;
     if (this.outbox.count > 0 || this.feedIfAny !== undefined) return false;
-    if (this.expireAt !== undefined) return false;
+    if (this.expireAt !== undefined || this.isReserved) return false;
     return this.contents.get(timersField) === undefined && this.mayBePacked;
   }
 
@@ -365,6 +371,7 @@ export class Entity implements EntityParts {
       hasTasks: this.hasTasks || this.hasFailedTasks,
       hasFailedSends: this.hasFailedSends,
       hasPendingSends: this.outbox.count > 0,
+      isReserved: this.isReserved,
       ...(this.feedIfAny && summaryOfFeed(this.feedIfAny)),
     };
   }

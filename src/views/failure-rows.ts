@@ -110,6 +110,11 @@ export function expiryText({ expireAt }: PendingWork, timeText: TimeText): strin
   return expireAt === undefined ? "No expiry is set." : `Expires at ${timeText(expireAt)}.`;
 }
 
+export const unfinishedAdvice =
+  "repeat the import or the rewind, resume the restore, or remove the key with latticework state delete";
+
+export const unfinishedText = `This key is only partly written, and refuses calls. If the writing was interrupted, ${unfinishedAdvice}.`;
+
 /** A list's heading, such as "3 timers", "No timers" or "300 timers, the first 100 shown". */
 export function listTitle(noun: string, count: number, shownCount: number): string {
   if (count === 0) return `No ${noun}s`;

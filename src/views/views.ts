@@ -487,6 +487,8 @@ export interface PendingWork {
   readonly timerCount: number;
   /** The key's next timers, at most 100. */
   readonly timers: readonly TimerView[];
+  /** Set if an import, restore or rewind has begun to write the key, and has not finished. */
+  readonly isUnfinished?: true;
   /** The number of events that have yet to become sends to a follower. Absent if there are none. */
   readonly waitingEventCount?: number;
   readonly sendCount: number;

@@ -48,10 +48,13 @@ test("a stored summary keeps its meaning", () => {
     hasTasks: true,
     hasFailedSends: false,
     hasPendingSends: false,
+    isReserved: false,
   });
   stored[summaryBytes - 1] = 8;
   const { hasTasks, hasPendingSends } = readSummary(new DataView(stored.buffer), stored.byteOffset);
   assert.deepEqual([hasTasks, hasPendingSends], [false, true]);
+  stored[summaryBytes - 1] = 16;
+  assert.ok(readSummary(new DataView(stored.buffer), stored.byteOffset).isReserved);
 });
 
 test("a feed may be packed once its followers have every event", () => {

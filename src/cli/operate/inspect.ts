@@ -8,6 +8,7 @@ import {
   refusedSendRow,
   taskRow,
   timerRow,
+  unfinishedText,
 } from "../../views/failure-rows.ts";
 import { counted } from "../../views/wording.ts";
 import { givenNode } from "../given-node.ts";
@@ -46,6 +47,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   if (work.waitingEventCount !== undefined) {
     sections.push(`${counted(work.waitingEventCount, "event")} waiting behind the pending sends`);
   }
+  if (work.isUnfinished) sections.unshift(unfinishedText);
   terminal.result(view, () => [expiryText(work, timeText), ...sections].join("\n\n"));
   for (const note of hiddenNotes(lists.flatMap(([, , rows]) => rows))) terminal.comment(note);
   const next = refused[0] ? ["redeliver", name, refused[0].id] : ["state", "get", name];

@@ -15,6 +15,7 @@ import { createGunzip } from "node:zlib";
 import { readTextFile } from "../text-file.ts";
 import { UsageError } from "../usage-error.ts";
 import { lastLineIn } from "./last-line.ts";
+import type { LeftOut } from "./unfinished-keys.ts";
 
 /**
  * The format number of backups that are a consistent snapshot (a cut) of the cluster, including its
@@ -31,7 +32,7 @@ export const keysFormat = 1;
 export const linesName = "state.ndjson";
 export const manifestName = "manifest.json";
 
-export interface Manifest {
+export interface Manifest extends LeftOut {
   readonly format: number;
   readonly cluster: string;
   /** The instant that the backup captures. Format 1 has none. */

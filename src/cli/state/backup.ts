@@ -20,6 +20,7 @@ import { Cluster } from "./cluster.ts";
 import { copyOut, keysOf, writeToStandardOutput, type Copying } from "./copy-out.ts";
 import { CutLost, holding, takeCut } from "./cut.ts";
 import { PartFile } from "./part-file.ts";
+import { tellLeftOut, UnfinishedKeys } from "./unfinished-keys.ts";
 
 /** How many times a backup into a folder is attempted if nodes die during it. */
 const attemptsMax = 3;
@@ -31,13 +32,14 @@ export const run: RunVerb = async (invocation, terminal) => {
     const manifest = await copy({ cluster, terminal, write: writeToStandardOutput });
     await writeToStandardOutput(Buffer.from(textOf(manifest)));
     tellWhatLacks(manifest, terminal);
-    return;
+    return tellLeftOut(manifest, terminal);
   }
   const manifest = await copyToFolder(folder, cluster, terminal);
   await writeFile(path.join(folder, manifestName), textOf(manifest));
   const when = manifest.at === undefined ? "" : `, as of ${manifest.at}`;
   terminal.result(manifest, () => `${keysOf(manifest.keys)} in ${folder}${when}`);
   tellWhatLacks(manifest, terminal);
+  return tellLeftOut(manifest, terminal);
 };
 
 async function copyToFolder(
@@ -67,11 +69,19 @@ async function copy({ cluster, terminal, write }: Omit<Copying, "wanted">): Prom
   const begunAt = new Date().toISOString();
   const cut = await takeCut(cluster);
   const tally = new Tally();
+  const unfinished = new UnfinishedKeys();
   const read = (): Promise<number> =>
     copyOut({
       cluster,
       terminal,
-      wanted: { form: "images", functions: [], partition: 0, after: "", ...(cut && { cut }) },
+      wanted: {
+        form: "images",
+        functions: [],
+        partition: 0,
+        after: "",
+        unfinished,
+        ...(cut && { cut }),
+      },
       write: (lines) => {
         tally.add(lines);
         return write(lines);
@@ -84,6 +94,7 @@ async function copy({ cluster, terminal, write }: Omit<Copying, "wanted">): Prom
   return {
     ...(cut === undefined ? { format: keysFormat } : { format, at: cut.at }),
     ...(absent.length > 0 && { absent }),
+    ...unfinished.leftOut,
     cluster: cluster.name,
     begunAt,
     endedAt: new Date().toISOString(),

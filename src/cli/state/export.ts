@@ -4,7 +4,7 @@
  */
 import type { FunctionSummary, KeyPlace } from "latticework/node";
 import { didYouMean, quote } from "../../definition/checks/known-names.ts";
-import { exitCodes, type ExitCode } from "../exit-codes.ts";
+import type { ExitCode } from "../exit-codes.ts";
 import { reportFailure } from "../failure.ts";
 import { givenNode } from "../given-node.ts";
 import type { Terminal } from "../terminal.ts";
@@ -14,6 +14,7 @@ import { Cluster } from "./cluster.ts";
 import { copyOut, keysOf, writeToStandardOutput } from "./copy-out.ts";
 import { PartFile } from "./part-file.ts";
 import { nameIn, type Wanted } from "./read-cluster.ts";
+import { tellLeftOut, UnfinishedKeys } from "./unfinished-keys.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
   const { options, words } = invocation;
@@ -21,7 +22,8 @@ export const run: RunVerb = async (invocation, terminal) => {
   const cluster = await Cluster.reach(invocation);
   const functions = functionsOf(invocation);
   await warnOfUnknown(functions, cluster, terminal);
-  const wanted: Wanted = { form: "values", functions, partition: 0, after: "" };
+  const unfinished = new UnfinishedKeys();
+  const wanted = { form: "values", functions, partition: 0, after: "", unfinished } as const;
   if (path !== "-") return exportToFile(path, cluster, { invocation, terminal, wanted });
   if (options["resume"] === true)
     throw new UsageError("--resume needs a file name: it cannot resume on standard output");
@@ -29,7 +31,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   const keys = await copyOut({ cluster, terminal, wanted, write });
   terminal.comment(`${terminal.paint("green", "●")} ${keysOf(keys)}`);
   terminal.comment(lacking);
-  return exitCodes.ok;
+  return tellLeftOut(unfinished.leftOut, terminal);
 };
 
 const lacking =
@@ -38,7 +40,7 @@ const lacking =
 interface Task {
   readonly invocation: Invocation;
   readonly terminal: Terminal;
-  readonly wanted: Wanted;
+  readonly wanted: Wanted & { readonly unfinished: UnfinishedKeys };
 }
 
 async function exportToFile(
@@ -63,11 +65,16 @@ async function exportToFile(
     const keys = await copyOut({ cluster, terminal, wanted: { ...wanted, ...from }, write });
     await file.finish();
     const { size } = file;
+    const { leftOut } = wanted.unfinished;
     const done = isResumed ? "added to" : "in";
-    terminal.result({ file: path, keys, bytes: size }, () => `${keysOf(keys)} ${done} ${path}`);
+    terminal.result(
+      { file: path, keys, bytes: size, ...leftOut },
+      () => `${keysOf(keys)} ${done} ${path}`,
+    );
     terminal.comment(lacking);
+    const code = tellLeftOut(leftOut, terminal);
     terminal.next(["state", "import", path, "--dry-run", ...givenNode(invocation)]);
-    return exitCodes.ok;
+    return code;
   } catch (error) {
     await file.close();
     const code = reportFailure(error, terminal);

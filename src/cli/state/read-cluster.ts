@@ -18,6 +18,8 @@ export interface Wanted {
   readonly partition: number;
   readonly after: string;
   readonly cut?: Cut;
+  /** If given, partly written keys do not fail the read. This takes out the lines that name them. */
+  readonly unfinished?: { filter(lines: Buffer): Buffer };
 }
 
 export interface Piece {
@@ -90,7 +92,7 @@ async function* readPartition(
       )) {
         last = lines;
         patience.renew();
-        yield lines;
+        yield wanted.unfinished?.filter(lines) ?? lines;
       }
       return;
     } catch (error) {
@@ -101,9 +103,10 @@ async function* readPartition(
   }
 }
 
-function queryOf({ form, functions, after, cut }: Wanted): URLSearchParams {
+function queryOf({ form, functions, after, cut, unfinished }: Wanted): URLSearchParams {
   const query = new URLSearchParams({ form, after, ...(cut && { cut: cut.id }) });
   for (const name of functions) query.append("function", name);
+  if (unfinished !== undefined) query.set("unfinished", "");
   return query;
 }
 

@@ -14,6 +14,7 @@ import { copyIn } from "./copy-in.ts";
 import { keysOf } from "./copy-out.ts";
 import { Refusals } from "./refusals.ts";
 import { restoreCut, type Restored, type Restoring } from "./restore-cut.ts";
+import { tellLeftOut } from "./unfinished-keys.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
   const [from = "-"] = invocation.words;
@@ -41,13 +42,21 @@ export const run: RunVerb = async (invocation, terminal) => {
     // After a failure, keys that are only reserved must not count as present.
     const same = isFinished ? manifest.keys - written - leftOut - laterCount - failedCount : 0;
     terminal.result(
-      { written, same, later: laterCount, failed: failedCount, problems: causes },
+      {
+        written,
+        same,
+        later: laterCount,
+        failed: failedCount,
+        problems: causes,
+        unfinished: manifest.unfinished,
+      },
       () => {
         const rest = same === 0 ? "" : `; ${keysOf(same)} already present`;
         return `${keysOf(written)} restored as of ${manifest.at ?? manifest.endedAt}${rest}`;
       },
     );
     refusals.tell(terminal, pasteable([...importing, "--replace"]));
+    tellLeftOut(manifest, terminal);
     if (!isFinished)
       terminal.comment("The restore is not finished: fix the cause, then resume it.");
     const next = isFinished ? ["status"] : ["state", "restore", from, "--resume"];

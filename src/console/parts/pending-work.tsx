@@ -9,6 +9,7 @@ import {
   refusedSendRow,
   taskRow,
   timerRow,
+  unfinishedText,
 } from "../../views/failure-rows.ts";
 import type { PendingWork } from "../../views/views.ts";
 import { printable } from "../../views/wording.ts";
@@ -59,6 +60,7 @@ function Lists({ target, work, mayOperate }: PendingWorkProps & { readonly work:
   const refused = work.refused.map((send) => refusedSendRow(send, timeText));
   return (
     <>
+      {work.isUnfinished && <p>{unfinishedText}</p>}
       <p>{expiryText(work, timeText)}</p>
       <h3 class="subtitle">{listTitle("task", tasks.length, tasks.length)}</h3>
       <ActionTable

@@ -20,7 +20,6 @@ import {
 import type { Adoption, WholeState } from "../../state/whole-state.ts";
 import { followAgain } from "../events/pump.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
-import { isReserved } from "./cut-entry.ts";
 import { stateBounds } from "./key-size.ts";
 import { adoptState, type LoadStep } from "./load-rows.ts";
 
@@ -67,7 +66,7 @@ export function adoptionOperation(
     const input = decodeValue(turn.request.input, depthMax, nodesMax) as Value & AdoptInput;
     const { entity } = draft;
     const isTaken = entity.stateBytes > 0 && !entity.hasExpired(services.expiryNow());
-    if (input.isOnlyIfEmpty === true && isTaken && !isReserved(entity)) return "later";
+    if (input.isOnlyIfEmpty === true && isTaken && !entity.isReserved) return "later";
     try {
       const adoption = adoptState(draft, replacingExpired(input.state, entity, services), input);
       if (adoption === "written" && !input.isDryRun && input.load?.isLast !== false)

@@ -5,7 +5,7 @@
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import { outboxCaller, outboxSender } from "../../runtime/outbox/outbox-caller.ts";
-import { reservedField, timersField } from "../../state/crdt/field-tag.ts";
+import { timersField } from "../../state/crdt/field-tag.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { CallName } from "../../state/envelope/call-record.ts";
 import { Feed } from "../../state/envelope/feed.ts";
@@ -62,13 +62,8 @@ export const stillReserved =
 
 /** @throws LatticeError `failed_precondition` for a placeholder, which may hold part of a key */
 export function checkWhole(entity: Entity): void {
-  if (isReserved(entity))
+  if (entity.isReserved)
     throw new LatticeError("failed_precondition", `${entity.name} ${stillReserved}`);
-}
-
-/** Whether the entity is a placeholder for a key that a restore or an import has yet to fill. */
-export function isReserved({ contents }: Entity): boolean {
-  return contents.get(reservedField) !== undefined;
 }
 
 /**

@@ -6,14 +6,17 @@ import { turnError } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { timersFeature } from "../timers/feature.ts";
 import { adoptionOperation, adoptOperation } from "./adopt-operation.ts";
-import { isReserved, stillReserved } from "./cut-entry.ts";
+import { stillReserved } from "./cut-entry.ts";
 import { cutOperation, HeldCuts } from "./held-cuts.ts";
 import { batchOperation, loadOperation } from "./load-rows.ts";
+import { placeholderHooks } from "./placeholders.ts";
 import { restorationOperation, restoreOperation } from "./restore-key.ts";
 import { endCut, keepCut, takeCut, type Cut } from "./take-cut.ts";
 
 export interface Backups extends Hooks {
   readonly cuts: HeldCuts;
+  /** The ids of the loads that this node drives (`load-rows.ts`). It finishes them before it leaves. */
+  readonly loads: Set<string>;
   /** Takes a cut: a snapshot of all partitions at one instant. */
   takeCut(): Promise<Cut>;
   keepCut(id: string): void;
@@ -23,8 +26,12 @@ export interface Backups extends Hooks {
 export const backupFeature: Feature<Backups> = (runtime) => {
   const timers = runtime.use(timersFeature).driver;
   const cuts = new HeldCuts(runtime);
+  const loads = new Set<string>();
   return {
+    ...placeholderHooks(runtime),
     cuts,
+    loads,
+    pendingWork: () => (loads.size > 0 ? "writes the rows of a key" : undefined),
     takeCut: () => takeCut(runtime),
     keepCut: (id) => keepCut(runtime, id),
     endCut: (id) => endCut(runtime, id),
@@ -34,7 +41,7 @@ export const backupFeature: Feature<Backups> = (runtime) => {
       [loadOperation]: batchOperation(runtime),
       ...answering(cutOperation, ({ input }) => cuts.answer(input)),
     },
-    admit: (turn, entity) => (isReserved(entity) ? admitToReserved(turn, runtime) : undefined),
+    admit: (turn, entity) => (entity.isReserved ? admitToReserved(turn, runtime) : undefined),
   };
 };
 

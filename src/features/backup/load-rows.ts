@@ -31,6 +31,8 @@ export interface Loading {
   readonly caller: Pick<NodeCaller, "change">;
   readonly platform: Pick<Platform, "ids" | "timers">;
   readonly format: Pick<Runtime["format"], "current" | "require">;
+  /** Holds the ids of loads while they are under way. */
+  readonly loads?: Set<string>;
 }
 
 /** The first or the last step of a load. Both carry the key's state without its tables. */
@@ -65,11 +67,16 @@ export async function loadKey<Outcome extends string>(
   const id = loading.platform.ids.unique();
   const sizes = Object.fromEntries(key.tables.map(({ field, size }) => [field, size]));
   const load = { id, sizes, hasRows: await sendRows(loading, key, null) };
-  const outcome = await write({ ...load, isLast: false });
-  if (outcome !== "written" || key.isDryRun === true) return outcome;
-  // If a batch is not accepted, the last step reports why.
-  await sendRows(loading, key, id);
-  return write({ ...load, isLast: true });
+  loading.loads?.add(id);
+  try {
+    const outcome = await write({ ...load, isLast: false });
+    if (outcome !== "written" || key.isDryRun === true) return outcome;
+    // If a batch is not accepted, the last step reports why.
+    await sendRows(loading, key, id);
+    return await write({ ...load, isLast: true });
+  } finally {
+    loading.loads?.delete(id);
+  }
 }
 
 /** Sends batches to the key's primary while it accepts them, and returns whether it accepted all. */

@@ -40,6 +40,8 @@ export interface ReadOptions {
    * as encoded entities.
    */
   readonly cut?: string | undefined;
+  /** Receives the partly written keys, which are then left out. Otherwise such a key fails the read. */
+  readonly skip?: (name: EntityName) => void;
 }
 
 /** The parts of a node that `readPartition` needs. */
@@ -66,7 +68,7 @@ const commitPatienceMs = 10_000;
 export async function* readPartition(
   reading: Reading,
   partition: PartitionId,
-  { functions, after, form, cut }: ReadOptions,
+  { functions, after, form, cut, skip }: ReadOptions,
 ): AsyncGenerator<readonly AnyEntry[]> {
   const source =
     cut === undefined ? await present(reading, partition, form) : frozen(reading, partition, cut);
@@ -77,6 +79,12 @@ export async function* readPartition(
   for (const name of [...source.names].filter(isWanted).sort()) {
     const entity = source.glance(name);
     if (entity === undefined) continue;
+    if (skip !== undefined && entity.isReserved) {
+      // The keys before it go first, since a reader resumes after the last name that it has seen.
+      yield slice.splice(0);
+      skip(name);
+      continue;
+    }
     if (source.needsYjs && entity.documentsIfAny !== undefined) await withYjs();
     const entry = source.entryOf(entity);
     if (entry !== undefined) slice.push(entry);

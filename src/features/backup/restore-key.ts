@@ -17,7 +17,7 @@ import { Entity } from "../../state/entity.ts";
 import type { EndedCall } from "../../state/envelope/call-record.ts";
 import { okOutcome } from "../../state/envelope/outcome.ts";
 import { wholeEnvelopeOf, wholeStateOf, type Adoption } from "../../state/whole-state.ts";
-import { isActive, isReserved, isSend } from "./cut-entry.ts";
+import { isActive, isSend } from "./cut-entry.ts";
 import { format9ImageBytesMax, writeTimeoutMs } from "./key-size.ts";
 import {
   adoptState,
@@ -144,7 +144,7 @@ function restoreInto(draft: Draft, saved: Entity, restoring: Restoring): Restora
       return isActive(saved) ? reserve(draft, saved) : write(draft, saved, restoring);
     case "begin":
     case "fill":
-      return isReserved(entity) ? write(draft, saved, restoring) : "same";
+      return entity.isReserved ? write(draft, saved, restoring) : "same";
     case "ask": {
       const note = noteOf(restoring);
       return entity.dedupe.lookup(note.caller, note, note).type === "new" ? "reserved" : "same";
@@ -159,7 +159,7 @@ const always = { before: 0, isDryRun: false } as const;
  * the backed-up state, so that this state can overwrite it.
  */
 function reserve(draft: Draft, { hybridTime }: Entity): Restoration {
-  if (isReserved(draft.entity)) return "reserved";
+  if (draft.entity.isReserved) return "reserved";
   const placeholder = { fields: { [reservedField]: 1 }, changedAt: hybridTime - 1 };
   return draft.adopt(placeholder, always) === "later" ? "later" : "reserved";
 }
@@ -167,7 +167,7 @@ function reserve(draft: Draft, { hybridTime }: Entity): Restoration {
 function write(draft: Draft, saved: Entity, restoring: Restoring): Adoption {
   const { entity } = draft;
   const { load } = restoring;
-  if (saved.stateBytes > 0 || load !== undefined || isReserved(entity)) {
+  if (saved.stateBytes > 0 || load !== undefined || entity.isReserved) {
     const state = { ...wholeStateOf(saved, restoring.fields), isAlive: !saved.dead };
     const adoption = adoptState(draft, state, { ...always, load });
     if (adoption !== "written" || load?.isLast === false) return adoption;

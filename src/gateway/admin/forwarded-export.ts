@@ -7,16 +7,15 @@
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
-import type { ReadOptions } from "../../features/backup/read-partition.ts";
 import type { Timer } from "../../platform/platform.ts";
 import { answering, type NodeRequest, type RequestName } from "../../runtime/operations.ts";
-import { partitionLines } from "./partition-lines.ts";
+import { partitionLines, type LineOptions } from "./partition-lines.ts";
 
 interface PageRequest {
   /** The export's id, chosen by the requesting node. */
   readonly id: string;
   /** What to export. Only the request for the first page has this. */
-  readonly begin?: ReadOptions & { readonly partition: PartitionId };
+  readonly begin?: LineOptions & { readonly partition: PartitionId };
 }
 
 interface Page {
@@ -46,7 +45,7 @@ const openMax = 256;
 export async function* forwardedLines(
   { parts }: LatticeNode,
   partition: PartitionId,
-  options: ReadOptions,
+  options: LineOptions,
   holder: NodeId,
 ): AsyncGenerator<string, void> {
   const leader = holder === "" ? parts.routes.primaryOf(partition) : holder;

@@ -1,9 +1,14 @@
 /** Exports the keys of a partition that this node leads, as JSON Lines. */
-import type { PartitionId } from "../../model/ids.ts";
+import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import type { ReadOptions } from "../../features/backup/read-partition.ts";
 import { isLong, slicesOf } from "./long-lines.ts";
 import { lineOf } from "./state-lines.ts";
+
+export interface LineOptions extends Omit<ReadOptions, "skip"> {
+  /** Whether a partly written key gets a line that only names it, instead of failing the export. */
+  readonly namesUnfinished?: boolean;
+}
 
 /**
  * Yields a partition's keys as JSON lines, in chunks that may end in the middle of a line.
@@ -12,10 +17,15 @@ import { lineOf } from "./state-lines.ts";
 export async function* partitionLines(
   node: LatticeNode,
   partition: PartitionId,
-  options: ReadOptions,
+  { namesUnfinished = false, ...options }: LineOptions,
 ): AsyncGenerator<string, void> {
-  for await (const entries of node.readPartition(partition, options)) {
-    let text = "";
+  let text = "";
+  const skip = (name: EntityName): void => {
+    const { functionName, key } = splitEntityName(name);
+    text += `${JSON.stringify({ function: functionName, key, unfinished: true })}\n`;
+  };
+  const wanted = namesUnfinished ? { ...options, skip } : options;
+  for await (const entries of node.readPartition(partition, wanted)) {
     for (const entry of entries) {
       if (isLong(entry)) {
         if (text !== "") yield text;
@@ -24,5 +34,6 @@ export async function* partitionLines(
       } else text += `${lineOf(entry)}\n`;
     }
     yield text;
+    text = "";
   }
 }

@@ -6,6 +6,7 @@
  *          &after=cart/alice          only keys whose names sort after this one
  *          &form=images               as backups have them
  *          &cut=ID                    as they were at this cut (`backup-route.ts`), from its holder
+ *          &unfinished                a partly written key is named in a line, and fails nothing
  *          &forward                   at any node: it asks the one that leads the partition
  *          &forward=NODE              or this one
  *   POST /admin/import                writes the keys in the body, at any node
@@ -15,7 +16,6 @@
  *          &no-timers                 leaves out timers and expiry
  *          &delete                    deletes these keys instead, if no node defines their function
  */
-import type { ReadOptions } from "../../features/backup/read-partition.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
@@ -29,7 +29,7 @@ import { deleteKey } from "./delete-key.ts";
 import { demandForKey } from "./deploy-route.ts";
 import { forwardedLines } from "./forwarded-export.ts";
 import { readEntry } from "./long-lines.ts";
-import { partitionLines } from "./partition-lines.ts";
+import { partitionLines, type LineOptions } from "./partition-lines.ts";
 import { versionStater } from "./stated-versions.ts";
 
 /** The outcome of importing the lines of one request. */
@@ -83,11 +83,12 @@ export async function exportPartition(
   demand(request, "operate");
   const options = new URLSearchParams(request.query);
   const functions = options.getAll("function");
-  const wanted: ReadOptions = {
+  const wanted: LineOptions = {
     functions: functions.length === 0 ? undefined : functions,
     after: options.get("after") ?? "",
     form: options.get("form") === "images" ? "images" : "values",
     cut: options.get("cut") ?? undefined,
+    namesUnfinished: options.has("unfinished"),
   };
   const forward = options.get("forward");
   const number = partitionOf(node, partition);

@@ -50,6 +50,7 @@ export function pendingWorkOf(parts: NodeParts, name: EntityName): PendingWork {
       input: withInput ? inputText(input) : undefined,
     })),
     ...waitingEventsOf(entity),
+    ...(entity.isReserved && { isUnfinished: true }),
     sendCount: outbox.entries.length,
     sends: outbox.entries.slice(0, listedMax).map((send) => sendOf(send, withInput)),
     refusedCount: outbox.failures.shown.length + outbox.parked.sends.count,

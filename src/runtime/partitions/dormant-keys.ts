@@ -172,9 +172,10 @@ export class DormantKeys {
   }
 }
 
-/** Whether a key has timers, an expiry, events, tasks, or pending or failed sends. */
+/** Whether a key has timers, an expiry, events, tasks, or pending or failed sends, or is reserved. */
 function concernsFeatures(summary: EntitySummary): boolean {
   const { wakeAt, expireAt, feedBytes, hasTasks } = summary;
+  if (summary.isReserved) return true;
   const hasSends = summary.hasPendingSends || summary.hasFailedSends;
   return wakeAt < Infinity || expireAt < Infinity || feedBytes > 0 || hasTasks || hasSends;
 }

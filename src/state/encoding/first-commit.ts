@@ -11,6 +11,7 @@ import {
   expiryField,
   failedTasksField,
   feedField,
+  reservedField,
   taskRecordsField,
   timersField,
 } from "../crdt/field-tag.ts";
@@ -49,7 +50,14 @@ export function packedDigestOf({
   return entityDigest(entity, incarnation, [writer, sequence]);
 }
 
-const tendedFields = [timersField, expiryField, feedField, taskRecordsField, failedTasksField];
+const tendedFields = [
+  timersField,
+  expiryField,
+  feedField,
+  taskRecordsField,
+  failedTasksField,
+  reservedField,
+];
 
 /**
  * Reads past an encoded operation, and returns whether it allows the entity to stay undecoded. Only

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { UnfinishedKeys } from "../../../src/cli/state/unfinished-keys.ts";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { importedTables } from "../../../src/features/backup/imported-rows.ts";
@@ -47,12 +48,13 @@ async function started(ids = ["a"], format?: 9) {
   const { platform } = foundation;
   const parse = (line: string) =>
     time.settled(readEntry(Buffer.from(line), platform, (_, name) => name === "messages"));
-  const slices = (cut?: string) => {
-    const leader = cluster.running().find(({ parts }) => parts.partitions.isPrimary(0))!;
-    return partitionLines(leader, 0, { functions: undefined, after: "", form: "values", cut });
-  };
+  const leader = () => cluster.running().find(({ parts }) => parts.partitions.isPrimary(0))!;
+  const slices = (cut?: string) =>
+    partitionLines(leader(), 0, { functions: undefined, after: "", form: "values", cut });
   const read = async (cut?: string) => (await time.settled(collect(slices(cut)))).join("").trim();
   return {
+    cluster,
+    leader,
     time,
     node,
     platform,
@@ -165,7 +167,25 @@ test("an interrupted import never passes for whole, and can be repeated", async 
   await assert.rejects(site.write(line), /cut off/);
   for (const use of [() => site.time.settled(site.lobby.size()), site.read, site.backUp])
     await assert.rejects(use(), /repeat the import/);
+  await site.write(lineWith({ key: "other", state: { rings: 1 } }));
+  const options = {
+    functions: undefined,
+    after: "",
+    form: "values",
+    namesUnfinished: true,
+  } as const;
+  const lines = await site.time.settled(collect(partitionLines(site.leader(), 0, options)));
+  const unfinished = new UnfinishedKeys();
+  assert.match(String(unfinished.filter(Buffer.from(lines.join("")))), /^.*"other".*\n$/);
+  assert.deepEqual(unfinished.leftOut, { unfinished: { count: 1, keys: ["room/lobby"] } });
+  const reported = () => site.leader().parts.hooks.reports.placeholders!();
+  // The next primary finds the key packed.
+  await site.time.sleep(120_000);
+  site.cluster.crash(site.leader().identity.id);
+  await site.time.sleep(20_000);
+  assert.deepEqual(reported(), { count: 1, examples: ["room/lobby"], isProgressing: false });
   assert.equal(await site.write(line), "written");
+  assert.equal(reported().count, 0);
   await site.time.sleep(20_000);
   assert.equal(await site.time.settled(site.lobby.rings()), many.length);
 });
