@@ -16,7 +16,10 @@ export type RowBound<K> = K extends readonly [...infer First, unknown]
       ? number
       : Readonly<K>;
 
-/** Selects the rows whose keys meet all conditions. A condition that is `undefined` is ignored. */
+/**
+ * Selects the rows whose keys meet all conditions. A condition that is `undefined` is ignored. In a
+ * bound, `Infinity` sorts after every key or item, and `-Infinity` before.
+ */
 export interface RowConditions<K = RowKey> {
   readonly gt?: RowBound<K> | undefined;
   readonly gte?: RowBound<K> | undefined;

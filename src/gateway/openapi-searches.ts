@@ -109,7 +109,10 @@ export function rowPaths(registered: RegisteredFunction, problem: Json): Json {
   const bounds = { gt: rowKey, gte: rowKey, lt: rowKey, lte: rowKey, prefix: rowKey };
   const last = { ...text, description: "The last row key of the previous page, as JSON text" };
   const row = { ...listOf({}), minItems: 2, maxItems: 2, description: "A row's key and value" };
-  const schema = objectOf({ rows: listOf(row), hasMore: flag, offset: integer, size: integer });
+  const schema = objectOf(
+    { rows: listOf(row), hasMore: flag, offset: integer, size: integer },
+    { warning: text },
+  );
   const paths: Record<string, Json> = {};
   for (const table of tableNamesOf(registered)) {
     const get = {

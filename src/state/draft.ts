@@ -174,6 +174,11 @@ export class Draft<S extends Shape = Shape> {
     return (this.#scope.tableBudgetIfAny?.writtenBytes ?? 0) > 0;
   }
 
+  /** Describes the first bound on a table in this turn that had the wrong type. */
+  get boundWarning(): string | undefined {
+    return this.#scope.boundWarning;
+  }
+
   /** How many bytes this turn adds to the entity's tables. It costs as much as applying the rows. */
   tableGrowth(): number {
     return this.#open().tableGrowth();

@@ -310,6 +310,8 @@ export interface RowsView {
   readonly offset: number;
   /** The number of rows in the whole table. */
   readonly size: number;
+  /** Set if a bound has another type than the row keys. */
+  readonly warning?: string;
 }
 
 export interface MatchView {

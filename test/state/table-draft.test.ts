@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineFunction } from "../../src/definition/define-function.ts";
 import { crdt, type Live } from "../../src/definition/kinds.ts";
+import type { RowConditions, RowKey } from "../../src/definition/table.ts";
 import { checkValue } from "../../src/model/value-check.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
@@ -186,4 +187,39 @@ test("a turn deletes as many rows as fit in one message", () => {
   const draft = draftOf(entity, 2 ** 50);
   assert.throws(() => keys.forEach((key) => draft.live.rows.delete(key)), /or use clear\(\)/);
   assert.equal(Math.round(draft.finish()!.delta.length / 2 ** 20), 12);
+});
+
+test("a bound that matches rows only by its type gets a warning, and no other does", () => {
+  const pairs = [1, 2, 3].map((at) => [at, "id"]);
+  const cases: [RowKey[], RowConditions, count: number, warning?: string][] = [
+    [[1], { lt: "0" }, 1, "lt is a string"],
+    [[1, 2, "meta"], { lt: "0" }, 2, "lt is a string"],
+    [[1, 2, []], { gte: 0, lt: [0] }, 3, "lt is an array"],
+    [["a"], { gt: 5 }, 1, "gt is a number"],
+    [[...pairs, "meta"], { gte: 9 }, 4, "gte is a number"],
+    [[...pairs, []], { gte: 9 }, 4, "gte is a number"],
+    [pairs, { lte: ["0", Infinity] }, 3, "item 1 of lte is a string"],
+    [[["tea", 5]], { prefix: ["tea"], lt: ["tea", "0"] }, 1, "item 2 of lt is a string"],
+    [[1, 2, "meta"], { gt: 1 }, 2],
+    [[1, 2, "meta"], { lt: "meta" }, 2],
+    [[1, 2, "b"], { gte: "a", lt: "c" }, 1],
+    [pairs, { lt: [9] }, 3],
+    [pairs, { gte: [2, -Infinity], lte: [2, Infinity] }, 1],
+    [pairs, { gt: [2, Infinity] }, 1],
+    [pairs, { gt: -Infinity, lt: Infinity }, 3],
+    [["\uffff", ["\u{10ffff}"]], { lt: [Infinity], gte: [] }, 1],
+  ];
+  for (const [keys, conditions, count, warning] of cases) {
+    const draft = draftOf(Entity.create("f/k"));
+    for (const key of keys) draft.live.rows.set(key, 1);
+    const found = [draft.live.rows.range(conditions).length, draft.boundWarning?.split(/: |,/)[1]];
+    assert.deepEqual(found, [count, warning], JSON.stringify(conditions));
+  }
+});
+
+test("null is the cursor of a first page, but no cutoff", () => {
+  const { rows } = draftOf(abc()).live;
+  assert.equal(keysOf(rows.range({ gt: null as never })), "abc");
+  assert.equal(keysOf(rows.range({ lt: null as never, descending: true })), "cba");
+  assert.throws(() => rows.range({ lt: null as never }), /pass undefined/);
 });

@@ -10,11 +10,13 @@ import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
 import type { NamedCall } from "../../runtime/operations.ts";
 import type { Registry } from "../../runtime/registry/registry.ts";
+import { boundWarnings } from "./bound-warnings.ts";
 import { readRows } from "./read-rows.ts";
 import { requireFormatForRows } from "./require-format.ts";
 
-export function rowsFeature({ registry, format }: Runtime): Hooks {
+export function rowsFeature({ registry, format, platform }: Runtime): Hooks {
   return {
+    ...boundWarnings(platform.logger),
     beforeCommit: (turn) => requireFormatForRows(turn, format),
     operations: {
       [rowsOperation]: {

@@ -9,7 +9,7 @@ import { TurnContext } from "../../runtime/context/turn-context.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 
 /** A range that may continue behind `after`, the last row key of its previous page. */
-type PagedRange = RowRange & { readonly after?: RowKey };
+type PagedRange = RowRange & { readonly after?: RowKey | null };
 type Row = readonly [RowKey, Value];
 
 /** Only a page with a single row may be larger than this. */
@@ -29,7 +29,9 @@ export function readRows(context: TurnContext, input: unknown): Value {
     const { table, range } = isRecord(input) ? input : {};
     const name = checkTable(turn.operation.function, table);
     if (!isRecord(range)) throw invalid("rows", "range must be an object");
-    return pageOf(turn.draft!.view[name] as TableView<Value>, range);
+    const page = pageOf(turn.draft!.view[name] as TableView<Value>, range);
+    const warning = turn.draft!.boundWarning;
+    return warning === undefined ? page : { ...page, warning };
   } catch (error) {
     // The reader made the mistake, so it must not be logged as an error of the function.
     throw error instanceof LatticeError ? turn.refuse(error) : error;
@@ -51,7 +53,7 @@ export function checkTable(registered: RegisteredFunction, name: unknown): strin
   );
 }
 
-function pageOf(table: TableView<Value>, range: PagedRange): Value {
+function pageOf(table: TableView<Value>, range: PagedRange): Record<string, Value> {
   const limit = Math.min(checkOption("rows", "limit", range.limit, limitRule), pageRowsMax);
   const rows: Row[] = [];
   let bytes = 0;
@@ -68,7 +70,7 @@ function pageOf(table: TableView<Value>, range: PagedRange): Value {
 
 function* rowsOf(table: TableView<Value>, { after, ...range }: PagedRange): Generator<Row> {
   const bound = range.descending === true ? "lt" : "gt";
-  let next = { ...range, limit: batchLength, ...(after !== undefined && { [bound]: after }) };
+  let next = { ...range, limit: batchLength, ...(after != null && { [bound]: after }) };
   for (;;) {
     const batch = table.range(next);
     yield* batch;

@@ -27,6 +27,8 @@ export class Scope {
   copies: Copies | undefined;
   /** The size of this turn's changes to tables; made when first needed. */
   tableBudgetIfAny: TableBudget | undefined;
+  /** Describes the first bound on a table in this turn that had the wrong type. */
+  boundWarning: string | undefined;
   /** Whether the committed state is hidden, because it has expired or this turn has deleted it. */
   isBlank: boolean;
   /** Whether this turn has deleted the entity. */

@@ -13,8 +13,9 @@ import { asTable } from "../crdt/dict-node.ts";
 import type { Seen } from "../crdt/seen.ts";
 import { storeValue } from "../crdt/stored-value.ts";
 import type { RemoveOperation } from "../operation.ts";
+import { checkBoundTypes } from "../tables/bound-types.ts";
 import { decodeRowKey, encodeRowKey, tableRefusal } from "../tables/row-key.ts";
-import { checkBoundTypes, parseConditions, parseRange, type Range } from "../tables/row-range.ts";
+import { parseConditions, parseRange, type Bounds, type Range } from "../tables/row-range.ts";
 import { TableNode } from "../tables/table-node.ts";
 import { copyOf } from "./copies.ts";
 import type { DraftNode, Place } from "./draft-node.ts";
@@ -261,14 +262,14 @@ class TableHandle implements Table<Value> {
   range(options?: object): [RowKey, Value][] {
     const draft = this.#readable();
     const range = parseRange(options, this.#name);
-    checkBoundTypes(draft.current(), options, this.#name);
+    this.#checkTypes(options, range);
     return draft.range(range, this.#isWritable);
   }
 
   count(conditions?: object): number {
     const table = this.#readable().current();
     const { from, to } = parseConditions(conditions, this.#name);
-    checkBoundTypes(table, conditions, this.#name);
+    this.#checkTypes(conditions, { from, to });
     return table.rank(to) - table.rank(from);
   }
 
@@ -291,6 +292,11 @@ class TableHandle implements Table<Value> {
 
   toJSON(): Value {
     return this.#draft.plain();
+  }
+
+  #checkTypes(conditions: object | undefined, selected: Bounds): void {
+    const warning = checkBoundTypes(this.#draft.current(), conditions, selected, this.#name);
+    this.#draft.place.scope.boundWarning ??= warning;
   }
 
   #readable(): TableDraft {

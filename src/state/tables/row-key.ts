@@ -16,6 +16,9 @@ import { typeOf } from "../../model/shown.ts";
 export const rowKeyBytesMax = 512;
 export const rowKeyItemsMax = 8;
 
+/** Sorts after every encoded key, and after everything that can follow a prefix of one. */
+export const highest = "\uffff";
+
 const numberLength = 10;
 const bits = new DataView(new ArrayBuffer(8));
 
@@ -34,6 +37,19 @@ export function encodeRowKey(key: unknown, place: string): string {
   for (const item of items as readonly (string | number)[])
     parts.push(typeof item === "number" ? encodeNumber(item) : `S${escapeText(item)}\0`);
   return parts.join("");
+}
+
+/** Like `encodeRowKey`, but allows `-Infinity` and `Infinity`, which sort around all types. */
+export function encodeBound(bound: unknown, place: string): string {
+  const items: readonly unknown[] = Array.isArray(bound) ? bound : [bound];
+  const index = items.findIndex(isInfinite);
+  if (index < 0) return encodeRowKey(bound, place);
+  const prefix = Array.isArray(bound) ? encodeRowKey(items.slice(0, index), place) : "";
+  return prefix + (items[index] === Infinity ? highest : encodeNumber(-Infinity));
+}
+
+export function isInfinite(item: unknown): boolean {
+  return item === Infinity || item === -Infinity;
 }
 
 /** The inverse of `encodeRowKey`. */

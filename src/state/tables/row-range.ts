@@ -1,8 +1,7 @@
 /** Validates the arguments of a table's `range` and `count`, and turns them into encoded bounds. */
 import { didYouMean, quote } from "../../definition/checks/known-names.ts";
 import { typeOf } from "../../model/shown.ts";
-import { encodeRowKey, tableRefusal } from "./row-key.ts";
-import type { TableNode } from "./table-node.ts";
+import { encodeBound, encodeRowKey, highest, tableRefusal } from "./row-key.ts";
 
 const rangeRowsDefault = 100;
 export const rangeRowsMax = 10_000;
@@ -20,17 +19,8 @@ export interface Range extends Bounds {
 
 type Options = Readonly<Record<string, unknown>>;
 
-const conditionNames = ["gt", "gte", "lt", "lte", "prefix"] as const;
+export const conditionNames = ["gt", "gte", "lt", "lte", "prefix"] as const;
 const rangeNames = [...conditionNames, "descending", "limit"];
-
-/** Sorts after every encoded key, and after everything that can follow a prefix of one. */
-const highest = "\uffff";
-
-/** The encoded array keys whose first item has a given type. */
-const arraysBeginningWith = {
-  number: { from: "[-", to: "[S" },
-  string: { from: "[S", to: highest },
-} as const;
 
 /**
  * Parses the argument of `count`.
@@ -51,30 +41,8 @@ export function parseRange(range: unknown, place: string): Range {
     const rule = `limit must be a whole number from 0 to ${rangeRowsMax.toLocaleString("en-US")}`;
     throw tableRefusal(place, `${rule}; to read on, pass the last row's key as gt or lt`);
   }
-  const { from, to } = boundsOf(options, place);
+  const { from, to } = boundsOf(options, place, descending ? "lt" : "gt");
   return { from, to, descending, limit };
-}
-
-/**
- * Refuses `{ gte: time }` on a table whose keys are all like `[time, id]`. Scalars sort before
- * arrays, so the condition would match every row or none.
- * @param conditions the argument of `range` or `count`, which has been parsed without error
- * @throws DataError `invalid_argument`
- */
-export function checkBoundTypes(
-  table: TableNode,
-  conditions: object | undefined,
-  place: string,
-): void {
-  if (conditions === undefined || table.size === 0) return;
-  for (const name of conditionNames) {
-    const type = typeof (conditions as Options)[name];
-    if (type !== "number" && type !== "string") continue;
-    const { from, to } = arraysBeginningWith[type];
-    if (table.rank(from) > 0 || table.rank(to) < table.size) continue;
-    const advice = `write { ${name}: [value] }`;
-    throw tableRefusal(place, `the row keys are arrays, so ${name} must be one too; ${advice}`);
-  }
 }
 
 function checkOptions(options: unknown, known: readonly string[], place: string): Options {
@@ -90,14 +58,21 @@ function checkOptions(options: unknown, known: readonly string[], place: string)
   throw tableRefusal(place, `${problem}; known: ${known.join(", ")}`);
 }
 
-function boundsOf(options: Options, place: string): Bounds {
+/**
+ * Intersects the conditions.
+ * @param cursor the one that may be `null`, for a first page. Another `null` may be a missing cutoff.
+ */
+function boundsOf(options: Options, place: string, cursor?: "gt" | "lt"): Bounds {
   if (typeof options["prefix"] === "number")
     throw tableRefusal(place, "prefix must be a string, or an array such as [number]");
   let from = "";
   let to = highest;
   for (const name of conditionNames) {
-    if (options[name] === undefined) continue;
-    const bounds = boundsOfOne(name, encodeRowKey(options[name], `${place}: ${name}`));
+    const bound = options[name];
+    if (bound === undefined || (bound === null && name === cursor)) continue;
+    if (bound === null) throw tableRefusal(place, `${name} is null; for no bound, pass undefined`);
+    const encode = name === "prefix" ? encodeRowKey : encodeBound;
+    const bounds = boundsOfOne(name, encode(bound, `${place}: ${name}`));
     if (bounds.from > from) from = bounds.from;
     if (bounds.to < to) to = bounds.to;
   }

@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
+import type { Logger } from "../../../src/platform/platform.ts";
+import { silentLogger } from "../../../src/platform/silent-logger.ts";
 import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
@@ -20,7 +22,10 @@ const log = defineFunction({
       ctx.fail("not_found", "changed my mind");
     },
   },
-  queries: { rowKeys: (ctx) => ctx.state.rows.range().map(([key]) => key) },
+  queries: {
+    countBelow: (ctx, lt: string) => ctx.state.rows.count({ lt }),
+    rowKeys: (ctx) => ctx.state.rows.range().map(([key]) => key),
+  },
 });
 const strict = defineFunction({
   whenSplit: "refuse",
@@ -42,12 +47,25 @@ const writer = defineFunction({
 
 async function begin(buggify: { readonly format?: 9 }) {
   const functions = { log, strict, writer };
-  const cluster = await SimulatedCluster.create({ functions, seed: 1, buggify, hasDisks: true });
+  const warnings: string[] = [];
+  const logger = (): Logger => ({
+    ...silentLogger,
+    warn: (text) => void warnings.push(text),
+    child: logger,
+  });
+  const cluster = await SimulatedCluster.create({
+    functions,
+    seed: 1,
+    buggify,
+    hasDisks: true,
+    logger,
+  });
   cluster.start("a", { join: [] });
   await cluster.time.sleep(1_000);
   const node = () => cluster.running()[0]!;
   return {
     cluster,
+    warnings,
     node,
     run: <T>(call: Promise<T>) => cluster.time.settled(call),
     key: () => node().get<typeof log>("log", "k"),
@@ -108,4 +126,11 @@ test("migrate copies a full list into a table, once the upgrade is finished", as
   await assert.rejects(run(copying.touch()), tooEarly);
   await run(finishUpgrade(node().parts));
   assert.equal(await run(copying.touch()), 4);
+});
+
+test("a bound of the wrong type is logged once", async () => {
+  const { run, key, warnings } = await begin({});
+  await run(key().put(5));
+  for (const bound of ["1", "2"]) assert.equal(await run(key().countBelow(bound)), 1);
+  assert.equal(warnings.filter((text) => text.startsWith("rows: lt is a string")).length, 1);
 });
