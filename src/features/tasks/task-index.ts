@@ -38,6 +38,8 @@ export class TaskIndex {
   readonly #groups = new Map<string, TaskGroup>();
   /** The entities whose summaries are out of date. */
   readonly #changed = new Set<EntityName>();
+  /** When the summarised entities expire, which no commit announces. */
+  readonly #expiries = new Map<EntityName, number>();
   #refreshing = Promise.resolve();
   #isScheduled = false;
 
@@ -91,6 +93,7 @@ export class TaskIndex {
   /** Resolves once the index shows all inherited tasks, and all changes until now. */
   async refresh(): Promise<void> {
     await this.#takeover.done();
+    await this.#inSlices(this.#invalidateExpired());
     await this.#refreshChanged();
   }
 
@@ -150,6 +153,14 @@ export class TaskIndex {
     });
   }
 
+  *#invalidateExpired(): Generator<undefined> {
+    const now = this.#runtime.expiryNow();
+    for (const [name, expireAt] of this.#expiries) {
+      if (expireAt <= now) this.#changed.add(name);
+      yield;
+    }
+  }
+
   *#updateChanged(): Generator<undefined> {
     for (const name of [...this.#changed]) {
       this.#changed.delete(name);
@@ -180,6 +191,7 @@ export class TaskIndex {
     }
     if (!this.#led.has(partition, name)) return;
     this.#remove(name);
+    if (found.size > 0 && entity?.expireAt !== undefined) this.#expiries.set(name, entity.expireAt);
     if (failed.droppedCount > 0) this.dropped.set(name, failed.droppedCount);
     for (const [id, { tasks, isHandled }] of found) this.#add(id, functionName, tasks, isHandled);
   }
@@ -201,6 +213,7 @@ export class TaskIndex {
 
   #remove(name: EntityName): void {
     this.dropped.delete(name);
+    this.#expiries.delete(name);
     for (const [id, group] of this.#groups) {
       group.count -= group.byEntity.get(name)?.length ?? 0;
       group.byEntity.delete(name);

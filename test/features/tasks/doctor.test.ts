@@ -17,12 +17,13 @@ const order = defineFunction({
       ctx.start("refuse", null, { onEnd });
       ctx.start("throws", null, { onEnd });
     },
+    expire: (ctx) => ctx.expireIn(3_000),
     ended: () => undefined,
     broken: () => assert.fail("broken"),
   },
 });
 
-test("a failed task is a warning if its onEnd has handled it, and a problem otherwise", async () => {
+test("a failed task is a warning if its onEnd has handled it, and otherwise a problem until its key expires", async () => {
   const cluster = new VirtualCluster();
   await cluster.form(["a", "b", "c"], { functions: { order }, partitionCount: 16 });
   const node = cluster.node("a");
@@ -37,4 +38,11 @@ test("a failed task is a warning if its onEnd has handled it, and a problem othe
   assert.deepEqual(await findingsAfter("ended"), ["2 warned"]);
   assert.deepEqual(await findingsAfter("broken"), ["2 unhealthy", "2 warned"]);
   assert.deepEqual(await findingsAfter(), ["4 unhealthy", "2 warned"]);
+
+  await cluster.settled(node.get<typeof order>("order", "1").expire());
+  await cluster.sleep(3_100);
+  assert.doesNotMatch(
+    JSON.stringify(await cluster.settled(doctorOf(node, anybody))),
+    /failed task/,
+  );
 });
