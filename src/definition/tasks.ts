@@ -220,6 +220,7 @@ export type FailedTaskControls = FailedTaskReader &
     /**
      * Resumes the last failed task with this id from the step that failed. Its `onEnd` runs again
      * when it ends. Returns `false` if there is none, or if a task with this id has not ended.
+     * From its second retry on, the task backs off, for at most a minute after its failure.
      * @throws LatticeError `failed_precondition` if the task has a `warning` and `force` is not set;
      *   `overloaded` if the key has too many tasks; `unavailable` without a majority
      */

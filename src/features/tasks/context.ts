@@ -3,6 +3,7 @@ import { checkKnownNames, didYouMean, quote } from "../../definition/checks/know
 import { isRecord } from "../../definition/checks/options.ts";
 import { tooManyArguments } from "../../definition/calling/one-input.ts";
 import type { StartOptions, Tasks } from "../../definition/tasks.ts";
+import { equalJitterMs, type BackOff } from "../../model/back-off.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
@@ -37,6 +38,9 @@ export const cancelTaskOperation = "(cancel-task)";
  * The bytes that each turn (one run of a handler) has added to its entity's task records so far.
  */
 const addedBytes = new WeakMap<Turn, number>();
+
+/** The time from a repeated failure to the next run, so that code that always retries cannot spin. */
+const retryBackOff: BackOff = { baseMs: 250, maxMs: 60_000 };
 
 export function taskMembers(runtime: Runtime): Record<string, ContextMember> {
   return {
@@ -169,7 +173,12 @@ function checkStart(registered: RegisteredFunction, { name, options }: StartRequ
   throw new LatticeError("not_found", `ctx.start: ${what}${didYouMean(options.onEnd, handlers)}`);
 }
 
-function retryTask({ clusterNow }: Runtime, turn: Turn, id: string, options: unknown): boolean {
+function retryTask(
+  { clusterNow, platform }: Runtime,
+  turn: Turn,
+  id: string,
+  options: unknown,
+): boolean {
   checkName(id, "the id of a task");
   if (!isRecord(options)) throw tooManyArguments("ctx.retryTask", "pass id, { force }");
   checkKnownNames("ctx.retryTask", "option", Object.keys(options), ["force"]);
@@ -177,10 +186,13 @@ function retryTask({ clusterNow }: Runtime, turn: Turn, id: string, options: unk
   const task = failed.withId(id);
   if (task === undefined) return false;
   const reservedBytes = addedBytes.get(turn) ?? 0;
+  const { retryCount, failedAt } = task;
+  const delayMs = retryCount > 0 ? equalJitterMs(retryBackOff, retryCount - 1, platform.random) : 0;
   const resolution = retry(turn.draft!, task, {
     force: options["force"] === true,
     now: clusterNow(),
     reservedBytes,
+    notBefore: Math.min(failedAt, clusterNow()) + Math.floor(delayMs),
   });
   if (resolution === "full") throw overloaded(turn, "the key has no room for another task");
   if (resolution === "needs-force") {

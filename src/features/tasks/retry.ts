@@ -160,13 +160,15 @@ interface RetryOptions {
   readonly now: number;
   /** What the same turn has already added to the task records. */
   readonly reservedBytes?: number;
+  /** The cluster time before which the task does not run again. */
+  readonly notBefore?: number;
 }
 
 /** Makes a failed task pending again. It keeps its token, and so its idempotency keys. */
 export function retry(
   draft: Draft,
   failed: FailedTask,
-  { force, now, reservedBytes = 0 }: RetryOptions,
+  { force, now, reservedBytes = 0, notBefore = now }: RetryOptions,
 ): Resolution {
   const { taskRecords, entity } = draft;
   const failedTasks = new FailedTasks(draft.failedTaskRecords);
@@ -182,7 +184,8 @@ export function retry(
   const task = recordsOf(failed, taskRecords);
   if (failed.endedAs === undefined) {
     failedTasks.supersede(failed.id);
-    resume(task, failed, { force, now });
+    resume(task, failed, { force, now: Math.max(now, notBefore) });
+    if (notBefore > now) task.set("wake", { at: notBefore, awaited: [] });
   } else {
     // The task still has its end, so the driver runs only `onEnd`.
     task.set("obstacle", undefined);

@@ -335,6 +335,25 @@ describe("a retry", () => {
     await assert.rejects(run.key.retry(false), needsForce);
   });
 
+  it("backs off if onEnd always asks for it, and goes on after a failover", async () => {
+    let runCount = 0;
+    const job = defineFunction({
+      state: {},
+      tasks: { work: () => ++runCount > 12 || raise(new TypeError("bug")) },
+      handlers: {
+        start: (ctx) => ctx.start("work", undefined, { onEnd: "ended" }),
+        ended: (ctx, { id }: TaskEnd) => ctx.retryTask(id),
+      },
+    });
+    await using cluster = await createTestCluster({ functions: { job }, seed: 1 });
+    await cluster.client.get("job", "j").start();
+    await cluster.advance(3_000);
+    assert.ok(runCount >= 4 && runCount <= 6, `${runCount} runs`);
+    cluster.crash(cluster.primaryOf("job", "j"));
+    await cluster.skip(300_000);
+    assert.equal(runCount, 13);
+  });
+
   it("can be asked for by onEnd", async () => {
     await using run = await failed(charge, "retryTask");
     assert.deepEqual([run.ends.length, (await run.key.failed())[0]?.retryCount], [2, 1]);
