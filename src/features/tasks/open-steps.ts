@@ -18,6 +18,8 @@ interface Entry {
   /** The value of `#clock` when its body or handler began, or `Infinity`. */
   begunAt: number;
   isRaced: boolean;
+  /** The callback of the last `Promise.race` or the like that it was passed to. */
+  race: object | undefined;
   hasEnded: boolean;
   leftover: Leftover | undefined;
 }
@@ -26,6 +28,8 @@ export class OpenSteps {
   readonly #open = new Map<string, Entry>();
   /** The first entry that got each callback. `race` and `any` give all their members the same. */
   readonly #byCallback = new WeakMap<object, Entry>();
+  /** The callbacks of the races that a sleep or wait has ended. */
+  readonly #timedOut = new WeakSet<object>();
   /** Counts the entries, to tell which were opened before an event. */
   #clock = 0;
   #lastOutcomeAt = 0;
@@ -46,6 +50,17 @@ export class OpenSteps {
     return [...this.#open].filter(([, { leftover }]) => leftover !== "lost").map(([name]) => name);
   }
 
+  /** The names of everything that is open, apart from the timeouts of races. */
+  get names(): string[] {
+    const open = [...this.#open].filter(([, { kind, isRaced }]) => kind === "work" || !isRaced);
+    return open.map(([name]) => name);
+  }
+
+  hasLostToWait(name: string): boolean {
+    const race = this.#open.get(name)?.race;
+    return race !== undefined && this.#timedOut.has(race);
+  }
+
   open(name: string, kind: "work" | "wait", promise: StepPromise): void {
     const entry: Entry = {
       promise,
@@ -53,6 +68,7 @@ export class OpenSteps {
       kind,
       begunAt: Infinity,
       isRaced: false,
+      race: undefined,
       hasEnded: false,
       leftover: this.#hasReturned ? "forgotten" : undefined,
     };
@@ -70,6 +86,7 @@ export class OpenSteps {
     if (entry === undefined) return true;
     this.#open.delete(name);
     entry.hasEnded = true;
+    if (entry.kind === "wait" && entry.race) this.#timedOut.add(entry.race);
     this.#lastOutcomeAt = this.#clock;
     if (entry.isRaced) this.#lastRaceEndAt = this.#clock;
     this.#onClosed?.();
@@ -102,6 +119,7 @@ export class OpenSteps {
   }
 
   #combine(entry: Entry, callback: object): void {
+    entry.race = callback;
     const first = this.#byCallback.get(callback) ?? entry;
     this.#byCallback.set(callback, first);
     // A wait needs no visible rival: it is the usual timeout of an async function.

@@ -18,7 +18,9 @@ export class StepPromise extends Promise<unknown> {
 
   /** Keeps a rejection from ending the process, since the task may await it later, or never. */
   ignoreRejection(): void {
+    const { isUsed } = this;
     this.catch(() => undefined);
+    this.isUsed = isUsed;
   }
 
   override then<A = unknown, B = never>(

@@ -60,6 +60,7 @@ export interface Replay {
 const awaitCure = "await every step, and use Promise.all(list.map(...)) instead of forEach";
 /** How long the end of a task waits for steps that run beside a failure, or may have lost a race. */
 const graceMs = 5_000;
+const loggedStepsMax = 20;
 const callForms = "write task.call(handler, { input }) or task.call(name, handler, input)";
 
 type Body = (step: Step) => unknown;
@@ -82,6 +83,8 @@ class Execution {
   /** The errors from a wrong use of `task.fail` or `step.emit`, which no retry would fix. */
   readonly #mistakes = new WeakSet<object>();
   readonly #steps = new OpenSteps();
+  /** The steps that failed before the code had awaited them, which it may still do. */
+  readonly #unusedFailures: { name: string; error: TaskError; promise: StepPromise }[] = [];
   /** Whether the task is about to end, so that no further step may begin. */
   #isEnding = false;
   #hasFailed = false;
@@ -119,8 +122,28 @@ class Execution {
       this.#warnOfUnusedRecords();
       if (!this.#hasFailed) this.#run.end(this.#done(result, undefined));
     } catch (thrown) {
+      this.#warnOfOpenSteps();
       this.#failWith(this.#errorOf(thrown, undefined), thrown);
     }
+    for (const { name, error, promise } of this.#unusedFailures)
+      if (!promise.isUsed) this.#reportUnawaited(name, error);
+  }
+
+  /** Names what a failure cuts short. An unawaited undo looks just like work that should stop. */
+  #warnOfOpenSteps(): void {
+    const { names } = this.#steps;
+    if (names.length === 0 || this.#run.isOver || this.#hasFailed) return;
+    const message = `a task has failed before its steps ended, so they may not run, and nothing follows them: to undo work, ${awaitCure}`;
+    this.#log.warn(message, { steps: names.slice(-loggedStepsMax), count: names.length });
+  }
+
+  /** Shows operators a failure that the task's code never sees. */
+  #reportUnawaited(step: string, error: TaskError): void {
+    this.#log.error(`a step that nobody awaits has failed: ${awaitCure}`, { step, error });
+    const { functionName, key } = splitEntityName(this.#run.name.entity);
+    const site = `[unawaited step of ${this.#replay.start.name}]`;
+    const failure = { code: error.code, message: `${step}: ${error.message}` };
+    this.#runtime.turns.meter.failures.noteOutsideTurn(functionName, site, key, failure);
   }
 
   /**
@@ -160,8 +183,8 @@ class Execution {
   }
 
   #warnOfLateUse(step: string | undefined): void {
-    if (this.#steps.hasReturned) {
-      this.#log.warn(`a step does not run, because its task has returned: ${awaitCure}`, { step });
+    if (this.#steps.hasReturned || (this.#hasFailed && step !== undefined)) {
+      this.#log.warn(`a step does not run, because its task has ended: ${awaitCure}`, { step });
     } else if (this.#run.isAsleep) {
       const message =
         "a task was suspended while it awaited something outside a step, and goes on only after its wait: move that into a step";
@@ -265,9 +288,8 @@ class Execution {
         if (kind === "work") this.#trace.noteWorkEnded(name);
         // A rejection in code that nobody awaits would end the process.
         if (this.#steps.hasReturned && outcome.state === "failed") {
-          if (this.#steps.withhold(name) !== "forgotten") return;
-          const fields = { step: name, error: outcome.error };
-          return this.#log.error(`a step that nobody awaits has failed: ${awaitCure}`, fields);
+          if (this.#steps.withhold(name) !== "lost") this.#reportUnawaited(name, outcome.error);
+          return;
         }
         if (!this.#steps.close(name)) return;
         this.#meter.timeContinuation(() => {
@@ -275,6 +297,7 @@ class Execution {
             return resolve(withBuffers(decoded(outcome.result), outcome.buffers));
           const error = stepError(outcome.error, outcome.cause);
           this.#trace.noteFailed(name, error);
+          if (!promise.isUsed) this.#unusedFailures.push({ name, error: outcome.error, promise });
           promise.ignoreRejection();
           this.#pauseNewWork();
           reject(error);
@@ -324,6 +347,11 @@ class Execution {
       if (attempt >= rules.attempts) return this.#exhausted(name, last);
       await this.#run.wait(until);
       if (this.#run.isLeaving) return never();
+      if (attempt > 0 && this.#steps.hasLostToWait(name)) {
+        const message =
+          "a step is tried again after it lost a race: limit it with timeoutMs and attempts";
+        this.#log.warn(message, { step: name });
+      }
       const begun = { state: "running", attempt: attempt + 1, ...(error && { error }) } as const;
       last = await this.#run.active(async (): Promise<StepRecord> => {
         const { concurrency } = rules;

@@ -24,7 +24,7 @@ async function start(work: Work) {
   const warnings: string[] = [];
   const log: Logger = {
     ...silentLogger,
-    warn: (text) => void warnings.push(text),
+    warn: (text, fields) => void warnings.push(`${text} ${JSON.stringify(fields)}`),
     child: () => log,
   };
   const cluster = await SimulatedCluster.create({ functions: { job }, seed: 1, logger: () => log });
@@ -144,6 +144,46 @@ test("a step that is begun after the task's end is reported", async () => {
     void pause(50).then(() => task.step("late", () => 1));
   });
   assert.match(warnings.join(), /a step does not run/);
+});
+
+const unawaitedUndos: Record<string, Work> = {
+  "is about to begin": (task) => task.step("undo", () => 1),
+  "begins with a sleep": (task) => task.sleep("undo", 10).then(() => task.step("next", () => 1)),
+  "is asked for too late": (task, pause) => pause(10).then(() => task.step("undo", () => 1)),
+};
+for (const [when, undo] of Object.entries(unawaitedUndos)) {
+  test(`an undo that ${when} when its task throws is reported`, async () => {
+    const { warnings } = await start((task, pause) =>
+      task
+        .step("charge", () => task.fail("not_found", "no card"))
+        .finally(() => void undo(task, pause)),
+    );
+    assert.match(warnings.join(), /await every step.*"undo"/);
+  });
+}
+
+test("a failed step is listed among the failures if its task never awaits it", async () => {
+  const { seen, node } = await start(async (task) => {
+    const bad = (name: string) => task.step(name, () => task.fail("not_found", "gone"));
+    void bad("early");
+    const awaitedLater = bad("caught");
+    await task.sleep("rest", 20);
+    await awaitedLater.catch(() => null);
+    void bad("late");
+    return "done";
+  });
+  const listed = node.parts.turns.meter.failures.all[0]!.errors.latest.map(({ thrown }) => thrown);
+  assert.deepEqual([seen.ends, listed.sort()], [["done"], ["early: gone", "late: gone"]]);
+});
+
+test("a step that is retried after it lost against a sleep is reported", async () => {
+  const { warnings } = await start(async (task) => {
+    const flaky = (name: string) =>
+      task.step(name, ({ attempt }) => attempt > 1 || assert.fail("busy"), { retry: () => 30 });
+    await Promise.race([flaky("loser"), task.sleep("timeout", 10)]);
+    await Promise.all([flaky("awaited"), task.sleep("pace", 10)]);
+  });
+  assert.deepEqual(warnings.join("\n").match(/(?<=lost a race.*:")\w+/g), ["loser"]);
 });
 
 test("the losers of a race neither delay the task nor warn", async () => {
