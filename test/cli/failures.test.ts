@@ -74,6 +74,8 @@ test("more than a page is listed and discarded, but only with --yes", async () =
   const again = await cli("redeliver", "--all", "--json");
   assert.deepEqual([again.how, again.stdout.match(/"redelivered"/g)?.length], [0, count]);
   await refusedCountIs(count);
+  assert.match((await cli("redeliver", "account/0", "--all")).stderr, /return to the list/);
+  await refusedCountIs(count);
   assert.equal((await cli("discard", "", "--all", "--yes")).how, 2);
   assert.equal((await cli("discard", "account", "--all")).how, 2);
   const pending = ["discard", "account/0", "--to", "account"];

@@ -97,6 +97,11 @@ async function resolveAll(task: Task, from: string): Promise<void> {
       for (const { sender, ids } of last.sends) for (const id of ids) printDone(task, sender, id);
   }
   conclude(task, last);
+  if (order !== "redeliver" || count === 0) return;
+  // The sends are queued by now, so failing to count must not fail the command.
+  const again = await readRefused(operator, from, 1).catch(() => ({ count: 0 }));
+  const known = again.count === 0 ? "" : `, which already has ${counted(again.count, "send")}`;
+  terminal.comment(`Sends that fail again return to the list${known}.`);
 }
 
 function conclude({ order, terminal }: Task, last: ResolveProgress | undefined): void {
