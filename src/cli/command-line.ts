@@ -25,6 +25,8 @@ export async function runCommandLine(words: readonly string[]): Promise<void> {
     await program.parseAsync(words.length === 0 ? ["--help"] : words, { from: "user" });
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
+    if (error.code === "commander.excessArguments")
+      process.stderr.write('Put quotes around a value with spaces, such as "10m ago".\n');
     process.exitCode = error.exitCode === 0 ? exitCodes.ok : exitCodes.usage;
   }
 }

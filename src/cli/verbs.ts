@@ -531,8 +531,8 @@ export const verbs: readonly Verb[] = [
         isList: true,
       },
       { flags: "--name <task>", says: "only tasks with this name" },
-      { flags: "--older-than <time>", says: "only tasks started longer ago than this, such as 2h" },
-      { flags: "--newer-than <time>", says: "only tasks started within this time" },
+      { flags: "--older-than <time>", says: "only tasks older than an age, such as 2h, or a time" },
+      { flags: "--newer-than <time>", says: "only tasks newer than an age or a time" },
       { flags: "--limit <count>", says: "tasks on a page (default: 50)" },
       { flags: "--after <cursor>", says: "continue after an earlier page" },
       { flags: "--id <id>", says: "one task of the key TARGET" },
@@ -633,7 +633,7 @@ export const verbs: readonly Verb[] = [
       "The state comes from the cluster's bucket, from the newest instant at or before the time. The key's timers, expiry and tasks stay as they are, and no send is undone.",
     options: [
       anyNode,
-      { flags: "--to <time>", says: "an ISO time with its zone; required" },
+      { flags: "--to <time>", says: 'such as "10m ago" or "2026-12-28 11:15"; required' },
       {
         flags: "--as <function/key>",
         says: "write this empty key of the same function, and leave the original alone",

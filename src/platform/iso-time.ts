@@ -2,7 +2,7 @@
 
 /** Matches a date and a time, separated by a space or `T`, followed by a UTC offset. */
 const pattern =
-  /^(\d{4})-(\d\d)-(\d\d)[T ](\d\d):(\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?(?:Z|([+-])(\d\d):?(\d\d))$/i;
+  /^(\d{4})-(\d\d)-(\d\d)[T ](\d\d):(\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?(?:Z|UTC|GMT|([+-])([01]\d|2[0-3])(?::?([0-5]\d))?)$/i;
 
 /** Formats milliseconds since the epoch as an ISO 8601 timestamp in UTC. */
 export function isoTime(time: number): string {
@@ -22,7 +22,7 @@ export function parseIsoTime(text: string): number | undefined {
   const isDay = new Date(local)
     .toISOString()
     .startsWith(`${String(year)}-${String(month)}-${String(day)}`);
-  if (!isDay || Number(minute) > 59) return undefined;
+  if (!isDay || Number(minute) > 59 || Number(second) > 60) return undefined;
   const [sign, hours = 0, minutes = 0] = zone;
   const aheadMs = (Number(hours) * 60 + Number(minutes)) * 60_000;
   const ms = Number(fraction.slice(0, 3).padEnd(3, "0"));

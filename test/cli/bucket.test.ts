@@ -23,7 +23,7 @@ test("an operator rewinds a key, starts and resumes a copy, and is told of a fai
   assert.equal(await noteOf(`cart/alice --at ${then}`), "tea");
 
   const rewind = `state rewind cart/alice --to ${then}`;
-  assert.match((await run(rewind.slice(0, -1))).stderr, /--to takes a time with its zone/);
+  assert.match((await run(rewind.split("T")[0]!)).stderr, /--to takes a time/);
   assert.match((await run(rewind)).stderr, /replaces the state of cart\/alice.*add --yes/);
   assert.match((await run(`${rewind} --as cart/copy`)).stdout, /^cart\/copy now has the state/);
   assert.equal(await noteOf("cart/alice"), "milk");

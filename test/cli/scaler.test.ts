@@ -141,7 +141,7 @@ test("ranges and durations are read as written, and any other text is refused", 
     fc.property(
       fc.string({ unit: fc.constantFrom(..."019.-e msh".split("")), maxLength: 6 }),
       (text) => {
-        for (const read of [() => rangeOf(text)[0], () => durationOf("--x", text)]) {
+        for (const read of [() => rangeOf(text)[0], () => durationOf("--x", text, 1)]) {
           try {
             assert.ok(Number.isSafeInteger(read()) && read() >= 1);
           } catch (error) {

@@ -1,9 +1,10 @@
 /** Checks the arguments of `latticework tasks`, and turns them into requests. */
 import { taskStatuses, tasksPageMax, type TaskAction } from "../../views/task-views.ts";
 import type { Views } from "../../views/views.ts";
-import { durationOf } from "../duration.ts";
+import { parseDuration } from "../duration.ts";
 import { targetOf } from "../target.ts";
 import type { Terminal } from "../terminal.ts";
+import { timeOfFlag } from "../time-flag.ts";
 import { UsageError } from "../usage-error.ts";
 import type { Invocation } from "../verb.ts";
 import { unlessOlder } from "./older-node.ts";
@@ -33,15 +34,19 @@ export async function tasksCommandOf(
     throw new UsageError("the target, --name and --id must not be empty");
   if (options["id"] !== undefined) targetOf(target);
   const action = actionOf(invocation);
-  const query = queryOf(invocation);
+  const query = { ...queryOf(invocation), ...agesOf(invocation) };
   checkQuery(query);
   const operator = await Operator.reach(invocation);
   return { invocation, terminal, operator, action, target, query };
 }
 
 /** The path below `/admin/` that applies a route to the command's tasks. */
-export function pathOf({ target, query }: TasksCommand, route: string, more: Query = {}): string {
-  const parameters = new URLSearchParams({ ...query, ...more });
+export function pathOf(
+  { target, query, invocation }: TasksCommand,
+  route: string,
+  more: Query = {},
+): string {
+  const parameters = new URLSearchParams({ ...query, ...agesOf(invocation), ...more });
   return `${route}/${encodeURIComponent(target)}?${parameters.toString()}`;
 }
 
@@ -75,11 +80,20 @@ function queryOf({ options }: Invocation): Query {
   for (const name of ["id", "name", "status", "limit", "after", "all", "force"]) {
     if (options[name] !== undefined) query[name] = String(options[name]);
   }
-  for (const side of ["older", "newer"]) {
-    const age = options[`${side}Than`];
-    if (typeof age === "string") query[`${side}ThanMs`] = String(durationOf(`--${side}-than`, age));
-  }
   return query;
+}
+
+/** Nodes take ages, so a time is converted anew for each request, such as one after a question. */
+function agesOf({ options }: Invocation): Query {
+  const ages: Record<string, string> = {};
+  for (const side of ["older", "newer"]) {
+    const text = options[`${side}Than`];
+    if (typeof text !== "string") continue;
+    const examples = 'an age with its unit, such as 2h, or "2026-12-28 11:15"';
+    const ms = parseDuration(text) ?? Date.now() - timeOfFlag(`--${side}-than`, text, examples);
+    ages[`${side}ThanMs`] = String(Math.max(0, ms));
+  }
+  return ages;
 }
 
 function checkQuery({ status, limit = "1" }: Query): void {

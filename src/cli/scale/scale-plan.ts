@@ -2,10 +2,12 @@
 import { existsSync, readdirSync } from "node:fs";
 import { hostname } from "node:os";
 import path from "node:path";
+import { isoTime } from "../../platform/iso-time.ts";
 import { durationOf } from "../duration.ts";
 import { isAnywhere } from "../start/announce.ts";
 import { activatedSocket, type NodeFlags } from "../start/node-flags.ts";
 import { secretFromEnvironment } from "../start/secret-from-environment.ts";
+import { timeOfFlag } from "../time-flag.ts";
 import { UsageError } from "../usage-error.ts";
 import type { ScaleRules } from "./scaler.ts";
 
@@ -30,12 +32,13 @@ export class ScalePlan {
   constructor({ scale, scaleDownAfter, ...flags }: ScaleFlags, processorCount: number) {
     const [min, max] = rangeOf(scale);
     checkFlags(flags, min, max);
-    this.#flags = flags;
+    // Nodes start at different moments, and must agree on what "10m ago" means.
+    this.#flags = { ...flags, ...(flags.at && { at: isoTime(timeOfFlag("--at", flags.at)) }) };
     this.wantedMax = max;
     this.rules = {
       min,
       max: Math.max(min, Math.min(max, processorCount)),
-      downAfterMs: durationOf("--scale-down-after", scaleDownAfter),
+      downAfterMs: durationOf("--scale-down-after", scaleDownAfter, 1),
       replicas: Number(flags.replicas),
       minNodes: Number(flags.minNodes),
     };

@@ -112,7 +112,7 @@ function sourceOf({ from: url, at }: NodeFlags): NodeOptions["from"] {
 }
 
 function idleOf({ idleExit, wakeFile }: NodeFlags): NodeOptions["idle"] {
-  if (idleExit !== undefined) return { afterMs: durationOf("--idle-exit", idleExit), wakeFile };
+  if (idleExit !== undefined) return { afterMs: durationOf("--idle-exit", idleExit, 1), wakeFile };
   if (wakeFile !== undefined) throw new UsageError("--wake-file needs --idle-exit");
   return undefined;
 }

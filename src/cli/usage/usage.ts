@@ -1,5 +1,4 @@
 /** `latticework usage usage.ndjson`: who has used what, and what that costs. */
-import { parseIsoTime } from "../../platform/iso-time.ts";
 import { usageNotes, usageRow, type Row } from "../../views/rows.ts";
 import { sum } from "../../views/sum.ts";
 import { counted, printable, rounded } from "../../views/wording.ts";
@@ -8,6 +7,7 @@ import { Operator } from "../operate/operator.ts";
 import { linesOf } from "../state/text-lines.ts";
 import { tableOf } from "../table.ts";
 import type { Terminal } from "../terminal.ts";
+import { timeOfFlag } from "../time-flag.ts";
 import { UsageError } from "../usage-error.ts";
 import type { Invocation, RunVerb } from "../verb.ts";
 import { csvOf } from "./csv.ts";
@@ -34,7 +34,10 @@ export const run: RunVerb = async (invocation, terminal) => {
   if (flags.csv === true && terminal.isJson) throw new UsageError("choose --csv or --json");
   const by = dimensionsOf(flags.by ?? dimensions);
   const prices = flags.prices === undefined ? undefined : readPrices(flags.prices);
-  const period = { from: timeOf(flags.from) ?? -Infinity, to: timeOf(flags.to) ?? Infinity };
+  const period = {
+    from: timeOf("--from", flags.from) ?? -Infinity,
+    to: timeOf("--to", flags.to) ?? Infinity,
+  };
   const ledger = new Ledger(by, period);
   const unreadable = await read(invocation.words, ledger, terminal);
   const rows = ledger.entries.map((entry): Line => ({
@@ -114,17 +117,11 @@ function dimensionsOf(names: readonly string[]): readonly Dimension[] {
   throw new UsageError(`--by takes function, principal or both; got '${names.join(",")}'`);
 }
 
-/**
- * Parses a month, day or ISO time into milliseconds since the epoch. Months and days begin at
- * midnight UTC.
- */
-function timeOf(text: string | undefined): number | undefined {
+/** Reads a time, or a month or day, which begins at midnight UTC. */
+function timeOf(flag: string, text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
-  const time = parseIsoTime(
-    text.replace(/^\d{4}-\d\d$/, "$&-01").replace(/^[\d-]{10}$/, "$&T00:00Z"),
-  );
-  if (time !== undefined) return time;
-  throw new UsageError(`'${text}' is no time: write 2026-12, 2026-12-24 or 2026-12-24T18:00+01:00`);
+  const time = text.replace(/^\d{4}-\d\d$/, "$&-01").replace(/^\d{4}-\d\d-\d\d$/, "$&T00:00Z");
+  return timeOfFlag(flag, time, '2026-12, 2026-12-24, "2026-12-24 18:00" (local) or "7d ago"');
 }
 
 /** Rounds away the error of floating-point sums. */

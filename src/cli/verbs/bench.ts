@@ -2,6 +2,7 @@
 import type { Functions } from "latticework";
 import type { Client } from "latticework/client";
 import { connectedToAll } from "../connected.ts";
+import { durationOf } from "../duration.ts";
 import { givenNode } from "../given-node.ts";
 import { Latencies } from "../latencies.ts";
 import { operationOf } from "../operation-of.ts";
@@ -27,7 +28,7 @@ interface Tally {
 
 export const run: RunVerb = async (invocation, terminal) => {
   const load = {
-    seconds: numberOf(invocation, "seconds", secondsMax),
+    seconds: secondsOf(String(invocation.options["seconds"])),
     concurrency: numberOf(invocation, "concurrency", concurrencyMax),
     keys: numberOf(invocation, "keys", keysMax),
   };
@@ -96,6 +97,12 @@ async function apply(
     }
   };
   await Promise.all(Array.from({ length: concurrency }, loop));
+}
+
+function secondsOf(text: string): number {
+  const seconds = Number(text) || durationOf("--seconds", text) / 1_000;
+  if (seconds >= 1 && seconds <= secondsMax) return seconds;
+  throw new UsageError(`--seconds takes from 1 to ${secondsMax} seconds`);
 }
 
 function numberOf({ options }: Invocation, name: string, max: number): number {

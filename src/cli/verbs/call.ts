@@ -32,5 +32,5 @@ export const run: RunVerb = async (invocation, terminal) => {
 /** Reads a number of milliseconds, or a time with its unit. */
 function timeoutMsOf(text: string): number {
   const ms = Number(text);
-  return Number.isNaN(ms) ? durationOf("--timeout", text) : ms;
+  return Number.isNaN(ms) ? durationOf("--timeout", text, 1) : ms;
 }

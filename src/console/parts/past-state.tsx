@@ -95,13 +95,13 @@ function Comparison({ target: { function: functionName, key, at = "" }, now }: P
     <Shown asked={usePolled<PastView>(path, againMs)}>
       {(past) =>
         past.state === undefined ? (
-          <p role="status">The key had no state at {timeText(past.at)}.</p>
+          <p role="status">The key had no state at {secondOf(past.at)}.</p>
         ) : (
           <>
             <Differences past={past} now={now} />
             <p class="links">
               <button disabled={isBusy} onClick={() => rewind(past.at)}>
-                Rewind to {timeText(past.at)}
+                Rewind to {secondOf(past.at)}
               </button>
             </p>
             {outcome}
@@ -121,7 +121,7 @@ function Differences({ past, now }: { readonly past: PastView; readonly now: unk
     <>
       <div class="columns">
         <div>
-          <h3 class="subtitle">At {timeText(past.at)}</h3>
+          <h3 class="subtitle">At {secondOf(past.at)}</h3>
           <Tree value={past.state} changed={changed} />
         </div>
         <div>

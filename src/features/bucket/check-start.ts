@@ -117,7 +117,8 @@ function obstacleInPrefix(
 ): string | undefined {
   if (copyOf === archive.url && at === copyAt) return undefined;
   const held = copyOf === archive.url ? "a copy of another time" : "another cluster";
-  return `${url} holds ${held}; give the copy an empty prefix (--bucket)`;
+  const orKeep = copyOf === archive.url ? ", or leave out --at to continue that copy" : "";
+  return `${url} holds ${held}; give the copy an empty prefix (--bucket)${orKeep}`;
 }
 
 /** @throws LatticeError `failed_precondition` unless the head is that of a cluster like this node's */
