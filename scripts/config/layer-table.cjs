@@ -258,6 +258,7 @@ exports.featureUses = {
   documents: ["migration"],
   events: ["migration"],
   expiry: ["timers"],
+  jobs: ["migration"],
   search: ["watch", "migration"],
   tasks: ["timers", "events"],
   transactions: ["events"],

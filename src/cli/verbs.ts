@@ -37,6 +37,8 @@ function settings(options: readonly VerbOption[]): readonly VerbOption[] {
 }
 
 const keyPrefix: VerbOption = { flags: "--prefix <text>", says: "only keys that start with this" };
+const countOnly: VerbOption = { flags: "--dry-run", says: "count the keys, and change nothing" };
+const keyRate: VerbOption = { flags: "--rate <keys>", says: "maximum number of keys per second" };
 const conditionsHelp = `CONDITIONS is a JSON object with a value or a range for each name, such as '{"customer":"ann","amount":{"gte":100}}'.`;
 
 export const verbs: readonly Verb[] = [
@@ -356,6 +358,38 @@ export const verbs: readonly Verb[] = [
       ["rollback 7", "use the number from `latticework status`"],
     ],
     load: () => import("./deploy/rollback.ts"),
+  },
+  {
+    usage: "migrate <function>",
+    group: "Operate",
+    summary: "Bring every key up to its function's version",
+    details:
+      "Runs migrate on the keys that need it, beside live calls, and says whether old fields can go. It is safe to interrupt and repeat. Exits with code 1 if a key fails or is not reached, and 5 if a node may run older code or keys stay behind.",
+    options: [anyNode, keyPrefix, countOnly, keyRate],
+    examples: [
+      ["migrate order --dry-run", "how many keys are at which version, and which would fail"],
+      ["migrate order", "store the migration of every key"],
+    ],
+    load: () => import("./jobs/migrate.ts"),
+  },
+  {
+    usage: "each <function> <handler> [input]",
+    group: "Operate",
+    summary: "Run a handler once on every key",
+    details:
+      "INPUT is read as for call. Without --resume, each command is a new job, which runs the handler again. Exits with code 1 if a key fails or is not reached.",
+    options: [
+      anyNode,
+      keyPrefix,
+      countOnly,
+      keyRate,
+      {
+        flags: "--resume <id>",
+        says: "continue a job of the last 24 hours, and retry its failed keys",
+      },
+    ],
+    examples: [["each account credit 500 --prefix acme/", "credit all accounts of a customer"]],
+    load: () => import("./jobs/each.ts"),
   },
   {
     usage: "usage [files...]",
@@ -752,14 +786,23 @@ export const verbs: readonly Verb[] = [
     load: () => import("./state/restore.ts"),
   },
   {
-    usage: "state delete <function>",
+    usage: "state delete <target>",
     group: "Operate",
-    summary: "Delete all keys of a removed function",
+    summary: "Delete a key, keys with a prefix, or a removed function's keys",
     details:
-      "The command is refused while any node still defines the function. Deleting cannot be undone.",
-    options: [anyNode, { flags: "--yes", says: "do not ask for confirmation" }],
-    examples: [["state delete cart", "after a deploy that removed cart"]],
-    load: () => import("./state/delete.ts"),
+      "TARGET is function/key, or a function. Without --prefix, a function is refused while any node still defines it. No handler runs. Deleting cannot be undone.",
+    options: [
+      anyNode,
+      keyPrefix,
+      countOnly,
+      { flags: "--yes", says: "do not ask for confirmation" },
+    ],
+    examples: [
+      ["state delete cart/alice", "one key"],
+      ["state delete order --prefix acme/ --dry-run", "count a customer's orders first"],
+      ["state delete cart", "after a deploy that removed cart"],
+    ],
+    load: () => import("./jobs/delete.ts"),
   },
   {
     usage: "secret new",

@@ -14,6 +14,7 @@ import { eventsFeature } from "../features/events/feature.ts";
 import { expiryFeature } from "../features/expiry/feature.ts";
 import { failedSendsFeature } from "../features/failed-sends/feature.ts";
 import { idleFeature } from "../features/idle/feature.ts";
+import { jobsFeature } from "../features/jobs/feature.ts";
 import { memoryFeature } from "../features/memory/feature.ts";
 import { migrationFeature } from "../features/migration/feature.ts";
 import { quarantineFeature } from "../features/quarantine/feature.ts";
@@ -61,6 +62,7 @@ export const allFeatures: readonly Feature[] = [
   computeFeature,
   backupFeature,
   bucketFeature,
+  jobsFeature,
   usageFeature,
   slowCallsFeature,
   conflictsFeature,

@@ -76,6 +76,7 @@ export interface Runtime extends TurnServices {
     | "partitionOf"
     | "confirmTerm"
     | "budget"
+    | "retryBytes"
   >;
   readonly dormantKeys: Pick<DormantKeys, "announceAgain" | "notDormant">;
   /** The estimated memory of the sends that this node has yet to deliver. */

@@ -15,6 +15,9 @@ import type { EntityAddress } from "./turns/entity-address.ts";
 import type { TurnRequest } from "./turns/turn-request.ts";
 import type { Turn } from "./turns/turn.ts";
 
+/** The operation with which an operator deletes a key. It runs no user code, and no feature refuses it. */
+export const deleteOperation = "(delete)";
+
 export type InternalOperation = (TurnOperation | KeyOperation | NodeOperation) & {
   /**
    * Throws unless the principal may call or watch the operation. If absent, only nodes may use it.

@@ -13,6 +13,11 @@ export const run: RunVerb = async (invocation, terminal) => {
   const [name = ""] = invocation.words;
   const cluster = await Cluster.reach(invocation);
   const keyCount = await keyCountOf(name, cluster);
+  if (invocation.options["dryRun"] === true) {
+    const found = { function: name, deleted: 0, keys: keyCount };
+    terminal.result(found, () => `${keysOf(keyCount)} of ${name} would be deleted`);
+    return;
+  }
   const question = `This deletes ${keysOf(keyCount)} of ${name} for good.`;
   if (invocation.options["yes"] !== true && !(await terminal.confirm(question))) {
     throw new UsageError(`${question} To confirm, add --yes`);
@@ -47,7 +52,7 @@ export const run: RunVerb = async (invocation, terminal) => {
 async function keyCountOf(name: string, cluster: Cluster): Promise<number> {
   const defined = await cluster.next().get<readonly FunctionSummary[]>("functions");
   if (defined.some((each) => each.name === name)) {
-    const way = "remove it from all nodes first, or delete its keys from a handler";
+    const way = "remove it from all nodes first, or select keys with --prefix";
     throw new LatticeError("failed_precondition", `${name} is still defined: ${way}`);
   }
   const { undefinedFunctions } = await cluster.next().view("overview");

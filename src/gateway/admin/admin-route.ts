@@ -25,6 +25,7 @@
  *   POST /admin/upgrade/finish        raises the format of the cluster
  *   GET  /admin/export/17             the keys of a partition (`transfer-route.ts`)
  *   POST /admin/import                writes keys
+ *   POST /admin/job                   migrates, calls or deletes many keys (`job-route.ts`)
  *   POST /admin/deploy, rollback      changes the code (`deploy-route.ts`)
  *   POST /admin/cut, restore          consistent backups (`backup-route.ts`)
  *   GET  /admin/past/cart/alice?at=TIME      a key as the bucket has it (`bucket-route.ts`)
@@ -68,6 +69,7 @@ import { pastOf, rewind } from "./bucket-route.ts";
 import { deploy, rollBack } from "./deploy-route.ts";
 import { discardPendingTo } from "./discard-pending.ts";
 import { eventLines } from "./event-lines.ts";
+import { answerJob } from "./job-route.ts";
 import { resolveAll } from "./resolve-all.ts";
 import { resolveTask, resolveTasks } from "./resolve-tasks.ts";
 import { exportPartition, importLines } from "./transfer-route.ts";
@@ -148,6 +150,7 @@ const orders: Readonly<Record<string, Page>> = {
   cancel: async (node, { query }, name) =>
     json({ cancelled: await cancel(node, name.join("/"), query) }),
   import: async (node, request) => json(await importLines(node, request)),
+  job: async (node, request) => json(await answerJob(node, request)),
   generation: ({ parts }) => {
     parts.fence.begin();
     return json({});

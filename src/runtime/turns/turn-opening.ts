@@ -5,6 +5,7 @@ import { limits } from "../../model/limits.ts";
 import type { HybridTime } from "../../model/time.ts";
 import { Draft } from "../../state/draft.ts";
 import type { Admission, HookLists } from "../hooks.ts";
+import { deleteOperation } from "../operations.ts";
 import type { OpenEntity } from "./entity-address.ts";
 import type { TurnOutcome } from "./ports.ts";
 import * as failures from "./turn-failures.ts";
@@ -116,6 +117,7 @@ export function draftOf(
 
 /** The verdict of the first `admit` hook that has one, or `undefined` if the turn may run as usual. */
 export function admissionOf(turn: Turn, open: OpenEntity, hooks: HookLists): Admission | undefined {
+  if (turn.operation.name === deleteOperation) return undefined;
   for (const admit of hooks.admit) {
     const admission = admit(turn, open.entity, open.degraded);
     if (admission !== undefined) return admission;

@@ -1,0 +1,44 @@
+/** `latticework each cart recount`: runs a handler once on every key. */
+import type { Job } from "../../model/job.ts";
+import { counted } from "../../views/wording.ts";
+import { exitCodes } from "../exit-codes.ts";
+import { Cluster } from "../state/cluster.ts";
+import { UsageError } from "../usage-error.ts";
+import { inputOf, jsonOf } from "../values.ts";
+import type { RunVerb } from "../verb.ts";
+import { jobFlagsOf } from "./job-flags.ts";
+import { JobRun, planOf } from "./job-run.ts";
+import { examplesText, isComplete, troubleLines } from "./report-text.ts";
+
+export const run: RunVerb = async (invocation, terminal) => {
+  const [functionName = "", handler = "", input] = invocation.words;
+  const { resume } = invocation.options;
+  if (resume === "") throw new UsageError("--resume needs the id that the job has printed");
+  const { rate, ...flags } = jobFlagsOf(invocation);
+  if (resume !== undefined && flags.isDryRun)
+    throw new UsageError("--dry-run counts all keys, so it cannot be combined with --resume");
+  const job: Job = {
+    action: "call",
+    functionName,
+    handler,
+    ...flags,
+    ...(input !== undefined && { input: JSON.stringify(jsonOf(inputOf(input))) }),
+    ...(typeof resume === "string" && { id: resume }),
+  };
+  const cluster = await Cluster.reach(invocation);
+  const plan = await planOf(cluster, job);
+  const way = `repeat the command within 24 hours of its start, with --resume ${plan.id}`;
+  // The id comes first, because this process may be killed.
+  if (!job.isDryRun) terminal.result({ id: plan.id }, () => `If this is interrupted, ${way}`);
+  const report = await new JobRun({ cluster, terminal, job, plan, rate }).finish();
+  const keys = `${counted(report.keys - report.failed, "key")} of ${functionName}`;
+  const outcome = job.isDryRun
+    ? `would run on ${keys}${examplesText(report)}`
+    : `has run on ${keys}`;
+  terminal.result({ function: functionName, ...report }, () =>
+    [`${handler} ${outcome}`, ...troubleLines(report)].join("\n"),
+  );
+  if (isComplete(report)) return exitCodes.ok;
+  if (!job.isDryRun) terminal.comment(`To run it on the remaining keys only, ${way}`);
+  return exitCodes.failed;
+};

@@ -1,0 +1,78 @@
+/** Runs a job's action on one key that this node leads. */
+import { majority } from "../../model/acks.ts";
+import { callBackOff, fullJitterMs } from "../../model/back-off.ts";
+import { plainMetadata, type CallMetadata } from "../../model/call-metadata.ts";
+import { LatticeError } from "../../model/error.ts";
+import { jobRememberedMs, type Job } from "../../model/job.ts";
+import { pause } from "../../platform/pause.ts";
+import { idOf } from "../../runtime/context/call-id.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import { deleteOperation } from "../../runtime/operations.ts";
+import type { TurnOutcome } from "../../runtime/turns/ports.ts";
+import { migrateOperation } from "../migration/store-rows.ts";
+
+/** The operation that runs a handler for a job, as in `(each)recount`. */
+export const eachPrefix = "(each)";
+/** How long a key is retried after temporary failures, before it counts as failed. */
+const patienceMs = 10_000;
+
+/** A job that has been checked, with the id of its principal and its encoded input. */
+export interface AdmittedJob extends Omit<Required<Job>, "input"> {
+  readonly principal: string;
+  readonly input: Uint8Array;
+}
+
+export type KeyOutcome = "changed" | "unchanged" | { readonly error: string };
+
+/** @throws LatticeError `unavailable` if the key's partition has moved or lost its majority */
+export async function runTurn(
+  runtime: Runtime,
+  job: AdmittedJob,
+  key: string,
+): Promise<KeyOutcome> {
+  const { turns, partitions, platform, scheduler, self } = runtime;
+  const address = runtime.addresses.of(job.functionName, key);
+  const operations = {
+    migrate: migrateOperation,
+    call: eachPrefix + job.handler,
+    delete: deleteOperation,
+  };
+  const metadata = metadataOf(runtime, job, key);
+  const call = { address, operation: operations[job.action], input: job.input, metadata };
+  const untilAt = platform.clock.now() + patienceMs;
+  for (let attempt = 0; ; attempt++) {
+    const outcome = await new Promise<TurnOutcome>((settle) =>
+      turns.submitOwn({ settle, ...call }),
+    );
+    if (outcome.type === "ok") return outcome.fromDedupe ? "unchanged" : "changed";
+    const isLed = partitions.replica(address.partition)?.showsAll === true;
+    if (!isLed || outcome.type !== "failed" || outcome.error.code === "not_owner")
+      throw new LatticeError("unavailable", `${self} no longer leads ${address.name}`);
+    const { retryable, indeterminate, retryAfterMs = 0, message } = outcome.error;
+    const delayMs = retryAfterMs + fullJitterMs(callBackOff, attempt, platform.random);
+    if (!(retryable || indeterminate) || platform.clock.now() + delayMs > untilAt)
+      return { error: turns.meter.failures.thrownFor(outcome.error) ?? message };
+    await pause(scheduler, delayMs);
+  }
+}
+
+function metadataOf(runtime: Runtime, job: AdmittedJob, key: string): CallMetadata {
+  const { registry, settings, store, platform, clusterNow } = runtime;
+  const { functionName, principal } = job;
+  // The job does not come back to a key, so its change must survive the primary.
+  const own = registry.has(functionName) ? registry.find(functionName).settings.acks : undefined;
+  const usual = own ?? settings.acksDefault;
+  const acks = typeof usual === "number" ? Math.max(usual, majority(settings.replicas)) : usual;
+  const metadata = { ...plainMetadata, principal, acks, whenSplit: "refuse" } as const;
+  if (job.action !== "call") return metadata;
+  // Each key has its own idempotency key, because the calls that its handler makes inherit it.
+  const caller = idOf([job.id, key]);
+  const endsAt = Math.ceil(clusterNow() + jobRememberedMs);
+  return {
+    ...metadata,
+    caller,
+    endsAt,
+    ageTime: store.timeAt(platform.clock.now()),
+    ageId: caller,
+  };
+}

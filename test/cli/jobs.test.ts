@@ -1,0 +1,106 @@
+/** `migrate`, `each` and `state delete` against real nodes. */
+import assert from "node:assert/strict";
+import { hash } from "node:crypto";
+import { test, type TestContext } from "node:test";
+import { crdt, defineFunction } from "latticework";
+import { startNode, tokenAuth } from "latticework/node";
+import { patienceMs } from "../../scripts/cluster/patience.ts";
+import { until } from "../../scripts/cluster/until.ts";
+import { CliProcess, runCli } from "./cli-process.ts";
+
+const first = defineFunction({
+  state: { euros: crdt.counter() },
+  handlers: { add: (ctx, euros: number) => ctx.state.euros.add(euros) },
+  queries: { euros: (ctx) => ctx.state.euros.value },
+});
+const second = defineFunction({
+  version: 2,
+  state: { euros: crdt.counter(), cents: crdt.register(0) },
+  migrate({ euros, cents }) {
+    if (euros.value < 0) throw new Error("in \u001B[31mdebt");
+    cents.set(euros.value * 100);
+  },
+  handlers: {},
+});
+const keys = Array.from({ length: 20 }, (_, n) => `k${n}`);
+const options = {
+  functions: { account: first },
+  logger: "silent",
+  listen: { port: 0 },
+  partitions: 16,
+} as const;
+
+async function start(t: TestContext, more: { auth?: ReturnType<typeof tokenAuth> } = {}) {
+  const node = await startNode({ ...options, ...more });
+  t.after(() => node.leave());
+  for (const key of keys) await node.get("account", key).add(1);
+  const words = (command: string) => [...command.split(" "), "--node", node.address];
+  const run = async (command: string, token = ""): Promise<string> => {
+    const { how, stdout, stderr } = await runCli(words(command), {
+      env: { LATTICEWORK_TOKEN: token },
+    });
+    return `${how}: ${stdout}${stderr}`;
+  };
+  const euros = () => Promise.all(keys.map((key) => node.get("account", key).euros()));
+  return { node, words, run, euros };
+}
+
+test("old fields must stay while a key fails or a node runs older code", async (t) => {
+  const { node, run } = await start(t);
+  await node.get("account", "k1").add(-5);
+  await node.reload({ account: second as never });
+  assert.match(
+    await run("migrate account --dry-run"),
+    /^1: 19 keys .* would be.*\n +version 1: 20 /,
+  );
+  assert.match(
+    await run("migrate account"),
+    /^1: 19 keys .*version 1: 1 key.*version 2: 19 keys.*k1: Error: in \\u001b\[31mdebt\nKeep the old/s,
+  );
+  assert.match(await run("state delete account/k1 --yes"), /^0: 1 key of account \(k1\) deleted/);
+  assert.match(await run("migrate account --prefix k2"), /^0: .*Keep the old/s);
+  const older = await startNode({ ...options, join: [node.address] });
+  t.after(() => older.leave());
+  assert.match(await run("migrate account"), /^5: .*Keep the old.*ran older code/s);
+  await older.reload({ account: second as never });
+  assert.match(await run("migrate account"), /^0: 0 keys .*version 2: 19 keys\nAll keys are up/s);
+});
+
+test("an interrupted job is resumed, but only with its own id and input", async (t) => {
+  const { words, run, euros } = await start(t);
+  const slow = new CliProcess(words("each account add 10 --rate 0.001"));
+  const [resume] = await slow.said(/--resume \S+/);
+  await until("a key is done", patienceMs, async () => (await euros()).includes(11));
+  slow.signal("SIGINT");
+  assert.equal((await slow.ended).how, 1);
+  assert.match(slow.output, /not finished: interrupted/);
+  assert.match(await run(`each account add 20 ${resume}`), /^1: .*another job/);
+  assert.match(await run(`each account add 10 ${resume}`), /^0: .*has run on 20 keys/s);
+  assert.deepEqual(new Set(await euros()), new Set([11]));
+});
+
+test("mistakes are refused, and change nothing", async (t) => {
+  const { run, euros } = await start(t);
+  assert.match(await run("migrate acount"), /^1: .*did you mean 'account'/);
+  assert.match(await run("each account euros"), /^1: .*not a handler/);
+  assert.match(await run("state delete account --prefix= --yes"), /^2: .*empty/);
+  assert.match(await run("state delete acount --prefix k --yes"), /^1: .*no function/);
+  assert.match(await run("state delete account --prefix k1"), /^2: .*deletes 11 keys.*--yes/);
+  assert.deepEqual(new Set(await euros()), new Set([1]));
+});
+
+test("a job needs the grant operate, and a handler also call for its prefix", async (t) => {
+  const [user, operator] = ["u".repeat(32), "o".repeat(32)];
+  const auth = tokenAuth([
+    { sha256: hash("sha256", user), id: "ann", grants: [{ may: ["observe", "call"] }] },
+    {
+      sha256: hash("sha256", operator),
+      id: "bob",
+      grants: [{ may: ["observe", "operate", "call"], keys: "k1" }],
+    },
+  ]);
+  const { run } = await start(t, { auth });
+  assert.match(await run("state delete account/k1 --yes", user), /^4: .*may not operate/);
+  assert.match(await run("each account add 1", operator), /^4: .*may not call/);
+  assert.match(await run("each account add 1 --prefix k1", operator), /^0: .*on 11 keys/s);
+});
