@@ -9,7 +9,13 @@ import {
 } from "../definition/calling/call-options.ts";
 import type { HandleCallee } from "../definition/calling/handle.ts";
 import { invalid, isRecord } from "../definition/checks/options.ts";
-import type { Searcher, SearchInput, SearchOptions } from "../definition/search.ts";
+import type {
+  LeftOut,
+  Searcher,
+  SearchInput,
+  SearchOptions,
+  SearchPage,
+} from "../definition/search.ts";
 import { hashText } from "../model/hash-text.ts";
 import { limits } from "../model/limits.ts";
 import { searchOperation } from "../model/readings.ts";
@@ -33,11 +39,16 @@ export function searcherOf<F>({ call, watch }: Pick<HandleCallee, "call" | "watc
     return watch({ ...search, key, query: searchOperation });
   };
 
-  const all = (search: Search): AsyncIterable<unknown> => ({
+  const all = (
+    search: Search,
+    told: { leftOut?: LeftOut | undefined } = {},
+  ): AsyncIterable<unknown> => ({
     async *[Symbol.asyncIterator]() {
       let { options } = search.input;
+      told.leftOut = undefined;
       for (let next: Promise<unknown> | undefined = ask(search); next !== undefined;) {
-        const { items, hasMore } = (await next) as { items: readonly unknown[]; hasMore: boolean };
+        const { items, hasMore, leftOut } = (await next) as SearchPage<unknown>;
+        told.leftOut ??= leftOut;
         const limit = options.limit === undefined ? undefined : options.limit - items.length;
         options = { ...options, after: items.at(-1), limit };
         // The nodes work on the next page while this one is read; a reader who leaves never awaits it.
@@ -55,7 +66,9 @@ export function searcherOf<F>({ call, watch }: Pick<HandleCallee, "call" | "watc
     keys: (name: string, options?: Options) => all(searchOf("keys", name, {}, options)),
     find(name: string, where: unknown, options?: Options) {
       const search = searchOf("find", name, where, options);
-      return { ...all(search), watch: live(search) };
+      const pages = live({ ...search, input: { ...search.input, takesPage: true } });
+      const matches = { leftOut: undefined, watch: () => listsOf(pages()) };
+      return Object.assign(matches, all(search, matches));
     },
     total(name: string, { where, ...options }: Options & { readonly where?: unknown } = {}) {
       const search = searchOf("total", name, where, options);
@@ -66,6 +79,30 @@ export function searcherOf<F>({ call, watch }: Pick<HandleCallee, "call" | "watc
     },
   };
   return searcher as Searcher<F>;
+}
+
+/**
+ * Turns the pages of a watched `find` into lists with a `leftOut` property. A generator would not
+ * do, because it cannot be ended while it waits.
+ */
+function listsOf(results: AsyncIterable<unknown>): AsyncIterable<unknown> {
+  return {
+    [Symbol.asyncIterator]() {
+      const iterator = results[Symbol.asyncIterator]();
+      const lists: AsyncIterableIterator<unknown> = {
+        async next() {
+          const result = await iterator.next();
+          if (result.done === true || Array.isArray(result.value)) return result;
+          const { items, leftOut } = result.value as SearchPage<unknown>;
+          const value = Object.defineProperty([...items], "leftOut", { value: leftOut });
+          return { done: false, value };
+        },
+        return: () => iterator.return!(),
+        [Symbol.asyncIterator]: () => lists,
+      };
+      return lists;
+    },
+  };
 }
 
 /** Returns a thenable that calls `make` only when it is first awaited. */

@@ -40,6 +40,32 @@ export type Where<V> = { readonly [N in keyof V]?: V[N] | Range<Extract<V[N], st
 export interface Match<V> {
   readonly key: string;
   readonly values: V;
+  /**
+   * The names of the values that the index cannot hold; absent if there are none. In `values`, such
+   * a string is cut to 1,024 characters, and anything else, such as `NaN`, is `null`.
+   */
+  readonly unindexed?: readonly string[];
+}
+
+/** The keys that may belong in the result of a search, but are left out of it. */
+export interface LeftOut {
+  readonly count: number;
+  /** The first five of the keys. */
+  readonly examples: readonly LeftOutKey[];
+}
+
+export interface LeftOutKey {
+  readonly key: string;
+  /**
+   * - `migrate`, `index`: that code throws for the key.
+   * - `quarantine`: that code is quarantined.
+   * - `import`: an import, restore or rewind of the key is unfinished.
+   * - `value`: the search needs a value that the index cannot hold.
+   * - `type`: a sum or a range needs a number, and the value is not one.
+   */
+  readonly reason: "migrate" | "index" | "quarantine" | "import" | "value" | "type";
+  /** The name of the indexed value, if the reason is `value` or `type`. */
+  readonly name?: string;
 }
 
 export interface SearchOptions {
@@ -101,12 +127,19 @@ export interface Total<G> {
    * deploy.
    */
   readonly versions: readonly number[];
+  /** The keys that could not be counted or added up. Absent if there are none. */
+  readonly leftOut?: LeftOut;
 }
 
 /** The lazy result of `find`. No request is sent until it is iterated or watched. */
 export interface Matches<V> extends AsyncIterable<Match<V>> {
-  /** Yields the list of all matches, at most 10,000, and a new list whenever they change. */
-  watch(): AsyncIterable<readonly Match<V>[]>;
+  /** The keys that the latest loop over these matches had to leave out, if any. */
+  readonly leftOut?: LeftOut | undefined;
+  /**
+   * Yields the list of all matches, at most 10,000, and a new list whenever they change. Each list
+   * has a `leftOut` of its own.
+   */
+  watch(): AsyncIterable<readonly Match<V>[] & { readonly leftOut?: LeftOut }>;
 }
 
 /** The lazy result of `total`. No request is sent until it is awaited or watched. */
@@ -164,4 +197,14 @@ export interface SearchInput {
   readonly type: "keys" | "find" | "total";
   readonly where: unknown;
   readonly options: { readonly limit?: number | undefined; readonly after?: unknown };
+  /** Whether a watched `find` may yield a `SearchPage` in place of a list, to tell of `leftOut`. */
+  readonly takesPage?: boolean;
+}
+
+/** A node's answer to `keys` or `find`. */
+export interface SearchPage<T> {
+  readonly items: readonly T[];
+  readonly hasMore: boolean;
+  /** The keys that are left out of the whole search, not only of this page. */
+  readonly leftOut?: LeftOut;
 }

@@ -130,6 +130,8 @@ export type {
   IndexedValues,
   IndexValue,
   KeysOptions,
+  LeftOut,
+  LeftOutKey,
   Match,
   Matches,
   PendingTotal,

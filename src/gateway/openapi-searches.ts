@@ -14,6 +14,13 @@ const range = objectOf({}, { gt: end, gte: end, lt: end, lte: end, prefix: text 
 const prefix = { ...text, description: "Only keys that begin so" };
 const limit = { ...integer, minimum: 1, description: "At most so many; 100 by default" };
 const after = { ...text, description: "The `next` of the page before" };
+const leftOut = {
+  ...objectOf({
+    count: integer,
+    examples: listOf(objectOf({ key: text, reason: text }, { name: text })),
+  }),
+  description: "The keys that may belong in the result, but are left out of it",
+};
 const timeout = { $ref: "#/components/parameters/timeout" };
 
 export function searchPaths({ name, definition }: RegisteredFunction, problem: Json): Json {
@@ -51,25 +58,31 @@ export function searchPaths({ name, definition }: RegisteredFunction, problem: J
       },
     };
   };
-  const match = objectOf({ key: text, values: objectOf({}, each(scalar)) });
+  const match = objectOf(
+    { key: text, values: objectOf({}, each(scalar)) },
+    { unindexed: listOf(text) },
+  );
   add(
     "find",
     "A page of the keys that meet all conditions",
     { order: indexed, descending: flag, prefix, after, limit },
-    objectOf({ matches: listOf(match) }, { next: text }),
+    objectOf({ matches: listOf(match) }, { next: text, leftOut }),
   );
   const sums = { count: integer, sum: number };
   add(
     "total",
     "Their number and a sum, also by groups",
     { by: indexed, sum: indexed, prefix, partial: flag },
-    objectOf({
-      ...sums,
-      groups: listOf(objectOf({ value: scalar, ...sums })),
-      at: integer,
-      missing: listOf(integer),
-      versions: listOf(integer),
-    }),
+    objectOf(
+      {
+        ...sums,
+        groups: listOf(objectOf({ value: scalar, ...sums })),
+        at: integer,
+        missing: listOf(integer),
+        versions: listOf(integer),
+      },
+      { leftOut },
+    ),
   );
   return paths;
 }

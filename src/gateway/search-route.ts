@@ -9,7 +9,7 @@
  */
 import { mergeCallOptions, noCallOptions } from "../definition/calling/call-options.ts";
 import { invalid, isRecord } from "../definition/checks/options.ts";
-import type { IndexValue, Match } from "../definition/search.ts";
+import type { IndexValue, Match, SearchPage } from "../definition/search.ts";
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
 import { searchOperation } from "../model/readings.ts";
@@ -24,11 +24,6 @@ import { checkMethod } from "./router.ts";
 
 type Parameters = Readonly<Record<string, unknown>>;
 type Row = Match<Readonly<Record<string, IndexValue>>>;
-
-interface Page<T> {
-  readonly items: readonly T[];
-  readonly hasMore: boolean;
-}
 
 const limitDefault = 100;
 /**
@@ -77,18 +72,19 @@ export async function answerSearch(
     );
   if (type === "total") return jsonAnswer(await search(given));
   if (type === "find") return jsonAnswer(await find(search, given));
-  const { items, hasMore } = await search<Page<string>>({ limit: limitDefault, ...given });
+  const { items, hasMore } = await search<SearchPage<string>>({ limit: limitDefault, ...given });
   return jsonAnswer({ keys: items, hasMore } satisfies KeysView);
 }
 
 async function find(
-  search: (options: Parameters) => Promise<Page<Row>>,
+  search: (options: Parameters) => Promise<SearchPage<Row>>,
   { after = "", ...given }: Parameters,
 ): Promise<MatchesView> {
   const options = { limit: limitDefault, ...given, ...(after !== "" && { after: rowOf(after) }) };
-  const { items: matches, hasMore } = await search(options);
+  const { items: matches, hasMore, leftOut } = await search(options);
   const last = matches.at(-1);
-  return hasMore && last ? { matches, next: cursorOf(last, given["order"]) } : { matches };
+  const page = { matches, ...(leftOut && { leftOut }) };
+  return hasMore && last ? { ...page, next: cursorOf(last, given["order"]) } : page;
 }
 
 async function parametersOf({ http, query }: AdmittedRequest, type: string): Promise<Parameters> {

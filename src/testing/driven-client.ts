@@ -90,6 +90,9 @@ export function drivenSearcher<F>(driver: Driver, inner: () => Searcher<F>): Sea
       const matches = inner().find(name, where, options);
       return {
         ...drivenIterable(driver, matches),
+        get leftOut() {
+          return matches.leftOut;
+        },
         watch: () => drivenIterable(driver, matches.watch()),
       };
     },

@@ -43,6 +43,11 @@ export interface Overview extends Percentiles {
   readonly summary: string;
   readonly troubles: readonly Remark[];
   readonly undefinedFunctions: readonly UndefinedFunctionView[];
+  /**
+   * The keys that searches leave out, or whose `migrate` fails; absent if there are none. They do
+   * not affect `healthy`.
+   */
+  readonly failingKeys?: readonly Remark[];
   /** The version of the cluster's data format. Older nodes do not report it. */
   readonly format?: number;
   /**
@@ -299,6 +304,7 @@ export interface MatchesView {
   readonly matches: readonly MatchView[];
   /** The cursor to pass as `after` for the next page. Absent on the last page. */
   readonly next?: string;
+  readonly leftOut?: LeftOutView;
 }
 
 /** A page of a table, as returned by `/fn/{function}/{key}/{table}:rows`. */
@@ -317,6 +323,8 @@ export interface RowsView {
 export interface MatchView {
   readonly key: string;
   readonly values: Readonly<Record<string, IndexedValue>>;
+  /** The names of the values that are cut short or `null`, because the index cannot hold them. */
+  readonly unindexed?: readonly string[];
 }
 
 /** The count and sum over a search's matches, as returned by `/fn/{function}:total`. */
@@ -327,6 +335,17 @@ export interface TotalView {
     readonly value: IndexedValue;
     readonly count: number;
     readonly sum: number;
+  }[];
+  readonly leftOut?: LeftOutView;
+}
+
+/** The keys that a search has left out of its result. */
+export interface LeftOutView {
+  readonly count: number;
+  readonly examples: readonly {
+    readonly key: string;
+    readonly reason: "migrate" | "index" | "quarantine" | "import" | "value" | "type";
+    readonly name?: string;
   }[];
 }
 
@@ -481,6 +500,15 @@ export interface InspectionView {
   readonly node: string;
   /** The key's pending work. Absent if its primary does not report it. */
   readonly work?: PendingWork;
+  /** Present if `migrate` fails for the key. */
+  readonly migrationFailure?: MigrationFailureView;
+}
+
+export interface MigrationFailureView {
+  /** The version that the key cannot be brought to. */
+  readonly version: number;
+  /** What `migrate` threw. Only those with the `operate` grant see it. */
+  readonly message?: string;
 }
 
 export interface PendingWork {

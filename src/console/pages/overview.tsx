@@ -38,6 +38,9 @@ export function OverviewPage({ overview, samples }: PageProps) {
               {undefinedFunctionText(each)}
             </p>
           ))}
+          {view.failingKeys?.map((each) => (
+            <Warning key={each.what} remark={each} />
+          ))}
           {view.upgrade && <Warning remark={view.upgrade} />}
           {view.refusedSendCount > 0 && (
             <p class="notice warning">
@@ -96,12 +99,17 @@ export function OverviewPage({ overview, samples }: PageProps) {
   );
 }
 
-function Warning({ remark: { what, advice, command = [] } }: { readonly remark: Remark }) {
+function Warning({ remark: { what, advice, command } }: { readonly remark: Remark }) {
   return (
     <p class="notice warning">
       {what}
       <br />
-      {advice}: <code>{commandText(command)}</code>
+      {advice}
+      {command && (
+        <>
+          : <code>{commandText(command)}</code>
+        </>
+      )}
     </p>
   );
 }

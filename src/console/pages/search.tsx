@@ -1,10 +1,12 @@
 /** The page that searches a function's index and totals the matches. */
+import { leftOutText, unindexedText } from "../../views/left-out-text.ts";
 import { matchRow, totalRows } from "../../views/rows.ts";
 import type { MatchesView, TotalView } from "../../views/views.ts";
 import type { PageProps } from "../page.ts";
 import { Card } from "../parts/card.tsx";
 import { Choice, ChoiceForm } from "../parts/choice.tsx";
 import { Elsewhere } from "../parts/elsewhere.tsx";
+import { Notes } from "../parts/notes.tsx";
 import { Shown } from "../parts/shown.tsx";
 import { Table } from "../parts/table.tsx";
 import { linkTo, type Choices } from "../place.ts";
@@ -54,10 +56,11 @@ function Matches({ name, choices }: SearchProps) {
   const link = (cursor: string): string => linkTo("search", { ...choices, after: cursor });
   return (
     <Shown asked={usePolled<MatchesView>(path, seldomMs)}>
-      {({ matches, next }) => (
+      {({ matches, next, leftOut }) => (
         <>
           <Total name={name} choices={choices} />
           <Card title="Matches">
+            {leftOut && <p class="notice warning">{leftOutText(leftOut)}</p>}
             <p class="links">
               {after !== undefined && <a href={link("")}>First matches</a>}
               {next !== undefined && <a href={link(next)}>Next matches</a>}
@@ -71,6 +74,12 @@ function Matches({ name, choices }: SearchProps) {
                   <a href={linkTo("state", { function: name, key: matches[at]!.key })}>{text}</a>
                 ),
               }}
+            />
+            <Notes
+              notes={matches
+                .filter(({ unindexed }) => unindexed)
+                .slice(0, 1)
+                .map(unindexedText)}
             />
           </Card>
           <Elsewhere words={words} path={path} />
@@ -89,6 +98,7 @@ function Total({ name, choices }: SearchProps) {
         <Shown asked={usePolled<TotalView>(path, seldomMs)}>
           {(total) => (
             <>
+              {total.leftOut && <p class="notice warning">{leftOutText(total.leftOut)}</p>}
               <Table
                 label="Total"
                 rows={totalRows(

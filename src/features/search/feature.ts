@@ -11,6 +11,12 @@ import { changesOperation, LiveSearches } from "./live-searches.ts";
 import { queryOf } from "./query-of.ts";
 import { scanOperation, Searches } from "./searches.ts";
 
+declare module "../../runtime/hooks.ts" {
+  interface FeatureReports {
+    indexGaps: Indexes["gaps"];
+  }
+}
+
 export const searchFeature = (runtime: Runtime) => {
   const watches = runtime.use(watchFeature).server;
   const indexes = new Indexes(runtime);
@@ -38,6 +44,7 @@ export const searchFeature = (runtime: Runtime) => {
     onNode: ({ type }) => {
       if (type === "reloaded" || type === "clock-set") indexes.rebuild();
     },
+    reports: { indexGaps: () => indexes.gaps() },
     stats: (names) =>
       names.map((name) => {
         const index = indexes.statsOf(name);

@@ -1,12 +1,12 @@
 /** Computes a key's indexed values by running its function's `index` on the committed state. */
-import type { IndexValue } from "../../definition/search.ts";
-import { DataError } from "../../model/data-error.ts";
+import type { IndexValue, LeftOutKey } from "../../definition/search.ts";
 import { limits } from "../../model/limits.ts";
 import { checkValue } from "../../model/value-check.ts";
 import { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
-import { migrate } from "../migration/migration.ts";
+import { migrate, migrationSite } from "../migration/migration.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
+import type { Row } from "./query/query.ts";
 
 /** The largest magnitude of an indexed number, chosen so that sums cannot overflow. */
 const numberMax = 1e290;
@@ -15,33 +15,45 @@ export function indexNamesOf({ definition: { index = {} } }: RegisteredFunction)
   return Object.keys(index);
 }
 
-/**
- * Computes an entity's indexed values.
- * @throws whatever an index function or `migrate` throws; DataError for a value that cannot be
- *   indexed
- */
-export function indexedValues(
-  entity: Entity,
-  registered: RegisteredFunction,
-): Readonly<Record<string, IndexValue>> {
-  const { shape, code, definition } = registered;
-  const { index = {} } = definition;
+/** A key's indexed values, or the reason why it has none. A key without state has neither. */
+export interface Computed extends Partial<Omit<Row, "key">> {
+  readonly reason?: LeftOutKey["reason"];
+  readonly error?: unknown;
+}
+
+/** Computes an entity's indexed values under the watchdog, and catches what users' code throws. */
+export function computeValues(entity: Entity, registered: RegisteredFunction): Computed {
+  if (entity.isReserved) return { reason: "import" };
+  if (entity.stateBytes === 0) return {};
+  const { shape, code, userCode } = registered;
   const draft = new Draft({ entity, shape, writer: 0, hybridTime: entity.hybridTime, code });
-  migrate(draft, entity, registered);
-  const values: Record<string, IndexValue> = {};
-  for (const name of Object.keys(index)) {
-    const value = checkValue(index[name]!(draft.view as never) ?? null, name);
-    if (!fits(value)) {
-      const texts = `texts of up to ${limits.indexTextLengthMax} characters`;
-      throw new DataError(
-        "invalid_argument",
-        name,
-        `an index holds numbers, booleans and ${texts}`,
-      );
-    }
-    values[name] = value;
+  let site = migrationSite(entity);
+  try {
+    migrate(draft, entity, registered);
+    site = { entity: entity.name, operation: "[index]" };
+    return userCode.run(site, () => valuesOf(draft, registered));
+  } catch (error) {
+    if (userCode.refusal(site) !== undefined) return { reason: "quarantine", error };
+    return { reason: site.operation === "[index]" ? "index" : "migrate", error };
   }
-  return values;
+}
+
+function valuesOf(draft: Draft, { definition: { index = {} } }: RegisteredFunction): Computed {
+  const values: Record<string, IndexValue> = {};
+  const unindexed: string[] = [];
+  for (const name of Object.keys(index)) {
+    const value = index[name]!(draft.view as never) ?? null;
+    if (!fits(value)) unindexed.push(name);
+    values[name] = checkValue(fits(value) ? value : substituteFor(value), name) as IndexValue;
+  }
+  return unindexed.length === 0 ? { values } : { values, unindexed };
+}
+
+function substituteFor(value: unknown): IndexValue {
+  if (typeof value !== "string") return null;
+  const start = value.slice(0, limits.indexTextLengthMax).replace(/[\ud800-\udbff]$/, "");
+  // The characters are copied, because a slice would keep the whole text in memory.
+  return start.split("").join("");
 }
 
 function fits(value: unknown): value is IndexValue {

@@ -3,6 +3,7 @@
  * and the sorted keys of recently listed functions. Indexes are built and updated in slices,
  * between which calls run.
  */
+import type { LeftOut } from "../../definition/search.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { PacedScan, type Pace } from "../../runtime/scheduler/paced-scan.ts";
@@ -16,6 +17,7 @@ import { pageLimit, type Part } from "./query/answer.ts";
 import { ChangeLog } from "./query/change-log.ts";
 import type { ValueType } from "./query/expected-types.ts";
 import { KeyList } from "./query/key-list.ts";
+import { addLeftOut, mergeGaps, type IndexGap } from "./query/left-out.ts";
 import { shareOf } from "./query/page.ts";
 import { sliceMs } from "../../runtime/scheduler/time-slice.ts";
 import type { Query } from "./query/query.ts";
@@ -120,20 +122,38 @@ export class Indexes {
     partition: PartitionId,
     query: Query,
     now: number,
-  ): Part | "building" | undefined {
+  ): { readonly part: Part; readonly leftOut?: LeftOut | undefined } | "building" | undefined {
     const { partitions, routes } = this.#runtime;
     const replica = partitions.replica(partition);
     if (replica?.showsAll !== true) return undefined;
     const most = query.type === "total" ? 0 : shareOf(pageLimit(query), routes.partitionCount);
     if (query.type === "keys") {
       const list = this.#listOf(registered.name, partition, replica);
-      return list.page(query, most, now);
+      return { part: list.page(query, most, now) };
     }
     const index = this.#builtIndex(registered, partition);
     if (index === undefined) return "building";
     index.update(now);
-    const { table } = index;
-    return query.type === "find" ? table.find(query, most) : table.total(query).subtotals();
+    const { table, failed } = index;
+    return {
+      part: query.type === "find" ? table.find(query, most) : table.total(query).subtotals(),
+      leftOut: [...failed.within(query.prefix)].reduce(addLeftOut, table.leftOut(query)),
+    };
+  }
+
+  /** Counts the keys that this node's indexes lack, wholly or in part, by function and cause. */
+  gaps(): readonly IndexGap[] {
+    const gaps: IndexGap[] = [];
+    for (const [functionName, { partitions }] of this.#indexed) {
+      for (const index of partitions.values()) {
+        // A key may have expired, which no commit announces.
+        index.update(this.#runtime.expiryNow(), 0);
+        if (!index.isCurrent) this.#due.add(index);
+        for (const each of [...index.failed.within(""), ...index.table.unindexed()])
+          gaps.push({ functionName, ...each });
+      }
+    }
+    return mergeGaps(gaps);
   }
 
   /**
@@ -162,10 +182,10 @@ export class Indexes {
     const indexed = this.#indexed.get(functionName);
     if (indexed === undefined) return undefined;
     const stats = { keys: 0, bytes: 0, failures: 0, building: 0 };
-    for (const { table, failedCount, isBuilt } of indexed.partitions.values()) {
+    for (const { table, failed, isBuilt } of indexed.partitions.values()) {
       stats.keys += table.size;
       stats.bytes += table.bytes;
-      stats.failures += failedCount;
+      for (const { count } of failed.within("")) stats.failures += count;
       if (!isBuilt) stats.building += 1;
     }
     return stats;
@@ -211,7 +231,11 @@ export class Indexes {
       failed: (name, error) => {
         if (clock.now() < indexed.failureLoggedAt + failureLogMs) return;
         indexed.failureLoggedAt = clock.now();
-        logThrown(logger, `${name} is left out of its index; node.stats() counts such keys`, error);
+        logThrown(
+          logger,
+          `${name} is left out of its index; latticework doctor counts such keys`,
+          error,
+        );
       },
     };
   }

@@ -4,7 +4,7 @@
  * affected by changes on that node.
  */
 import { decodeValue } from "../../codec/value-bytes.ts";
-import type { SearchInput } from "../../definition/search.ts";
+import type { LeftOut, SearchInput, SearchPage } from "../../definition/search.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { NodeRequest, RequestName } from "../../runtime/operations.ts";
 import type { Selection } from "../watch/subscriptions/selection.ts";
@@ -14,7 +14,6 @@ import { splitEntityName, type EntityName, type NodeId } from "../../model/ids.t
 import { limits } from "../../model/limits.ts";
 import { searchOperation } from "../../model/readings.ts";
 import type { Value } from "../../model/value.ts";
-import type { Page } from "./query/page.ts";
 import type { Row } from "./query/query.ts";
 import type { Indexes } from "./indexes.ts";
 import { queryOf } from "./query-of.ts";
@@ -135,19 +134,23 @@ export class LiveSearches {
 async function allMatches(
   search: SearchInput,
   ask: (input: SearchInput) => Promise<unknown>,
-): Promise<readonly Row[]> {
+): Promise<readonly Row[] | SearchPage<Row>> {
   const most = limits.watchedMatchesMax;
   const limit = Math.min(search.options.limit ?? Infinity, most + 1);
   // Matches are deduplicated by key, because a key may move from one page into the next.
   const found = new Map<string, Row>();
+  let leftOut: LeftOut | undefined;
   for (let { options } = search; found.size < limit;) {
     const input = { ...search, options: { ...options, limit: limit - found.size } };
-    const { items, hasMore } = (await ask(input)) as Page<Row>;
-    for (const row of items) found.set(row.key, row);
-    if (!hasMore) break;
-    options = { ...options, after: items.at(-1) };
+    const page = (await ask(input)) as SearchPage<Row>;
+    leftOut ??= page.leftOut;
+    for (const row of page.items) found.set(row.key, row);
+    if (!page.hasMore) break;
+    options = { ...options, after: page.items.at(-1) };
   }
-  if (found.size <= most) return [...found.values()];
+  const items = [...found.values()];
+  if (items.length <= most)
+    return leftOut && search.takesPage ? { items, hasMore: false, leftOut } : items;
   const message = `a watched search has at most ${most} matches: narrow it, or give a limit`;
   throw new LatticeError("too_large", message);
 }

@@ -1,8 +1,9 @@
 /** Keeps the index of one function in one partition in step with the committed state there. */
-import { indexedValues, indexNamesOf } from "./indexed-values.ts";
+import { computeValues, indexNamesOf, type Computed } from "./indexed-values.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { Replica } from "../../replication/replica.ts";
+import { FailedKeys } from "./query/failed-keys.ts";
 import { IndexTable } from "./query/index-table.ts";
 import type { Row } from "./query/query.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -18,6 +19,7 @@ export interface IndexEvents {
 
 export class PartitionIndex {
   readonly table: IndexTable;
+  readonly failed = new FailedKeys();
   readonly #function: RegisteredFunction;
   readonly #replica: Replica<Entity>;
   readonly #events: IndexEvents;
@@ -29,7 +31,6 @@ export class PartitionIndex {
    */
   #unseen: Iterator<EntityName> | undefined;
   readonly #stale = new Set<EntityName>();
-  readonly #failed = new Set<EntityName>();
   readonly #expiring = new Map<EntityName, number>();
   #nextExpiryAt = Infinity;
 
@@ -50,18 +51,13 @@ export class PartitionIndex {
     return this.isBuilt && this.#stale.size === 0;
   }
 
-  /** The number of keys that are missing from the index because computing their values failed. */
-  get failedCount(): number {
-    return this.#failed.size;
-  }
-
   changed(name: EntityName): void {
     this.#stale.add(name);
   }
 
   /** Makes the next update retry the keys that could not be indexed. */
   retryFailed(): void {
-    for (const name of this.#failed) this.#stale.add(name);
+    for (const key of this.failed.all) this.#stale.add(this.#start + key);
   }
 
   /**
@@ -92,25 +88,23 @@ export class PartitionIndex {
     // A failed read must not pass for a failure of the user's index, so it is not caught.
     const entity = hasExpired ? undefined : replica.glance(name);
     this.#stale.delete(name);
-    const hadFailed = this.#failed.delete(name);
-    let values: Row["values"] | undefined;
-    try {
-      values = entity && this.#valuesOf(entity, now);
-    } catch (error) {
-      this.#failed.add(name);
-      if (!hadFailed) this.#events.failed(name, error);
+    const key = name.slice(this.#start.length);
+    const { values, unindexed, reason, error } = entity ? this.#valuesOf(entity, now) : {};
+    this.#events.changed(this.table.set(key, values, unindexed));
+    if (this.failed.set(key, reason)) {
+      // None of the key's values is known, so it concerns every watched search of its prefix.
+      this.#events.changed([{ key, values: {}, unindexed: indexNamesOf(this.#function) }]);
+      if (error !== undefined) this.#events.failed(name, error);
     }
-    this.#events.changed(this.table.set(name.slice(this.#start.length), values));
     return hasExpired ? 0 : Math.floor(replica.storedBytes(name) / bytesPerKey);
   }
 
-  #valuesOf(entity: Entity, now: number): Row["values"] | undefined {
-    if (entity.stateBytes === 0 || entity.hasExpired(now)) return undefined;
+  #valuesOf(entity: Entity, now: number): Computed {
+    if (entity.hasExpired(now)) return {};
     const { name, expireAt = Infinity } = entity;
     if (expireAt < Infinity) this.#expiring.set(name, expireAt);
     this.#nextExpiryAt = Math.min(this.#nextExpiryAt, expireAt);
-    const site = { entity: name, operation: "[index]" } as const;
-    return this.#function.userCode.run(site, () => indexedValues(entity, this.#function));
+    return computeValues(entity, this.#function);
   }
 
   #noteExpired(now: number): void {

@@ -3,13 +3,14 @@
  * moved or are not ready, and merges the results. Each partition is counted once, whichever node
  * answers for it.
  */
-import type { IndexValue, Total } from "../../definition/search.ts";
+import type { IndexValue, LeftOut, Total } from "../../definition/search.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { NodeRequest, RequestName } from "../../runtime/operations.ts";
 import { answerTo, TotalMerger, type Answer, type Part } from "./query/answer.ts";
 import { checkTypes, heldType, type ValueType } from "./query/expected-types.ts";
+import { addLeftOut } from "./query/left-out.ts";
 import { expectedTypesOf, type Query } from "./query/query.ts";
 import type { Indexes } from "./indexes.ts";
 import { queryOf } from "./query-of.ts";
@@ -45,6 +46,8 @@ export interface Scanned {
    * `heldType`). Older nodes omit it.
    */
   readonly types?: readonly (ValueType | null)[];
+  /** The keys that the result leaves out. Older nodes do not report them. */
+  readonly leftOut?: LeftOut;
 }
 
 interface Gathering {
@@ -53,6 +56,7 @@ interface Gathering {
   readonly versions: Set<number>;
   readonly types: Scanned["types"][];
   missing: readonly PartitionId[];
+  leftOut?: LeftOut | undefined;
   /** The last known reason why partitions are missing from the result. */
   problem: string;
 }
@@ -72,15 +76,17 @@ export class Searches {
     if (query.type !== "total") {
       const gathering = await this.#gather(request, answerTo(query), false);
       checkFit(query, gathering);
-      return gathering.answer.result();
+      const { answer, leftOut } = gathering;
+      return Object.assign(answer.result(), leftOut && { leftOut });
     }
     const at = Math.floor(clusterNow());
     const answer = new TotalMerger();
     const gathering = await this.#gather(request, answer, query.partial);
     checkFit(query, gathering);
-    const { missing, versions } = gathering;
+    const { missing, leftOut } = gathering;
+    const versions = [...gathering.versions].sort(rising);
     const groups = query.by === undefined ? [] : answer.sums.groups();
-    return { ...answer.sums.overall(), groups, at, missing, versions: [...versions].sort(rising) };
+    return { ...answer.sums.overall(), groups, at, missing, versions, ...(leftOut && { leftOut }) };
   }
 
   async #gather(request: NodeRequest, answer: Answer, isPartial: boolean): Promise<Gathering> {
@@ -135,6 +141,7 @@ export class Searches {
       const scanned = await requests.ask(node, scanOperation, input, options);
       const { part, left, isBuilding, version, types } = scanned;
       answer.add(part);
+      gathering.leftOut = addLeftOut(gathering.leftOut, scanned.leftOut);
       gathering.types.push(types);
       if (left.length < partitions.length) versions.add(version);
       if (isBuilding) gathering.problem = `${node} is building the index`;
@@ -157,21 +164,25 @@ export class Searches {
     const answer = answerTo(query);
     const left: PartitionId[] = [];
     let isBuilding = false;
+    let leftOut: LeftOut | undefined;
     const now = expiryNow();
     // The scan yields first, so that requests to other nodes go out and all nodes work in parallel.
     await new Promise<void>((resolve) => platform.timers.afterPoll(resolve));
     for (const partition of partitions) {
       if (pacer.mustWait()) await pacer.wait(functionName);
       if (!isWanted()) throw new LatticeError("cancelled", "nobody waits for this search");
-      const part = this.#indexes.read(registered, partition, query, now);
-      if (typeof part === "object") answer.add(part);
-      else left.push(partition);
-      isBuilding ||= part === "building";
+      const found = this.#indexes.read(registered, partition, query, now);
+      if (typeof found === "object") {
+        answer.add(found.part);
+        leftOut = addLeftOut(leftOut, found.leftOut);
+      } else left.push(partition);
+      isBuilding ||= found === "building";
     }
     const types = expectedTypesOf(query).map((expected) =>
       heldType(expected, (name, type) => this.#indexes.holds(registered, name, type)),
     );
-    return { part: answer.result(), left, isBuilding, version: registered.settings.version, types };
+    const { version } = registered.settings;
+    return { part: answer.result(), left, isBuilding, version, types, ...(leftOut && { leftOut }) };
   }
 
   #pause(delayMs: number): Promise<void> {

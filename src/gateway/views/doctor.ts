@@ -12,6 +12,7 @@ import { bucketFindingsOf } from "./bucket.ts";
 import { slowReadRemarks } from "./cold-reads.ts";
 import { conflictsOf } from "./conflicts.ts";
 import { connectorsOf } from "./connectors.ts";
+import { failingKeysOf } from "./failing-keys.ts";
 import { fullOutboxesOf } from "./full-outboxes.ts";
 import { quarantineOf } from "./quarantine.ts";
 import { lostSendsOf, refusedOf } from "./refused.ts";
@@ -26,19 +27,31 @@ const nodesForSafety = 3;
 
 export async function doctorOf(node: LatticeNode, principal: Principal): Promise<DoctorView> {
   const members = membersOf(node);
-  const [health, setup, refused, lost, full, quarantine, connectors, counts, strain, conflicts] =
-    await Promise.all([
-      survey(node, "health"),
-      survey(node, "setup"),
-      refusedOf(node, principal, { sender: "", limit: "1" }),
-      lostSendsOf(node),
-      fullOutboxesOf(node, principal),
-      quarantineOf(node, principal),
-      connectorsOf(node, principal),
-      taskFieldsOf(node),
-      survey(node, "strain"),
-      conflictsOf(node, principal),
-    ]);
+  const [
+    health,
+    setup,
+    refused,
+    lost,
+    full,
+    quarantine,
+    connectors,
+    counts,
+    strain,
+    conflicts,
+    failing,
+  ] = await Promise.all([
+    survey(node, "health"),
+    survey(node, "setup"),
+    refusedOf(node, principal, { sender: "", limit: "1" }),
+    lostSendsOf(node),
+    fullOutboxesOf(node, principal),
+    quarantineOf(node, principal),
+    connectorsOf(node, principal),
+    taskFieldsOf(node),
+    survey(node, "strain"),
+    conflictsOf(node, principal),
+    failingKeysOf(node, principal),
+  ]);
   const troubles = troublesOf(members, health).map((trouble) => ({ isGood: false, ...trouble }));
   const well = { isGood: true, what: "all nodes answer, and every key has its copies" };
   const slow = slowReadRemarks([...health.values()].map(({ status }) => status));
@@ -58,6 +71,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     upgradeFindingOf(node.parts.format.stages, health),
     ...uncountedNotes(counts.tasksNotReported).map((what) => ({ isGood: true, what })),
     refusedSends(refused),
+    ...failing,
     ...[...lost, ...full, ...slow, ...failedTasks.unhandled].map((remark) => ({
       isGood: false,
       ...remark,

@@ -7,6 +7,7 @@ import type { Overview, UndefinedFunctionView } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
 import { bucketFieldsOf } from "./bucket.ts";
 import { connectorsOf } from "./connectors.ts";
+import { failingKeysOf } from "./failing-keys.ts";
 import { fullOutboxesOf } from "./full-outboxes.ts";
 import { nodeViewOf } from "./nodes.ts";
 import { percentilesOf } from "./percentiles.ts";
@@ -26,6 +27,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     lost,
     full,
     quarantine,
+    failingKeys,
     tasks,
     { connectors, troubles: ofConnectors },
   ] = await Promise.all([
@@ -35,6 +37,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     lostSendsOf(node),
     fullOutboxesOf(node, principal),
     quarantineOf(node, principal),
+    failingKeysOf(node, principal),
     taskFieldsOf(node),
     connectorsOf(node, principal),
   ]);
@@ -55,6 +58,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     summary: summaryOf(members.length, health.size, troubles.length, saved),
     troubles,
     undefinedFunctions: undefinedFunctionsOf(health),
+    ...(failingKeys.length > 0 && { failingKeys }),
     format: format.current,
     ...(upgrade.advice === undefined ? {} : { upgrade }),
     refusedSendCount: sum([...refused.values()], (count) => count),

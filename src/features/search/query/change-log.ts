@@ -3,7 +3,8 @@
  * watched searches that they affect.
  */
 import type { IndexValue } from "../../../definition/search.ts";
-import { matches, valueIn, type Filter, type Row } from "./query.ts";
+import { unusableValue } from "./left-out.ts";
+import { matches, valueIn, type Query, type Row } from "./query.ts";
 
 const rowsMax = 16_384;
 
@@ -36,9 +37,9 @@ export class ChangeLog {
     this.#rows = [];
   }
 
-  /** Returns, for each filter, whether its matches may have changed since a position. */
-  touches(since: number, filters: readonly Filter[]): boolean[] {
-    if (since < this.#start || since > this.position) return filters.map(() => true);
+  /** Returns, for each search, whether its result may have changed since a position. */
+  touches(since: number, queries: readonly Query[]): boolean[] {
+    if (since < this.#start || since > this.position) return queries.map(() => true);
     const rows = this.#rows.slice(since - this.#start);
     // Thousands of searches may each watch a different value, so a set rules most of them out
     // cheaply.
@@ -48,11 +49,14 @@ export class ChangeLog {
       present.set(name, values);
       return values.has(value);
     };
-    return filters.map(
-      (filter) =>
-        filter.conditions.every(
-          ({ name, equals }) => equals === undefined || occurs(name, equals),
-        ) && rows.some((row) => matches(filter, row)),
-    );
+    const flawed = rows.filter(({ unindexed }) => unindexed !== undefined);
+    return queries.map((query) => {
+      const mayMatch = query.conditions.every(
+        ({ name, equals }) => equals === undefined || occurs(name, equals),
+      );
+      return (mayMatch ? rows : flawed).some(
+        (row) => matches(query, row) || unusableValue(query, row) !== undefined,
+      );
+    });
   }
 }

@@ -3,8 +3,9 @@
  * value. Plain arrays suffice for a partition's few thousand keys. Subtracting two array positions
  * also counts a condition's matches, which shows which condition is the most selective.
  */
-import type { IndexValue } from "../../../definition/search.ts";
+import type { IndexValue, LeftOut } from "../../../definition/search.ts";
 import type { ValueType } from "./expected-types.ts";
+import { addLeftOut, examplesMax, unusableValue } from "./left-out.ts";
 import { bisect, compareTexts, compareToPrefix, compareTypes, compareValues } from "./order.ts";
 import type { Page } from "./page.ts";
 import {
@@ -36,6 +37,8 @@ interface Column {
   readonly rows: Row[];
   /** A copy of each row's sort value, so that a binary search need not load the rows. */
   readonly values: IndexValue[];
+  /** The rows whose true value this column cannot hold. */
+  readonly unindexed: Set<Row>;
 }
 
 /** A contiguous range of rows in a sorted column. */
@@ -57,7 +60,7 @@ export class IndexTable {
 
   constructor(names: readonly string[]) {
     for (const name of [undefined, ...names]) {
-      this.#columns.set(name, { rows: [], values: [] });
+      this.#columns.set(name, { rows: [], values: [], unindexed: new Set() });
     }
   }
 
@@ -76,11 +79,15 @@ export class IndexTable {
    * Sets a key's indexed values, or removes the key if `values` is `undefined`.
    * @returns the rows that were removed and added
    */
-  set(key: string, values: Row["values"] | undefined): readonly Row[] {
+  set(
+    key: string,
+    values: Row["values"] | undefined,
+    unindexed?: Row["unindexed"],
+  ): readonly Row[] {
     const { rows, values: keys } = this.#columns.get(undefined)!;
     const found = rows[bisect(keys, (other) => compareValues(other, key) >= 0)];
     const before = found?.key === key ? found : undefined;
-    const after = values && { key, values };
+    const after = values && (unindexed ? { key, values, unindexed } : { key, values });
     if (before !== undefined && after !== undefined && isSame(before, after)) return [];
     if (before !== undefined) this.#count(before, -1);
     if (after !== undefined) this.#count(after, 1);
@@ -106,7 +113,8 @@ export class IndexTable {
     const items: Row[] = [];
     for (let at = descending ? edge - 1 : edge; at >= from && at < to; at += step) {
       if (items.length === most) return { items, hasMore: true };
-      if (isExact || matches(query, rows[at]!)) items.push(rows[at]!);
+      const row = rows[at]!;
+      if ((isExact && !row.unindexed) || matches(query, row)) items.push(row);
     }
     return { items, hasMore: false };
   }
@@ -127,6 +135,46 @@ export class IndexTable {
     const [oldest] = this.#totals.keys();
     if (this.#totals.size > keptTotalsMax) this.#totals.delete(oldest!);
     return sums;
+  }
+
+  /** Counts the rows that may match a search, but have a value that it cannot use. */
+  leftOut(query: FindQuery | TotalQuery): LeftOut | undefined {
+    let all: LeftOut | undefined;
+    for (const row of new Set(this.#suspects(query))) {
+      const example = unusableValue(query, row);
+      all = addLeftOut(all, example && { count: 1, examples: [example] });
+    }
+    return all;
+  }
+
+  /** Counts the rows with a value that the index cannot hold, once for each name. */
+  *unindexed(): Iterable<LeftOut> {
+    for (const [name, { unindexed }] of this.#columns) {
+      if (name === undefined || unindexed.size === 0) continue;
+      const some = [...unindexed].slice(0, examplesMax);
+      const examples = some.map(({ key }) => ({ key, reason: "value" as const, name }));
+      yield { count: unindexed.size, examples };
+    }
+  }
+
+  /** Yields the rows that `unusableValue` may object to, without visiting the others. */
+  *#suspects(query: FindQuery | TotalQuery): Iterable<Row> {
+    for (const name of query.needs) yield* this.#columns.get(name)!.unindexed;
+    for (const { name, equals, expected } of query.conditions) {
+      // Strings that begin with a minus or a digit sort between these two.
+      if (equals === undefined && expected[0]?.type === "number")
+        yield* this.#between(name, "-", ":");
+    }
+    if (query.type !== "total" || query.sum === undefined) return;
+    yield* this.#between(query.sum, false, -Infinity);
+    yield* this.#between(query.sum, "");
+  }
+
+  /** Returns the rows whose value is at least `from`, and less than `to` if that is given. */
+  #between(name: string, from: IndexValue, to?: IndexValue): readonly Row[] {
+    const { rows, values } = this.#columns.get(name)!;
+    const at = (end: IndexValue) => bisect(values, (value) => compareValues(value, end) >= 0);
+    return rows.slice(at(from), to === undefined ? undefined : at(to));
   }
 
   /** Chooses the cheapest range of rows that is in the wanted order and contains all matches. */
@@ -156,6 +204,9 @@ export class IndexTable {
         rows.splice(at, 1);
         values.splice(at, 1);
       }
+    }
+    for (const name of row.unindexed ?? []) {
+      this.#columns.get(name)!.unindexed[sign > 0 ? "add" : "delete"](row);
     }
     for (const { query, sums } of this.#totals.values()) count(sums, query, row, sign);
     this.#rowBytes += sign * rowBytes(row);
@@ -220,5 +271,6 @@ function lengthOf({ from, to }: Span): number {
 }
 
 function isSame(a: Row, b: Row): boolean {
+  if (a.unindexed?.join() !== b.unindexed?.join()) return false;
   return Object.keys(a.values).every((name) => a.values[name] === b.values[name]);
 }

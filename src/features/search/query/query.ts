@@ -42,6 +42,8 @@ export interface Filter {
   /** Only keys that start with this prefix match. */
   readonly prefix: string;
   readonly conditions: readonly Condition[];
+  /** The names of the values that are compared, grouped by or added up. A match must have them. */
+  readonly needs: readonly string[];
 }
 
 export interface KeysQuery extends Filter {
@@ -90,15 +92,18 @@ const totalRules = { ...shared, where: undefined, by: text, sum: text, partial: 
 export function parseQuery(input: unknown, functionName: string, names: readonly string[]): Query {
   const { type, where, options } = isRecord(input) ? input : { type: undefined };
   if (type === "keys") {
-    return { type, conditions: [], ...checkOptions(type, options, keysRules, "name, { prefix }") };
+    return {
+      type,
+      conditions: [],
+      needs: [],
+      ...checkOptions(type, options, keysRules, "name, { prefix }"),
+    };
   }
   if (type !== "find" && type !== "total") throw invalid("search", `there is no ${shown(type)}`);
   if (names.length === 0) throw invalid(type, `${functionName} has no index: declare one`);
   const query = type === "find" ? findOf(where, options) : totalOf(where, options);
-  const used = query.type === "find" ? [query.order] : [query.by, query.sum];
-  const unknown = [...used, ...query.conditions.map(({ name }) => name)].find(
-    (name) => name !== undefined && !names.includes(name),
-  );
+  const used = query.type === "find" ? [query.order, ...query.needs] : query.needs;
+  const unknown = used.find((name) => name !== undefined && !names.includes(name));
   if (unknown === undefined) return query;
   const what = `the index of ${functionName} has no ${quote(unknown)}${didYouMean(unknown, names)}`;
   throw invalid(type, `${what}; it has ${names.join(", ")}`);
@@ -110,7 +115,9 @@ export function expectedTypesOf(query: Query): readonly ExpectedType[] {
   return [...query.conditions.flatMap(({ expected }) => expected), ...sum];
 }
 
-export function matches({ prefix, conditions }: Filter, { key, values }: Row): boolean {
+export function matches({ prefix, conditions, needs }: Filter, row: Row): boolean {
+  const { key, values, unindexed } = row;
+  if (unindexed?.some((name) => needs.includes(name))) return false;
   for (const { name, place } of conditions) if (place(valueIn(values, name)) !== 0) return false;
   return key.startsWith(prefix);
 }
@@ -139,7 +146,9 @@ function findOf(where: unknown, options: unknown): FindQuery {
   }
   const rising = rowOrder(checked.order);
   const compare: Compare<Row> = checked.descending ? (a, b) => rising(b, a) : rising;
-  return { type: "find", conditions: conditionsOf("find", where), ...checked, compare, after };
+  const conditions = conditionsOf("find", where);
+  const needs = conditions.map(({ name }) => name);
+  return { type: "find", conditions, needs, ...checked, compare, after };
 }
 
 function isRow(value: unknown, order: string | undefined): value is Row {
@@ -150,7 +159,10 @@ function isRow(value: unknown, order: string | undefined): value is Row {
 function totalOf(where: unknown, options: unknown): TotalQuery {
   const checked = checkOptions("total", options, totalRules, "name, { by, sum }");
   const id = JSON.stringify([where, checked.prefix, checked.by, checked.sum]);
-  return { type: "total", id, conditions: conditionsOf("total", where), ...checked };
+  const conditions = conditionsOf("total", where);
+  const used = [checked.by, checked.sum, ...conditions.map(({ name }) => name)];
+  const needs = used.filter((name) => name !== undefined);
+  return { type: "total", id, conditions, needs, ...checked };
 }
 
 function conditionsOf(verb: string, where: unknown): readonly Condition[] {

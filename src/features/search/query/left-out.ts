@@ -1,0 +1,55 @@
+/** Tells which keys a search has to leave out although they may belong in its result. */
+import type { LeftOut, LeftOutKey } from "../../../definition/search.ts";
+import { compareTexts } from "./order.ts";
+import { valueIn, type Query, type Row } from "./query.ts";
+
+export const examplesMax = 5;
+
+/** Adds up two counts of different keys. The first keys are kept, so that examples stay the same. */
+export function addLeftOut(a: LeftOut | undefined, b: LeftOut | undefined): LeftOut | undefined {
+  if (a === undefined || b === undefined) return a ?? b;
+  const examples = [...a.examples, ...b.examples].sort((x, y) => compareTexts(x.key, y.key));
+  return { count: a.count + b.count, examples: examples.slice(0, examplesMax) };
+}
+
+/** Keys that a function's index lacks for one cause, which each of the examples names. */
+export interface IndexGap extends LeftOut {
+  readonly functionName: string;
+}
+
+/** Adds up the gaps that have the same function and cause. */
+export function mergeGaps(gaps: readonly IndexGap[]): readonly IndexGap[] {
+  const merged = new Map<string, IndexGap>();
+  for (const gap of gaps) {
+    const { reason, name } = gap.examples[0]!;
+    const id = [gap.functionName, reason, name].join("/");
+    merged.set(id, { ...gap, ...addLeftOut(merged.get(id), gap) });
+  }
+  return [...merged.values()];
+}
+
+/**
+ * Says which of a row's values a search cannot use. Returns `undefined` if there is none, or if the
+ * row's other values rule it out anyway.
+ */
+export function unusableValue(query: Query, row: Row): LeftOutKey | undefined {
+  const { key, values, unindexed = [] } = row;
+  if (!key.startsWith(query.prefix)) return undefined;
+  let mistyped: string | undefined;
+  for (const { name, equals, place } of query.conditions) {
+    const value = valueIn(values, name);
+    if (unindexed.includes(name) || place(value) === 0) continue;
+    // A word such as "none" is outside a range of numbers, but "7" is probably meant to be inside.
+    if (equals !== undefined || !isNumeral(value) || place(Number(value)) !== 0) return undefined;
+    mistyped = name;
+  }
+  const name = unindexed.find((each) => query.needs.includes(each));
+  if (name !== undefined) return { key, reason: "value", name };
+  const sum = query.type === "total" ? query.sum : undefined;
+  if (sum !== undefined && typeof (values[sum] ?? 0) !== "number") mistyped = sum;
+  return mistyped === undefined ? undefined : { key, reason: "type", name: mistyped };
+}
+
+function isNumeral(value: unknown): boolean {
+  return typeof value === "string" && /^-?\d+(?:\.\d+)?$/.test(value);
+}

@@ -1,0 +1,47 @@
+/** Reports the keys that indexes lack. */
+import { mergeGaps, type IndexGap } from "../../features/search/query/left-out.ts";
+import { entityName } from "../../model/ids.ts";
+import type { Principal } from "../../model/principal.ts";
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import { Visibility } from "../../node/reports/visibility.ts";
+import { reasonText } from "../../views/left-out-text.ts";
+import type { Finding } from "../../views/views.ts";
+import { counted, printable } from "../../views/wording.ts";
+import { survey } from "./survey.ts";
+
+const fixValue = "let the index return a shorter string, a finite number, a boolean or nothing";
+const advices = {
+  migrate: "deploy a migrate that handles these keys, or roll back",
+  index: "deploy an index that handles these keys; the nodes' logs have the error",
+  quarantine: "deploy a fix, or release the quarantine",
+  import: "wait for it, or repeat it if it was interrupted",
+  value: fixValue,
+  type: fixValue,
+};
+
+export async function failingKeysOf(node: LatticeNode, principal: Principal): Promise<Finding[]> {
+  const visibility = new Visibility(principal, node.registry);
+  const gaps = mergeGaps([...(await survey(node, "indexGaps")).values()].flat());
+  return gaps.map((gap) => gapFinding(gap, visibility));
+}
+
+function gapFinding({ functionName, count, examples }: IndexGap, visibility: Visibility): Finding {
+  const cause = examples[0]!;
+  const names = examples
+    .map(({ key }) => entityName(functionName, key))
+    .filter((name) => visibility.seesName(name));
+  const searches = `searches of ${functionName}${cause.name === undefined ? "" : ` by ${cause.name}`}`;
+  // An import may still be running, and a key with one bad value is found by its others.
+  const isWarning = cause.reason === "import" || cause.reason === "value";
+  return {
+    isGood: isWarning,
+    ...(isWarning && { isWarning }),
+    what: `${searches} leave out ${counted(count, "key")}, because ${reasonText(cause)}${listed(names, count)}`,
+    advice: advices[cause.reason],
+  };
+}
+
+function listed(names: readonly string[], count: number): string {
+  if (names.length === 0) return "";
+  return `: ${printable(names.join(", "))}${count > names.length ? ", …" : ""}`;
+}
