@@ -150,6 +150,7 @@ export const verbs: readonly Verb[] = [
       { flags: "--order <name>", says: "indexed value to sort by (default: the key)" },
       { flags: "--descending", says: "sort from largest to smallest" },
       { flags: "--limit <count>", says: "maximum number of keys (default: all)" },
+      { flags: "--csv", says: "print CSV for a spreadsheet" },
     ],
     examples: [
       [`find order '{"customer":"ann"}'`, "all of Ann's orders"],
@@ -167,6 +168,7 @@ export const verbs: readonly Verb[] = [
       keyPrefix,
       { flags: "--by <name>", says: "indexed value to group by" },
       { flags: "--sum <name>", says: "indexed number to add up" },
+      { flags: "--csv", says: "print CSV for a spreadsheet" },
     ],
     examples: [["total order --by customer --sum amount", "what each customer has spent"]],
     load: () => import("./verbs/total.ts"),

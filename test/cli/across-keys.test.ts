@@ -68,6 +68,29 @@ test("find, total and tail", async (t) => {
   assert.equal((await tail.ended).how, 0);
 });
 
+test("find and total print CSV in which text stays text, and say what they leave out", async (t) => {
+  const { project, node } = await open(t);
+  const get = await project.connect([node]);
+  const place = (key: string, customer: string) =>
+    get("order", key)["place"]!({ customer, amount: -1 });
+  await place("007", '=1+1,"a"\nb');
+  await place("long", "x".repeat(1_025));
+  await Promise.all(Array.from({ length: 1_000 }, (_, at) => place(`o${at}`, "ann")));
+  const run = (...words: string[]) => project.run([...words, "--node", node.address]);
+  const cell = `"'=1+1,""a""\nb"`;
+  const found = await run("find", "order", "--csv");
+  const lines = found.stdout.split("\r\n");
+  assert.deepEqual(lines.slice(0, 2), ["\uFEFFkey,customer,amount", `"'007",${cell},-1`]);
+  assert.deepEqual(lines.slice(1_002), ['"o999","ann",-1', ""]);
+  assert.match(found.stderr, /cut short.* customer of long/);
+  const total = await run("total", "order", "--by", "customer", "--sum", "amount", "--csv");
+  assert.equal(total.stdout, `group,count,sum\r\n${cell},1,-1\r\n"ann",1000,-1000\r\n`);
+  assert.match(total.stderr, /1 key left out: long \(customer is too long/);
+  const json = await run("find", "order", '{"customer":"bob"}', "--json");
+  assert.equal(json.stdout, "");
+  assert.match(json.stderr, /^{"leftOut":{"count":1,/);
+});
+
 test(
   "curl alone finds keys, pages through them, and follows events over a restart",
   requires("curl"),

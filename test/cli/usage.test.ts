@@ -7,7 +7,7 @@ import { after, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import fc from "fast-check";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
-import { csvOf } from "../../src/cli/usage/csv.ts";
+import { csvOf } from "../../src/cli/csv.ts";
 import { Ledger } from "../../src/cli/usage/ledger.ts";
 import type { ReportedUsageEvent } from "../../src/entry/node.ts";
 import { usageFile } from "../../src/features/usage/usage-file.ts";

@@ -2,6 +2,7 @@
 import { usageNotes, usageRow, type Row } from "../../views/rows.ts";
 import { sum } from "../../views/sum.ts";
 import { counted, printable, rounded } from "../../views/wording.ts";
+import { csvOf } from "../csv.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { Operator } from "../operate/operator.ts";
 import { linesOf } from "../state/text-lines.ts";
@@ -10,7 +11,6 @@ import type { Terminal } from "../terminal.ts";
 import { timeOfFlag } from "../time-flag.ts";
 import { UsageError } from "../usage-error.ts";
 import type { Invocation, RunVerb } from "../verb.ts";
-import { csvOf } from "./csv.ts";
 import { Ledger, noAmounts, type Dimension, type Entry } from "./ledger.ts";
 import { costOf, readPrices } from "./prices.ts";
 
