@@ -2,11 +2,16 @@
  * Finds what is allowed in an imported entry, but probably not meant. A warning names no key or
  * value, so that those of many lines can be counted together.
  */
+import type { MapKind, RegisterKind } from "../../definition/kinds.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
+import type { AnyKind } from "../../state/drafts/draft-node.ts";
 import type { LazyEntry } from "./state-entry.ts";
 
 export function warningsFor(definition: RegisteredFunction, entry: LazyEntry): readonly string[] {
-  return versionWarnings(definition, entry);
+  const ofTypes = Object.entries(entry.state).flatMap(([name, value]) =>
+    typeWarnings(definition.shape[name]!, value, `state.${name}`),
+  );
+  return [...versionWarnings(definition, entry), ...new Set(ofTypes)];
 }
 
 function versionWarnings({ name, code }: RegisteredFunction, { version }: LazyEntry): string[] {
@@ -20,4 +25,26 @@ function versionWarnings({ name, code }: RegisteredFunction, { version }: LazyEn
     `this state is of version ${version}, but ${name} runs version ${code.version}, which may ` +
       "misread it: deploy the newer code before the key is used",
   ];
+}
+
+/** A register's type may be a union, so a value unlike its initial one cannot be refused. */
+function typeWarnings(kind: AnyKind, value: unknown, path: string): string[] {
+  if (value === undefined) return [];
+  if (kind.kind === "map") {
+    const { of } = kind as MapKind<unknown, unknown>;
+    return Object.values(value as object).flatMap((item) => typeWarnings(of, item, `${path}.*`));
+  }
+  if (kind.kind !== "register") return [];
+  const [given, initial] = [typeOf(value), typeOf((kind as RegisterKind<unknown>).default)];
+  if (given === initial || initial === "null") return [];
+  return [
+    `${path} is ${given}, but starts as ${initial}: handlers, ranges and sums may not expect that`,
+  ];
+}
+
+function typeOf(value: unknown): string {
+  if (value === null) return "null";
+  if (value instanceof Uint8Array) return "bytes";
+  if (Array.isArray(value)) return "an array";
+  return typeof value === "object" ? "an object" : `a ${typeof value}`;
 }
