@@ -222,7 +222,7 @@ exports.layers = {
     globals: ["process", "Buffer", "fetch", ...timeAndChance],
     // `net` only to pick free ports for the nodes of `dev`.
     builtins: ["*", "crypto", "net", "timers/promises"],
-    libraries: ["commander", "esbuild", "jiti"],
+    libraries: ["commander", "csv-parse", "esbuild", "jiti"],
   },
   /** Runs in browsers, and knows a node only by HTTP. */
   console: {

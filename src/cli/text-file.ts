@@ -17,7 +17,7 @@ export function readTextFile(file: string): string {
  * Detects an encoding from the byte-order mark, or from the zero byte of an ASCII character in
  * UTF-16.
  */
-function encodingOf([first, second]: Uint8Array): string {
+export function encodingOf([first, second]: Uint8Array): string {
   if ((first === 0xff && second === 0xfe) || second === 0) return "utf-16le";
   if ((first === 0xfe && second === 0xff) || first === 0) return "utf-16be";
   return "utf-8";

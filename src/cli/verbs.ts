@@ -730,9 +730,9 @@ export const verbs: readonly Verb[] = [
     load: () => import("./state/export.ts"),
   },
   {
-    usage: "state import <file>",
+    usage: "state import [file]",
     group: "Operate",
-    summary: "Import exported keys into a running cluster",
+    summary: "Import exported keys or CSV into a running cluster",
     details:
       "Keys that changed more recently in the cluster than in FILE are kept, so it is safe to repeat an import. Rejected lines do not stop the import and are reported at the end. FILE may be compressed. Use - for standard input.",
     options: [
@@ -750,10 +750,28 @@ export const verbs: readonly Verb[] = [
         flags: "--replace [time]",
         says: "also overwrite newer changes made before this time (default: now)",
       },
+      {
+        flags: "--function <name>",
+        says: "read FILE as CSV, with a key of this function in each row",
+      },
+      { flags: "--key <column>", says: "CSV: the column that holds the keys (default: key or id)" },
+      {
+        flags: "--column <name=type>",
+        says: "CSV: read a column as text, number, boolean, time or json, or skip it; repeatable",
+        isList: true,
+      },
+      { flags: "--decimal <mark>", says: "CSV: the decimal mark, . or ," },
+      { flags: "--null <text>", says: "CSV: the text that stands for a missing value" },
+      {
+        flags: "--encoding <name>",
+        says: "CSV: an encoding such as windows-1252 (default: UTF-8 or UTF-16)",
+      },
+      { flags: "--yes", says: "CSV: let --replace empty the fields that have no column" },
     ],
     examples: [
       ["state import all.ndjson --dry-run", "preview the import"],
       ["state import all.ndjson --node ws://10.0.0.7:7400", "into another cluster"],
+      ["state import users.csv --function user --key email", "from a spreadsheet or database"],
     ],
     load: () => import("./state/import.ts"),
   },

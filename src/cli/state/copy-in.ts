@@ -16,25 +16,44 @@ export interface CopyingIn extends LineWriterOptions {
   readonly label?: string | undefined;
   /** Transforms a line before it is written. Returning "" skips the line. */
   readonly edit?: (text: string) => string;
+  /** The file's lines, if it has to be converted to JSON. */
+  readonly batches?: AsyncIterable<Batch> | undefined;
+  /** Decides whether a line is written. */
+  readonly admits?: (line: Line) => boolean;
+}
+
+export interface Batch {
+  readonly lines: readonly ReadLine[];
+  readonly bytesRead: number;
+}
+
+export interface ReadLine extends Line {
+  /** Why the line cannot be sent to a node. */
+  readonly problem?: string;
 }
 
 /**
  * Writes a file's lines into the cluster, and returns how many were written or already up to date.
  */
 export async function copyIn(copying: CopyingIn): Promise<Pick<LineWriter, "written" | "same">> {
-  const { path, terminal, refused, bytes, edit = cleaned } = copying;
+  const {
+    path,
+    terminal,
+    refused,
+    bytes,
+    batches = jsonLinesOf(copying),
+    admits = () => true,
+  } = copying;
   const size = bytes ?? (await sizeOf(path));
   const writer = new LineWriter(copying);
   const progress = new Progress(terminal);
   let lineCount = 0;
-  for await (const { first, texts, bytesRead } of linesOf(path, bytes)) {
+  for await (const { lines: read, bytesRead } of batches) {
     const lines: Line[] = [];
-    for (const [at, text] of texts.entries()) {
-      const line = { number: first + at, text: text === undefined ? "" : edit(text) };
-      if (text === undefined) refused(line, noText);
-      else if (line.text === "{" && lineCount + lines.length === 0)
-        throw spreadOut(path, line.number);
-      else if (line.text !== "") lines.push(line);
+    for (const line of read) {
+      if (line.problem !== undefined)
+        refused(line, { code: "invalid_argument", message: line.problem });
+      else if (admits(line)) lines.push(line);
     }
     await writer.write(lines);
     lineCount += lines.length;
@@ -44,9 +63,24 @@ export async function copyIn(copying: CopyingIn): Promise<Pick<LineWriter, "writ
   return writer;
 }
 
+async function* jsonLinesOf({ path, bytes, edit = cleaned }: CopyingIn): AsyncGenerator<Batch> {
+  let isChecked = false;
+  for await (const { first, texts, bytesRead } of linesOf(path, bytes)) {
+    const lines = texts
+      .map((text, at): ReadLine => ({
+        number: first + at,
+        ...(text === undefined ? noText : { text: edit(text) }),
+      }))
+      .filter(({ text, problem }) => text !== "" || problem !== undefined);
+    if (!isChecked) checkBeginning(path, lines);
+    isChecked ||= lines.length > 0;
+    yield { lines, bytesRead };
+  }
+}
+
 const noText = {
-  code: "invalid_argument",
-  message: `not valid UTF-8: save the file as UTF-8, with lines of at most ${lineBytesMax / 2 ** 20} MiB`,
+  text: "",
+  problem: `not valid UTF-8: save the file as UTF-8, with lines of at most ${lineBytesMax / 2 ** 20} MiB`,
 };
 
 /** Strips the brackets and commas of a JSON array that has one item per line. */
@@ -55,9 +89,19 @@ function cleaned(text: string): string {
   return line === "[" || line === "]" ? "" : line;
 }
 
-function spreadOut(path: string, line: number): UsageError {
-  const way = "put each record on one line, as jq -c does";
-  return new UsageError(`${path}, line ${line}: this record spans several lines; ${way}`);
+/** @throws UsageError if a file's first lines show that it has another format */
+function checkBeginning(path: string, lines: readonly Line[]): void {
+  if (lines[0]?.text === "{") {
+    const way = "put each record on one line, as jq -c does";
+    throw new UsageError(
+      `${path}, line ${lines[0].number}: this record spans several lines; ${way}`,
+    );
+  }
+  const hasJson = lines.some(({ text }) => text.includes('"function":') || /^[[{]/.test(text));
+  if (!hasJson && lines.length > 1 && lines.some(({ text }) => /[,;|\t]/.test(text)))
+    throw new UsageError(
+      `${path} has no lines of JSON: if it is CSV, add --function NAME --key COLUMN`,
+    );
 }
 
 async function sizeOf(path: string): Promise<number | undefined> {

@@ -2,94 +2,133 @@
  * `latticework state import carts.ndjson`: writes the keys of a file into a running cluster. Newer
  * changes are not overwritten, so the command is safe to repeat.
  */
-import { openSync, writeSync } from "node:fs";
+import type { FieldTypes } from "../../views/field-types.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { givenNode } from "../given-node.ts";
+import { pasteable } from "../pasteable.ts";
 import type { Terminal } from "../terminal.ts";
+import { timeOfFlag } from "../time-flag.ts";
 import { UsageError } from "../usage-error.ts";
-import type { Invocation, RunVerb } from "../verb.ts";
+import type { RunVerb } from "../verb.ts";
 import { beginGeneration } from "./begin-generation.ts";
 import { Cluster } from "./cluster.ts";
 import { copyIn } from "./copy-in.ts";
-import { keysOf } from "./copy-out.ts";
-import { Causes, Refusals } from "./refusals.ts";
+import { openCsv, type CsvFile } from "./csv/csv-file.ts";
+import { importFlagsOf, wordsOf, type ImportFlags } from "./import-flags.ts";
+import { ImportReport } from "./import-report.ts";
 import type { Answer } from "./write-lines.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
-  const { options, words } = invocation;
-  const [path = "-"] = words;
-  const isDryRun = options["dryRun"] === true;
-  const cluster = await Cluster.reach(invocation);
-  const query = new URLSearchParams(isDryRun ? { "dry-run": "" } : {});
-  if (options["timers"] === false) query.set("no-timers", "");
-  if (options["replace"] !== undefined)
-    query.set("replace-before", await replaceBefore(invocation, cluster, terminal));
-  const versions = (options["fromVersion"] ?? []) as readonly string[];
-  if (versions.length > 0) cluster.require(11, "--from-version");
-  for (const version of versions) query.append("from-version", version);
-  const refusals = new Refusals();
-  const warnings = new Causes();
-  const reject = rejectsTo(options["rejects"]);
-  if (!isDryRun && (await cluster.isEmpty())) await beginGeneration(cluster);
-  const { written, same } = await copyIn({
-    path,
-    terminal,
-    cluster,
-    page: `import?${query.toString()}`,
-    warned: ({ number }, message) => warnings.add(number, { message }),
-    refused: (line, problem) => {
-      refusals.add(line, problem);
-      reject(line.text);
-      if (problem === undefined || options["strict"] !== true) return;
-      throw new UsageError(`line ${line.number}: ${problem.message}`);
-    },
-  });
-  const { laterCount, failedCount, causes } = refusals;
-  terminal.result(
-    {
-      written,
-      same,
-      later: laterCount,
-      failed: failedCount,
-      problems: causes,
-      dryRun: isDryRun,
-      ...(warnings.count > 0 && { warnings: warnings.all }),
-    },
-    () =>
-      `${keysOf(written)} ${isDryRun ? "would be " : ""}written, ${same.toLocaleString("en-US")} already up to date`,
-  );
-  warnings.tell(terminal, terminal.paint("yellow", "●"));
-  refusals.tell(terminal, "--replace");
+  const given = importFlagsOf(invocation);
+  const { path, dryRun = false } = given;
   const nodes = givenNode(invocation);
-  if (isDryRun && failedCount === 0) terminal.next(["state", "import", path, ...nodes]);
-  else terminal.next(["status", ...nodes]);
-  return failedCount === 0 ? exitCodes.ok : exitCodes.failed;
+  const cluster = await Cluster.reach(invocation);
+  if (given.fromVersion !== undefined) cluster.require(11, "--from-version");
+  const csv = await csvOf(given, cluster, terminal);
+  const flags = await withReplaceTime(given, cluster, terminal);
+  const page = pageOf(flags);
+  // An empty request has the node check the flags.
+  if (flags.fromVersion !== undefined) await cluster.nextOfNewest().send(page, "");
+  const report = new ImportReport(flags, csv?.header.text);
+  if (!dryRun && (await cluster.isEmpty())) await beginGeneration(cluster);
+  const { admits, refused, warned } = report;
+  const copying = { path, terminal, cluster, page, batches: csv?.batches, admits, refused, warned };
+  const counts = await unlessInterrupted(copyIn(copying), () => {
+    if (dryRun || report.sentCount === 0) return;
+    report.tellLines(terminal);
+    terminal.comment(
+      "The import was interrupted: some keys may be missing, and one with large tables may refuse " +
+        `calls. To finish it: ${pasteable([...wordsOf(flags), ...nodes])}`,
+    );
+  });
+  report.tell(counts, terminal);
+  terminal.next([...(dryRun && !report.hasFailures ? wordsOf(given) : ["status"]), ...nodes]);
+  return report.hasFailures ? exitCodes.failed : exitCodes.ok;
 };
 
-/**
- * Returns the cutoff time for `--replace`: the import overwrites only changes made before it. A
- * resumed import can pass the same time, so that later changes are still kept.
- */
-async function replaceBefore(
-  { options }: Invocation,
+/** Opens the file as CSV, if `--function` asks for that. */
+async function csvOf(
+  flags: ImportFlags,
   cluster: Cluster,
   terminal: Terminal,
-): Promise<string> {
-  if (typeof options["replace"] === "string") return options["replace"];
+): Promise<CsvFile | undefined> {
+  const { function: name, path, fromVersion } = flags;
+  if (name === undefined) return undefined;
+  cluster.require(11, "CSV");
+  const page = `fields/${encodeURIComponent(name)}`;
+  const { fields, migrates } = await cluster.nextOfNewest().get<FieldTypes>(page);
+  const csv = await openCsv(path, fields, { ...flags, function: name });
+  if (csv.header.line > 1)
+    terminal.comment(`The header is line ${csv.header.line}; what is above it is skipped.`);
+  if (migrates && fromVersion === undefined)
+    terminal.comment(
+      "The rows count as the running version. To have them migrated, add --from-version.",
+    );
+  if (flags.replace !== undefined) await confirmEmptying(csv.missingFields, flags, terminal);
+  return csv;
+}
+
+async function confirmEmptying(
+  fields: readonly string[],
+  { dryRun, yes }: ImportFlags,
+  terminal: Terminal,
+): Promise<void> {
+  if (fields.length === 0) return;
+  const warning = `In keys that exist, --replace empties the fields that have no column: ${fields.join(", ")}.`;
+  if (dryRun === true || yes === true) terminal.comment(warning);
+  else if (!(await terminal.confirm(warning)))
+    throw new UsageError(`${warning} To confirm, add --yes`);
+}
+
+/**
+ * Fixes the cutoff time of `--replace`: the import overwrites only changes made before it. A
+ * resumed import can pass the same time, so that later changes are still kept.
+ */
+async function withReplaceTime(
+  flags: ImportFlags,
+  cluster: Cluster,
+  terminal: Terminal,
+): Promise<ImportFlags> {
+  const { replace } = flags;
+  if (replace === undefined) return flags;
+  if (replace !== true && replace !== "now")
+    return { ...flags, replace: new Date(timeOfFlag("--replace", replace)).toISOString() };
   const { time } = await cluster.next().send<Answer>("import?dry-run", "");
   terminal.comment(
     `If this is interrupted, resume with --replace ${time} to keep changes made from now on.`,
   );
-  return time;
+  return { ...flags, replace: time };
 }
 
-/** Returns a function that saves a rejected line to the `--rejects` file, if one was given. */
-function rejectsTo(path: unknown): (text: string) => void {
-  if (typeof path !== "string") return () => undefined;
+function pageOf({
+  function: name,
+  dryRun,
+  timers,
+  replace,
+  fromVersion = [],
+}: ImportFlags): string {
+  // CSV says nothing of timers, and is converted for the running code.
+  const query = new URLSearchParams(name === undefined ? "" : "no-timers&from-version=current");
+  if (dryRun === true) query.set("dry-run", "");
+  if (timers === false) query.set("no-timers", "");
+  if (typeof replace === "string") query.set("replace-before", replace);
+  for (const version of fromVersion) query.append("from-version", version);
+  return `import?${query.toString()}`;
+}
+
+/** Awaits `work`, and calls `tell` if it fails, or before a signal ends the process. */
+async function unlessInterrupted<T>(work: Promise<T>, tell: () => void): Promise<T> {
+  const stop = (signal: NodeJS.Signals): void => {
+    tell();
+    process.kill(process.pid, signal);
+  };
+  process.once("SIGINT", stop).once("SIGTERM", stop);
   try {
-    const file = openSync(path, "w");
-    return (text) => void writeSync(file, `${text}\n`);
+    return await work;
   } catch (error) {
-    throw new UsageError(`${path} cannot be written: ${(error as Error).message}`);
+    tell();
+    throw error;
+  } finally {
+    process.off("SIGINT", stop).off("SIGTERM", stop);
   }
 }

@@ -5,6 +5,7 @@
 import { createReadStream } from "node:fs";
 import { Readable } from "node:stream";
 import { createGunzip } from "node:zlib";
+import { encodingOf } from "../text-file.ts";
 import { UsageError } from "../usage-error.ts";
 
 /** A batch of consecutive lines of a file. */
@@ -26,6 +27,7 @@ export const lineBytesMax = 500 * 1024 * 1024;
  * An invalid byte that replaces the start of an overlong line, so that the line fails to decode.
  */
 const notUtf8 = Buffer.of(0xff);
+const utf8Mark = Buffer.from("\uFEFF");
 const lineEnds = /\r\n|\n|\r/;
 
 /**
@@ -35,38 +37,56 @@ const lineEnds = /\r\n|\n|\r/;
  * @throws UsageError if the file cannot be read
  */
 export async function* linesOf(path: string, bytesMax = Infinity): AsyncGenerator<Lines> {
-  let bytesRead = 0;
+  const file = openText(path, { bytesMax });
+  let first = 1;
+  let rest: readonly Buffer[] = [];
+  let restBytes = 0;
+  for await (const bytes of file.chunks) {
+    const end = lastLineEnd(bytes);
+    if (end > 0) {
+      const texts = textsIn(Buffer.concat([...rest, bytes.subarray(0, end)])).slice(0, -1);
+      yield { first, texts, bytesRead: file.bytesRead };
+      first += texts.length;
+    }
+    rest = end > 0 ? [bytes.subarray(end)] : [...rest, bytes];
+    restBytes = (end > 0 ? 0 : restBytes) + bytes.length - end;
+    if (restBytes > lineBytesMax) rest = [notUtf8];
+  }
+  const texts = textsIn(Buffer.concat(rest));
+  // Nothing follows the last line's end.
+  if (texts.at(-1) === "") texts.pop();
+  if (texts.length > 0) yield { first, texts, bytesRead: file.bytesRead };
+}
+
+interface TextOptions {
+  readonly bytesMax?: number;
+  /** The encoding of a file that does not show its own. @default UTF-8 */
+  readonly encoding?: string | undefined;
+}
+
+/** Opens a file as chunks of UTF-8. Iterating them throws a `UsageError` if it cannot be read. */
+export function openText(
+  path: string,
+  { bytesMax = Infinity, encoding }: TextOptions,
+): { readonly chunks: AsyncGenerator<Buffer>; readonly bytesRead: number } {
   async function* counted(): AsyncGenerator<Buffer> {
     if (bytesMax === 0) return;
     const part = { highWaterMark: chunkBytes, end: bytesMax - 1 };
     const input = path === "-" ? process.stdin : createReadStream(path, part);
     for await (const bytes of input as AsyncIterable<Buffer>) {
-      bytesRead += bytes.length;
+      file.bytesRead += bytes.length;
       yield bytes;
     }
   }
-  let first = 1;
-  let rest: readonly Buffer[] = [];
-  let restBytes = 0;
-  try {
-    for await (const bytes of inUtf8(counted())) {
-      const end = lastLineEnd(bytes);
-      if (end > 0) {
-        const texts = textsIn(Buffer.concat([...rest, bytes.subarray(0, end)])).slice(0, -1);
-        yield { first, texts, bytesRead };
-        first += texts.length;
-      }
-      rest = end > 0 ? [bytes.subarray(end)] : [...rest, bytes];
-      restBytes = (end > 0 ? 0 : restBytes) + bytes.length - end;
-      if (restBytes > lineBytesMax) rest = [notUtf8];
+  async function* chunks(): AsyncGenerator<Buffer> {
+    try {
+      yield* inUtf8(counted(), encoding);
+    } catch (error) {
+      throw new UsageError(`${path} cannot be read: ${(error as Error).message}`);
     }
-    const texts = textsIn(Buffer.concat(rest));
-    // Nothing follows the last line's end.
-    if (texts.at(-1) === "") texts.pop();
-    if (texts.length > 0) yield { first, texts, bytesRead };
-  } catch (error) {
-    throw new UsageError(`${path} cannot be read: ${(error as Error).message}`);
   }
+  const file = { chunks: chunks(), bytesRead: 0 };
+  return file;
 }
 
 /**
@@ -94,22 +114,7 @@ function textOf(bytes: Buffer): string | undefined {
   }
 }
 
-/** The leading bytes that identify a file's compression or encoding. */
-const beginnings: readonly (readonly [
-  bytes: readonly number[],
-  form: "gzip" | "utf-16le" | "utf-16be",
-])[] = [
-  [[0x1f, 0x8b], "gzip"],
-  [[0xff, 0xfe], "utf-16le"],
-  [[0xfe, 0xff], "utf-16be"],
-  // Without a byte-order mark, UTF-16 shows in a two-byte `{` or `[`.
-  [[0x7b, 0x00], "utf-16le"],
-  [[0x5b, 0x00], "utf-16le"],
-  [[0x00, 0x7b], "utf-16be"],
-  [[0x00, 0x5b], "utf-16be"],
-];
-
-async function* inUtf8(source: AsyncGenerator<Buffer>): AsyncGenerator<Buffer> {
+async function* inUtf8(source: AsyncGenerator<Buffer>, encoding?: string): AsyncGenerator<Buffer> {
   const begin = await source.next();
   if (begin.done === true) return;
   const start = begin.value;
@@ -117,9 +122,11 @@ async function* inUtf8(source: AsyncGenerator<Buffer>): AsyncGenerator<Buffer> {
     yield start;
     yield* source;
   }
-  const form = beginnings.find(([bytes]) => bytes.every((byte, at) => start[at] === byte))?.[1];
-  if (form === undefined) yield* whole();
-  else if (form === "gzip") yield* inUtf8(unzipped(whole()));
+  const shown = encodingOf(start);
+  const form =
+    shown === "utf-8" && !start.subarray(0, 3).equals(utf8Mark) ? (encoding ?? shown) : shown;
+  if (start[0] === 0x1f && start[1] === 0x8b) yield* inUtf8(unzipped(whole()), encoding);
+  else if (form === "utf-8") yield* whole();
   else yield* transcoded(whole(), form);
 }
 

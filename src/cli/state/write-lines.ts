@@ -23,6 +23,8 @@ export interface Problem {
 export interface Line {
   readonly number: number;
   readonly text: string;
+  /** The text in the file, if `text` was converted from it. */
+  readonly original?: string;
 }
 
 export interface LineWriterOptions {

@@ -3,6 +3,7 @@
  *
  *   GET  /admin/status                its `NodeStatus`
  *   GET  /admin/functions             names and operations
+ *   GET  /admin/fields/cart           the types of a function's fields
  *   GET  /admin/stats?keys=10         its `NodeStats`
  *   GET  /admin/where/cart/alice      the owners of a key
  *   GET  /admin/events                events from now on, as server-sent events
@@ -51,6 +52,7 @@ import { checkMethod } from "../router.ts";
 import { copiesOf } from "../views/copies.ts";
 import { doctorOf } from "../views/doctor.ts";
 import { failuresOf } from "../views/failures.ts";
+import { fieldTypesOf } from "../views/field-types.ts";
 import { inspectionOf } from "../views/inspection.ts";
 import { nodesOf } from "../views/nodes.ts";
 import { overviewOf } from "../views/overview.ts";
@@ -80,6 +82,7 @@ type Page = (node: LatticeNode, request: AdmittedRequest, words: readonly string
 const questions: Readonly<Record<string, Page>> = {
   status: (node) => json(node.status()),
   functions: (node) => json(node.functions()),
+  fields: (node, _, [name = ""]) => json(fieldTypesOf(node.registry.find(name))),
   stats: (node, request) => json(statsFor(node, request)),
   where: (node, _, [functionName = "", ...key]) => json(node.where(functionName, key.join("/"))),
   events: (node) => eventLines(node.events(), node.parts.foundation.platform.timers),

@@ -1,0 +1,120 @@
+/** Converts the text of a CSV cell to a value. What can be read in two ways is refused. */
+import { checkJsonNumbers } from "../../../codec/json-numbers.ts";
+import { quote } from "../../../definition/checks/known-names.ts";
+import { parseIsoTime } from "../../../platform/iso-time.ts";
+import { UsageError } from "../../usage-error.ts";
+import type { Cell } from "./records.ts";
+
+export const cellTypes = ["text", "number", "boolean", "time", "json"] as const;
+export type CellType = (typeof cellTypes)[number] | "unknown";
+export type DecimalMark = "." | ",";
+
+export interface Notation {
+  /** The file's decimal mark, if it is known. */
+  readonly decimal?: DecimalMark | undefined;
+  /** Whether 1.234 is a fraction even if the decimal mark is not known. */
+  readonly prefersPoint?: boolean;
+  /** The text that stands for a missing value, if the user has stated it. */
+  readonly null?: string | undefined;
+}
+
+/**
+ * Returns a cell's value as JSON data, or `undefined` if it has none.
+ * @throws an error that says what is wrong, and how to resolve it
+ */
+export function valueOf(cell: Cell, type: CellType, notation: Notation): unknown {
+  if (isMissing(cell, type === "text" || type === "unknown", notation)) return undefined;
+  const text = cell.text.trim();
+  switch (type) {
+    case "text":
+      return cell.text;
+    case "number":
+      return numberOf(text, notation);
+    case "boolean":
+      return booleanOf(text);
+    case "time":
+      return timeOf(text);
+    case "json":
+      return jsonOf(text);
+    case "unknown":
+      if (readingsOf(text).size === 0 && !/^(?:[[{]|(?:t|f|true|false)$)/i.test(text))
+        return cell.text;
+      throw refusal(
+        text,
+        "may be text or not, and the field starts as null: add --column NAME=text, or =number, =boolean or =json",
+      );
+  }
+}
+
+function isMissing({ text, isQuoted }: Cell, mayBeText: boolean, notation: Notation): boolean {
+  const isMarked =
+    notation.null === undefined ? text === "" || text === "\\N" : text === notation.null;
+  if (!mayBeText) return isMarked || /^(?:null)?$/i.test(text.trim());
+  if (isQuoted) return false;
+  if (text !== "NULL" || notation.null !== undefined) return isMarked;
+  throw refusal(text, 'may be a missing value or a text: add --null NULL, or --null "" to keep it');
+}
+
+/** A sign, digits that may be grouped in threes, a fraction and an exponent. */
+const numberPatterns = {
+  ".": /^([+−-]?)(\d*|[1-9]\d{0,2}(?:(?:,\d{3})+|(?:['’\p{Zs}]\d{3})+))(?:\.(\d+))?(e[+-]?\d+)?$/iu,
+  ",": /^([+−-]?)(\d*|[1-9]\d{0,2}(?:(?:\.\d{3})+|(?:['’\p{Zs}]\d{3})+))(?:,(\d+))?(e[+-]?\d+)?$/iu,
+};
+
+/** The number that a text stands for under each decimal mark that fits it, in plain notation. */
+export function readingsOf(text: string): ReadonlyMap<DecimalMark, string> {
+  const readings = new Map<DecimalMark, string>();
+  for (const mark of [".", ","] as const) {
+    const [, sign = "", whole = "", fraction = "", exponent = ""] =
+      numberPatterns[mark].exec(text) ?? [];
+    if (whole + fraction === "") continue;
+    const digits = (whole.replaceAll(/\D/g, "") || "0") + (fraction && `.${fraction}`);
+    readings.set(mark, sign.replace("−", "-") + digits + exponent);
+  }
+  return readings;
+}
+
+function numberOf(text: string, { decimal, prefersPoint }: Notation): number {
+  const readings = readingsOf(text);
+  if (readings.size === 0) throw refusal(text, "is not a number");
+  const isPlain = prefersPoint === true && readings.has(".") && !text.includes(",");
+  const mark = decimal ?? (isPlain ? "." : undefined);
+  const [literal, other] = mark === undefined ? new Set(readings.values()) : [readings.get(mark)];
+  if (literal === undefined)
+    throw refusal(text, `does not fit the file's decimal mark, '${mark!}'`);
+  if (other !== undefined)
+    throw refusal(text, `may be ${literal} or ${other}: add --decimal . or --decimal ,`);
+  try {
+    checkJsonNumbers(literal);
+  } catch {
+    throw refusal(text, `would become ${Number(literal)} as a number: keep it in a text field`);
+  }
+  return Number(literal);
+}
+
+function booleanOf(text: string): boolean {
+  if (/^(?:true|t|yes|y|on|1)$/i.test(text)) return true;
+  if (/^(?:false|f|no|n|off|0)$/i.test(text)) return false;
+  throw refusal(text, "is not true or false, t or f, yes or no, 1 or 0");
+}
+
+function timeOf(text: string): number {
+  const time = parseIsoTime(text);
+  if (time !== undefined) return time;
+  throw refusal(text, "is not a time with its zone, such as 2026-12-24 18:40+01:00");
+}
+
+function jsonOf(text: string): unknown {
+  let json: unknown;
+  try {
+    json = JSON.parse(text);
+  } catch {
+    throw refusal(text, 'is not JSON, such as ["a","b"] or {"a":1}');
+  }
+  checkJsonNumbers(text);
+  return json;
+}
+
+export function refusal(text: string, problem: string): UsageError {
+  return new UsageError(`${quote(text)} ${problem}`);
+}

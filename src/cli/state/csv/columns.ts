@@ -1,0 +1,90 @@
+/** Matches the columns of a CSV file with the key and the fields of a function. */
+import { didYouMean, quote } from "../../../definition/checks/known-names.ts";
+import type { FieldTypes } from "../../../views/field-types.ts";
+import { UsageError } from "../../usage-error.ts";
+import { cellTypes, type CellType } from "./cells.ts";
+import type { Header } from "./records.ts";
+
+export interface Column {
+  readonly name: string;
+  readonly isKey: boolean;
+  /** What `--column` says of it. */
+  readonly stated: CellType | "skip" | undefined;
+  /** The field that the column fills. The key's column may fill one too. */
+  readonly field?: { readonly name: string; readonly type: CellType };
+}
+
+export interface ColumnFlags {
+  readonly key?: string;
+  readonly column?: readonly string[];
+}
+
+/** Finds those of `names` that `wanted` means: itself, or else all that differ only in spelling. */
+export function matching(wanted: string, names: readonly string[]): readonly string[] {
+  const folded = (name: string): string =>
+    name
+      .normalize()
+      .toLowerCase()
+      .replaceAll(/[\s_-]/g, "");
+  const exact = names.filter((name) => name === wanted);
+  return exact.length > 0 ? exact : names.filter((name) => folded(name) === folded(wanted));
+}
+
+export function keyNamesOf({ key }: ColumnFlags): readonly string[] {
+  return key === undefined ? ["key", "id"] : [key];
+}
+
+/** @throws UsageError unless there is one key column, and every other column has its own field */
+export function columnsOf(
+  header: Header,
+  fields: FieldTypes["fields"],
+  flags: ColumnFlags,
+): readonly Column[] {
+  const key = keyIn(header, flags);
+  const statements = new Map(flags.column?.map((statement) => parsed(statement, header)));
+  const taken = new Set<string>();
+  return header.names.map((name, at) => {
+    const refusal = (problem: string): UsageError =>
+      new UsageError(
+        `line ${header.line}, column ${at + 1}: ${quote(name)} ${problem}; rename it, or leave it out with --column NAME=skip`,
+      );
+    const stated = statements.get(name);
+    const column = { name, isKey: name === key, stated };
+    if (stated === "skip" || name === "") return column;
+    const [field, other] = matching(name, Object.keys(fields));
+    if (field === undefined) {
+      if (column.isKey) return column;
+      throw refusal(`is not a field${didYouMean(name, Object.keys(fields))}`);
+    }
+    const type = fields[field]!;
+    if (other !== undefined) throw refusal(`may be the field ${field} or ${other}`);
+    if (taken.has(field)) throw refusal(`is the second column for ${field}`);
+    if (type === "table") throw refusal("is a table, whose rows need JSON lines");
+    taken.add(field);
+    return { ...column, field: { name: field, type: stated ?? type } };
+  });
+}
+
+function keyIn({ line, names }: Header, flags: ColumnFlags): string {
+  const wanted = keyNamesOf(flags);
+  const found = wanted.flatMap((name) => matching(name, names));
+  if (found.length === 1) return found[0]!;
+  throw new UsageError(
+    `the header needs exactly one column named ${wanted.map(quote).join(" or ")}, but line ${line} ` +
+      `has ${names.slice(0, 20).map(quote).join(", ") || "none"}: name the keys' column with --key`,
+  );
+}
+
+function parsed(statement: string, { names }: Header): [name: string, Column["stated"]] {
+  const [, wanted = "", word] = /^(.*)=(\w+)$/.exec(statement) ?? [];
+  const type = [...cellTypes, "skip" as const].find((each) => each === word);
+  if (type === undefined)
+    throw new UsageError(
+      `--column takes NAME=${cellTypes.join(", ")} or skip; got ${quote(statement)}`,
+    );
+  const [name] = matching(wanted, names);
+  if (name !== undefined) return [name, type];
+  throw new UsageError(
+    `--column: the file has no column ${quote(wanted)}${didYouMean(wanted, names)}`,
+  );
+}

@@ -1,0 +1,28 @@
+/** Describes a function's fields, so that the command line can convert CSV for them. */
+import type { KindName, RegisterKind } from "../../definition/kinds.ts";
+import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
+import type { AnyKind } from "../../state/drafts/draft-node.ts";
+import type { FieldType, FieldTypes } from "../../views/field-types.ts";
+
+export function fieldTypesOf({ shape, code }: RegisteredFunction): FieldTypes {
+  const fields = Object.entries(shape).map(([name, kind]) => [name, typeOf(kind)] as const);
+  return { fields: Object.fromEntries(fields), migrates: code.migrates };
+}
+
+const byKind: Partial<Record<KindName, FieldType>> = {
+  counter: "number",
+  max: "number",
+  min: "number",
+  flag: "boolean",
+  text: "text",
+  table: "table",
+};
+
+function typeOf(kind: AnyKind): FieldType {
+  if (kind.kind !== "register") return byKind[kind.kind] ?? "json";
+  const initial = (kind as RegisterKind<unknown>).default;
+  const type = typeof initial;
+  if (type === "number" || type === "boolean") return type;
+  if (type === "string") return "text";
+  return initial === null ? "unknown" : "json";
+}
