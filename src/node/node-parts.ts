@@ -522,6 +522,7 @@ export class NodeParts {
       store: new EntityStore({ partitions, clock: platform.clock, clusterClock, minCopies }),
       calls: this.caller,
       moves: this.running,
+      claimFormat11: (isFork) => this.format.claim(11, isFork),
       values: { encode: encodeValue, decode: decodeValue },
       platform,
       settings: {

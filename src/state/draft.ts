@@ -10,12 +10,24 @@ import type { WriterId } from "../model/ids.ts";
 import type { HybridTime } from "../model/time.ts";
 import type { Value } from "../model/value.ts";
 import { isTermWriter } from "../model/writer.ts";
-import { versionIn, versionStamp, type Code } from "./envelope/code-version.ts";
+import {
+  exactStamp,
+  hasExactStamp,
+  olderStamp,
+  oldestVersion,
+  stamping,
+  versionOf,
+  writesState,
+  type Code,
+} from "./envelope/code-version.ts";
 import { StateCommit } from "./commit.ts";
 import type { UnsavedChange } from "./drafts/copies.ts";
 import type { DocumentChange } from "./drafts/document-draft.ts";
 import type { Step } from "./documents/step.ts";
 import { appendPlain } from "./documents/values.ts";
+import { MigrationDraft } from "./drafts/migration-draft.ts";
+import { migrationWriter } from "./migrations.ts";
+import { DataError } from "../model/data-error.ts";
 import { Place } from "./drafts/draft-node.ts";
 import { ElementsDraft } from "./drafts/elements-draft.ts";
 import type { Entity } from "./entity.ts";
@@ -89,6 +101,11 @@ export interface DraftOptions<S extends Shape> {
    * it, and do not change the code version recorded in the state.
    */
   readonly code?: Code | undefined;
+  /**
+   * Asks whether the commit may use cluster format 11, to which a yes binds the cluster. Drafts that
+   * are never committed omit it.
+   */
+  readonly claimFormat11?: ((isFork: boolean) => boolean) | undefined;
 }
 
 /** The thresholds for the cleanup that commits perform to keep long-lived entities small. */
@@ -107,7 +124,10 @@ export const upkeepDefault: Upkeep = {
 
 const expiryPath = [expiryField];
 const documentPath = [documentField];
-const versionPath = [versionField];
+/** The writer id of a migration that is never stored, and so need not hash the state. */
+const readersWriter = 1;
+/** The rule under which no commit discards a document's history for its size alone. */
+const keepHistory: HistoryRule = { historyBytes: Infinity };
 /**
  * The buffer for a commit's operations. All drafts share it: they finish one at a time, and no user
  * code runs meanwhile.
@@ -126,7 +146,10 @@ export class Draft<S extends Shape = Shape> {
   readonly #usedUp: number;
   readonly #shape: StateShape;
   readonly #code: Code | undefined;
-  /** The code version stamp to store, set once this turn has migrated the state. */
+  readonly #claimFormat11: DraftOptions<S>["claimFormat11"];
+  /** The migration that this turn builds on. */
+  #migration: MigrationDraft | undefined;
+  /** The version stamp to store if `migrate` has run on this draft itself. */
   #broughtUpTo: Value | undefined;
   #fields: FieldDrafts | undefined;
   #live: Live<S> | undefined;
@@ -157,6 +180,7 @@ export class Draft<S extends Shape = Shape> {
     this.#usedUp = options.usedUp ?? 0;
     this.#shape = stateShape(options.shape);
     this.#code = options.code;
+    this.#claimFormat11 = options.claimFormat11;
   }
 
   /** Whether this turn has written to the state, deleted it, sent a call or emitted an event. */
@@ -181,12 +205,12 @@ export class Draft<S extends Shape = Shape> {
 
   /** How many bytes this turn adds to the entity's tables. It costs as much as applying the rows. */
   tableGrowth(): number {
-    return this.#open().tableGrowth();
+    return this.#open().tableGrowth() + (this.#migration?.tableGrowth ?? 0);
   }
 
-  /** The underlying entity, without this turn's changes. */
+  /** The underlying entity, without this turn's changes or its migration. */
   get entity(): Entity {
-    return this.#scope.entity;
+    return (this.#migration?.scope ?? this.#scope).entity;
   }
 
   get writer(): WriterId {
@@ -229,7 +253,8 @@ export class Draft<S extends Shape = Shape> {
 
   /** The values that the handler read from its state and mutated without writing them back. */
   get unsaved(): readonly UnsavedChange[] | undefined {
-    return this.#scope.copies?.unsaved();
+    const own = this.#scope.copies?.unsaved();
+    return this.#migration?.unsaved.concat(own ?? []) ?? own;
   }
 
   /**
@@ -243,11 +268,41 @@ export class Draft<S extends Shape = Shape> {
     return version < this.#code.version ? version : undefined;
   }
 
-  /** Marks the state as migrated, so that this turn's commit records the current code version. */
+  /** Returns a separate draft of the same entity, for `migrate` to run on. */
+  beginMigration(shape: S, version: number): Draft<S> {
+    const { entity } = this;
+    const writer = this.#claimFormat11 ? migrationWriter(entity, version) : readersWriter;
+    const draft = new Draft({ entity, shape, writer, hybridTime: entity.hybridTime });
+    draft.#scope.tableBudget.allowMigration();
+    return draft;
+  }
+
+  /** Ends a draft that `beginMigration` made. The limits on stored state are left to the turn. */
+  endMigration(version: number): MigrationDraft {
+    const { entity, writer, hybridTime, unsaved = [] } = this;
+    const sequence = entity.sequenceOf(writer) + 1;
+    this.#collect(sequence, keepHistory);
+    this.revoke();
+    const changes = { version, writer, sequence, hybridTime, operations: gathered.take() };
+    return new MigrationDraft({ type: "migration", ...changes }, this.#scope, unsaved);
+  }
+
+  /**
+   * Lets the turn continue on migrated state, and commit the migration with its own changes. Returns
+   * false if the cluster's format does not allow that.
+   */
+  buildOn(migration: MigrationDraft): boolean {
+    if (this.#claimFormat11?.(this.isFork) === false) return false;
+    this.#migration = migration;
+    this.#scope.buildOn(migration.result, migration.scope);
+    return true;
+  }
+
+  /** Prepares for `migrate` to run on this draft itself, where `buildOn` is not allowed. */
   broughtUp(): void {
     const { entity, writer } = this.#scope;
     // Stamp now, not at the end of the turn: a fork merged in between would bring unmigrated state.
-    this.#broughtUpTo = versionStamp(this.#code?.version ?? 1, entity.context, writer);
+    this.#broughtUpTo = olderStamp(this.#code?.version ?? 1, entity.context, writer);
     this.#scope.tableBudget.allowMigration();
   }
 
@@ -491,6 +546,8 @@ export class Draft<S extends Shape = Shape> {
     this.#scope.checkReadable();
     this.#scope.isBlank = true;
     this.#scope.isDeleted = true;
+    this.#scope.entity = this.entity;
+    this.#migration = this.#broughtUpTo = undefined;
     this.#scope.document = undefined;
     this.#scope.copies = undefined;
     this.#expiry = undefined;
@@ -557,24 +614,35 @@ export class Draft<S extends Shape = Shape> {
   finish(upkeep = upkeepDefault): StateCommit | undefined {
     const { retireAt } = upkeep;
     this.#scope.checkReadable();
-    const { entity, writer } = this.#scope;
+    const { entity, writer } = this;
     const last = entity.sequenceOf(writer);
     const begins = last === 0 && this.#usedUp > 0;
     const sequence = this.#sequenceAfter(last);
-    this.#collect(sequence, this.hasEditors ? { ...upkeep, hasEditors: true } : upkeep);
+    const rule = this.hasEditors ? { ...upkeep, hasEditors: true } : upkeep;
+    // A fresh document would lack what was merged since the migration's copy was made.
+    this.#collect(sequence, this.#migration ? keepHistory : rule);
+    const hasContent = gathered.count > 0;
     const incarnation = this.#incarnationAfter(gathered.count);
     if (this.#scope.latentRemovals !== undefined) this.#collectLatent(this.#scope.latentRemovals);
     this.#scope.revoke();
     this.#envelope?.collect(gathered);
     if (this.#record !== undefined) gathered.push({ type: "record", call: this.#record });
-    if (gathered.count === 0 && incarnation === this.#incarnation) return undefined;
+    const isMigrated = this.#migration !== undefined || this.#broughtUpTo !== undefined;
+    if (gathered.count === 0 && incarnation === this.#incarnation && !isMigrated) return undefined;
+    this.#collectVersion(hasContent);
     if (entity.context.writerCount >= retireAt) this.#collectRetirement(retireAt);
     const operations = gathered.take();
+    if (this.#migration !== undefined) operations.unshift(this.#migration.operation);
     const id = { entity: entity.name, writer, sequence };
     const body = { incarnation, hybridTime: this.#hybridTime, operations, begins };
     const commit = new StateCommit(id, body, this.#scope.document?.working);
-    this.#checkSize(commit);
-    this.#checkTables();
+    try {
+      this.#checkSize(commit);
+      this.#checkTables();
+    } catch (error) {
+      if (!isMigrated || !DataError.is(error)) throw error;
+      throw new DataError("too_large", entity.name, `with what migrate adds, ${error.problem}`);
+    }
     return commit;
   }
 
@@ -615,7 +683,6 @@ export class Draft<S extends Shape = Shape> {
     // An expired entity's contents are removed only if the turn writes something.
     if (gathered.count === removalCount) gathered.begin();
     else if (beginsAnew && this.#scope.document === undefined) this.#removeTexts(rule);
-    this.#collectVersion();
   }
 
   /** Adds removals that have seen nothing, and so take effect only after a rebase. */
@@ -678,32 +745,50 @@ export class Draft<S extends Shape = Shape> {
   }
 
   /**
-   * Updates the code version recorded in the state. It is raised when code with migrations creates
-   * or migrates the state, and lowered when older code writes to it.
+   * Updates the code version recorded in the state. Code that creates or migrates the state sets its
+   * own version, and older code lowers it when it changes a field.
+   * @param hasContent whether the commit changes any field, hidden or not
    */
-  #collectVersion(): void {
-    if (this.#code === undefined) return;
-    const { version, migrates } = this.#code;
-    const { entity, writer, isDeleted } = this.#scope;
-    const broughtUpTo = isDeleted ? undefined : this.#broughtUpTo;
-    if (gathered.count === 0 && broughtUpTo === undefined) return;
-    const before = this.#versionBefore();
-    const isBegun = isDeleted || entity.isBlank;
-    const isRaised = migrates && before < version && (isBegun || broughtUpTo !== undefined);
-    if (isRaised || before > version)
-      this.#write(versionPath, broughtUpTo ?? versionStamp(version, entity.context, writer));
+  #collectVersion(hasContent: boolean): void {
+    const code = this.#code?.version;
+    if (this.#whole !== undefined) return;
+    if (this.#broughtUpTo !== undefined) this.#stamp(this.#broughtUpTo);
+    else if (!this.#scope.isBlank && !this.entity.isBlank) this.#updateVersion(code ?? Infinity);
+    else if (hasContent && code !== undefined && code > oldestVersion)
+      this.#stamp(this.#stampOf(code));
   }
 
+  #updateVersion(code: number): void {
+    const before = this.#versionBefore();
+    if (code < before && gathered.some(writesState)) this.#stamp(this.#stampOf(code));
+    else if (this.#migration !== undefined) this.#stamp(exactStamp(before));
+    else if (before > oldestVersion && (this.isFork || !hasExactStamp(this.entity))) {
+      // A fork's commits state their version for the merge, which would also void an older stamp.
+      if (this.#claimFormat11?.(this.isFork)) this.#stamp(exactStamp(before));
+    }
+  }
+
+  /** The version of the state that the handler works on. */
   #versionBefore(): number {
-    const { entity, writer } = this.#scope;
-    return versionIn(asCell(this.#scope.committed(versionField)), entity.context, writer);
+    return this.#migration?.version ?? versionOf(this.entity, this.writer);
+  }
+
+  #stampOf(version: number): Value {
+    if (this.#claimFormat11?.(this.isFork)) return exactStamp(version);
+    return olderStamp(version, this.entity.context, this.writer);
+  }
+
+  #stamp(stamp: Value): void {
+    gathered.push(stamping(stamp, this.writer, this.#scope.isDeleted ? undefined : this.entity));
   }
 
   #collectWhole(sequence: number): void {
     if (this.#whole === undefined) return;
-    const { fields, document = [], spared } = this.#whole;
+    const { document = [], spared } = this.#whole;
+    const { [versionField]: version, ...fields } = this.#whole.fields;
     if (spared !== undefined) this.#clearExcept(spared);
     collectFields(fields, gathered, sequence);
+    if (typeof version === "number") this.#stamp(this.#stampOf(version));
     if (this.#loadStep === "last")
       gathered.push(removalAt(this.#scope, [reservedField], this.#internal(reservedField))!);
     // Give the document a new identity, or editors would merge their old content back in.
@@ -750,7 +835,7 @@ export class Draft<S extends Shape = Shape> {
    * to those writers.
    */
   #collectRetirement(retireAt: number): void {
-    const { entity, writer } = this.#scope;
+    const { entity, writer } = this;
     const retirement = retirementBy(writer, entity.context, retireAt);
     if (retirement !== undefined) gathered.push(retirement);
   }
@@ -769,7 +854,8 @@ export class Draft<S extends Shape = Shape> {
    * computed only if a cheap upper bound exceeds the limit.
    */
   #checkSize(commit: StateCommit): void {
-    const { entity, growth } = this.#scope;
+    const { entity } = this;
+    const { growth } = this.#scope;
     // A state copied from an entity was within the limit. One from a user's file may not be.
     const isTyped = this.#whole?.about !== undefined;
     const isSmall = growth === 0 || entity.contents.bytes + growth <= scalarBytesMax;
@@ -782,8 +868,12 @@ export class Draft<S extends Shape = Shape> {
   }
 
   #checkTables(): void {
-    const { entity, isBlank, tableBudgetIfAny } = this.#scope;
+    const { isBlank, tableBudgetIfAny } = this.#scope;
     if (isBlank) return;
-    tableBudgetIfAny?.checkStored(entity.contents.tableBytes, () => this.#open().tableGrowth());
+    tableBudgetIfAny?.checkStored(this.entity.contents.tableBytes, () => {
+      // A handler that frees space must work, whatever the migration before it has added.
+      const own = this.#open().tableGrowth();
+      return own < 0 ? own : this.tableGrowth();
+    });
   }
 }

@@ -43,7 +43,9 @@ import { highHalf, joinHalves, lowHalf } from "./encoding/halves.ts";
 import { performCommit } from "./operation-effects.ts";
 import { Outbox } from "./envelope/outbox.ts";
 import { Postponed } from "./postponed.ts";
-import { refitted, refittedCopy } from "./documents/refit.ts";
+import { refittedCopy } from "./documents/refit.ts";
+import { hasExactStamp } from "./envelope/code-version.ts";
+import { refitted } from "./forks/refit-commit.ts";
 import { TaskRecords } from "./envelope/task-records.ts";
 import { timersIn, type EntityTimer } from "./envelope/timers.ts";
 
@@ -178,9 +180,8 @@ export class Entity implements EntityParts {
   }
 
   /**
-   * Rewrites a commit made in degraded service if the document that it edits has since been
-   * replaced, so that it edits the current document. Returns the new delta, or `undefined` if the
-   * commit is to be applied unchanged.
+   * Adapts a commit made in degraded service to what has happened to the entity since. Returns the
+   * new delta, or `undefined` if the commit is to be applied unchanged.
    */
   refit(
     commit: CommitLike & { readonly kind?: string; readonly chunks?: Chunked },
@@ -204,10 +205,15 @@ export class Entity implements EntityParts {
    */
   join(image: Chunked): boolean {
     const before = this.digest;
-    this.merge(Entity.decode(this.name, image));
+    const other = Entity.decode(this.name, image);
+    const incarnation = Math.max(this.incarnation, other.incarnation);
+    const isVersionKnown = [this, other].every(
+      (side) => side.isBlank || side.incarnation < incarnation || hasExactStamp(side),
+    );
+    this.merge(other);
     this.context.keepAll();
-    // Neither side's code version is valid for the state that the other side contributes.
-    this.contents.forget(versionField);
+    // One side's code version says nothing of the state that the other side contributes.
+    if (!isVersionKnown) this.contents.forget(versionField);
     return this.digest !== before;
   }
 

@@ -14,10 +14,12 @@ import { DedupeTable } from "./envelope/dedupe.ts";
 import { DocumentSection } from "./documents/document-section.ts";
 import type { EntityParts } from "./entity-parts.ts";
 import { documentField, feedField } from "./crdt/field-tag.ts";
+import { commitOf, holds } from "./migrations.ts";
 import type {
   AddOperation,
   EditsOperation,
   Floor,
+  MigrationOperation,
   Operation,
   OutboxOperation,
   RemoveOperation,
@@ -43,10 +45,20 @@ export function performCommit(parts: EntityParts, commit: StateCommit): void {
   const { operations } = commit;
   for (let index = 0; index < operations.length; index += 1) {
     const operation = operations[index]!;
-    if (!isContentOperation(operation)) performOnEnvelope(parts, commit, operation, index);
+    if (operation.type === "migration") performMigration(parts, commit, operation);
+    else if (!isContentOperation(operation)) performOnEnvelope(parts, commit, operation, index);
     else if (isOfFeed(operation)) performOnFeed(parts, commit, operation);
     else if (isCurrent) performOnContents(parts, commit, operation, index);
   }
+}
+
+function performMigration(
+  parts: EntityParts,
+  { incarnation }: StateCommit,
+  migration: MigrationOperation,
+): void {
+  if (holds(parts, migration)) return;
+  performCommit(parts, commitOf(migration, { name: parts.name, incarnation }));
 }
 
 /**
@@ -152,7 +164,7 @@ function outboxEntryOf(
 function performOnEnvelope(
   parts: EntityParts,
   commit: StateCommit,
-  operation: Exclude<Operation, ContentOperation>,
+  operation: Exclude<Operation, ContentOperation | MigrationOperation>,
   index: number,
 ): void {
   const { writer, sequence, hybridTime } = commit;

@@ -6,6 +6,7 @@
  * by the operation's own writer are implicitly seen (`crdt/seen.ts`).
  */
 import type { WriterId } from "../model/ids.ts";
+import type { HybridTime } from "../model/time.ts";
 import type { Value } from "../model/value.ts";
 import type { EndedCall } from "./envelope/call-record.ts";
 import type { FailedSend } from "./envelope/failed-sends.ts";
@@ -23,6 +24,7 @@ export type Operation =
   | RemoveOperation
   | TextOperation
   | EditsOperation
+  | MigrationOperation
   | RecordOperation
   | EndOperation
   | SendOperation
@@ -97,6 +99,21 @@ export interface EditsOperation {
    * The edits as encoded patches (`documents/patch.ts`). Empty if only unformatted texts changed.
    */
   readonly patches: Uint8Array;
+}
+
+/**
+ * The changes of one run of `migrate`, as a commit of its own (`migrations.ts`). It is the first
+ * operation of its turn's commit. Requires cluster format 11.
+ */
+export interface MigrationOperation {
+  readonly type: "migration";
+  /** The code version that it migrates to. */
+  readonly version: number;
+  readonly writer: WriterId;
+  readonly sequence: number;
+  /** The time of the state that it read, so that it overrides no later write. */
+  readonly hybridTime: HybridTime;
+  readonly operations: readonly Operation[];
 }
 
 /** Records a call's outcome, and drops the records of earlier calls that the call acknowledges. */

@@ -79,6 +79,7 @@ export class TurnStage {
       },
       values: { encode: encodeValue, decode: decodeValue },
       platform: this.node,
+      claimFormat11: () => true,
       settings: { ...turnSettingsDefault, ...settings },
     };
     this.runtime = bareRuntime(services, {

@@ -3,6 +3,7 @@ import { DataError } from "../../model/data-error.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
+import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { logThrown, messageOf, nothing, turnError } from "../../runtime/turns/turn-failures.ts";
 import { turnLogger } from "../../runtime/turns/turn-log.ts";
 import { isUnattended } from "../../runtime/turns/turn-request.ts";
@@ -10,9 +11,14 @@ import type { Turn } from "../../runtime/turns/turn.ts";
 import { migrate, migrationSite } from "./migration.ts";
 import { emptyHandler, migrateOperation, migrationStorer } from "./store-rows.ts";
 
+const changesAgain =
+  "migrate would change these fields again if it ran again, as it does after older code has written a key, " +
+  "in a rolling deploy or a rollback: let it fill new fields, and leave the old ones as they are";
+
 export function migrationFeature(runtime: Runtime): Hooks {
   const { platform, settings, turns } = runtime;
   const store = migrationStorer(runtime);
+  const warned = new WeakSet<RegisteredFunction>();
   return {
     operations: { [migrateOperation]: emptyHandler(runtime) },
     beforeHandler: (turn, entity) => {
@@ -26,7 +32,11 @@ export function migrationFeature(runtime: Runtime): Hooks {
       // Whether it fails depends on the state, as with a handler.
       turn.hasRun = true;
       try {
-        migrate(turn.draft!, entity, registered);
+        const fields = migrate(turn.draft!, entity, registered);
+        if (fields.length > 0 && !warned.has(registered)) {
+          warned.add(registered);
+          turnLogger(turn, platform.logger).warn(changesAgain, { fields });
+        }
       } catch (error) {
         logThrown(turnLogger(turn, platform.logger), "migrate failed", error);
         const told = migrationFailed(turn, from, error, settings.exposeErrors);

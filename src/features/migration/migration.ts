@@ -2,63 +2,65 @@
  * Runs a function's `migrate` on state that older code wrote last: before every turn that finds
  * such state, and for watchers. `state/envelope/code-version.ts` records which code wrote last.
  *
- * Old and new nodes both serve during a deploy, so `migrate` may run repeatedly and must be
- * idempotent. It is therefore run twice each time, and refused if the second run adds anything. Its
- * author sees that immediately, instead of finding wrong sums after a deploy.
+ * Old and new nodes both serve during a deploy, so `migrate` may have to run again. To tell its
+ * author what that would do, each run is followed by a trial run, whose changes are discarded.
  */
-import type { MapKind, Shape } from "../../definition/kinds.ts";
+import type { Shape } from "../../definition/kinds.ts";
 import { notAtOnce } from "../../definition/migration.ts";
 import { noop } from "../../model/empty.ts";
 import { isThenable } from "../../model/any-realm.ts";
 import { DataError } from "../../model/data-error.ts";
 import { isSharedKind } from "../../model/documents.ts";
 import type { Value } from "../../model/value.ts";
-import { canonicalKey } from "../../state/crdt/canonical-key.ts";
 import { Draft } from "../../state/draft.ts";
-import type { AnyKind } from "../../state/drafts/draft-node.ts";
 import type { Entity } from "../../state/entity.ts";
 import { describedTag, fieldKey, sharedFieldKey, tagOf } from "../../state/crdt/field-tag.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { CodeSite } from "../../runtime/registry/user-code.ts";
+import { checkSecondRun, type Run } from "./second-run.ts";
 
 type Migrated = Pick<RegisteredFunction, "shape" | "code" | "definition" | "userCode">;
 
 /**
- * Two sums count as equal if their relative difference is at most this, which allows for rounding.
- */
-const roundingMax = 1e-9;
-
-/**
- * Migrates the state in a draft to its function's current version.
+ * Migrates the state in a draft to its function's current version. Returns the names of the fields
+ * that a second run would change again.
  * @param entity the entity that the draft was made from
  * @throws whatever `migrate` throws; DataError for a change that would lose or duplicate data
  */
 export function migrate(
   draft: Draft,
   entity: Entity,
-  { shape, definition, userCode }: Migrated,
-): void {
+  { shape, code: { version }, definition, userCode }: Migrated,
+): readonly string[] {
   const { migrate: run } = definition;
   const from = draft.outdatedSince;
-  if (from === undefined || run === undefined) return;
+  if (from === undefined || run === undefined) return [];
   checkKinds(entity, shape);
-  draft.broughtUp();
-  const state = withoutDelete(draft.live);
-  const runOnce = (): ReadonlyMap<string, Value | undefined> => {
-    const result = run(state as never, from);
-    if (!isThenable(result)) return draft.plainOfUsed();
+  const runOn = (target: Draft): void => {
+    const result = run(withoutDelete(target.live) as never, from);
+    if (!isThenable(result)) return;
     result.then(undefined, noop);
     throw refused("state", notAtOnce);
   };
-  const [once, twice] = userCode.run(migrationSite(entity), () => [runOnce(), runOnce()] as const);
-  for (const [field, value] of once) {
-    if (!isAddedTo(shape[field]!, value, twice.get(field))) continue;
-    const advice =
-      shape[field]!.kind === "table"
-        ? "give each row the same key in every run, such as its index in the list"
-        : "let it add only what is missing, such as state.total.add(wanted - state.total.value)";
-    throw refused(field, `migrate adds the same again when it runs again: ${advice}`);
-  }
+  const runApart = (base: Draft): Run => {
+    const apart = base.beginMigration(shape, version);
+    try {
+      runOn(apart);
+      return { values: apart.plainOfUsed(), migration: apart.endMigration(version) };
+    } finally {
+      apart.revoke();
+    }
+  };
+  return userCode.run(migrationSite(entity), () => {
+    const first = runApart(draft);
+    const again = new Draft({ entity: first.migration.result, shape, writer: 0, hybridTime: 0 });
+    const unsettled = checkSecondRun(shape, first, () => runApart(again));
+    if (!draft.buildOn(first.migration)) {
+      draft.broughtUp();
+      runOn(draft);
+    }
+    return unsettled;
+  });
 }
 
 export function migrationSite({ name }: Entity): CodeSite {
@@ -121,33 +123,6 @@ function withoutDelete(state: object): object {
       throw refused(String(name), `migrate cannot delete fields: ${advice}`);
     },
   });
-}
-
-/**
- * Whether a field that accumulates changes (a counter, text, list or document, also inside a map)
- * differs between two values, or a table has gained rows.
- */
-function isAddedTo(kind: AnyKind, before: Value | undefined, after: Value | undefined): boolean {
-  switch (kind.kind) {
-    case "counter": {
-      const [one, two] = [Number(before ?? 0), Number(after ?? 0)];
-      return Math.abs(two - one) > roundingMax * Math.max(Math.abs(one), Math.abs(two));
-    }
-    case "text":
-      return before !== after;
-    case "list":
-    case "document":
-      return canonicalKey(before!) !== canonicalKey(after!);
-    case "table":
-      return (after as { size: number }).size > (before as { size: number }).size;
-    case "map": {
-      const { of } = kind as MapKind<unknown, unknown>;
-      const [was, is] = [before, after] as readonly Readonly<Record<string, Value>>[];
-      return Object.keys(was!).some((key) => isAddedTo(of, was![key], is![key]));
-    }
-    default:
-      return false;
-  }
 }
 
 function refused(place: string, problem: string): DataError {

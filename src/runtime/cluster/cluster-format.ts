@@ -84,6 +84,20 @@ export class ClusterFormat {
   }
 
   /**
+   * Like `require`, for ordinary calls that can do without the format. Returns false instead of
+   * throwing, and also on a lone node that may yet have to join an older cluster.
+   * @param isCutOff whether the node is known to have a cluster, even without a link to it
+   */
+  claim(format: Format, isCutOff: boolean): boolean {
+    if (format <= this.#required) return true;
+    if (this.current < format) return false;
+    const isAlone = !isCutOff && [...this.#options.links.upLinks()].length === 0;
+    if (isAlone && formatDemandedAt(this.#stages) < format) return false;
+    this.require(format, "a call");
+    return true;
+  }
+
+  /**
    * Takes over the upgrade stages of an earlier cluster, whose state this node is about to load.
    * @param what names that state in the error message
    * @throws LatticeError `failed_precondition` if this node is bound to an older format

@@ -51,6 +51,6 @@ export const formatSteps = [
     field: "stage11",
     logVersion: 4,
     bucketFormat: 2,
-    unlocks: ["more room for the rejected messages of sinks"],
+    unlocks: ["more room for the rejected messages of sinks", "migrating once through splits"],
   },
 ] as const satisfies readonly Step[];

@@ -134,7 +134,8 @@ export class Transactions {
     if (admission?.type === "refused") throw admission.error;
     if (admission?.type === "prelude") throw isHeld(standIn);
     standIn.phase = "running";
-    standIn.draft = draftOf(standIn, open, store.hybridTime(now), admission !== undefined);
+    const start = { hybridTime: store.hybridTime(now), isEmpty: admission !== undefined };
+    standIn.draft = draftOf(standIn, open, this.#services, start);
     for (const beforeHandler of this.#hooks.beforeHandler) beforeHandler(standIn, open.entity);
   }
 }

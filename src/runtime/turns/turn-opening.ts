@@ -87,20 +87,17 @@ function copiesRefusal(
   return copiesMax >= wanted ? undefined : failed(failures.tooFewCopies(turn, copiesMax, wanted));
 }
 
-/**
- * Creates the draft that collects a turn's changes to its entity.
- * @param hybridTime a fresh timestamp
- */
+/** Creates the draft that collects a turn's changes to its entity. The timestamp must be fresh. */
 export function draftOf(
   turn: Turn,
   open: OpenEntity,
-  hybridTime: HybridTime,
-  isEmpty = false,
+  { claimFormat11 }: TurnServices,
+  { hybridTime, isEmpty }: { readonly hybridTime: HybridTime; readonly isEmpty: boolean },
 ): Draft {
   const { entity, confirmed, writer, usedUp } = open;
   // Later than the state it overwrites, even if that was stamped by a clock ahead of this one.
   const stamp = Math.max(hybridTime, entity.hybridTime + 1);
-  const { isInternal, function: registered } = turn.operation;
+  const { isInternal, isQuery, function: registered } = turn.operation;
   const { shape } = registered;
   const code = isInternal ? undefined : registered.code;
   return new Draft({
@@ -112,6 +109,7 @@ export function draftOf(
     hybridTime: stamp,
     hasExpired: isEmpty,
     code,
+    claimFormat11: isQuery ? undefined : claimFormat11,
   });
 }
 

@@ -107,7 +107,8 @@ export class TurnRunner {
       turn.leadership = open.leadership;
       turn.heldBy = open.heldBy ?? 0;
       noteStanding(turn, this.#services);
-      turn.draft = draftOf(turn, open, hybridTime, admission === "empty");
+      const isEmpty = admission === "empty";
+      turn.draft = draftOf(turn, open, this.#services, { hybridTime, isEmpty });
       const result = this.#wrapped(turn, this.#run, open.entity);
       // The handler may have caused its own cancellation.
       if (!isInPhase(turn, "running")) return undefined;
@@ -356,7 +357,7 @@ export class TurnRunner {
     const isRecorded = turn.request.retry || isRefusedSend(turn, error);
     if (open !== undefined && turn.isProtected && isRecorded) {
       const now = store.hybridTime(platform.clock.now());
-      const draft = draftOf(turn, open, now);
+      const draft = draftOf(turn, open, this.#services, { hybridTime: now, isEmpty: false });
       const { code, message } = error;
       const data =
         error.data === undefined ? noBytes : this.#services.values.encode(error.data as Value);

@@ -127,6 +127,11 @@ export function pathLengthOf(field: string): number {
   return tag.length + (leaf === 0x73 || leaf === 0x76 ? 1 : 0);
 }
 
+/** Whether the field with this key is one of the runtime's, which have no name. */
+export function isHiddenField(field: string): boolean {
+  return field.indexOf("/") === field.length - 1;
+}
+
 /** Whether the field with this key is a table, whose tag is `o` for "ordered". */
 export function isTableField(field: string): boolean {
   return field.charCodeAt(0) === 0x6f && field.charCodeAt(1) === 0x2f;

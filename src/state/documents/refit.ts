@@ -12,11 +12,9 @@ import { hashText } from "../../model/hash-text.ts";
 import type { WriterId } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
 import { canonicalKey } from "../crdt/canonical-key.ts";
-import { winner } from "../crdt/cell-entry.ts";
-import type { CommitLike } from "../commit-like.ts";
-import { StateCommit } from "../commit.ts";
+import { seenInCell, winner } from "../crdt/cell-entry.ts";
+import type { StateCommit } from "../commit.ts";
 import { Contents } from "../crdt/contents.ts";
-import { writeDelta } from "../encoding/delta-bytes.ts";
 import { asCell, type StateNode } from "../crdt/dict-node.ts";
 import { DocumentDraft } from "../drafts/document-draft.ts";
 import { DocumentSection } from "./document-section.ts";
@@ -50,30 +48,31 @@ export function documentIdOf({ name, incarnation, contents }: EntityParts): numb
 }
 
 /**
- * Rewrites a commit that was made without a majority, so that its edits apply even though the
- * entity's Yjs document has since been replaced. Returns the new delta, or `undefined` if the
- * commit is to be applied unchanged.
+ * The operations of a commit that was made without a majority, rewritten if the entity's Yjs
+ * document has since been replaced.
  */
-export function refitted(entity: EntityParts, commit: CommitLike): Uint8Array | undefined {
-  const decoded = StateCommit.decode(commit);
-  const edits = decoded.operations.find((operation) => operation.type === "edits");
-  if (
-    edits === undefined ||
-    decoded.incarnation !== entity.incarnation ||
-    loadedYjs() === undefined
-  )
-    return;
-  if (isSame(edits.document, documentOf(entity.contents.get(documentField)))) return;
-  const update = hasArrived(entity, decoded)
+export function refittedEdits(entity: EntityParts, commit: StateCommit): readonly Operation[] {
+  const { operations } = commit;
+  const edits = operations.find((operation) => operation.type === "edits");
+  if (edits === undefined || loadedYjs() === undefined) return operations;
+  if (isSame(edits.document, documentOf(entity.contents.get(documentField)))) return operations;
+  const update = hasArrived(entity, commit)
     ? undefined
     : updateOf(entity, commit.writer, (document) => applyPatches(document, patchesIn(edits)));
-  const operations = decoded.operations.flatMap((operation): readonly Operation[] => {
+  return operations.flatMap((operation): readonly Operation[] => {
     if (operation.type === "edits") return [];
     if (operation.type !== "text") return [operation];
     return update === undefined ? [] : [{ type: "text", update }];
   });
-  const { incarnation, hybridTime, begins } = decoded;
-  return writeDelta({ incarnation, hybridTime, begins, operations, sequence: commit.sequence });
+}
+
+/** The operations that give an entity's document a new identity, and keep its content. */
+export function renamingDocument(entity: EntityParts, writer: WriterId): readonly Operation[] {
+  const seen = seenInCell(asCell(entity.contents.get(documentField)), writer);
+  return [
+    { type: "write", path: [documentField], seen, value: true },
+    ...(entity.documentsIfAny?.updates ?? []).map((update) => ({ type: "text", update }) as const),
+  ];
 }
 
 /**

@@ -22,6 +22,10 @@ export class OperationList {
     this.#count += 1;
   }
 
+  some(test: (operation: Operation) => boolean): boolean {
+    return this.#items.slice(0, this.#count).some((operation) => test(operation!));
+  }
+
   /** Moves the operations into a new, exactly sized array, and leaves the list empty. */
   take(): Operation[] {
     // For a few items, a loop is faster than `slice` and `fill`.

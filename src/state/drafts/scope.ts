@@ -16,7 +16,7 @@ import { TableBudget } from "./table-budget.ts";
 export const scalarBytesMax = 1024 * 1024;
 
 export class Scope {
-  readonly entity: Entity;
+  entity: Entity;
   readonly writer: WriterId;
   /** The document as this turn sees it; made when a text is first written. */
   document: DocumentDraft | undefined;
@@ -46,6 +46,15 @@ export class Scope {
     this.entity = entity;
     this.writer = writer;
     this.isBlank = isBlank;
+  }
+
+  /** Continues on the result of an earlier draft, whose changes count towards this turn's limits. */
+  buildOn(entity: Entity, earlier: Scope): void {
+    this.entity = entity;
+    this.tableBudgetIfAny = earlier.tableBudgetIfAny;
+    this.isWritten ||= earlier.isWritten;
+    this.boundWarning = earlier.boundWarning;
+    this.#growth += earlier.growth;
   }
 
   /** Notes that the handler has asked to remove a place, or one key of it. */

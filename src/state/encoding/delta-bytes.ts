@@ -21,6 +21,7 @@ import { leafOf, pathLengthOf, type LeafType } from "../crdt/field-tag.ts";
 import type {
   FailOperation,
   Floor,
+  MigrationOperation,
   Operation,
   OutboxOperation,
   Path,
@@ -59,6 +60,7 @@ export const codes = {
   outbox: 12,
   park: 20,
   losses: 21,
+  migration: 22,
 } as const;
 
 /**
@@ -72,12 +74,19 @@ export function writeDelta(commit: CommitBody & { readonly sequence: number }): 
   writer.u8(commit.begins ? beginningVersion : followingVersion);
   writer.varint(commit.incarnation);
   writer.varint(commit.hybridTime);
-  writer.varint(commit.operations.length);
-  for (const operation of commit.operations) {
-    writer.u8(codeOf(operation));
-    writeOperation(writer, operation, commit.sequence);
-  }
+  writeOperations(writer, commit);
   return writer.take();
+}
+
+function writeOperations(
+  writer: ByteWriter,
+  { operations, sequence }: Pick<MigrationOperation, "operations" | "sequence">,
+): void {
+  writer.varint(operations.length);
+  for (const operation of operations) {
+    writer.u8(codeOf(operation));
+    writeOperation(writer, operation, sequence);
+  }
 }
 
 /** Decodes and validates a commit's body. @throws LatticeError `incompatible` if it is malformed */
@@ -93,7 +102,11 @@ export function readDelta(commit: CommitLike): CommitBody {
     const count = reader.count(scalars.lengthMax, 2);
     const operations: Operation[] = [];
     for (let index = 0; index < count; index += 1) {
-      const operation = readOperation(reader, commit.sequence);
+      const code = reader.u8();
+      const isMigration = index === 0 && code === codes.migration;
+      const operation = isMigration
+        ? readMigration(reader)
+        : readCoded(reader, code, commit.sequence);
       const isOwn = operation.type === "retire" && operation.writers.includes(commit.writer);
       if (isOwn) malformed("retires its own writer");
       operations.push(operation);
@@ -130,6 +143,13 @@ export function writeOperation(writer: ByteWriter, operation: Operation, sequenc
       writer.closeBlock(opened);
       return;
     }
+    case "migration":
+      writer.varint(operation.version);
+      writer.varint(operation.writer);
+      writer.varint(operation.sequence);
+      writer.varint(operation.hybridTime);
+      writeOperations(writer, operation);
+      return;
     case "record":
       writeCall(writer, operation.call);
       return;
@@ -177,7 +197,10 @@ export function writeOperation(writer: ByteWriter, operation: Operation, sequenc
 
 /** Decodes an operation, starting at its type code. */
 export function readOperation(reader: ByteReader, sequence: number): Operation {
-  const code = reader.u8();
+  return readCoded(reader, reader.u8(), sequence);
+}
+
+function readCoded(reader: ByteReader, code: number, sequence: number): Operation {
   switch (code) {
     case codes.add: {
       const path = readPath(reader, "counter");
@@ -235,6 +258,18 @@ export function readOperation(reader: ByteReader, sequence: number): Operation {
     default:
       return malformed(`has an unknown operation ${code}`);
   }
+}
+
+function readMigration(reader: ByteReader): MigrationOperation {
+  const version = scalars.readPositive(reader);
+  const writer = scalars.readPositive(reader);
+  const sequence = scalars.readPositive(reader);
+  const hybridTime = reader.varint();
+  const length = reader.count(scalars.lengthMax, 2);
+  const operations = Array.from({ length }, () => readOperation(reader, sequence));
+  if (operations.some((operation) => codeOf(operation) > codes.text))
+    malformed("has a migration that changes more than fields");
+  return { type: "migration", version, writer, sequence, hybridTime, operations };
 }
 
 function readSend(reader: ByteReader): SendOperation {

@@ -68,17 +68,30 @@ export function writeChunks(parts: StoredParts, hashAt?: number): Chunked {
   writePast(writer, parts.context.past ?? noPast);
   const fields = parts.contents.entries(canonical);
   if (parts.feedIfAny !== undefined) fields.push(...parts.feedIfAny.entries(canonical));
-  writer.varint(fields.length);
-  for (const [field, node] of fields) {
-    writer.string(field);
-    writeNode(writing, node);
-  }
+  writeFields(writing, fields);
   writeEnvelope(writer, parts, hashAt);
   const head = writer.take();
   if (writing.rows.length === 0) return head;
   writer.u8(pagedVersion);
   writer.u32(head.length);
   return [writer.take(), head, ...writing.rows];
+}
+
+type Fields = readonly (readonly [string, StateNode])[];
+
+/** Encodes fields for hashing. The result does not depend on the rest of their entity. */
+export function canonicalFields(fields: Fields): Uint8Array {
+  output.truncate(0);
+  writeFields({ writer: output, pairs: [], canonical: true, rows: [] }, fields);
+  return output.take();
+}
+
+function writeFields(writing: Writing, fields: Fields): void {
+  writing.writer.varint(fields.length);
+  for (const [field, node] of fields) {
+    writing.writer.string(field);
+    writeNode(writing, node);
+  }
 }
 
 /** Decodes a whole entity. @throws LatticeError `incompatible` if the image is malformed */

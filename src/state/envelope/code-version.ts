@@ -1,61 +1,100 @@
 /**
  * Records which version of a function's code last wrote the state, so that newer code knows when to
- * run `migrate`. The version is an ordinary register in a hidden field. Migrating code raises it,
- * and older code lowers it when it changes the state. State without the field has version 1.
+ * run `migrate`. The *stamp* is an ordinary register in a hidden field. A migration raises it, and
+ * older code lowers it when it changes the state. State without a stamp has version 1.
  *
  * Commits made in degraded service (on a *fork*) may be merged in later, and the register alone
- * would not show this. So it also stores the number of fork commits at the time of writing, and is
- * valid only while that number is unchanged. A fork that reads the version does not count its own
- * commits, because they build on the state that it started from.
+ * would not show which code made them. There are two kinds of stamp:
+ *
+ * - An *exact* stamp, `[version]`, needs cluster format 11. A fork's commits then carry their
+ *   version, and the primary that merges them corrects the stamp (`../forks/refit-commit.ts`).
+ * - The older stamp, `version` or `[version, fork commits]`, is valid only until another fork commit
+ *   arrives. A fork that reads it does not count its own commits.
  */
 import type { WriterId } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
 import { isTermWriter } from "../../model/writer.ts";
 import type { CausalVector } from "../crdt/causal-vector.ts";
-import type { CellEntry } from "../crdt/cell-entry.ts";
+import { entriesOf, seenInCell, type CellEntry } from "../crdt/cell-entry.ts";
+import { asCell } from "../crdt/dict-node.ts";
+import { isHiddenField, versionField } from "../crdt/field-tag.ts";
+import type { EntityParts } from "../entity-parts.ts";
+import type { Operation, WriteOperation } from "../operation.ts";
 
-/** The version of the function code that a turn runs, and whether that code migrates state. */
+/** The version of the function code that a turn runs, and whether that code has a `migrate`. */
 export interface Code {
   readonly version: number;
-  /**
-   * Whether the code has a `migrate` function. If the state has no recorded version yet, only such
-   * code records one.
-   */
   readonly migrates: boolean;
 }
 
-/** The version assumed for state that has no valid version stamp. */
-const oldestVersion = 1;
+type Stamped = Pick<EntityParts, "contents" | "context">;
+
+/** The version assumed for state that has no valid stamp. */
+export const oldestVersion = 1;
+const versionPath = [versionField];
 
 /**
  * The code version to which all of an entity's state is known to be migrated.
- * @param cell the content of the hidden version field
- * @param reader the writer id of the asking turn, or 0 for a read-only access
+ * @param reader the writer id of the asking turn, if any
  */
+export function versionOf({ contents, context }: Stamped, reader: WriterId = 0): number {
+  return versionIn(asCell(contents.get(versionField)), context, reader);
+}
+
+/** Like `versionOf`, given the content of the hidden version field. */
 export function versionIn(
   cell: CellEntry | undefined,
   context: CausalVector,
   reader: WriterId,
 ): number {
   if (cell === undefined) return oldestVersion;
-  const forkCommits = forkCommitsIn(context, reader);
-  let version = Infinity;
-  // Of concurrent writes the lowest counts.
+  let lowest = Infinity;
   for (let entry: CellEntry | undefined = cell; entry !== undefined; entry = entry.next) {
-    version = Math.min(version, versionOf(entry.value, forkCommits));
+    const { value } = entry;
+    lowest = Math.min(lowest, exactVersionIn(value) ?? olderVersionIn(value, context, reader));
   }
-  return version;
+  return lowest;
 }
 
-/** The value to store in the hidden version field when `writer` leaves the state at `version`. */
-export function versionStamp(version: number, context: CausalVector, writer: WriterId): Value {
+export function exactStamp(version: number): Value {
+  return [version];
+}
+
+/** The version in an exact stamp, or `undefined` for any other value. */
+export function exactVersionIn(stamp: Value | undefined): number | undefined {
+  return Array.isArray(stamp) && stamp.length === 1 ? (stamp[0] as number) : undefined;
+}
+
+export function hasExactStamp({ contents }: Stamped): boolean {
+  const entries = entriesOf(asCell(contents.get(versionField)));
+  return entries.length > 0 && entries.every(({ value }) => exactVersionIn(value) !== undefined);
+}
+
+/** The stamp that `writer` leaves in a cluster that does not use format 11. */
+export function olderStamp(version: number, context: CausalVector, writer: WriterId): Value {
   const forkCommits = forkCommitsIn(context, writer);
   return forkCommits === 0 ? version : [version, forkCommits];
 }
 
-function versionOf(stamp: Value, forkCommits: number): number {
+/** The operation that replaces the stamps of `entity`, which is omitted in a new generation. */
+export function stamping(value: Value, writer: WriterId, entity?: Stamped): WriteOperation {
+  const seen = seenInCell(asCell(entity?.contents.get(versionField)), writer);
+  return { type: "write", path: versionPath, seen, value };
+}
+
+export function isStamping(operation: Operation): boolean {
+  return operation.type === "write" && operation.path[0] === versionField;
+}
+
+/** Whether an operation changes a user's field, rather than a timer, the expiry or the like. */
+export function writesState(operation: Operation): boolean {
+  return "path" in operation ? !isHiddenField(operation.path[0]!) : operation.type === "text";
+}
+
+function olderVersionIn(stamp: Value, context: CausalVector, reader: WriterId): number {
   const [version, seen] = Array.isArray(stamp) ? (stamp as readonly Value[]) : [stamp, 0];
-  return typeof version === "number" && seen === forkCommits ? version : oldestVersion;
+  const isValid = typeof version === "number" && seen === forkCommitsIn(context, reader);
+  return isValid ? version : oldestVersion;
 }
 
 /**

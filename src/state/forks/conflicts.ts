@@ -10,6 +10,7 @@ import type { StateNode } from "../crdt/dict-node.ts";
 import { kindOf } from "../crdt/field-tag.ts";
 import { isSeen } from "../crdt/seen.ts";
 import { Entity } from "../entity.ts";
+import { migrated, migrationIn } from "../migrations.ts";
 import type { Operation, Path, RemoveOperation, WriteOperation } from "../operation.ts";
 import { documentConflicts } from "./document-conflicts.ts";
 
@@ -29,13 +30,14 @@ export function conflictsOf(
   // A deletion does not say what it had seen, but it cannot have seen a later change.
   if (incarnation > entity.incarnation)
     return !entity.isBlank && entity.hybridTime > hybridTime ? [wholeKey] : [];
+  const base = migrated(entity, migrationIn(operations));
   return operations
     .filter((operation) => operation.type === "write" || operation.type === "remove")
-    .filter((operation) => nameOf(operation.path) !== "" && collides(entity, decoded, operation))
+    .filter((operation) => nameOf(operation.path) !== "" && collides(base, decoded, operation))
     .map(({ path }) => nameOf(path))
     .concat(
       operations.flatMap((each) =>
-        each.type === "text" ? documentConflicts(entity, each.update) : [],
+        each.type === "text" ? documentConflicts(base, each.update) : [],
       ),
     );
 }

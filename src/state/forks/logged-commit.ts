@@ -4,6 +4,7 @@ import type { CommitLike } from "../commit-like.ts";
 import { StateCommit } from "../commit.ts";
 import { documentField, expiryField, reservedField } from "../crdt/field-tag.ts";
 import type { CallName } from "../envelope/call-record.ts";
+import { isStamping } from "../envelope/code-version.ts";
 import type { Operation } from "../operation.ts";
 import { loadedYjs } from "../yjs.ts";
 
@@ -12,7 +13,7 @@ export interface LoggedCommit {
   readonly call: string | undefined;
   /** A hash of that call's handler, input and principal, if it succeeded. */
   readonly request: number | undefined;
-  /** Whether the commit does nothing but record its call, renew the expiry or delete the entity. */
+  /** Whether the commit does nothing but record its call, or migrate, renew or delete the entity. */
   readonly isEmpty: boolean;
   /** Whether the commit has no further effect if it was also made on the other side of a split. */
   readonly isIdempotent: boolean;
@@ -26,7 +27,7 @@ export function describe(commit: CommitLike): LoggedCommit {
   return {
     call: record && callKey(record.call),
     request: record?.call.outcome.type === "ok" ? record.call.digest : undefined,
-    isEmpty: operations.every((operation) => operation === record || renewsExpiry(operation)),
+    isEmpty: operations.every((operation) => operation === record || isIncidental(operation)),
     isIdempotent: record === undefined && isOfEditor(operations),
     isRebasable: !operations.some(
       (operation) => isOn(documentField, operation) || isOn(reservedField, operation),
@@ -44,7 +45,12 @@ function isOfEditor(operations: readonly Operation[]): boolean {
   const clients = text && loadedYjs()?.parseUpdateMeta(text.update).to;
   if (clients === undefined) return false;
   if (clients.size > 0) return [...clients.keys()].some((client) => client < editorIdsEnd);
-  return operations.every((operation) => operation === text || renewsExpiry(operation));
+  return operations.every((operation) => operation === text || isIncidental(operation));
+}
+
+/** Whether any call would have caused the operation. */
+function isIncidental(operation: Operation): boolean {
+  return operation.type === "migration" || isStamping(operation) || renewsExpiry(operation);
 }
 
 function renewsExpiry(operation: Operation): boolean {

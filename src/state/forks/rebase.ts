@@ -13,8 +13,16 @@ import { feedField } from "../crdt/field-tag.ts";
 import { OperationList } from "../drafts/operation-list.ts";
 import { removalAt } from "../drafts/removal-draft.ts";
 import type { Entity } from "../entity.ts";
+import {
+  exactStamp,
+  hasExactStamp,
+  isStamping,
+  stamping,
+  versionOf,
+} from "../envelope/code-version.ts";
 import { carriesEvent, Feed, type StoredEvent } from "../envelope/feed.ts";
-import type { Operation, Path } from "../operation.ts";
+import { commitOf, migrationIn } from "../migrations.ts";
+import type { MigrationOperation, Operation, Path } from "../operation.ts";
 import { TextRebase } from "./text-rebase.ts";
 
 export interface RebaseStep {
@@ -51,6 +59,8 @@ class Replay {
   readonly #texts: TextRebase;
   readonly #writer: WriterId;
   #droppedDeletionCount = 0;
+  /** The migration of a dropped commit, which the next rewritten commit builds on and must carry. */
+  #orphan: MigrationOperation | undefined;
 
   constructor(base: Entity, writer: WriterId) {
     this.#original = base.clone();
@@ -62,7 +72,10 @@ class Replay {
   take(commit: StateCommit, fate: RebaseStep["fate"]): StateCommit | undefined {
     if (fate === "own" || fate === "kept") return this.#rewrite(commit, fate === "kept");
     if (fate === "intact") this.#rebased.apply(commit);
-    else this.#droppedDeletionCount += deletionsBy(commit, this.#original);
+    else {
+      this.#droppedDeletionCount += deletionsBy(commit, this.#original);
+      this.#orphan ??= migrationIn(commit.operations);
+    }
     this.#original.apply(commit);
     return undefined;
   }
@@ -72,14 +85,22 @@ class Replay {
     const writer = isKept ? this.#writer : commit.writer;
     const dot = { writer, sequence: isKept ? rebased.sequenceOf(writer) + 1 : commit.sequence };
     const incarnation = Math.max(0, commit.incarnation - 2 * this.#droppedDeletionCount);
+    const migration = this.#migrate(commit, incarnation);
     const texts = this.#texts.operationsOf(commit, incarnation);
     const feed = isKept ? new Feed(this.#original.feedIfAny?.clone()) : undefined;
     this.#original.apply(commit);
     const events = feed ? new Feed(this.#original.feedIfAny).emittedSince(feed) : [];
     const others = commit.operations.filter(
-      (operation) => !isOfDocument(operation) && !(isKept && needsPrimary(operation)),
+      (operation) =>
+        operation.type !== "migration" &&
+        !isOfDocument(operation) &&
+        !(isKept && needsPrimary(operation)),
     );
+    // Unlike a primary's commits, each commit of a fork states its version.
+    if (hasExactStamp(this.#original) && !others.some(isStamping))
+      others.push(stamping(exactStamp(versionOf(this.#original)), writer));
     const operations = [
+      ...(migration ? [migration] : []),
       ...retarget(others, dot, incarnation === rebased.incarnation ? rebased : undefined),
       ...texts,
       ...unplaced(events, writer),
@@ -87,6 +108,19 @@ class Replay {
     const body = { incarnation, hybridTime: commit.hybridTime, operations, begins: false };
     const rewritten = new StateCommit({ entity: commit.entity, ...dot }, body);
     rebased.apply(rewritten);
+    return rewritten;
+  }
+
+  /** Applies the migration that a commit builds on to both entities, and returns its new form. */
+  #migrate(commit: StateCommit, incarnation: number): MigrationOperation | undefined {
+    const own = migrationIn(commit.operations);
+    const migration = own ?? this.#orphan;
+    this.#orphan = undefined;
+    if (migration === undefined || incarnation !== this.#rebased.incarnation) return undefined;
+    const operations = retarget(migration.operations, migration, this.#rebased);
+    const rewritten = { ...migration, operations };
+    if (own !== undefined) this.#original.apply(commitOf(own, this.#original));
+    this.#rebased.apply(commitOf(rewritten, this.#rebased));
     return rewritten;
   }
 }

@@ -1,0 +1,34 @@
+/** A finished run of `migrate`, on which the rest of a turn builds. */
+import type { Entity } from "../entity.ts";
+import { migrated, versionWith } from "../migrations.ts";
+import type { MigrationOperation } from "../operation.ts";
+import type { UnsavedChange } from "./copies.ts";
+import type { Scope } from "./scope.ts";
+
+export class MigrationDraft {
+  readonly operation: MigrationOperation;
+  /** The scope in which `migrate` ran. It has the stored entity, and the sizes of the changes. */
+  readonly scope: Scope;
+  readonly unsaved: readonly UnsavedChange[];
+  /** The entity after the migration. */
+  readonly result: Entity;
+  /** How many bytes the migration adds to the entity's tables. */
+  readonly tableGrowth: number;
+  readonly #storedDigest: number;
+
+  constructor(operation: MigrationOperation, scope: Scope, unsaved: readonly UnsavedChange[]) {
+    this.operation = operation;
+    this.scope = scope;
+    this.unsaved = unsaved;
+    this.result = migrated(scope.entity, operation);
+    this.tableGrowth = this.result.contents.tableBytes - scope.entity.contents.tableBytes;
+    this.#storedDigest = scope.entity.digest;
+  }
+
+  /** The version that committing now would give. A fork may have been merged since the run. */
+  get version(): number {
+    const { entity } = this.scope;
+    const isUnchanged = entity.digest === this.#storedDigest;
+    return isUnchanged ? this.operation.version : versionWith(entity, this.operation);
+  }
+}

@@ -1,0 +1,75 @@
+/**
+ * Adapts a commit that was made without a majority to the entity that it is merged into: its
+ * migration, its edits of the document, and its code version. Followers apply the result as it is.
+ */
+import { hybridTimeToMs } from "../../model/time.ts";
+import type { CommitLike } from "../commit-like.ts";
+import { StateCommit } from "../commit.ts";
+import { refittedEdits, renamingDocument } from "../documents/refit.ts";
+import { writeDelta } from "../encoding/delta-bytes.ts";
+import {
+  exactStamp,
+  exactVersionIn,
+  hasExactStamp,
+  isStamping,
+  oldestVersion,
+  stamping,
+  versionOf,
+  writesState,
+} from "../envelope/code-version.ts";
+import {
+  commitOf,
+  holds,
+  migrated,
+  migrationIn,
+  versionWith,
+  type Migratable,
+} from "../migrations.ts";
+import type { MigrationOperation, WriteOperation } from "../operation.ts";
+
+interface Target extends Migratable<Target> {
+  readonly isBlank: boolean;
+  hasExpired(now: number): boolean;
+}
+
+/** Returns the commit's new delta, or `undefined` if it is to be applied unchanged. */
+export function refitted(entity: Target, commit: CommitLike): Uint8Array | undefined {
+  const decoded = StateCommit.decode(commit);
+  const { writer, sequence, incarnation, hybridTime, begins } = decoded;
+  if (incarnation !== entity.incarnation) return undefined;
+  const offered = migrationIn(decoded.operations);
+  const migration = offered && refittedMigration(entity, offered);
+  let operations = refittedEdits(migrated(entity, migration), decoded);
+  if (migration !== undefined) operations = operations.with(0, migration);
+  const version = mergedVersion(entity, decoded);
+  if (version !== undefined) {
+    const others = operations.filter((operation) => !isStamping(operation));
+    operations = [...others, stamping(exactStamp(version), writer, entity)];
+  }
+  if (operations === decoded.operations) return undefined;
+  return writeDelta({ incarnation, hybridTime, begins, operations, sequence });
+}
+
+/** Empties a migration if the entity has had it, or another that took it as far. */
+function refittedMigration(entity: Target, migration: MigrationOperation): MigrationOperation {
+  if (holds(entity, migration)) return { ...migration, operations: [] };
+  if (versionOf(entity) < migration.version)
+    return { ...migration, operations: refittedEdits(entity, commitOf(migration, entity)) };
+  // The fork's later edits refer to items that will never arrive, so they must be redone by content.
+  const hasEdited = migration.operations.some(({ type }) => type === "text");
+  return { ...migration, operations: hasEdited ? renamingDocument(entity, migration.writer) : [] };
+}
+
+/** The entity's version after the merge, or `undefined` if the commit can keep its own stamp. */
+function mergedVersion(entity: Target, commit: StateCommit): number | undefined {
+  const { operations, hybridTime } = commit;
+  const stamp = operations.find(isStamping) as WriteOperation | undefined;
+  const carried = exactVersionIn(stamp?.value);
+  if (carried === undefined && !hasExactStamp(entity)) return undefined;
+  const theirs = carried ?? oldestVersion;
+  const migration = migrationIn(operations);
+  const ours = migration === undefined ? versionOf(entity) : versionWith(entity, migration);
+  if (entity.isBlank) return theirs;
+  if (!operations.some(writesState)) return ours;
+  return entity.hasExpired(hybridTimeToMs(hybridTime)) ? theirs : Math.min(ours, theirs);
+}
