@@ -32,6 +32,9 @@ export const promises = {
   deploy:
     "all five change to version 2 of a function, back to version 1 and to version 2 again, under the same " +
     "load: 0 failed calls, no field lost, and what version 1 wrote last is brought up",
+  migrate:
+    "`latticework migrate` brings 200,000 keys on three nodes to version 2, under 500 calls/s and " +
+    "through SIGKILL of a node: 0 failed calls, and exact totals once the old field is removed",
   pause:
     "SIGSTOP of a primary for 1 s: not declared dead, no primary moved; for 30 s: others serve " +
     "within 5 s, it comes back with a higher incarnation, its unacknowledged calls are " +
