@@ -62,11 +62,7 @@ function mismatchOf(
     const [from, to] = name.startsWith("lt")
       ? [prefix + types.number.from, prefix + type.from]
       : [prefix + type.to, prefix + highest];
-    const otherCount = countIn(
-      table,
-      from > selected.from ? from : selected.from,
-      to < selected.to ? to : selected.to,
-    );
+    const otherCount = countIn(table, ...overlap({ from, to }, selected));
     if (otherCount === 0 || otherCount <= countIn(table, prefix + type.from, prefix + type.to))
       continue;
     // The key of a row is a cursor, with which pages pass from one type to the next.
@@ -82,4 +78,8 @@ function typeOfKey(key: RowKey): Bounds & { readonly name: string } {
 
 function countIn(table: TableNode, from: string, to: string): number {
   return from < to ? table.rank(to) - table.rank(from) : 0;
+}
+
+function overlap(a: Bounds, b: Bounds): [from: string, to: string] {
+  return [a.from > b.from ? a.from : b.from, a.to < b.to ? a.to : b.to];
 }
