@@ -1,4 +1,4 @@
-/** Reports the keys that indexes lack. */
+/** Reports the keys that indexes lack, and those that are only partly written. */
 import { mergeGaps, type IndexGap } from "../../features/search/query/left-out.ts";
 import { entityName } from "../../model/ids.ts";
 import type { Principal } from "../../model/principal.ts";
@@ -8,6 +8,7 @@ import { reasonText } from "../../views/left-out-text.ts";
 import type { Finding } from "../../views/views.ts";
 import { counted, printable } from "../../views/wording.ts";
 import { survey } from "./survey.ts";
+import { unfinishedFindings } from "./unfinished-keys.ts";
 
 const fixValue = "let the index return a shorter string, a finite number, a boolean or nothing";
 const advices = {
@@ -21,8 +22,15 @@ const advices = {
 
 export async function failingKeysOf(node: LatticeNode, principal: Principal): Promise<Finding[]> {
   const visibility = new Visibility(principal, node.registry);
-  const gaps = mergeGaps([...(await survey(node, "indexGaps")).values()].flat());
-  return gaps.map((gap) => gapFinding(gap, visibility));
+  const [reports, placeholders] = await Promise.all([
+    survey(node, "indexGaps"),
+    survey(node, "placeholders"),
+  ]);
+  const gaps = mergeGaps([...reports.values()].flat());
+  return [
+    ...unfinishedFindings(placeholders, visibility),
+    ...gaps.map((gap) => gapFinding(gap, visibility)),
+  ];
 }
 
 function gapFinding({ functionName, count, examples }: IndexGap, visibility: Visibility): Finding {
