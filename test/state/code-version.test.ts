@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { crdt } from "../../src/definition/kinds.ts";
 import type { Code } from "../../src/state/envelope/code-version.ts";
 import type { StateCommit } from "../../src/state/commit.ts";
-import { Draft } from "../../src/state/draft.ts";
+import { Draft, type DraftOptions } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
 import { versionField } from "../../src/state/crdt/field-tag.ts";
 import { onTheWire } from "./histories.ts";
@@ -108,7 +108,7 @@ test("a delete takes the version with it, and what the same turn begins anew has
   assert.equal(outdated(entity, migrating(2)), 1);
 });
 
-test("state is brought up once more after a fork was merged, whatever code either side ran", () => {
+test("before format 11, state is brought up once more after a fork was merged, whatever code either side ran", () => {
   for (const [here, there] of [
     [plain, migrating(2)],
     [migrating(2), plain],
@@ -174,5 +174,49 @@ test("a copy of another genesis says nothing of what it is joined with", () => {
     assert.equal(entity.contents.get(versionField), undefined);
     assert.ok(entity.contents.bytes > 0 && entity.contents.bytes <= bytes + other.contents.bytes);
     assert.equal(outdated(entity, migrating(2)), 1);
+  }
+});
+
+/** One turn in a cluster of format 11. */
+function turn(entity: Entity, options: Partial<DraftOptions<typeof shape>>, change = addOne): void {
+  const hybridTime = entity.hybridTime + 1;
+  const draft = new Draft({
+    entity,
+    shape,
+    writer: term,
+    hybridTime,
+    claimFormat11: () => true,
+    ...options,
+  });
+  change(draft);
+  entity.apply(draft.finish()!);
+}
+
+function addOne(draft: Draft<typeof shape>): void {
+  draft.live.total.add(1);
+}
+
+test("a key has the version of the code that began it, also after an expiry or without migrate", () => {
+  const entity = Entity.create(name);
+  turn(entity, { code: { version: 2, migrates: false } });
+  assert.equal(outdated(entity, migrating(4)), 2);
+  turn(entity, { code: migrating(3), hasExpired: true });
+  assert.equal(outdated(entity, migrating(4)), 3);
+});
+
+test("older code that changes no field leaves the version as it is", () => {
+  const entity = Entity.create(name);
+  turn(entity, { code: migrating(2) });
+  turn(entity, { code: plain }, (draft) => draft.expireAt(5_000));
+  assert.equal(outdated(entity, migrating(2)), undefined);
+});
+
+test("in format 11, joined copies have the lower of their versions", () => {
+  for (const version of [1, 2, 3]) {
+    const [entity, other] = [Entity.create(name), Entity.create(name)];
+    turn(entity, { code: migrating(3) });
+    turn(other, { code: migrating(version), writer: elsewhere });
+    entity.join(other.encode());
+    assert.equal(outdated(entity, migrating(4)), version);
   }
 });

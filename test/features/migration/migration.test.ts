@@ -4,10 +4,11 @@ import { before, test } from "node:test";
 import type { HandlerContext } from "../../../src/definition/contexts.ts";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import type { AnyFunction } from "../../../src/definition/function-definition.ts";
-import { crdt } from "../../../src/definition/kinds.ts";
+import { crdt, type Register } from "../../../src/definition/kinds.ts";
 import type { LatticeError } from "../../../src/model/error.ts";
-import { plainBroughtUp } from "../../../src/features/migration/migration.ts";
+import { migrate, plainBroughtUp } from "../../../src/features/migration/migration.ts";
 import { Registry } from "../../../src/runtime/registry/registry.ts";
+import { Draft } from "../../../src/state/draft.ts";
 import type { Entity } from "../../../src/state/entity.ts";
 import { loadYjs } from "../../../src/state/yjs.ts";
 import { TurnStage, type CallDetails } from "../../support/turn-stage.ts";
@@ -292,4 +293,31 @@ test("watchers see the state as queries do", () => {
   });
   assert.equal(plainBroughtUp(entity, plain!), undefined);
   assert.equal(entity.digest, digest);
+});
+
+/** A version 2 that keeps `total`, with this `migrate`. */
+function totalling(run: (total: Register<number>) => void) {
+  return defineFunction({
+    version: 2,
+    state: { total: crdt.register(3) },
+    migrate: (state) => run(state.total),
+    handlers: { look: (ctx) => ctx.state.total.value },
+  });
+}
+
+test("the trial of a second run changes nothing, and names what that run would change", () => {
+  const cases: readonly (readonly [(total: Register<number>) => void, string[]])[] = [
+    [(total) => total.set(300), []],
+    [(total) => total.set(100 * total.value), ["total"]],
+    [(total) => total.set(total.value === 3 ? 300 : assert.fail("not in euros")), ["total"]],
+  ];
+  for (const [run, fields] of cases) {
+    const account = totalling(run);
+    const registered = new Registry({ account }).find("account");
+    const entity = entityOf(written());
+    const draft = new Draft({ ...registered, entity, writer: 0, hybridTime: 0 });
+    assert.deepEqual(migrate(draft, entity, registered), fields);
+    const stage = stageOf(account, written());
+    for (let left = 2; left > 0; left--) assert.equal(stage.call("account/a look").end, "300");
+  }
 });
