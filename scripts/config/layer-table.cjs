@@ -255,6 +255,7 @@ exports.featureUses = {
   broadcast: ["watch"],
   bucket: ["backup", "deploy"],
   connectors: ["events"],
+  deploy: ["migration", "search"],
   documents: ["migration"],
   events: ["migration"],
   expiry: ["timers"],

@@ -330,9 +330,13 @@ export const verbs: readonly Verb[] = [
     group: "Operate",
     summary: "Run new code on all nodes, without a restart",
     details:
-      "FILE is a TypeScript or JavaScript module, as for dev. It is bundled with esbuild, one node tries it, and every node loads it before any switches. The nodes must run with --accept-deploys, and keep the auth of their start file. Exits with code 5 if a node does not run the code yet.",
+      "FILE is a TypeScript or JavaScript module, as for dev. It is bundled with esbuild, one node tries it, and every node loads it before any switches. The nodes must run with --accept-deploys, and keep the auth of their start file. It warns of data that the code hides, and of sampled keys for which its migrate or index fails. Exits with code 5 if a node does not run the code yet.",
     options: [
       anyNode,
+      {
+        flags: "--check",
+        says: "deploy nothing: try migrate and index on all keys, and exit with code 1 if any fails",
+      },
       {
         flags: "--external <package>",
         says: "leave out this package, which is installed on the nodes; repeatable",
@@ -345,6 +349,7 @@ export const verbs: readonly Verb[] = [
     ],
     examples: [
       ["deploy functions.ts", "with all that it imports"],
+      ["deploy functions.ts --check", "see what it would do to the data"],
       ["deploy functions.ts --external sharp", "with a native addon"],
     ],
     load: () => import("./deploy/deploy.ts"),

@@ -5,6 +5,7 @@ import { durationOf } from "../duration.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
 import { bundleOf } from "./bundle.ts";
+import { checkDeploy } from "./check.ts";
 import { orderRelease } from "./order-release.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
@@ -20,5 +21,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     throw new UsageError(`the bundle is above ${most}: leave large packages out with --external`);
   }
   const query = { file: path.basename(file), trialMs: String(trialMs ?? "") };
+  if (invocation.options["check"] === true)
+    return checkDeploy({ query, body }, invocation, terminal);
   return orderRelease({ page: "deploy", query, body }, invocation, terminal);
 };

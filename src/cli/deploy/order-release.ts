@@ -3,6 +3,7 @@ import { randomUUID } from "node:crypto";
 import { userInfo } from "node:os";
 import { setTimeout as pause } from "node:timers/promises";
 import { LatticeError } from "latticework";
+import type { Impact } from "../../model/deploy-impact.ts";
 import type { Overview, ReleaseView } from "../../views/views.ts";
 import { counted, printable } from "../../views/wording.ts";
 import { exitCodes, type ExitCode } from "../exit-codes.ts";
@@ -11,11 +12,14 @@ import { Operator } from "../operate/operator.ts";
 import { Cluster } from "../state/cluster.ts";
 import type { Terminal } from "../terminal.ts";
 import type { Invocation } from "../verb.ts";
+import { hasFailures, impactTexts } from "./impact-text.ts";
+import { whileAlive } from "./while-alive.ts";
 
 interface Deployed {
   readonly release: ReleaseView;
   readonly nodes: readonly string[];
   readonly behind: readonly { readonly node: string; readonly problem: string }[];
+  readonly impact?: readonly Impact[];
 }
 
 export interface ReleaseOrder {
@@ -24,11 +28,6 @@ export interface ReleaseOrder {
   readonly body: string;
 }
 
-/**
- * How long a node may be unresponsive during a deploy. Loading a bundle can block the node, so this
- * exceeds the time allowed for loading.
- */
-const silenceMsMax = 22_000;
 /**
  * How long to keep asking the other nodes whether an interrupted deploy succeeded in creating its
  * release.
@@ -48,7 +47,8 @@ export async function orderRelease(
   }
   const id = randomUUID();
   const target = `${page}?${String(new URLSearchParams({ ...query, id, by: userName() }))}`;
-  const send = (to: Operator): Promise<Deployed> => sendWhileAlive(to, target, body);
+  const send = (to: Operator): Promise<Deployed> =>
+    whileAlive(to, (signal) => to.send(target, body, signal));
   terminal.progress(
     page === "deploy" ? "trying it on one node, then on all …" : "waiting for all nodes …",
   );
@@ -69,10 +69,16 @@ export async function orderRelease(
     throw new LatticeError("unavailable", `${what}: check latticework status; ${error.message}`);
   });
   const deployed = await outcome.finally(() => process.off("SIGINT", interrupted));
-  const { release, nodes, behind } = deployed;
+  const { release, nodes, behind, impact = [] } = deployed;
   terminal.result(deployed, () => `${titleOf(release)} runs on ${counted(nodes.length, "node")}`);
   for (const { node, problem } of behind) {
     terminal.comment(`${terminal.paint("yellow", "●")} not on ${node}: ${printable(problem)}`);
+  }
+  for (const text of impact.flatMap((one) => impactTexts(one, invocation))) {
+    terminal.comment(`${terminal.paint("yellow", "●")} ${text}`);
+  }
+  if (impact.some(hasFailures)) {
+    terminal.comment("Roll back, or deploy a fix. deploy --check tries code without deploying it.");
   }
   await warnOfStuckTasks(operator, terminal);
   terminal.next(["status", ...givenNode(invocation)]);
@@ -94,30 +100,6 @@ function overviewOf(operator: Operator): Promise<Partial<Overview>> {
     .status(answerMsMax)
     .then(() => operator.view("overview"))
     .catch(() => ({}));
-}
-
-/**
- * Sends a deploy or rollback request to a node. The new code may block the node forever, so this
- * polls the node's status meanwhile, and fails if the node stops answering.
- */
-async function sendWhileAlive(to: Operator, target: string, body: string): Promise<Deployed> {
-  const over = new AbortController();
-  const { signal } = over;
-  const watch = async (): Promise<never> => {
-    for (;;) {
-      await pause(inquireEveryMs, undefined, { signal });
-      await new Operator(to.address).status(silenceMsMax).catch((error: unknown) => {
-        if (!(error instanceof LatticeError) || error.code !== "unavailable") return;
-        const message = `${to.address} has stopped answering, perhaps because of the code: restart it`;
-        throw new LatticeError("unavailable", message);
-      });
-    }
-  };
-  try {
-    return await Promise.race([to.send<Deployed>(target, body, signal), watch()]);
-  } finally {
-    over.abort();
-  }
 }
 
 /** The local user's name, which a cluster without `auth` records in its release history. */

@@ -107,9 +107,9 @@ export class Operator {
   }
 
   /** Posts a request, and yields the events in which the node reports its progress. */
-  async *perform<T>(page: string): AsyncIterable<T> {
+  async *perform<T>(page: string, sending?: Sending): AsyncIterable<T> {
     try {
-      yield* this.#objectsOf<T>(await this.#fetch("POST", page));
+      yield* this.#objectsOf<T>(await this.#fetch("POST", page, sending));
     } catch (error) {
       throw error instanceof LatticeError ? error : this.#unreachable(error);
     }

@@ -2,13 +2,16 @@
  * Performs a deploy or rollback on whichever node is asked. Only the update of the history changes
  * what nodes run, so an interrupted deploy takes effect everywhere or nowhere.
  *
- *     store the bundle ─▶ this node tries it ─▶ all load it ─▶ update the history ─▶ all switch
+ *     store ─▶ this node tries it ─▶ all load it ─▶ try it on keys ─▶ update the history ─▶ all switch
  */
 import { isFinal } from "../../membership/member.ts";
+import type { CheckProgress, Impact } from "../../model/deploy-impact.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { CodeStore } from "./code-store.ts";
+import { definitionsIn, deployPlans, rollbackPlans, type Definitions } from "./impact/plan.ts";
+import { canExamine, efforts, survey, warningsOf, type Effort } from "./impact/survey.ts";
 import {
   newerOf,
   numberOf,
@@ -29,6 +32,8 @@ export interface Deployed {
   readonly nodes: readonly NodeId[];
   /** The members that do not run the release yet, each with the reason. */
   readonly behind: readonly { readonly node: NodeId; readonly problem: string }[];
+  /** Warnings about the stored data. Absent if there are none. */
+  readonly impact?: readonly Impact[];
 }
 
 export class Deploys {
@@ -52,16 +57,22 @@ export class Deploys {
    * @throws LatticeError `failed_precondition` if the deploy is refused; others if the cluster is
    *   unhealthy
    */
-  deploy(order: Order, file: string, source: Uint8Array, trialMs?: number): Promise<Deployed> {
-    const { platform, clusterNow, requests } = this.#runtime;
-    const usualMs = requests.peers.length === 0 ? defaultTrialMs.alone : defaultTrialMs.cluster;
-    return this.#release(order, async (history, publish) => {
+  async deploy(
+    order: Order,
+    file: string,
+    source: Uint8Array,
+    trialMs?: number,
+  ): Promise<Deployed> {
+    const { platform, clusterNow } = this.#runtime;
+    let impact: readonly Impact[] = [];
+    const deployed = await this.#release(order, async (history, publish) => {
       const id = `${numberOf(history) + 1}-${platform.ids.unique()}`;
-      const bundle = { id, sha256: this.#world.sha256(source), bytes: source.length, file };
+      const bundle = this.#bundleOf(id, file, source);
       this.#onTrial.add(bundle);
       try {
         await this.#store.put(bundle, source);
-        await this.#verify(bundle, trialMs ?? usualMs);
+        impact = await warningsOf(await this.#try(bundle, source, trialMs, efforts.deploy));
+        if (trialMs !== 0) refuseDanger(impact);
       } catch (error) {
         // If this fails, the next deploy deletes the bundle.
         await this.#store.drop(bundle).catch(() => undefined);
@@ -71,14 +82,32 @@ export class Deploys {
       }
       return publish(withDeploy(history, order, bundle, clusterNow()));
     });
+    return withImpact(deployed, impact);
+  }
+
+  /**
+   * Loads a bundle as a deploy does, but stores nothing. Iterating the result tries it on all keys.
+   * @throws LatticeError as `deploy` does
+   */
+  async check(
+    file: string,
+    source: Uint8Array,
+    trialMs?: number,
+  ): Promise<AsyncIterable<CheckProgress>> {
+    const { platform, requests } = this.#runtime;
+    const older = requests.peers.find((node) => !canExamine(this.#runtime, node));
+    if (older !== undefined) throw refusal(`${older} is too old to check its keys: upgrade it`);
+    const bundle = this.#bundleOf(`0-${platform.ids.unique()}`, file, source);
+    return this.#try(bundle, source, trialMs, efforts.check);
   }
 
   /**
    * Returns the cluster to the code of release `to`, or of the previous release.
    * @throws LatticeError as `deploy` and `withRollback` do
    */
-  rollBack(order: Order, to: number | undefined): Promise<Deployed> {
-    return this.#release(order, async (history, publish) => {
+  async rollBack(order: Order, to: number | undefined): Promise<Deployed> {
+    const before = this.#definitions();
+    const deployed = await this.#release(order, async (history, publish) => {
       const [tried] = this.#onTrial;
       if (tried !== undefined && to === undefined) {
         throw refusal(
@@ -91,6 +120,10 @@ export class Deploys {
       await this.#verify(next[0]!.bundle, 0);
       return publish(next);
     });
+    // Hidden data stays stored, so it can be counted after the switch.
+    const plans = rollbackPlans(before, this.#definitions());
+    const steps = survey(this.#runtime, plans, deployed.nodes, efforts.rollback);
+    return withImpact(deployed, await warningsOf(steps));
   }
 
   /**
@@ -133,16 +166,44 @@ export class Deploys {
     return { release, ...(await this.spread(release.number)) };
   }
 
+  #bundleOf(id: string, file: string, source: Uint8Array): Bundle {
+    return { id, sha256: this.#world.sha256(source), bytes: source.length, file };
+  }
+
+  /** The functions that this node serves. */
+  #definitions(): Definitions {
+    return this.running.phase === "running" ? definitionsIn(this.#runtime.registry) : new Map();
+  }
+
+  /** Has all nodes load a new bundle, and returns the survey of its impact on their keys. */
+  async #try(
+    bundle: Bundle,
+    source: Uint8Array,
+    trialMs: number | undefined,
+    effort: Effort,
+  ): Promise<AsyncIterable<CheckProgress>> {
+    const { self, requests, cluster } = this.#runtime;
+    const usualMs = requests.peers.length === 0 ? defaultTrialMs.alone : defaultTrialMs.cluster;
+    await this.#verify(bundle, trialMs ?? usualMs, source);
+    const next = this.running.definitionsOf(bundle.id);
+    if (next === undefined) throw refusal("too many deploys and checks are under way; try again");
+    const plans = deployPlans(this.#definitions(), next, bundle.id);
+    const peers = requests.peers.filter((node) => cluster.members.get(node)?.status !== "dead");
+    return survey(this.#runtime, plans, [self, ...peers], effort);
+  }
+
   /**
    * Checks that every node can load the bundle. This node goes first, so code that blocks or ends a
    * process affects only one node.
    */
-  async #verify(bundle: Bundle | undefined, trialMs: number): Promise<void> {
+  async #verify(bundle: Bundle | undefined, trialMs: number, source?: Uint8Array): Promise<void> {
     const { self, requests, cluster, scheduler } = this.#runtime;
     const verifyOn = async (node: NodeId): Promise<void> => {
       let problem: string | null;
       try {
-        problem = await ask(this.#runtime, node, "verify", bundle ?? null);
+        problem = await (node === self
+          ? this.running.verify(bundle, source)
+          : ask(this.#runtime, node, "verify", bundle ?? null));
       } catch (error) {
         // A node's links do not all break in the same instant.
         await new Promise<void>((resolve) => scheduler.after(breakingMs, resolve));
@@ -164,6 +225,18 @@ export class Deploys {
 
 const breakingMs = 1_000;
 const notAccepting = "does not accept deploys: restart it with --accept-deploys";
+
+/** Refuses code that would block or end one node after the other. */
+function refuseDanger(impact: readonly Impact[]): void {
+  for (const { function: name, danger } of impact) {
+    const way = "look into it with deploy --check, or deploy anyway with --trial 0s";
+    if (danger !== undefined) throw refusal(`${name}: ${danger}; ${way}`);
+  }
+}
+
+function withImpact(deployed: Deployed, impact: readonly Impact[]): Deployed {
+  return impact.length === 0 ? deployed : { ...deployed, impact };
+}
 
 function refusal(why: string): LatticeError {
   return new LatticeError("failed_precondition", `nothing was changed: ${why}`);

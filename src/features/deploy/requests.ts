@@ -6,6 +6,7 @@
 import type { NodeId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
+import type { Assignment, Examined } from "./impact/examine-keys.ts";
 import type { Bundle, History } from "./releases.ts";
 
 export const deployOperation: RequestName<string, string | Uint8Array> = "(deploy)";
@@ -28,10 +29,15 @@ export interface Requests {
   readonly history: readonly [null, History | null];
   /** Asks for one piece of the bundle that a node runs or has verified. */
   readonly piece: readonly [readonly [bundleId: string, index: number], Uint8Array | null];
+  /**
+   * Asks a node what other code would do to the keys that it leads. The answer is `null` if it has
+   * not verified that code. Needs protocol 11.
+   */
+  readonly examine: readonly [Assignment, Examined | null];
 }
 
 /** The timeout of each request. Requests that load a bundle get longer than a load may take. */
-const timeoutsMs = { verify: 40_000, look: 40_000, history: 2_000, piece: 10_000 };
+const timeoutsMs = { verify: 40_000, examine: 40_000, look: 40_000, history: 2_000, piece: 10_000 };
 
 /**
  * Sends a deploy request to a node.

@@ -2,8 +2,11 @@
 import type { Functions } from "../../definition/function-definition.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import { Registry } from "../../runtime/registry/registry.ts";
 import { pieceCountOf, pieceOf, type CodeStore } from "./code-store.ts";
 import type { CrashRecord } from "./crash-record.ts";
+import { examineKeys } from "./impact/examine-keys.ts";
+import { definitionsIn, type Definitions } from "./impact/plan.ts";
 import type { Probation } from "./probation.ts";
 import { newerOf, numberOf, type Bundle, type History, type Release } from "./releases.ts";
 import { ask, type Answers } from "./requests.ts";
@@ -49,6 +52,8 @@ interface Loaded {
 /** How often a node polls the release history, in case it missed the notice of a deploy. */
 const lookEveryMs = 10_000;
 const startRetryMs = 250;
+/** How many deploys and checks can be under way at once without displacing each other. */
+const verifiedMax = 4;
 const noSource = new Uint8Array(0);
 
 export class RunningCode {
@@ -66,10 +71,10 @@ export class RunningCode {
   #loadProblem = "";
   #running: Running | undefined;
   /**
-   * The bundle that was loaded for verification. It is kept until the switch, so that its top level
-   * runs only once.
+   * The latest bundles that were loaded for verification, by id. They are kept to be tried on keys,
+   * and so that the switch need not run their top level again.
    */
-  #verified: { readonly id: string; readonly loaded: Loaded } | undefined;
+  readonly #verified = new Map<string, Loaded>();
   #look: Promise<void> = Promise.resolve();
   #nextLook: Promise<void> | undefined;
 
@@ -95,18 +100,34 @@ export class RunningCode {
   }
 
   readonly answers: Answers = {
-    verify: (bundle) => this.#verify(bundle ?? undefined),
+    verify: (bundle) => this.verify(bundle ?? undefined),
     look: async () => {
       await this.look();
       return { release: this.release, problem: this.problem };
     },
     history: () => (this.phase === "running" ? this.#running!.history : null),
     piece: ([id, index]) => {
-      if (this.#verified?.id === id) return pieceOf(this.#verified.loaded.source, index);
+      const verified = this.#verified.get(id);
+      if (verified !== undefined) return pieceOf(verified.source, index);
       const { history, source } = this.#running ?? {};
       return history?.[0]?.bundle?.id === id ? pieceOf(source!, index) : null;
     },
+    examine: (assignment) => {
+      const { bundleId, functionName } = assignment.plan;
+      if (bundleId === undefined) return examineKeys(this.#runtime, assignment, undefined);
+      const next = this.definitionsOf(bundleId)?.get(functionName);
+      return next === undefined ? null : examineKeys(this.#runtime, assignment, next);
+    },
   };
+
+  /**
+   * The functions of a verified bundle. They get a registry of their own, so that their faults do
+   * not put the running code in quarantine.
+   */
+  definitionsOf(bundleId: string): Definitions | undefined {
+    const verified = this.#verified.get(bundleId);
+    return verified && definitionsIn(new Registry(verified.functions));
+  }
 
   /** Checks for a new release now, and then periodically. */
   start(): void {
@@ -185,10 +206,9 @@ export class RunningCode {
   async #switchTo(history: History): Promise<void> {
     const [release] = history;
     if (release !== undefined) await this.#checkCrashes(release);
-    const verified = this.#verified;
-    this.#verified = undefined;
-    const isVerified = verified !== undefined && verified.id === release?.bundle?.id;
-    const { functions, source } = isVerified ? verified.loaded : await this.#load(release?.bundle);
+    const id = release?.bundle?.id ?? "";
+    const { functions, source } = this.#verified.get(id) ?? (await this.#load(release?.bundle));
+    this.#verified.delete(id);
     await this.#world.remember({ history, source });
     // Kinds were checked against the release before, which this node may never have run.
     if (release !== undefined) this.#runtime.replaceFunctions(functions, release.at);
@@ -213,15 +233,17 @@ export class RunningCode {
 
   /**
    * Loads a bundle without switching to it, and returns the problem, or "".
+   * @param source the bundle's content, if it need not be fetched
    * @throws LatticeError `unavailable` if the bundle cannot be fetched
    */
-  async #verify(bundle: Bundle | undefined): Promise<string> {
+  async verify(bundle: Bundle | undefined, source?: Uint8Array): Promise<string> {
     try {
       if (bundle !== undefined) this.#world.probation.begin(bundle);
-      const loaded = await this.#load(bundle);
+      const loaded = await this.#load(bundle, source);
       // A node that serves nothing may still have the definitions of its start file.
       if (this.phase === "running") this.#runtime.registry.checkReplacement(loaded.functions);
-      this.#verified = bundle && { id: bundle.id, loaded };
+      if (bundle !== undefined) this.#verified.set(bundle.id, loaded);
+      for (const id of [...this.#verified.keys()].slice(0, -verifiedMax)) this.#verified.delete(id);
       return "";
     } catch (error) {
       if (isPassing(error)) throw error;
@@ -229,9 +251,9 @@ export class RunningCode {
     }
   }
 
-  async #load(bundle: Bundle | undefined): Promise<Loaded> {
+  async #load(bundle: Bundle | undefined, given?: Uint8Array): Promise<Loaded> {
     if (bundle === undefined) return { functions: this.#world.own, source: noSource };
-    const source = await this.#fetch(bundle);
+    const source = given ?? (await this.#fetch(bundle));
     return { functions: await this.#world.load(bundle, source), source };
   }
 

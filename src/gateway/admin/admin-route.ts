@@ -28,6 +28,7 @@
  *   POST /admin/import                writes keys
  *   POST /admin/job                   migrates, calls or deletes many keys (`job-route.ts`)
  *   POST /admin/deploy, rollback      changes the code (`deploy-route.ts`)
+ *   POST /admin/check-deploy          tries code on all keys, with progress
  *   POST /admin/cut, restore          consistent backups (`backup-route.ts`)
  *   GET  /admin/past/cart/alice?at=TIME      a key as the bucket has it (`bucket-route.ts`)
  *   POST /admin/rewind/cart/alice?to=TIME    gives the key that state again
@@ -68,7 +69,7 @@ import { topOf } from "../views/top.ts";
 import { usageOf } from "../views/usage.ts";
 import { answerCut, restoreLines } from "./backup-route.ts";
 import { pastOf, rewind } from "./bucket-route.ts";
-import { deploy, rollBack } from "./deploy-route.ts";
+import { checkDeploy, deploy, rollBack } from "./deploy-route.ts";
 import { discardPendingTo } from "./discard-pending.ts";
 import { eventLines } from "./event-lines.ts";
 import { answerJob } from "./job-route.ts";
@@ -163,13 +164,14 @@ const orders: Readonly<Record<string, Page>> = {
   rewind: async (node, request) => json(await rewind(node, request)),
   resume: async (node) => json({ wasHeld: await node.bucket.resume() }),
   deploy: async (node, request) => json(await deploy(node, request)),
+  "check-deploy": async (node, request) => progress(await checkDeploy(node, request)),
   rollback: async (node, request) => json(await rollBack(node, request)),
 };
 
 /** Returns the minimum permission that an admin request needs. */
 export function permissionFor({ http, path: [page] }: AdmittedRequest): Permission {
   if (http.method !== "POST") return "observe";
-  return page === "deploy" || page === "rollback" ? "deploy" : "operate";
+  return page === "deploy" || page === "check-deploy" || page === "rollback" ? "deploy" : "operate";
 }
 
 /**

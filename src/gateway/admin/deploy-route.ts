@@ -3,6 +3,8 @@
  *
  *   POST /admin/deploy?file=functions.ts     the body is a bundle
  *          &trialMs=…                        how long one node tries it first
+ *   POST /admin/check-deploy?file=…          the same, but it only reports. It is no option of
+ *                                            `deploy`, which an older node would ignore
  *   POST /admin/rollback?to=3                without `to`, one release back
  *          &id=…                             a repeated request creates no second release
  *          &by=…                             the author, if there is no `auth`
@@ -10,8 +12,10 @@
 import { codeFunction } from "../../features/deploy/code-store.ts";
 import type { Deployed, Deploys } from "../../features/deploy/deploys.ts";
 import type { Order } from "../../features/deploy/releases.ts";
+import type { CheckProgress, Impact } from "../../model/deploy-impact.ts";
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
+import { isGranted } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import type { HttpRequest } from "../../transport/http.ts";
 import { isLoopbackAddress, isLoopbackHostHeader } from "../../transport/loopback.ts";
@@ -28,12 +32,39 @@ const trialMsMax = 120_000;
 export async function deploy(node: LatticeNode, request: AdmittedRequest): Promise<Deployed> {
   const deploys = demandDeploy(node, request);
   const source = await request.http.readBody(limits.bundleBytesMax);
-  return deploys.deploy(
-    orderOf(node, request),
-    wordOf(request, "file") ?? "",
-    source,
-    trialMsOf(request),
-  );
+  const file = wordOf(request, "file") ?? "";
+  const deployed = await deploys.deploy(orderOf(node, request), file, source, trialMsOf(request));
+  return shownTo(request, deployed);
+}
+
+export async function checkDeploy(
+  node: LatticeNode,
+  request: AdmittedRequest,
+): Promise<AsyncIterable<CheckProgress>> {
+  const deploys = demandDeploy(node, request);
+  const source = await request.http.readBody(limits.bundleBytesMax);
+  const steps = await deploys.check(wordOf(request, "file") ?? "", source, trialMsOf(request));
+  return (async function* () {
+    for await (const step of steps) yield shownTo(request, step);
+  })();
+}
+
+/**
+ * Removes what the principal may not read, because the output of deploys ends up in build logs.
+ * States and error messages need `operate`, as an export does. For keys, `list` is enough.
+ */
+function shownTo<T extends Deployed | CheckProgress>({ principal }: AdmittedRequest, answer: T): T {
+  if (answer.impact === undefined || isGranted(principal, "operate")) return answer;
+  const impact = answer.impact.map((one): Impact => ({
+    ...one,
+    findings: one.findings.map((finding) => ({
+      ...finding,
+      examples: finding.examples
+        .filter(({ key }) => isGranted(principal, "list", one.function, key))
+        .map(({ key }) => ({ key })),
+    })),
+  }));
+  return { ...answer, impact };
 }
 
 function trialMsOf(request: AdmittedRequest): number | undefined {

@@ -1,0 +1,64 @@
+/** Words the impact of other code on the stored data. */
+import type { Finding, FindingType, Impact, KeyExample } from "../../model/deploy-impact.ts";
+import { limits } from "../../model/limits.ts";
+import { counted, printable } from "../../views/wording.ts";
+import { givenNode } from "../given-node.ts";
+import { pasteable } from "../pasteable.ts";
+import type { Invocation } from "../verb.ts";
+
+const failures: readonly FindingType[] = ["migrate-failed", "index-failed", "unindexed"];
+
+/** Returns a paragraph for each finding about a function: a sentence, then its examples. */
+export function impactTexts(impact: Impact, invocation: Invocation): readonly string[] {
+  const { function: name, findings, danger, keyCount, isComplete } = impact;
+  const paragraphs = findings.map((finding) => [
+    sentenceOf(finding, impact, invocation),
+    ...finding.examples.flatMap((example) => linesOf(name, example)),
+  ]);
+  if (danger !== undefined) paragraphs.push([`${name}: ${danger}`]);
+  else if (keyCount === 0 && !isComplete) paragraphs.push([`${name}: no key could be examined`]);
+  return paragraphs.map((lines) => lines.map(printable).join("\n    "));
+}
+
+export function hasFailures({ findings, danger }: Impact): boolean {
+  return danger !== undefined || findings.some(({ type }) => failures.includes(type));
+}
+
+function sentenceOf(finding: Finding, impact: Impact, invocation: Invocation): string {
+  const { type, detail, keyCount } = finding;
+  const name = impact.function;
+  const examined = counted(impact.keyCount, impact.isComplete ? "key" : "sampled key");
+  const keys = `${keyCount.toLocaleString("en-US")} of ${examined}`;
+  const some = keyCount === 0 ? `${keys}, but perhaps others,` : keys;
+  switch (type) {
+    case "hidden-function": {
+      const all = `${impact.isComplete ? "" : "at least "}${counted(keyCount, "key")}`;
+      return `${name} is removed, which hides ${keyCount === 0 ? "any keys it has" : all} until you define it again`;
+    }
+    case "hidden-field":
+      return `${name}.state.${detail} is removed, which hides data in ${some} until you define it again`;
+    case "outdated": {
+      const command = pasteable(["migrate", name, ...givenNode(invocation)]);
+      const first = invocation.options["check"] === true ? "First" : "Roll back, and first";
+      return `${name}: this code removes a field or migrate while ${some} still await the migration to version ${detail}. ${first} run ${command}`;
+    }
+    case "skipped":
+      return `${name}: migrate has changed, but will not run for ${keys}, already at version ${detail}. If it should, raise version`;
+    case "migrated":
+      return `${name}: migrate takes ${keys} ${detail}`;
+    case "repeated":
+      return `${name}.state.${detail} would change again in ${keys} if migrate ran again, as it does when older code writes a key during a deploy or after a rollback. Fill a new field from the old one instead`;
+    case "migrate-failed":
+      return `${name}: migrate fails for ${keys}, and so do their calls: ${detail}`;
+    case "unindexed":
+      return `${name}.index.${detail} fails for ${keys}: an index holds numbers, booleans and texts of up to ${limits.indexTextLengthMax} characters`;
+    case "index-failed":
+      return `${name}: index fails for ${keys}, which find and total leave out: ${detail}`;
+  }
+}
+
+function linesOf(name: string, { key, error, before, after }: KeyExample): readonly string[] {
+  const title = `${name}/${key}`;
+  if (before === undefined) return [error === undefined ? title : `${title}: ${error}`];
+  return [title, `  before ${JSON.stringify(before)}`, `  after  ${JSON.stringify(after)}`];
+}

@@ -1,0 +1,116 @@
+/** Examines the keys that this node leads, for a limited time and without changing them. */
+import type { Finding } from "../../../model/deploy-impact.ts";
+import { LatticeError } from "../../../model/error.ts";
+import { splitEntityName, type PartitionId } from "../../../model/ids.ts";
+import type { Runtime } from "../../../runtime/feature.ts";
+import type { RegisteredFunction } from "../../../runtime/registry/registry.ts";
+import { walkKeys } from "../../../runtime/scheduler/walk-keys.ts";
+import { isPresent } from "../../../state/crdt/dict-node.ts";
+import type { Entity } from "../../../state/entity.ts";
+import { versionOf } from "../../../state/envelope/code-version.ts";
+import { loadedYjs } from "../../../state/yjs.ts";
+import { Findings } from "./findings.ts";
+import { KeyTrial } from "./key-trial.ts";
+import type { Plan } from "./plan.ts";
+
+/** A partition, and the last of its keys that has been examined, or "". */
+export type Cursor = readonly [partition: PartitionId, after: string];
+
+export interface Assignment {
+  readonly plan: Plan;
+  readonly cursors: readonly Cursor[];
+  readonly durationMs: number;
+}
+
+export interface Examined {
+  readonly keyCount: number;
+  readonly findings: readonly Finding[];
+  /** The work that is left, for lack of time or because the node no longer leads the partition. */
+  readonly cursors: readonly Cursor[];
+  readonly danger: string | undefined;
+}
+
+/** Copies of keys are collected until they have this size, and then examined together. */
+const batchBytes = 16 * 1024;
+
+/** @param next the new definition, if its code is to be tried */
+export async function examineKeys(
+  runtime: Runtime,
+  { plan, cursors, durationMs }: Assignment,
+  next: RegisteredFunction | undefined,
+): Promise<Examined> {
+  const { platform, pacer } = runtime;
+  const untilAt = platform.clock.now() + durationMs;
+  const findings = new Findings();
+  const trial = next && new KeyTrial(next, findings);
+  const left = new Map(cursors);
+  let keyCount = 0;
+  const isOver = (): boolean => trial?.danger !== undefined || platform.clock.now() >= untilAt;
+  const examine = async ([partition, after]: Cursor): Promise<void> => {
+    for await (const copies of batchesOf(runtime, plan, [partition, after])) {
+      while (copies.length > 0) {
+        if (pacer.mustWait()) await pacer.wait(plan.functionName);
+        const done = copies.splice(0, trial?.trySome(copies, platform) ?? copies.length);
+        for (const copy of done) noteStored(copy, plan, next, findings);
+        keyCount += done.length;
+        left.set(partition, splitEntityName(done.at(-1)!.name).key);
+        if (isOver()) return;
+      }
+    }
+    left.delete(partition);
+  };
+  for (const cursor of cursors) {
+    if (pacer.mustWait()) await pacer.wait(plan.functionName);
+    await examine(cursor).catch((error: unknown) => {
+      if (!(error instanceof LatticeError && error.code === "unavailable")) throw error;
+    });
+    if (isOver()) break;
+  }
+  return { keyCount, findings: findings.list, cursors: [...left], danger: trial?.danger };
+}
+
+/** Yields copies of a partition's keys that have state, except those of unfinished imports. */
+async function* batchesOf(
+  runtime: Runtime,
+  { functionName }: Plan,
+  [partition, after]: Cursor,
+): AsyncGenerator<Entity[]> {
+  let copies: Entity[] = [];
+  let bytes = 0;
+  for await (const [, entity] of walkKeys(runtime, { functionName, partition, after })) {
+    if (entity.isBlank || entity.isReserved || entity.hasExpired(runtime.expiryNow())) continue;
+    copies.push(entity.clone());
+    bytes += entity.byteSize;
+    if (bytes < batchBytes) continue;
+    yield copies;
+    [copies, bytes] = [[], 0];
+  }
+  yield copies;
+}
+
+/** Notes what follows from a key's stored fields and version. */
+function noteStored(
+  entity: Entity,
+  { isRemoved, removedFields, dueVersion = 0, isMigrateChanged }: Plan,
+  next: RegisteredFunction | undefined,
+  findings: Findings,
+): void {
+  if (isRemoved) findings.note("hidden-function", "");
+  const filled = removedFields.length > 0 ? filledFieldsOf(entity) : [];
+  for (const field of removedFields)
+    if (filled.includes(field)) findings.note("hidden-field", field);
+  const version = versionOf(entity);
+  if (version < dueVersion) findings.note("outdated", String(dueVersion));
+  if (isMigrateChanged === true && version >= next!.code.version)
+    findings.note("skipped", String(version));
+}
+
+function filledFieldsOf({ contents, documents }: Entity): readonly string[] {
+  const present = contents.entries(false).filter(([, node]) => isPresent(node));
+  // A node that has not loaded Yjs has run no code that shows texts, lists or documents.
+  const shared = loadedYjs() === undefined ? [] : documents.fields();
+  return [
+    ...present.map(([field]) => field.slice(field.indexOf("/") + 1)),
+    ...shared.map(([name]) => name),
+  ];
+}

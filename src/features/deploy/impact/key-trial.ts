@@ -1,0 +1,132 @@
+/** Runs new code's `migrate` and `index` on copies of keys, and interrupts code that does not end. */
+import { createContext, Script } from "node:vm";
+import { valueToJson } from "../../../codec/value-json.ts";
+import type { Shape } from "../../../definition/kinds.ts";
+import type { FindingType } from "../../../model/deploy-impact.ts";
+import { LatticeError } from "../../../model/error.ts";
+import { splitEntityName } from "../../../model/ids.ts";
+import type { Value } from "../../../model/value.ts";
+import { readableText } from "../../../platform/readable-fields.ts";
+import type { Runtime } from "../../../runtime/feature.ts";
+import type { RegisteredFunction } from "../../../runtime/registry/registry.ts";
+import { sliceMs } from "../../../runtime/scheduler/time-slice.ts";
+import { messageOf } from "../../../runtime/turns/turn-failures.ts";
+import { Draft } from "../../../state/draft.ts";
+import type { Entity } from "../../../state/entity.ts";
+import { writtenOf } from "../../../state/plain.ts";
+import { migrate } from "../../migration/migration.ts";
+import { computeValues } from "../../search/indexed-values.ts";
+import { loadMsMax } from "../load-bundle.ts";
+import { deployedFrameOf } from "../stack-traces.ts";
+import type { Findings } from "./findings.ts";
+
+/** A key gets its function's deadline, but at least this long, as it does from the watchdog. */
+const keyMsMin = 5_000;
+/** Stands for a primary's term. Its commits are applied only to copies. */
+const writer = 2 ** 52;
+const shownLengthMax = 200;
+const shownRowsMax = 2;
+
+export class KeyTrial {
+  /** Set once the code had to be interrupted. No more keys are tried then. */
+  danger: string | undefined;
+  readonly #registered: RegisteredFunction;
+  readonly #findings: Findings;
+  readonly #context = createContext();
+  readonly #script = new Script("run()");
+  #key = "";
+  #failure: FindingType = "migrate-failed";
+
+  constructor(registered: RegisteredFunction, findings: Findings) {
+    this.#registered = registered;
+    this.#findings = findings;
+  }
+
+  /**
+   * Tries copies from the start of a list for one slice of time, and returns how many. They share
+   * one time limit, because each limit starts a thread.
+   */
+  trySome(copies: readonly Entity[], { clock }: Runtime["platform"]): number {
+    const timeout = Math.min(Math.max(keyMsMin, this.#registered.settings.deadlineMs), loadMsMax);
+    const untilAt = clock.now() + sliceMs;
+    let count = 0;
+    this.#context["run"] = (): void => {
+      do this.#try(copies[count++]!);
+      while (count < copies.length && clock.now() < untilAt);
+    };
+    try {
+      this.#script.runInContext(this.#context, { timeout });
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error;
+      const code = this.#failure === "migrate-failed" ? "migrate" : "index";
+      this.danger = `${code} did not end within ${timeout / 1_000} s for one key`;
+      this.#findings.note(this.#failure, "interrupted", () => ({ key: this.#key }));
+    }
+    return count;
+  }
+
+  #try(copy: Entity): void {
+    this.#key = splitEntityName(copy.name).key;
+    try {
+      this.#failure = "migrate-failed";
+      const migrated = this.#migrated(copy);
+      this.#failure = "index-failed";
+      const { reason, error, unindexed = [] } = computeValues(migrated, this.#registered);
+      if (reason !== undefined) this.#failed(error);
+      for (const name of unindexed)
+        this.#findings.note("unindexed", name, () => ({ key: this.#key }));
+    } catch (error) {
+      this.#failed(error);
+    }
+  }
+
+  #migrated(entity: Entity): Entity {
+    const { shape, code } = this.#registered;
+    const draft = new Draft({ entity, shape, code, writer, hybridTime: entity.hybridTime + 1 });
+    const from = draft.outdatedSince;
+    if (from === undefined) return entity;
+    const repeated = migrate(draft, entity, this.#registered);
+    // Finishing the draft checks the size limits.
+    const commit = draft.finish();
+    const migrated = entity.clone();
+    if (commit !== undefined) migrated.apply(commit);
+    for (const field of repeated) this.#findings.note("repeated", field);
+    this.#findings.note("migrated", `from version ${from} to ${code.version}`, () => ({
+      key: this.#key,
+      before: excerptOf(entity, shape),
+      after: excerptOf(migrated, shape),
+    }));
+    return migrated;
+  }
+
+  #failed(error: unknown): void {
+    const kind = error instanceof LatticeError ? error.code : "thrown";
+    this.#findings.note(this.#failure, `${kind} ${deployedFrameOf(error) ?? ""}`.trim(), () => ({
+      key: this.#key,
+      error: shortened(readableText(messageOf(error)), 2 * shownLengthMax),
+    }));
+  }
+}
+
+/** An entity's written fields as JSON, with the first rows of tables, and long values cut short. */
+function excerptOf(entity: Entity, shape: Shape): unknown {
+  const { view } = new Draft({ entity, shape, writer, hybridTime: entity.hybridTime });
+  const fields = Object.entries(writtenOf(entity, shape)).map(([name, plain]) => {
+    const table = shape[name]!.kind === "table" ? (view[name] as Rows) : undefined;
+    const json = valueToJson(
+      table ? { size: table.size, first: table.range({ limit: shownRowsMax }) } : plain,
+    );
+    const text = typeof json === "string" ? json : JSON.stringify(json);
+    return [name, text.length > shownLengthMax ? shortened(text, shownLengthMax) : json] as const;
+  });
+  return Object.fromEntries(fields);
+}
+
+interface Rows {
+  readonly size: number;
+  readonly range: (options: { readonly limit: number }) => Value;
+}
+
+function shortened(text: string, lengthMax: number): string {
+  return text.length > lengthMax ? `${text.slice(0, lengthMax)}…` : text;
+}

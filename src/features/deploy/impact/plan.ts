@@ -1,0 +1,63 @@
+/** Compares two sets of definitions, and decides what to look for in the keys of each function. */
+import { isInternalName } from "../../../runtime/registry/internal-name.ts";
+import type { RegisteredFunction, Registry } from "../../../runtime/registry/registry.ts";
+import { isSameCode } from "./same-code.ts";
+
+/** What to look for in the keys of one function. */
+export interface Plan {
+  readonly functionName: string;
+  readonly isRemoved: boolean;
+  readonly removedFields: readonly string[];
+  /** The version that keys should have reached before this deploy. */
+  readonly dueVersion?: number | undefined;
+  /** The bundle whose `migrate` and `index` are tried. Without it, no user code runs. */
+  readonly bundleId?: string | undefined;
+  readonly isMigrateChanged?: boolean;
+}
+
+export type Definitions = ReadonlyMap<string, RegisteredFunction>;
+
+/** The functions with state that a registry has now. */
+export function definitionsIn(registry: Registry): Definitions {
+  const all = registry.names.map((name) => [name, registry.find(name)] as const);
+  return new Map(all.filter(([, { isStateless }]) => !isStateless));
+}
+
+/** Plans the search for data that `after` hides. */
+export function rollbackPlans(before: Definitions, after: Definitions): readonly Plan[] {
+  return [...before.keys()].map((name) => removalsOf(name, before, after)).filter(hasWork);
+}
+
+/** Plans the search for data that `after` hides, and the trial of its code. */
+export function deployPlans(before: Definitions, after: Definitions, id: string): readonly Plan[] {
+  const plans = [...new Set([...before.keys(), ...after.keys()])].map((name): Plan => {
+    const removals = removalsOf(name, before, after);
+    const [old, next] = [before.get(name), after.get(name)];
+    if (next === undefined) return removals;
+    const { migrate, index = {} } = next.definition;
+    const isCleanup = removals.removedFields.length > 0 || migrate === undefined;
+    const goesBack = old !== undefined && next.code.version < old.code.version;
+    return {
+      ...removals,
+      dueVersion: isCleanup && old?.code.migrates === true ? old.code.version : undefined,
+      bundleId: migrate !== undefined || Object.keys(index).length > 0 ? id : undefined,
+      isMigrateChanged:
+        migrate !== undefined &&
+        !goesBack &&
+        !isSameCode(String(old?.definition.migrate), String(migrate)),
+    };
+  });
+  return plans.filter(hasWork);
+}
+
+function removalsOf(functionName: string, before: Definitions, after: Definitions): Plan {
+  const shape = after.get(functionName)?.shape;
+  const removedFields = Object.keys(before.get(functionName)?.shape ?? {}).filter(
+    (field) => shape !== undefined && !Object.hasOwn(shape, field) && !isInternalName(field),
+  );
+  return { functionName, isRemoved: shape === undefined, removedFields };
+}
+
+function hasWork({ isRemoved, removedFields, dueVersion, bundleId }: Plan): boolean {
+  return isRemoved || removedFields.length > 0 || (dueVersion ?? bundleId) !== undefined;
+}
