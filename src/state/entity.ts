@@ -107,8 +107,8 @@ export class Entity implements EntityParts {
   }
 
   /** Decodes an entity. @throws LatticeError `incompatible` if `image` was not made by `encode` */
-  static decode(name: EntityName, image: Chunked): Entity {
-    return new Entity(name, readImage(name, image));
+  static decode(name: EntityName, image: Chunked, rawField?: string): Entity {
+    return new Entity(name, readImage(name, image, rawField));
   }
 
   /**

@@ -38,6 +38,7 @@ import {
   versionField,
 } from "./crdt/field-tag.ts";
 import type { OperationList } from "./drafts/operation-list.ts";
+import { partSize } from "./load-parts.ts";
 import type { Path } from "./operation.ts";
 import { plainOfCell, recordOf } from "./crdt/plain-node.ts";
 import { nothingSeen } from "./crdt/seen.ts";
@@ -182,6 +183,10 @@ function comparedFields(entity: Entity, state: WholeState, known: readonly Field
   if (loadMarkIn(contents) !== undefined) contents.forget(reservedField);
   for (const field of state.spared ?? []) contents.forget(field);
   const sizes: Record<string, number> = {};
+  for (const part of Object.keys(state.load?.sizes ?? {}).filter((each) => !isTableField(each))) {
+    sizes[part] = partSize(entity, part);
+    contents.forget(failedTasksField);
+  }
   for (const [field, { size }] of tablesOf(contents)) {
     const isKept = state.about?.includes(field) === false;
     if (isKept || size === Object.keys(state.fields[field] ?? {}).length) continue;

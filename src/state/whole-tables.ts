@@ -14,10 +14,17 @@ import type { TableNode } from "./tables/table-node.ts";
 /** A row's encoded key, and its value. */
 export type StoredRow = readonly [key: string, value: Value];
 
+/** All rows of a table or another part (`load-parts.ts`), in order. They can be iterated again. */
+export interface PartRows {
+  readonly field: string;
+  readonly size: number;
+  readonly rows: () => Iterable<StoredRow>;
+}
+
 /** Announces the tables whose rows follow a whole state in later commits. */
 export interface Load {
   readonly id: string;
-  /** The number of rows of each table, by field key. */
+  /** The number of rows of each part. */
   readonly sizes: Readonly<Record<string, number>>;
   /** Whether the entity was found to hold all of these rows already. */
   readonly hasRows: boolean;

@@ -3,7 +3,6 @@
  * writes the other fields and marks the key as a placeholder, each further one adds a batch of
  * rows, and the last removes the mark.
  */
-import { sameValue } from "../../codec/same-value.ts";
 import { decodeValue } from "../../codec/value-bytes.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
@@ -13,13 +12,14 @@ import type { NodeCaller } from "../../runtime/calls/node-caller.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
-import { asTable } from "../../state/crdt/dict-node.ts";
+import { isTableField } from "../../state/crdt/field-tag.ts";
 import type { Draft } from "../../state/draft.ts";
-import type { Entity } from "../../state/entity.ts";
+import { ParkedSends } from "../../state/envelope/parked-sends.ts";
+import { holdsRows, parkedPart, partSize, sendsIn } from "../../state/load-parts.ts";
 import { scheduledIn, type Adoption, type WholeState } from "../../state/whole-state.ts";
-import { loadMarkIn, rowsOf, type Load, type StoredRow } from "../../state/whole-tables.ts";
+import { loadMarkIn, type Load, type PartRows, type StoredRow } from "../../state/whole-tables.ts";
 import { stateBounds } from "./key-size.ts";
-import { batchesOf, type TableRows } from "./table-rows.ts";
+import { batchesOf } from "./table-rows.ts";
 
 export const loadOperation = "(load-rows)";
 
@@ -51,7 +51,7 @@ interface RowsInput {
 
 interface LoadedKey {
   readonly name: EntityName;
-  readonly tables: readonly TableRows[];
+  readonly tables: readonly PartRows[];
   readonly isDryRun?: boolean;
 }
 
@@ -105,11 +105,11 @@ export function batchOperation({ registry, format }: Runtime): TurnOperation {
     const input = decodeValue(request.input, depthMax, nodesMax) as Value & RowsInput;
     const { id, field, offset, rows } = input;
     const { entity } = draft;
-    if (id === null) return holds(entity, input);
+    if (id === null) return holdsRows(entity, field, rows);
     if (draft.isFork || loadMarkIn(entity.contents)?.id !== id) return false;
-    const size = sizeOf(entity, field);
+    const size = partSize(entity, field);
     format.require(10, "a table");
-    if (size === offset) draft.continueLoad({ [field]: Object.fromEntries(rows) }, "more");
+    if (size === offset) addRows(draft, input);
     return size >= offset;
   };
   return draftOperation(registry, accept, { mayCreate: true });
@@ -134,19 +134,22 @@ export function adoptState(
   const mark = loadMarkIn(entity.contents);
   if (mark !== undefined && mark.id !== load.id) return "later";
   const sizes = Object.entries(load.sizes);
-  if (mark === undefined || sizes.some(([field, size]) => sizeOf(entity, field) !== size))
+  if (mark === undefined || sizes.some(([field, size]) => partSize(entity, field) !== size))
     throw new LatticeError("unavailable", `writing the rows of ${entity.name} was interrupted`);
   draft.continueLoad(scheduledIn(state.fields), "last");
   return "written";
 }
 
-function sizeOf({ contents }: Entity, field: string): number {
-  return asTable(contents.get(field))?.size ?? 0;
+function addRows(draft: Draft, { field, rows }: RowsInput): void {
+  draft.continueLoad(isTableField(field) ? { [field]: Object.fromEntries(rows) } : {}, "more");
+  if (field === parkedPart) {
+    const parked = sendsIn(rows).reduce((all, send) => all.with(send), ParkedSends.none);
+    draft.adoptEnvelope({ parked, records: [], entries: [], failed: [], feed: {} });
+  } else if (!isTableField(field))
+    for (const [key, value] of rows) draft.failedTaskRecords.set(field, key, value);
 }
 
-function holds({ contents }: Entity, { field, rows }: RowsInput): boolean {
-  const table = asTable(contents.get(field));
-  if (table === undefined) return false;
-  const held = rowsOf(table, rows[0]![0]);
-  return rows.every((row) => sameValue(row, held.next().value));
+/** Whether an image's failed tasks and parked sends go in batches, which older primaries cannot take. */
+export function splitsFailures({ format }: Loading, image: Uint8Array): boolean {
+  return image.length > oneCommitBytesMax && format.current >= 11;
 }

@@ -18,11 +18,13 @@ import type { EndedCall } from "../../state/envelope/call-record.ts";
 import { okOutcome } from "../../state/envelope/outcome.ts";
 import { wholeEnvelopeOf, wholeStateOf, type Adoption } from "../../state/whole-state.ts";
 import { isActive, isSend } from "./cut-entry.ts";
+import { takeParkedSends } from "./failure-rows.ts";
 import { format9ImageBytesMax, writeTimeoutMs } from "./key-size.ts";
 import {
   adoptState,
   loadKey,
   oneCommitBytesMax,
+  splitsFailures,
   type Loading,
   type LoadStep,
 } from "./load-rows.ts";
@@ -73,7 +75,7 @@ const resumableMs = 30 * 24 * 3_600_000;
  */
 export async function restoreKey(
   loading: Loading,
-  { function: functionName, key, image, receipts = [], tables: hasTables }: ImageEntry,
+  { function: functionName, key, image, receipts = [] }: ImageEntry,
   options: RestoreOptions,
 ): Promise<Restoration> {
   checkFunctionName(functionName);
@@ -86,10 +88,13 @@ export async function restoreKey(
     const how = { isProtected: false, timeoutMs: writeTimeoutMs(part.image) };
     return loading.caller.change(name, restoreOperation, input, how) as Promise<Restoration>;
   };
-  if (hasTables !== true || image.length <= oneCommitBytesMax) return send({ image });
+  if (image.length <= oneCommitBytesMax) return send({ image });
+  const splits = splitsFailures(loading, image);
+  const { rest, tables, failedTasks } = await splitImage(name, image, loading.platform, splits);
+  const parts = [...tables, ...failedTasks, ...(splits ? takeParkedSends(rest) : [])];
+  if (parts.length === 0) return send({ image });
   loading.format.require(10, "a table");
-  const { rest, tables } = await splitImage(name, image, loading.platform);
-  return loadKey(loading, { name, tables }, (load) => send({ image: rest.encode(), load }));
+  return loadKey(loading, { name, tables: parts }, (load) => send({ image: rest.encode(), load }));
 }
 
 /** Creates the operation that serves `restoreKey` at the primary. */

@@ -3,21 +3,25 @@ import type { EntityName } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
 import { letOthersRun } from "../../platform/pause.ts";
 import type { Platform } from "../../platform/platform.ts";
+import { failedTasksField } from "../../state/crdt/field-tag.ts";
 import { valueBytes } from "../../state/crdt/stored-value.ts";
 import { decoding } from "../../state/encoding/damage.ts";
 import { checkPage } from "../../state/encoding/table-bytes.ts";
 import { Entity } from "../../state/entity.ts";
 import { decodeRowKey } from "../../state/tables/row-key.ts";
 import type { TableNode } from "../../state/tables/table-node.ts";
-import { rowsOf, tablesOf, type StoredRow } from "../../state/whole-tables.ts";
+import { rowsOf, tablesOf, type PartRows } from "../../state/whole-tables.ts";
+import { takeFailedTasks } from "./failure-rows.ts";
 import type { LazyEntry, StateEntry, StateRow } from "./state-entry.ts";
 
-/** All rows of one table, in order. They can be iterated more than once. */
-export interface TableRows {
-  readonly field: string;
-  readonly size: number;
+export interface TableRows extends PartRows {
   readonly bytes: number;
-  readonly rows: () => Iterable<StoredRow>;
+}
+
+interface SplitImage {
+  readonly rest: Entity;
+  readonly tables: readonly TableRows[];
+  readonly failedTasks: readonly PartRows[];
 }
 
 const batchRowsMax = 1_000;
@@ -46,15 +50,17 @@ export async function* batchesOf<R extends readonly [Value, Value]>(
 
 /**
  * Decodes an image from a backup into its tables, and an entity that holds the rest.
+ * @param splitsFailures whether to take out the failed tasks too
  * @throws LatticeError `incompatible` if it is damaged
  */
 export async function splitImage(
   name: EntityName,
   image: Uint8Array,
   platform: Pick<Platform, "timers">,
-): Promise<{ readonly rest: Entity; readonly tables: readonly TableRows[] }> {
+  splitsFailures = false,
+): Promise<SplitImage> {
   // An image in chunks is decoded without a pass over its rows.
-  const rest = Entity.decode(name, [image]);
+  const rest = Entity.decode(name, [image], splitsFailures ? failedTasksField : undefined);
   const tables: TableRows[] = [];
   for (const [field, table] of tablesOf(rest.contents)) {
     const pages = table.pages();
@@ -65,7 +71,7 @@ export async function splitImage(
     rest.contents.forget(field);
     tables.push({ field, size: table.size, bytes: table.bytes, rows: () => rowsOf(table) });
   }
-  return { rest, tables };
+  return { rest, tables, failedTasks: splitsFailures ? takeFailedTasks(rest) : [] };
 }
 
 /** A table's rows as an export shows them. Tables are immutable, so later writes do not show. */

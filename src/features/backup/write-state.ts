@@ -19,7 +19,12 @@ import { hybridTicksPerMs } from "../../model/time.ts";
 import { checkOptionalValue, checkValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
 import { expiryValue } from "../../state/envelope/expiry.ts";
-import { expiryField, timersField, versionField } from "../../state/crdt/field-tag.ts";
+import {
+  expiryField,
+  failedTasksField,
+  timersField,
+  versionField,
+} from "../../state/crdt/field-tag.ts";
 import type { Entity } from "../../state/entity.ts";
 import { fieldKeysOf, fieldsFromPlain } from "../../state/fields-from-plain.ts";
 import { stateShape, type StateShape } from "../../state/drafts/state-shape.ts";
@@ -31,11 +36,12 @@ import {
   type TimerSetting,
 } from "../../state/envelope/timers.ts";
 import { wholeStateOf, type Adoption, type WholeState } from "../../state/whole-state.ts";
+import type { PartRows } from "../../state/whole-tables.ts";
 import { codeFunction } from "../deploy/code-store.ts";
 import { warningsFor } from "./import-warnings.ts";
 import { bytesOf, importedTables } from "./imported-rows.ts";
 import { stateBounds } from "./key-size.ts";
-import { loadKey, oneCommitBytesMax, type Loading } from "./load-rows.ts";
+import { loadKey, oneCommitBytesMax, splitsFailures, type Loading } from "./load-rows.ts";
 import type { AnyEntry, LazyEntry, StateTimer } from "./state-entry.ts";
 import { splitImage, type TableRows } from "./table-rows.ts";
 
@@ -127,7 +133,10 @@ export async function writeFields(
   { isOnlyIfEmpty }: { readonly isOnlyIfEmpty: boolean },
 ): Promise<Adoption> {
   const { shape } = writing.registry.find(splitEntityName(name).functionName);
-  const { rest, tables } = await splitImage(name, saved.encode(), writing.platform);
+  const lean = saved.clone();
+  lean.contents.forget(failedTasksField);
+  lean.outboxIfAny = undefined;
+  const { rest, tables } = await splitImage(name, lean.encode(), writing.platform);
   const whole = wholeStateOf(rest, stateShape(shape).fields);
   // The saved code version is kept, so that old state is migrated again.
   const isState = (field: string): boolean => !field.endsWith("/") || field === versionField;
@@ -149,18 +158,21 @@ export async function writeFields(
 interface CheckedKey {
   readonly state: WholeState;
   readonly tables: readonly TableRows[];
+  readonly failedTasks?: readonly PartRows[];
   readonly warnings?: readonly string[];
 }
 
 async function checkedKey(
-  { registry, platform, now }: Writing,
+  writing: Writing,
   entry: AnyEntry,
   leavesTimers: boolean,
 ): Promise<CheckedKey> {
+  const { registry, platform, now } = writing;
   if ("image" in entry) {
     const name = entityName(entry.function, entry.key);
-    const { rest, tables } = await splitImage(name, entry.image, platform);
-    return { state: wholeStateOf(rest, fieldsOf(registry, entry.function)), tables };
+    const splits = splitsFailures(writing, entry.image);
+    const { rest, ...parts } = await splitImage(name, entry.image, platform, splits);
+    return { state: wholeStateOf(rest, fieldsOf(registry, entry.function)), ...parts };
   }
   const definition = registry.find(entry.function);
   const state = stateOf(definition, entry, { now: now(), leavesTimers });
@@ -181,7 +193,7 @@ function withVersion(state: WholeState, { version }: LazyEntry): WholeState {
 function adopt(
   writing: Writing,
   name: EntityName,
-  { state, tables }: CheckedKey,
+  { state, tables, failedTasks = [] }: CheckedKey,
   how: Omit<AdoptInput, "state">,
 ): Promise<Adoption> {
   const { caller, format } = writing;
@@ -192,8 +204,9 @@ function adopt(
     }) as Promise<Adoption>;
   // A dry run reports an unfinished upgrade, but must not settle the format of a new cluster.
   if (tables.length > 0 && (!isDryRun || format.current < 10)) format.require(10, "a table");
-  if (bytesOf(tables) > oneCommitBytesMax)
-    return loadKey(writing, { name, tables, isDryRun }, (load) => send({ ...how, state, load }));
+  const key = { name, tables: [...tables, ...failedTasks], isDryRun };
+  if (bytesOf(tables) > oneCommitBytesMax || failedTasks.length > 0)
+    return loadKey(writing, key, (load) => send({ ...how, state, load }));
   const fields = { ...state.fields };
   for (const { field, rows } of tables) fields[field] = Object.fromEntries(rows());
   return send({ ...how, state: { ...state, fields } });

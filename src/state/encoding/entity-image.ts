@@ -94,8 +94,12 @@ function writeFields(writing: Writing, fields: Fields): void {
   }
 }
 
-/** Decodes a whole entity. @throws LatticeError `incompatible` if the image is malformed */
-export function readImage(name: string, image: Chunked): StoredParts {
+/**
+ * Decodes a whole entity.
+ * @param rawField a field whose values stay encoded, for a caller that decodes them in slices
+ * @throws LatticeError `incompatible` if the image is malformed
+ */
+export function readImage(name: string, image: Chunked, rawField?: string): StoredParts {
   return decoding(`a copy of ${name}`, () => {
     const { head, rows } = unwrap(image);
     const reader = new ByteReader(head);
@@ -109,7 +113,7 @@ export function readImage(name: string, image: Chunked): StoredParts {
       rows,
       checksRows: image instanceof Uint8Array,
     };
-    const { contents, feedIfAny } = readFields(reading);
+    const { contents, feedIfAny } = readFields(reading, rawField);
     const envelope = readEnvelope(reader, name);
     reader.finish();
     if (rows.remaining > 0) malformed("has bytes left over");
@@ -145,6 +149,7 @@ interface Reading {
    * another node, from the log, which has checksums, or from a restore, which verifies it in slices.
    */
   readonly checksRows: boolean;
+  readonly isRaw?: true;
   readonly reader: ByteReader;
   readonly pairs: readonly number[];
 }
@@ -176,7 +181,10 @@ function readPast(reader: ByteReader): PastWriters | undefined {
   return { left, digest: reader.varint(), stays };
 }
 
-function readFields(reading: Reading): Pick<StoredParts, "contents" | "feedIfAny"> {
+function readFields(
+  reading: Reading,
+  rawField?: string,
+): Pick<StoredParts, "contents" | "feedIfAny"> {
   const { reader } = reading;
   const contents = new Contents();
   let feedIfAny: Contents | undefined;
@@ -187,7 +195,15 @@ function readFields(reading: Reading): Pick<StoredParts, "contents" | "feedIfAny
     const part = field === feedField ? (feedIfAny ??= new Contents()) : contents;
     if (steps === 0 || part.get(field) !== undefined) malformed("has a field of no kind");
     if (isTableField(field)) part.put(field, readTable(reader, reading.rows, reading.checksRows));
-    else part.put(field, readNode(reading, steps - 1, leafOf(field)));
+    else
+      part.put(
+        field,
+        readNode(
+          field === rawField ? { ...reading, isRaw: true } : reading,
+          steps - 1,
+          leafOf(field),
+        ),
+      );
   }
   return { contents, feedIfAny };
 }
@@ -280,7 +296,7 @@ function readEntry(reading: Reading): EntryFields {
   const writer = readWriter(reading);
   const sequence = scalars.readPositive(reader);
   const hybridTime = reader.varint();
-  const value = scalars.readValue(reader);
+  const value = reading.isRaw ? reader.bytes() : scalars.readValue(reader);
   return { writer, sequence, hybridTime, value, bytes: valueBytes(value) };
 }
 
