@@ -89,8 +89,11 @@ test("a faulty header, row or quote is named", async () => {
   await assert.rejects(read("id,zip,ZIP\n"), /second column/);
   await assert.rejects(read("mail,zip\n"), /--key/);
   await assert.rejects(read('id,zip\na,1\nb,"2\nc,3\n'), /line 3, column 2: a quote/);
-  const problems = await read("id,balance\na,1,5\n,1\n1.2E+17,1\nb,\n");
-  assert.match(problems.join("\n"), /has 3.*\n.*key is missing\n.*rounded.*\n.*no value/);
+  const problems = await read("id,balance\na,1,5\n,1\n1.2E+17,1\nb,\nTotal,3\n");
+  assert.match(
+    problems.join("\n"),
+    /has 3.*\n.*key is missing\n.*rounded.*\n.*no value.*\n.*totals/,
+  );
 });
 
 test("a number in any locale's notation is read as it was meant, or refused", () => {

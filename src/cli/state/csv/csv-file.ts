@@ -119,6 +119,8 @@ function keyOf(cell: Cell, { stated }: Column, notation: Notation): string {
   if (key !== key.trim()) throw refusal(key, `has spaces around it: ${way}`);
   if (/^\d(?:[.,]\d+)?E\+\d\d$/.test(key))
     throw refusal(key, `looks rounded by a spreadsheet: ${way}`);
+  if (/^(?:(?:grand |sub)?totals?|sum):?$/i.test(key))
+    throw refusal(key, `looks like a row of totals: ${way}`);
   return key;
 }
 
