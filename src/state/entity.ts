@@ -42,6 +42,7 @@ import {
 import { highHalf, joinHalves, lowHalf } from "./encoding/halves.ts";
 import { performCommit } from "./operation-effects.ts";
 import { Outbox } from "./envelope/outbox.ts";
+import { ParkedSends } from "./envelope/parked-sends.ts";
 import { Postponed } from "./postponed.ts";
 import { refittedCopy } from "./documents/refit.ts";
 import { hasExactStamp } from "./envelope/code-version.ts";
@@ -117,6 +118,16 @@ export class Entity implements EntityParts {
    */
   encode(): Uint8Array {
     return writeImage(this);
+  }
+
+  /** Drops the parked sends without a commit. Use it only on an entity that was read from a backup. */
+  forgetParked(): void {
+    const { entries, failures, parked } = this.outbox;
+    (this as EntityParts).outboxIfAny = Outbox.of(
+      [...entries],
+      failures,
+      ParkedSends.none.withLosses(parked.losses),
+    );
   }
 
   /** The same bytes as `encode`, without copying the pages of tables. */

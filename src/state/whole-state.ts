@@ -131,7 +131,7 @@ export function adoptionOf(
     return Object.keys(fields).length + document.length === 0 ? "same" : { ...state, fields };
   const sparing = { ...state, ...sparedIn(entity, state) };
   const all = { ...comparedFields(entity, sparing, known), ...sharedOf(entity.documents) };
-  const present = about?.includes(versionField) === false ? without(all, [versionField]) : all;
+  const present = isKept(versionField, state) ? without(all, [versionField]) : all;
   const others = about === undefined ? {} : without(present, about);
   const wanted = { ...others, ...state.fields, ...sizesOf(load), ...sharedOf(documentOf(state)) };
   const mark = loadMarkIn(entity.contents);
@@ -142,10 +142,14 @@ export function adoptionOf(
   return { ...sparing, fields: { ...others, ...fields } };
 }
 
+function isKept(field: string, { about }: WholeState): boolean {
+  return about?.includes(field) === false;
+}
+
 const rewrittenBytesMax = 1024 * 1024;
 
-function sparedIn({ contents }: Entity, { about }: WholeState): Pick<WholeState, "spared"> {
-  const kept = contents.entries(false).filter(([field]) => about?.includes(field) === false);
+function sparedIn({ contents }: Entity, state: WholeState): Pick<WholeState, "spared"> {
+  const kept = contents.entries(false).filter(([field]) => isKept(field, state));
   const bytes = kept.reduce((sum, [, node]) => sum + nodeBytes(node), 0);
   if (bytes <= rewrittenBytesMax) return {};
   const mayBeLarge = (field: string): boolean =>
@@ -188,8 +192,7 @@ function comparedFields(entity: Entity, state: WholeState, known: readonly Field
     contents.forget(failedTasksField);
   }
   for (const [field, { size }] of tablesOf(contents)) {
-    const isKept = state.about?.includes(field) === false;
-    if (isKept || size === Object.keys(state.fields[field] ?? {}).length) continue;
+    if (isKept(field, state) || size === Object.keys(state.fields[field] ?? {}).length) continue;
     sizes[field] = size;
     contents.forget(field);
   }

@@ -47,6 +47,7 @@ interface Reader {
 export async function* readCluster(cluster: Cluster, wanted: Wanted): AsyncGenerator<Piece> {
   const { partitionCount } = cluster;
   const readers: Reader[] = [];
+  const whole = (lines: Buffer): Buffer => wanted.unfinished?.filter(lines) ?? lines;
   let begunCount = wanted.partition;
   try {
     for (let partition = wanted.partition; partition < partitionCount; partition += 1) {
@@ -56,8 +57,8 @@ export async function* readCluster(cluster: Cluster, wanted: Wanted): AsyncGener
       }
       const { first, others } = readers[0]!;
       const result = await first;
-      if (result.done !== true) yield { lines: result.value, doneCount: partition };
-      for await (const lines of others) yield { lines, doneCount: partition };
+      if (result.done !== true) yield { lines: whole(result.value), doneCount: partition };
+      for await (const lines of others) yield { lines: whole(lines), doneCount: partition };
       readers.shift();
       yield { lines: Buffer.alloc(0), doneCount: partition + 1 };
     }
@@ -92,7 +93,7 @@ async function* readPartition(
       )) {
         last = lines;
         patience.renew();
-        yield wanted.unfinished?.filter(lines) ?? lines;
+        yield lines;
       }
       return;
     } catch (error) {

@@ -6,8 +6,6 @@ import { recordOf } from "../../state/crdt/plain-node.ts";
 import { decoding } from "../../state/encoding/damage.ts";
 import type { Entity } from "../../state/entity.ts";
 import { failedTaskRecords } from "../../state/envelope/failed-task-records.ts";
-import { Outbox } from "../../state/envelope/outbox.ts";
-import { ParkedSends } from "../../state/envelope/parked-sends.ts";
 import { parkedPart } from "../../state/load-parts.ts";
 import type { PartRows } from "../../state/whole-tables.ts";
 import { stateBounds } from "./key-size.ts";
@@ -34,10 +32,10 @@ export function takeFailedTasks({ name, contents }: Entity): PartRows[] {
 }
 
 export function takeParkedSends(saved: Entity): PartRows[] {
-  const { entries, failures, parked } = saved.outbox;
+  const { parked } = saved.outbox;
   // A load would bring a deleted key back to life.
   if (parked.sends.count === 0 || saved.dead) return [];
-  saved.outboxIfAny = Outbox.of([...entries], failures, ParkedSends.none.withLosses(parked.losses));
+  saved.forgetParked();
   const part: PartRows = {
     field: parkedPart,
     size: parked.sends.count,

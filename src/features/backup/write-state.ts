@@ -135,7 +135,7 @@ export async function writeFields(
   const { shape } = writing.registry.find(splitEntityName(name).functionName);
   const lean = saved.clone();
   lean.contents.forget(failedTasksField);
-  lean.outboxIfAny = undefined;
+  lean.forgetParked();
   const { rest, tables } = await splitImage(name, lean.encode(), writing.platform);
   const whole = wholeStateOf(rest, stateShape(shape).fields);
   // The saved code version is kept, so that old state is migrated again.

@@ -8,7 +8,7 @@ import { versionStater } from "../../../src/gateway/admin/stated-versions.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { collect } from "../../support/collect.ts";
 
-const older = defineFunction({ state: { euros: crdt.register(0) }, handlers: { touch() {} } });
+const older = defineFunction({ state: { euros: crdt.register(0) }, handlers: { touch: () => 0 } });
 const price = defineFunction({
   version: 2,
   state: { euros: crdt.register(0), cents: crdt.register(0), notes: crdt.table<string>() },
