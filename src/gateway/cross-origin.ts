@@ -4,6 +4,7 @@
  * WebSocket.
  */
 import type { HttpHandler, HttpRequest } from "../transport/http.ts";
+import { migrationHeader } from "../views/left-out-text.ts";
 import { degradedHeader } from "./json.ts";
 
 /** How many seconds a browser may cache the answer to a CORS preflight. */
@@ -29,7 +30,9 @@ export function answeringPages(answer: HttpHandler): HttpHandler {
       return { status: 204, headers, body: "" };
     }
     const { status, headers, body } = await answer(request);
-    const exposed = { "access-control-expose-headers": `retry-after, ${degradedHeader}` };
+    const exposed = {
+      "access-control-expose-headers": `retry-after, ${degradedHeader}, ${migrationHeader}`,
+    };
     return { status, headers: { ...headers, ...allowed, ...exposed }, body };
   };
 }

@@ -27,6 +27,8 @@ export function unindexedText({ key, unindexed = [] }: MatchView): string {
   return `values that the index cannot hold are cut short or empty, such as ${example}`;
 }
 
+/** The header that marks a state which is shown as stored, because `migrate` fails for it. */
+export const migrationHeader = "lattice-migration";
 export const unmigratedText = "its state is shown as stored, and calls to it fail";
 
 export function migrationFailureText({ version, message }: MigrationFailureView): string {

@@ -75,6 +75,7 @@ test("a feature that lacks one which it uses says so when the node starts", asyn
 
 /** The features that cannot start without a given one. */
 const dependents: Readonly<Record<string, readonly string[]>> = {
+  migrationFeature: ["watchFeature", "searchFeature"],
   watchFeature: ["searchFeature"],
   timersFeature: ["expiryFeature", "backupFeature", "bucketFeature"],
   backupFeature: ["bucketFeature"],

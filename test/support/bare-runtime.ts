@@ -29,7 +29,12 @@ export function bareRuntime(
     turns: new Turns(services, hooks),
     addresses: new Addresses(64),
     defects: new Defects(clock, logger),
-    partitions: { held: () => [], budget: { total: () => 0 } },
+    partitions: {
+      held: () => [],
+      partitionOf: () => 0,
+      isPrimary: () => false,
+      budget: { total: () => 0 },
+    },
     pendingSendBytes: () => 0,
     memory: { fullOwner: () => undefined, level: "ample" },
     use: (feature: Feature) => features.get(feature),

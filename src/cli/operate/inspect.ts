@@ -10,6 +10,7 @@ import {
   timerRow,
   unfinishedText,
 } from "../../views/failure-rows.ts";
+import { migrationFailureText } from "../../views/left-out-text.ts";
 import { counted } from "../../views/wording.ts";
 import { givenNode } from "../given-node.ts";
 import { tablesOf } from "../table.ts";
@@ -50,6 +51,9 @@ export const run: RunVerb = async (invocation, terminal) => {
   if (work.isUnfinished) sections.unshift(unfinishedText);
   terminal.result(view, () => [expiryText(work, timeText), ...sections].join("\n\n"));
   for (const note of hiddenNotes(lists.flatMap(([, , rows]) => rows))) terminal.comment(note);
+  const { migrationFailure } = view;
+  if (migrationFailure)
+    terminal.caveat({ migrationFailure }, migrationFailureText(migrationFailure));
   const next = refused[0] ? ["redeliver", name, refused[0].id] : ["state", "get", name];
   terminal.next([...next, ...givenNode(invocation)]);
 };

@@ -10,6 +10,7 @@ import { timeOfFlag } from "../time-flag.ts";
 import { jsonOf, jsonText, textOf } from "../values.ts";
 import type { Invocation, RunVerb } from "../verb.ts";
 import { pastOf } from "./past.ts";
+import { warnIfUnmigrated } from "./unmigrated.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
   const { at } = invocation.options;
@@ -21,7 +22,8 @@ export const run: RunVerb = async (invocation, terminal) => {
       break;
     }
   });
-  terminal.next(["watch", `${functionName}/${key}`, ...givenNode(invocation)]);
+  const next = (await warnIfUnmigrated(invocation, terminal)) ? "inspect" : "watch";
+  terminal.next([next, `${functionName}/${key}`, ...givenNode(invocation)]);
 };
 
 async function printPast(invocation: Invocation, terminal: Terminal, time: number): Promise<void> {

@@ -1,4 +1,5 @@
 /** The page that lists a function's keys, shows a key's live state and compares its copies. */
+import { migrationFailureText } from "../../views/left-out-text.ts";
 import { copyDifferenceRows, copyRow } from "../../views/rows.ts";
 import type { BucketView, KeysView } from "../../views/views.ts";
 import type { PageProps } from "../page.ts";
@@ -103,6 +104,7 @@ function State({ target, visitor, bucket }: StateProps) {
         )}
         {visitor.mayObserve && <a href={linkTo("ring", target)}>Find it on the ring</a>}
       </p>
+      {mayInspect && <MigrationNotice name={name} />}
       <Shown asked={asked}>
         {(live) => (
           <>
@@ -121,6 +123,11 @@ function State({ target, visitor, bucket }: StateProps) {
       {visitor.mayObserve && asked.value !== undefined && <Copies target={target} />}
     </>
   );
+}
+
+function MigrationNotice({ name }: { readonly name: string }) {
+  const failure = useView("inspect", name).value?.migrationFailure;
+  return failure ? <p class="notice warning">{migrationFailureText(failure)}</p> : null;
 }
 
 function Copies({ target: { function: name, key } }: { readonly target: Target }) {

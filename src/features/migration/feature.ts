@@ -8,6 +8,7 @@ import { logThrown, messageOf, nothing, turnError } from "../../runtime/turns/tu
 import { turnLogger } from "../../runtime/turns/turn-log.ts";
 import { isUnattended } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
+import { FailedMigrations } from "./failed-migrations.ts";
 import { migrate, migrationSite } from "./migration.ts";
 import { emptyHandler, migrateOperation, migrationStorer } from "./store-rows.ts";
 
@@ -15,11 +16,26 @@ const changesAgain =
   "migrate would change these fields again if it ran again, as it does after older code has written a key, " +
   "in a rolling deploy or a rollback: let it fill new fields, and leave the old ones as they are";
 
-export function migrationFeature(runtime: Runtime): Hooks {
+declare module "../../runtime/hooks.ts" {
+  interface FeatureReports {
+    failedMigrations: FailedMigrations["byFunction"];
+    migrationFailure(words: readonly string[]): ReturnType<FailedMigrations["check"]>;
+  }
+}
+
+export function migrationFeature(runtime: Runtime): Hooks & { readonly failed: FailedMigrations } {
   const { platform, settings, turns } = runtime;
   const store = migrationStorer(runtime);
+  const failed = new FailedMigrations(runtime);
   const warned = new WeakSet<RegisteredFunction>();
   return {
+    failed,
+    onCommit: (_partition, { name }) => failed.forget(name),
+    onPartition: (partition) => failed.forgetPartition(partition),
+    reports: {
+      failedMigrations: () => failed.byFunction(),
+      migrationFailure: ([name = ""]) => failed.check(name),
+    },
     operations: { [migrateOperation]: emptyHandler(runtime) },
     beforeHandler: (turn, entity) => {
       const { isInternal, function: registered } = turn.operation;
@@ -40,6 +56,7 @@ export function migrationFeature(runtime: Runtime): Hooks {
       } catch (error) {
         logThrown(turnLogger(turn, platform.logger), "migrate failed", error);
         const told = migrationFailed(turn, from, error, settings.exposeErrors);
+        failed.add(entity, error);
         turns.meter.failures.threw(told, error);
         throw turn.refuse(told);
       }

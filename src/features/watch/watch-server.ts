@@ -10,6 +10,8 @@ import { limits } from "../../model/limits.ts";
 import type { Shape } from "../../definition/kinds.ts";
 import type { ConnectedClient } from "../../runtime/clients/connected-client.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import type { FailedMigrations } from "../migration/failed-migrations.ts";
+import { migrationFeature } from "../migration/feature.ts";
 import { plainBroughtUp } from "../migration/migration.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
@@ -58,6 +60,7 @@ export class WatchServer {
   readonly #runtime: Runtime;
   readonly #watchers: Watchers;
   readonly #forwarded: ForwardedWatches;
+  readonly #failedMigrations: FailedMigrations;
   readonly #expiry: WatchedExpiry;
   readonly #runners = new Map<string, QueryRunner>();
   readonly #queries = new Map<Selection, SubmittedTurn>();
@@ -70,6 +73,7 @@ export class WatchServer {
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
+    this.#failedMigrations = runtime.use(migrationFeature).failed;
     const { boot, platform, follow, defects } = runtime;
     const tag = `${boot.toString(36)}${platform.ids.unique().slice(0, 6)}`;
     this.#forwarded = new ForwardedWatches({ tag, follow, send: this.#send });
@@ -286,7 +290,7 @@ export class WatchServer {
 
   /**
    * Returns an entity's state migrated to the current version, or `undefined` if watchers should
-   * see the state as stored. If `migrate` throws, the error is only logged here, whereas a call
+   * see the state as stored. If `migrate` throws, the error is only reported here, whereas a call
    * would fail.
    */
   #broughtUp(
@@ -298,6 +302,7 @@ export class WatchServer {
     } catch (error) {
       const { logger } = this.#runtime.platform;
       logThrown(logger, `${entity.name} watch: migrate failed, so it shows older state`, error);
+      this.#failedMigrations.add(entity, error);
       return undefined;
     }
   }

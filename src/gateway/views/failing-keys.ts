@@ -1,10 +1,12 @@
-/** Reports the keys that indexes lack, and those that are only partly written. */
-import { mergeGaps, type IndexGap } from "../../features/search/query/left-out.ts";
+/** Reports the keys that indexes lack, that are only partly written, or whose `migrate` has failed. */
+import type { FailedKeys } from "../../features/migration/failed-migrations.ts";
+import { examplesMax, mergeGaps, type IndexGap } from "../../features/search/query/left-out.ts";
 import { entityName } from "../../model/ids.ts";
 import type { Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { Visibility } from "../../node/reports/visibility.ts";
 import { reasonText } from "../../views/left-out-text.ts";
+import { sum } from "../../views/sum.ts";
 import type { Finding } from "../../views/views.ts";
 import { counted, printable } from "../../views/wording.ts";
 import { survey } from "./survey.ts";
@@ -12,7 +14,6 @@ import { unfinishedFindings } from "./unfinished-keys.ts";
 
 const fixValue = "let the index return a shorter string, a finite number, a boolean or nothing";
 const advices = {
-  migrate: "deploy a migrate that handles these keys, or roll back",
   index: "deploy an index that handles these keys; the nodes' logs have the error",
   quarantine: "deploy a fix, or release the quarantine",
   import: "wait for it, or repeat it if it was interrupted",
@@ -22,15 +23,45 @@ const advices = {
 
 export async function failingKeysOf(node: LatticeNode, principal: Principal): Promise<Finding[]> {
   const visibility = new Visibility(principal, node.registry);
-  const [reports, placeholders] = await Promise.all([
+  const [gaps, migrations, placeholders] = await Promise.all([
     survey(node, "indexGaps"),
+    survey(node, "failedMigrations"),
     survey(node, "placeholders"),
   ]);
-  const gaps = mergeGaps([...reports.values()].flat());
+  const failed = [...migrations.values()].flat();
   return [
     ...unfinishedFindings(placeholders, visibility),
-    ...gaps.map((gap) => gapFinding(gap, visibility)),
+    ...mergeGaps([...gaps.values()].flat()).map((gap) => gapFinding(gap, visibility)),
+    ...[...new Set(failed.map(({ functionName }) => functionName))].map((name) =>
+      migrationFinding(
+        failed.filter(({ functionName }) => functionName === name),
+        visibility,
+      ),
+    ),
   ];
+}
+
+/** @param reports what the nodes report of one function */
+function migrationFinding(reports: readonly FailedKeys[], visibility: Visibility): Finding {
+  const { functionName, message } = reports[0]!;
+  const count = sum(reports, (each) => each.count);
+  const names = reports
+    .flatMap(({ examples }) => examples)
+    .filter((name) => visibility.seesName(name))
+    .slice(0, examplesMax);
+  const why = visibility.mayOperate ? ` (${printable(message)})` : "";
+  return {
+    isGood: false,
+    what: `migrate fails for at least ${counted(count, "key")} of ${functionName}${why}${listed(names, count)}`,
+    ...migrationAdvice(functionName),
+  };
+}
+
+function migrationAdvice(functionName: string) {
+  return {
+    advice: "deploy a fix, roll back, or delete the keys; to list them with their errors",
+    command: ["migrate", functionName, "--dry-run"],
+  };
 }
 
 function gapFinding({ functionName, count, examples }: IndexGap, visibility: Visibility): Finding {
@@ -45,7 +76,9 @@ function gapFinding({ functionName, count, examples }: IndexGap, visibility: Vis
     isGood: isWarning,
     ...(isWarning && { isWarning }),
     what: `${searches} leave out ${counted(count, "key")}, because ${reasonText(cause)}${listed(names, count)}`,
-    advice: advices[cause.reason],
+    ...(cause.reason === "migrate"
+      ? migrationAdvice(functionName)
+      : { advice: advices[cause.reason] }),
   };
 }
 

@@ -25,8 +25,12 @@ export async function inspectionOf(
   const work = await reportOf(node.parts, primary, "pendingWork", [name]);
   if (work === undefined) return { node: primary };
   const seesInputs = visibility.seesState(name);
+  const failure = await reportOf(node.parts, primary, "migrationFailure", [name]);
   return {
     node: primary,
+    ...(failure && {
+      migrationFailure: visibility.mayOperate ? failure : { version: failure.version },
+    }),
     work: {
       ...work,
       timers: work.timers.map((timer) => (seesInputs ? timer : { ...timer, input: undefined })),

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { UnfinishedKeys } from "../../../src/cli/state/unfinished-keys.ts";
+import { searcherOf } from "../../../src/client/searcher.ts";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { importedTables } from "../../../src/features/backup/imported-rows.ts";
@@ -18,6 +19,7 @@ import { collect } from "../../support/collect.ts";
 const room = defineFunction({
   ttlMs: 3_600_000,
   state: { rings: crdt.counter(), messages: crdt.table<string>() },
+  index: { size: ({ messages }) => messages.size },
   handlers: {
     say: (ctx, key: number) => ctx.state.messages.set(key, "said"),
     ring: (ctx) => ctx.state.rings.add(ctx.state.messages.size),
@@ -207,6 +209,23 @@ test("an interrupted restore can be resumed, in either pass", async () => {
     assert.equal(await anew.restore(saved, step), "written");
     assert.equal(await anew.read(), await old.read());
   }
+});
+
+test("a key that is partly imported is left out of searches, and counted", async () => {
+  const site = await started();
+  const searcher = searcherOf<{ room: typeof room }>(site.node.reader);
+  const total = async () => {
+    const { sum, leftOut } = await site.time.settled(
+      searcher.total("room", { sum: "size" }).then(),
+    );
+    return [sum, leftOut?.examples];
+  };
+  const line = lineWith({ rows: { messages: many } });
+  site.midway(cutOff);
+  await assert.rejects(site.write(line), /cut off/);
+  assert.deepEqual(await total(), [0, [{ key: "lobby", reason: "import" }]]);
+  await site.write(line);
+  assert.deepEqual(await total(), [many.length, undefined]);
 });
 
 test("a damaged row in a backup is found before anything is written", async () => {

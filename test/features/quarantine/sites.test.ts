@@ -1,6 +1,7 @@
 /** User code other than handlers is blamed by name, held back on the next node, and runs after a release. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { searcherOf } from "../../../src/client/searcher.ts";
 import { crdt, defineFunction, event, on } from "../../../src/entry/main.ts";
 import { quarantineFeature } from "../../../src/features/quarantine/feature.ts";
 import { anybody } from "../../../src/runtime/clients/access.ts";
@@ -60,9 +61,14 @@ for (const site of ["[index]", "[migrate]", "[task audit]", "[route to mirror]"]
     // One migration calls `migrate` twice.
     const firstCount = site === "[migrate]" ? 2 : 1;
     assert.equal(runCount, firstCount);
+    const searcher = searcherOf<typeof faulty>(cluster.node("b").reader);
+    const leftOut = async () => (await cluster.settled(searcher.total("ledger").then())).leftOut;
+    const isIndexing = site === "[index]" || site === "[migrate]";
+    assert.equal((await leftOut())?.examples[0]?.reason, isIndexing ? "quarantine" : undefined);
     await cluster.settled(quarantine.release("ledger"));
     await cluster.sleep(6_000);
     assert.ok(runCount > firstCount);
+    assert.equal(await leftOut(), undefined);
     await cluster.end();
   });
 }
