@@ -16,6 +16,7 @@ import { hasFreshDocument } from "./events-and-texts/fill.ts";
 import * as events from "./events-and-texts/functions.ts";
 import { filledThing } from "./filled-thing.ts";
 import { functionsThat, partitionCount } from "./functions.ts";
+import * as migrations from "./migrations/functions.ts";
 import * as sinks from "./sinks/functions.ts";
 import * as tables from "./tables/functions.ts";
 import * as outcomes from "./task-outcomes/functions.ts";
@@ -63,6 +64,12 @@ test("a sink resends its rejected messages from data folders of format-4", async
   await sinks.sinkOf(nodes).resend();
   await until("both are published", patienceMs, () => new Set(taken).size === 2);
   assert.deepEqual([...new Set(taken)], sinks.messages);
+});
+
+test("keys keep their versions in data folders of format-4", async (t) => {
+  const nodes = await open(t, "migrations/format-4", migrations.functionsThat({ isOpen: true }));
+  assert.equal(await migrations.itemOf(nodes, "migrated").price(), 301);
+  assert.equal(await migrations.itemOf(nodes, "untouched").price(), 300);
 });
 
 for (const format of eventFormats) {

@@ -2,7 +2,7 @@
  * Writes what the disks of a cluster of two hold after a power cut:
  * `node --import tsx test/node/data-folders/write.ts format-4`, and the same with
  * `events-and-texts/format-4`, `tables/format-4`, `tasks/format-4`, `sinks/format-4`,
- * `cold-keys/format-4`, `task-outcomes/format-4` and `transactions/format-4`.
+ * `migrations/format-4`, `cold-keys/format-4`, `task-outcomes/format-4` and `transactions/format-4`.
  * Every format that was released has its folders, which are never written again. Compress large
  * files with `gzip` afterwards.
  */
@@ -17,6 +17,7 @@ import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { fill } from "./events-and-texts/fill.ts";
 import { functionsThat as eventFunctionsThat } from "./events-and-texts/functions.ts";
 import { functionsThat, partitionCount, type Known } from "./functions.ts";
+import * as migrations from "./migrations/functions.ts";
 import * as sinks from "./sinks/functions.ts";
 import * as tables from "./tables/functions.ts";
 import * as outcomes from "./task-outcomes/functions.ts";
@@ -39,6 +40,7 @@ const samples = {
   transactions,
   tables,
   sinks,
+  migrations,
 };
 const sample = samples[path.dirname(format) as keyof typeof samples];
 const folder = mkdtempSync(path.join(tmpdir(), "data-folders-"));
