@@ -17,6 +17,7 @@ const shop = (amount: string): string => `
   import { crdt, defineFunction } from "latticework";
   const effect = (line) => appendFileSync("effects", line + "\\n");
   export const order = defineFunction({
+    deadlineMs: 300_000,
     state: { placed: crdt.flag() },
     tasks: {
       async pay(task, bill) {

@@ -70,7 +70,7 @@ export const explanations: Readonly<Record<ErrorCode, Explanation>> = {
     effect: "if `indeterminate`",
     retried: "while the retry budget lasts",
     advice:
-      "Make fewer concurrent calls, or add memory if the nodes are running low. Retries after `overloaded` are limited to a tenth of all calls.",
+      "Make fewer calls or add nodes, or add memory if it is running low. Retries after `overloaded` are limited to a tenth of all calls.",
   },
   unavailable: {
     effect: "if `indeterminate`",
