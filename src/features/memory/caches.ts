@@ -28,6 +28,8 @@ const targetShare = 0.6;
 const growth = 1.05;
 /** A cache with fewer names than this is not scanned for deleted entities. */
 const tidyMin = 64;
+/** A cache shrinks by this many evictions at a time, because each needs memory until it is done. */
+const evictingMax = 64;
 
 /** The cached entities of a partition that this node leads. */
 interface Cache {
@@ -42,6 +44,10 @@ interface Cache {
 export class Caches {
   readonly #runtime: Runtime;
   readonly #caches = new Map<PartitionId, Cache>();
+  /** The partitions whose caches may be above their capacity. */
+  readonly #overfull = new Set<PartitionId>();
+  #isShrinking = false;
+  #evictingCount = 0;
   #evictedCount = 0;
 
   constructor(runtime: Runtime) {
@@ -68,7 +74,7 @@ export class Caches {
     cache.names.delete(name);
     cache.names.add(name);
     if (cache.names.size >= cache.tidyAt) this.#tidy(partition, cache);
-    this.#trim(cache);
+    if (cache.names.size > cache.most) this.#evictOldest(cache, noop);
   }
 
   partitionEnded(partition: PartitionId): void {
@@ -83,8 +89,9 @@ export class Caches {
       if (!isOwner || !partitions.isPrimary(partition)) continue;
       const cache = this.#whole(partition);
       cache.most = Math.floor((cache.names.size * targetShare) / share);
-      this.#trim(cache);
+      this.#overfull.add(partition);
     }
+    this.#shrink();
   }
 
   hasRoom(): void {
@@ -119,15 +126,33 @@ export class Caches {
     cache.tidyAt = 2 * cache.names.size + tidyMin;
   }
 
-  #trim({ names, most }: Cache): void {
-    if (names.size <= most) return;
-    const { turns, addresses } = this.#runtime;
-    for (const name of names) {
-      if (names.size <= most) return;
-      names.delete(name);
-      this.#evictedCount += 1;
-      turns.runInternal(addresses.ofName(name), evict, noop);
+  #shrink(): void {
+    // An eviction may end, and so call this again, before it returns.
+    if (this.#isShrinking) return;
+    this.#isShrinking = true;
+    while (this.#overfull.size > 0 && this.#evictingCount < evictingMax) {
+      const [partition = 0] = this.#overfull;
+      const cache = this.#caches.get(partition);
+      if (cache === undefined || cache.names.size <= cache.most) this.#overfull.delete(partition);
+      else {
+        this.#evictingCount += 1;
+        this.#evictOldest(cache, this.#evicted);
+      }
     }
+    this.#isShrinking = false;
+  }
+
+  readonly #evicted = (): void => {
+    this.#evictingCount -= 1;
+    this.#shrink();
+  };
+
+  #evictOldest({ names }: Cache, done: () => void): void {
+    const { turns, addresses } = this.#runtime;
+    const [name] = names;
+    names.delete(name!);
+    this.#evictedCount += 1;
+    turns.runInternal(addresses.ofName(name!), evict, done);
   }
 }
 
