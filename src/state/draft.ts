@@ -618,17 +618,15 @@ export class Draft<S extends Shape = Shape> {
     const last = entity.sequenceOf(writer);
     const begins = last === 0 && this.#usedUp > 0;
     const sequence = this.#sequenceAfter(last);
-    const rule = this.hasEditors ? { ...upkeep, hasEditors: true } : upkeep;
-    // A fresh document would lack what was merged since the migration's copy was made.
-    this.#collect(sequence, this.#migration ? keepHistory : rule);
+    this.#collect(sequence, this.#historyRule(upkeep));
     const hasContent = gathered.count > 0;
     const incarnation = this.#incarnationAfter(gathered.count);
     if (this.#scope.latentRemovals !== undefined) this.#collectLatent(this.#scope.latentRemovals);
     this.#scope.revoke();
     this.#envelope?.collect(gathered);
     if (this.#record !== undefined) gathered.push({ type: "record", call: this.#record });
-    const isMigrated = this.#migration !== undefined || this.#broughtUpTo !== undefined;
-    if (gathered.count === 0 && incarnation === this.#incarnation && !isMigrated) return undefined;
+    if (gathered.count === 0 && incarnation === this.#incarnation && !this.#isMigrated)
+      return undefined;
     this.#collectVersion(hasContent);
     if (entity.context.writerCount >= retireAt) this.#collectRetirement(retireAt);
     const operations = gathered.take();
@@ -636,19 +634,23 @@ export class Draft<S extends Shape = Shape> {
     const id = { entity: entity.name, writer, sequence };
     const body = { incarnation, hybridTime: this.#hybridTime, operations, begins };
     const commit = new StateCommit(id, body, this.#scope.document?.working);
-    try {
-      this.#checkSize(commit);
-      this.#checkTables();
-    } catch (error) {
-      if (!isMigrated || !DataError.is(error)) throw error;
-      throw new DataError("too_large", entity.name, `with what migrate adds, ${error.problem}`);
-    }
+    this.#checkLimits(commit);
     return commit;
   }
 
   /** Disables the draft: from now on every handle throws `cancelled`. */
   revoke(): void {
     this.#scope.revoke();
+  }
+
+  get #isMigrated(): boolean {
+    return this.#migration !== undefined || this.#broughtUpTo !== undefined;
+  }
+
+  #historyRule(upkeep: Upkeep): HistoryRule {
+    // A fresh document would lack what was merged since the migration's copy was made.
+    if (this.#migration !== undefined) return keepHistory;
+    return this.hasEditors ? { ...upkeep, hasEditors: true } : upkeep;
   }
 
   #open(): FieldDrafts {
@@ -847,6 +849,16 @@ export class Draft<S extends Shape = Shape> {
     const isWritten = contentChanges > 0 || this.#whole?.isAlive === true;
     if (isWritten && (isDead || this.#scope.isDeleted)) return this.#incarnation + (isDead ? 1 : 2);
     return this.#scope.isDeleted && !isDead ? this.#incarnation + 1 : this.#incarnation;
+  }
+
+  #checkLimits(commit: StateCommit): void {
+    try {
+      this.#checkSize(commit);
+      this.#checkTables();
+    } catch (error) {
+      if (!this.#isMigrated || !DataError.is(error)) throw error;
+      throw new DataError("too_large", commit.entity, `with what migrate adds, ${error.problem}`);
+    }
   }
 
   /**

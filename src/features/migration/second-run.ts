@@ -1,8 +1,8 @@
 /** Finds out what `migrate` would do if it ran again on its own result. */
+import { sameValue } from "../../codec/same-value.ts";
 import type { MapKind, Shape } from "../../definition/kinds.ts";
 import { DataError } from "../../model/data-error.ts";
 import type { Value } from "../../model/value.ts";
-import { canonicalKey } from "../../state/crdt/canonical-key.ts";
 import { winner } from "../../state/crdt/cell-entry.ts";
 import { asCell } from "../../state/crdt/dict-node.ts";
 import { fieldKey, leafOf, tagOf } from "../../state/crdt/field-tag.ts";
@@ -80,7 +80,7 @@ function isAddedTo(kind: AnyKind, before: Value | undefined, after: Value | unde
 }
 
 function isEqual(a: Value = null, b: Value = null): boolean {
-  return a === b || canonicalKey(a) === canonicalKey(b);
+  return sameValue(a, b);
 }
 
 function addsAgain(name: string, { kind }: AnyKind): DataError {
