@@ -192,6 +192,14 @@ test("an interrupted import never passes for whole, and can be repeated", async 
   assert.equal(await site.time.settled(site.lobby.rings()), many.length);
 });
 
+test("an operator can delete a key in the middle of its import", async () => {
+  const site = await started();
+  site.midway(() => site.node.parts.caller.change("room/lobby", "(delete)", null));
+  await site.write(lineWith({ rows: { messages: many } })).catch(() => undefined);
+  assert.equal(await site.time.settled(site.lobby.size()), 0);
+  assert.equal(site.node.parts.hooks.reports.placeholders!().count, 0);
+});
+
 test("an interrupted restore can be resumed, in either pass", async () => {
   for (const [expiresAt, step] of [
     ["never", "reserve"],
