@@ -147,7 +147,7 @@ export class JobRun {
     if (!error.retryable) this.#stop.abort(error);
     else if (performance.now() > this.#lookedAt + lookMs) {
       this.#lookedAt = Infinity;
-      this.#show("retrying  ");
+      this.#progress.show(this.#counts.keys, undefined, "waiting for a node  ");
       await this.#options.cluster.look().catch(noop);
       this.#lookedAt = performance.now();
     }
@@ -160,11 +160,7 @@ export class JobRun {
       all.versions[Number(version)] = (all.versions[Number(version)] ?? 0) + count;
     all.failures.push(...step.failures.slice(0, failuresKept - all.failures.length));
     all.examples.push(...step.examples.slice(0, examplesMax - all.examples.length));
-    this.#show(all.failed === 0 ? "" : `${all.failed} failed  `);
-  }
-
-  #show(label: string): void {
     const share = 1 - this.#open.size / this.#options.plan.partitions.length;
-    this.#progress.show(this.#counts.keys, share, label);
+    this.#progress.show(all.keys, share, all.failed === 0 ? "" : `${all.failed} failed  `);
   }
 }
