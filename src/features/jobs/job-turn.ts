@@ -39,14 +39,14 @@ export async function runTurn(
   };
   const metadata = metadataOf(runtime, job, key);
   const call = { address, operation: operations[job.action], input: job.input, metadata };
+  const isLed = (): boolean => partitions.replica(address.partition)?.showsAll === true;
   const untilAt = platform.clock.now() + patienceMs;
   for (let attempt = 0; ; attempt++) {
     const outcome = await new Promise<TurnOutcome>((settle) =>
       turns.submitOwn({ settle, ...call }),
     );
     if (outcome.type === "ok") return outcome.fromDedupe ? "unchanged" : "changed";
-    const isLed = partitions.replica(address.partition)?.showsAll === true;
-    if (!isLed || outcome.type !== "failed" || outcome.error.code === "not_owner")
+    if (!isLed() || outcome.type !== "failed" || outcome.error.code === "not_owner")
       throw new LatticeError("unavailable", `${self} no longer leads ${address.name}`);
     const { retryable, indeterminate, retryAfterMs = 0, message } = outcome.error;
     const delayMs = retryAfterMs + fullJitterMs(callBackOff, attempt, platform.random);

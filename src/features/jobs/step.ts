@@ -16,8 +16,8 @@ import type { RequestName } from "../../runtime/operations.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { walkKeys } from "../../runtime/scheduler/walk-keys.ts";
 import { messageOf } from "../../runtime/turns/turn-failures.ts";
-import { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
+import { versionOf } from "../../state/envelope/code-version.ts";
 import { plainBroughtUp } from "../migration/migration.ts";
 import { runTurn, type AdmittedJob, type KeyOutcome } from "./job-turn.ts";
 
@@ -44,7 +44,7 @@ export async function runStep(runtime: Runtime, step: Step): Promise<StepResult>
   for await (const [key, entity] of walkKeys(runtime, step)) {
     if (step.isOneKey && key !== step.prefix) break;
     bytes += entity.stateBytes;
-    const visited = visit(runtime, step, counts, key, entity);
+    const visited = visit(runtime, step, counts, [key, entity]);
     // The walk may fail before the batch is awaited.
     visited.catch(noop);
     batch.push(visited);
@@ -77,8 +77,7 @@ async function visit(
   runtime: Runtime,
   job: AdmittedJob,
   counts: JobCounts,
-  key: string,
-  entity: Entity,
+  [key, entity]: readonly [string, Entity],
 ): Promise<void> {
   const hasEvents = entity.feedIfAny !== undefined && !entity.dead;
   if (entity.isBlank && !(job.action === "delete" && hasEvents)) return;
@@ -87,7 +86,7 @@ async function visit(
     counts.expired += 1;
   }
   let outcome: KeyOutcome = "changed";
-  if (job.action === "migrate") outcome = await migrateKey(runtime, job, counts, key, entity);
+  if (job.action === "migrate") outcome = await migrateKey(runtime, job, counts, [key, entity]);
   else if (!job.isDryRun) outcome = await runTurn(runtime, job, key);
   counts.keys += 1;
   if (typeof outcome === "object")
@@ -100,8 +99,7 @@ async function migrateKey(
   runtime: Runtime,
   job: AdmittedJob,
   { versions }: JobCounts,
-  key: string,
-  entity: Entity,
+  [key, entity]: readonly [string, Entity],
 ): Promise<KeyOutcome> {
   const registered = runtime.registry.find(job.functionName);
   const { code } = registered;
@@ -121,10 +119,4 @@ function tryMigration(entity: Entity, registered: RegisteredFunction): KeyOutcom
   } catch (error) {
     return { error: readableText(messageOf(error)) };
   }
-}
-
-/** The version from which any newer code would migrate an entity that has state. */
-function versionOf(entity: Entity): number {
-  const code = { version: Infinity, migrates: true };
-  return new Draft({ entity, shape: {}, writer: 0, hybridTime: 0, code }).outdatedSince!;
 }

@@ -48,8 +48,15 @@ const functions = { item, tally };
 const keys = Array.from({ length: 100 }, (_, n) => `k${n}`);
 const plainStep = {
   action: "migrate",
-  ...{ functionName: "item", prefix: "", handler: "", id: "one", principal: "" },
-  ...{ input: noBytes, isDryRun: false, isOneKey: false, limit: 3 },
+  functionName: "item",
+  prefix: "",
+  handler: "",
+  id: "one",
+  principal: "",
+  input: noBytes,
+  isDryRun: false,
+  isOneKey: false,
+  limit: 3,
 } as const;
 
 async function stage(ids: readonly string[], options: Partial<SimulatedClusterOptions> = {}) {
