@@ -36,18 +36,20 @@ export function deployPlans(before: Definitions, after: Definitions, id: string)
     if (next === undefined) return removals;
     const { migrate, index = {} } = next.definition;
     const isCleanup = removals.removedFields.length > 0 || migrate === undefined;
-    const goesBack = old !== undefined && next.code.version < old.code.version;
     return {
       ...removals,
       dueVersion: isCleanup && old?.code.migrates === true ? old.code.version : undefined,
       bundleId: migrate !== undefined || Object.keys(index).length > 0 ? id : undefined,
-      isMigrateChanged:
-        migrate !== undefined &&
-        !goesBack &&
-        !isSameCode(String(old?.definition.migrate), String(migrate)),
+      isMigrateChanged: hasNewMigrate(old, next),
     };
   });
   return plans.filter(hasWork);
+}
+
+/** Whether `next` brings another `migrate`, without going back to an older version. */
+function hasNewMigrate(old: RegisteredFunction | undefined, next: RegisteredFunction): boolean {
+  if (!next.code.migrates || next.code.version < (old?.code.version ?? 0)) return false;
+  return !isSameCode(String(old?.definition.migrate), String(next.definition.migrate));
 }
 
 function removalsOf(functionName: string, before: Definitions, after: Definitions): Plan {
