@@ -1,6 +1,7 @@
 /** Migration: brings older state up to the version of its function, in the same commit as a turn. */
 import { DataError } from "../../model/data-error.ts";
 import type { LatticeError } from "../../model/error.ts";
+import { LogThrottle } from "../../runtime/diagnostics/log-throttle.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
@@ -27,6 +28,7 @@ export function migrationFeature(runtime: Runtime): Hooks & { readonly failed: F
   const { platform, settings, turns } = runtime;
   const store = migrationStorer(runtime);
   const failed = new FailedMigrations(runtime);
+  const throttle = new LogThrottle(platform.timers, platform.logger);
   const warned = new WeakSet<RegisteredFunction>();
   return {
     failed,
@@ -54,7 +56,8 @@ export function migrationFeature(runtime: Runtime): Hooks & { readonly failed: F
           turnLogger(turn, platform.logger).warn(changesAgain, { fields });
         }
       } catch (error) {
-        logThrown(turnLogger(turn, platform.logger), "migrate failed", error);
+        if (throttle.admits(`${registered.name} migrate failed`))
+          logThrown(turnLogger(turn, platform.logger), "migrate failed", error);
         const told = migrationFailed(turn, from, error, settings.exposeErrors);
         failed.add(entity, error);
         turns.meter.failures.threw(told, error);

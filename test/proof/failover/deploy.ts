@@ -84,7 +84,7 @@ interface Found {
 async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verdict> {
   const scale = isSmoke ? smoke : full;
   const plant = control ? Plant.create() : undefined;
-  plant?.change("src/state/draft.ts", "if (isRaised || before > version)", "if (isRaised)");
+  plant?.change("src/state/draft.ts", "code < before && gathered.some(writesState)", "false");
   const functionsFile = files[scale.first];
   const tallies = await TallyRun.start(scale, { functionsFile, root: plant?.root, say });
   const restarts: TallyRestart[] = [];
