@@ -1,7 +1,7 @@
 /** Tells which keys a search has to leave out although they may belong in its result. */
 import type { LeftOut, LeftOutKey } from "../../../definition/search.ts";
 import { compareTexts } from "./order.ts";
-import { valueIn, type Query, type Row } from "./query.ts";
+import { valueIn, type Condition, type Query, type Row } from "./query.ts";
 
 export const examplesMax = 5;
 
@@ -35,21 +35,21 @@ export function mergeGaps(gaps: readonly IndexGap[]): readonly IndexGap[] {
 export function unusableValue(query: Query, row: Row): LeftOutKey | undefined {
   const { key, values, unindexed = [] } = row;
   if (!key.startsWith(query.prefix)) return undefined;
-  let mistyped: string | undefined;
-  for (const { name, equals, place } of query.conditions) {
-    const value = valueIn(values, name);
-    if (unindexed.includes(name) || place(value) === 0) continue;
-    // A word such as "none" is outside a range of numbers, but "7" is probably meant to be inside.
-    if (equals !== undefined || !isNumeral(value) || place(Number(value)) !== 0) return undefined;
-    mistyped = name;
-  }
+  const unmet = query.conditions.filter(
+    ({ name, place }) => !unindexed.includes(name) && place(valueIn(values, name)) !== 0,
+  );
+  if (!unmet.every((condition) => isMetAsNumber(condition, row))) return undefined;
   const name = unindexed.find((each) => query.needs.includes(each));
   if (name !== undefined) return { key, reason: "value", name };
   const sum = query.type === "total" ? query.sum : undefined;
-  if (sum !== undefined && typeof (values[sum] ?? 0) !== "number") mistyped = sum;
-  return mistyped === undefined ? undefined : { key, reason: "type", name: mistyped };
+  if (sum !== undefined && typeof (values[sum] ?? 0) !== "number")
+    return { key, reason: "type", name: sum };
+  return unmet[0] && { key, reason: "type", name: unmet[0].name };
 }
 
-function isNumeral(value: unknown): boolean {
-  return typeof value === "string" && /^-?\d+(?:\.\d+)?$/.test(value);
+/** A word such as "none" is outside a range of numbers, but "7" is probably meant to be inside. */
+function isMetAsNumber({ name, equals, place }: Condition, { values }: Row): boolean {
+  const value = values[name];
+  if (equals !== undefined || typeof value !== "string") return false;
+  return /^-?\d+(?:\.\d+)?$/.test(value) && place(Number(value)) === 0;
 }
