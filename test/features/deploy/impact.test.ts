@@ -13,7 +13,7 @@ const state = {
   euros: crdt.register(0),
   cents: crdt.register(0),
   note: crdt.text(),
-  rows: crdt.table<number, string>(),
+  rows: crdt.table<string, number>(),
   parts: crdt.map<string>(),
 };
 const itemOf = (migrate?: Migrate<typeof state>) =>
@@ -70,7 +70,7 @@ async function start() {
     item,
     fill,
     check: (functions: Functions, onStep?: () => unknown) =>
-      cluster.settled(check(functions, onStep), 120_000),
+      cluster.settled(check(functions, onStep)),
     deploy: (functions: Functions) =>
       cluster.settled(deploys.deploy(order(), "new.ts", sourceOf(functions), 100)),
     rollBack: (to: number) => cluster.settled(deploys.rollBack(order(), to)),
