@@ -6,7 +6,7 @@ import { crdt, defineFunction, type LatticeError } from "../../src/entry/main.ts
 import { startNode } from "../../src/entry/node.ts";
 
 /** Calls at once. */
-const width = 256;
+const width = 16;
 /** Far more keys than fit. */
 const keysMax = 2_000_000;
 
@@ -31,7 +31,8 @@ const page = defineFunction({
   queries: { read: (ctx) => ctx.state.text.value },
 });
 
-const [name = "note", text = "x".repeat(2_000)] = process.argv.slice(2);
+// Packed keys lie outside the heap, so small ones would take minutes to fill the node.
+const [name = "note", text = "x".repeat(64_000)] = process.argv.slice(2);
 const node = await startNode({
   functions: { note, page },
   listen: { port: 0 },
