@@ -18,7 +18,7 @@ import { walkKeys } from "../../runtime/scheduler/walk-keys.ts";
 import { messageOf } from "../../runtime/turns/turn-failures.ts";
 import type { Entity } from "../../state/entity.ts";
 import { versionOf } from "../../state/envelope/code-version.ts";
-import { plainBroughtUp } from "../migration/migration.ts";
+import { tryMigration } from "../migration/migration.ts";
 import { runTurn, type AdmittedJob, type KeyOutcome } from "./job-turn.ts";
 
 type Step = AdmittedJob & JobStep;
@@ -106,15 +106,15 @@ async function migrateKey(
   const from = versionOf(entity);
   let outcome: KeyOutcome = "unchanged";
   if (code.migrates && from < code.version)
-    outcome = job.isDryRun ? tryMigration(entity, registered) : await runTurn(runtime, job, key);
+    outcome = job.isDryRun ? outcomeOfTrial(entity, registered) : await runTurn(runtime, job, key);
   const version = outcome === "changed" && !job.isDryRun ? code.version : from;
   versions[version] = (versions[version] ?? 0) + 1;
   return outcome;
 }
 
-function tryMigration(entity: Entity, registered: RegisteredFunction): KeyOutcome {
+function outcomeOfTrial(entity: Entity, registered: RegisteredFunction): KeyOutcome {
   try {
-    plainBroughtUp(entity, registered);
+    tryMigration(entity, registered);
     return "changed";
   } catch (error) {
     return { error: readableText(messageOf(error)) };

@@ -6,7 +6,7 @@ import { splitEntityName, type EntityName, type PartitionId } from "../../model/
 import type { Runtime } from "../../runtime/feature.ts";
 import { messageOf } from "../../runtime/turns/turn-failures.ts";
 import type { Entity } from "../../state/entity.ts";
-import { plainBroughtUp } from "./migration.ts";
+import { tryMigration } from "./migration.ts";
 
 const keysMax = 10_000;
 const examplesMax = 5;
@@ -66,7 +66,7 @@ export class FailedMigrations {
     if (!this.#failed.has(name) && !this.#passed.has(name)) {
       if (this.#passed.size === keysMax) this.#passed.clear();
       try {
-        if (plainBroughtUp(entity, registered) !== undefined) this.#passed.add(name);
+        if (tryMigration(entity, registered) !== undefined) this.#passed.add(name);
       } catch (error) {
         this.add(entity, error);
       }

@@ -25,7 +25,7 @@ declare module "../../runtime/hooks.ts" {
 }
 
 export function migrationFeature(runtime: Runtime): Hooks & { readonly failed: FailedMigrations } {
-  const { platform, settings, turns } = runtime;
+  const { platform, registry, settings, turns } = runtime;
   const store = migrationStorer(runtime);
   const failed = new FailedMigrations(runtime);
   const throttle = new LogThrottle(platform.timers, platform.logger);
@@ -34,6 +34,11 @@ export function migrationFeature(runtime: Runtime): Hooks & { readonly failed: F
     failed,
     onCommit: (_partition, { name }) => failed.forget(name),
     onPartition: (partition) => failed.forgetPartition(partition),
+    onSettled: ({ operation, name }, outcome) => {
+      // The size limits apply only when the turn commits.
+      const isTooLarge = outcome.type === "failed" && outcome.error.code === "too_large";
+      if (isTooLarge && registry.has(operation.function.name)) failed.check(name);
+    },
     reports: {
       failedMigrations: () => failed.byFunction(),
       migrationFailure: ([name = ""]) => failed.check(name),

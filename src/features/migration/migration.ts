@@ -17,6 +17,7 @@ import type { Entity } from "../../state/entity.ts";
 import { describedTag, fieldKey, sharedFieldKey, tagOf } from "../../state/crdt/field-tag.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { CodeSite } from "../../runtime/registry/user-code.ts";
+import { unsavedRefusal } from "../../runtime/turns/unsaved-changes.ts";
 import { checkSecondRun, type Run } from "./second-run.ts";
 
 type Migrated = Pick<RegisteredFunction, "shape" | "code" | "definition" | "userCode">;
@@ -61,6 +62,27 @@ export function migrate(
     }
     return unsettled;
   });
+}
+
+/** Stands for a primary's term. Its commits are applied only to copies. */
+const trialWriter = 2 ** 52;
+
+/**
+ * Migrates a copy of an entity as a handler would, or returns `undefined` if it needs no migration.
+ * @throws as `migrate` does; DataError `too_large` if the result could not be stored
+ */
+export function tryMigration(entity: Entity, registered: Migrated) {
+  const { shape, code } = registered;
+  const hybridTime = entity.hybridTime + 1;
+  const draft = new Draft({ entity, shape, code, writer: trialWriter, hybridTime });
+  const from = draft.outdatedSince;
+  if (from === undefined) return undefined;
+  const repeated = migrate(draft, entity, registered);
+  const unsaved = draft.unsaved?.find(({ isStored }) => isStored);
+  if (unsaved !== undefined) throw unsavedRefusal(unsaved);
+  const migrated = entity.clone();
+  migrated.apply(draft.finish()!);
+  return { from, migrated, repeated };
 }
 
 export function migrationSite({ name }: Entity): CodeSite {

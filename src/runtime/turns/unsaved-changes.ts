@@ -2,6 +2,7 @@
  * Fails the call, or logs a warning, when a handler mutates a value read from its state without
  * writing it back.
  */
+import type { UnsavedChange } from "../../state/drafts/copies.ts";
 import type { RegisteredOperation } from "../registry/registry.ts";
 import type { Turn } from "./turn.ts";
 import { turnLogger } from "./turn-log.ts";
@@ -23,9 +24,13 @@ export function checkUnsaved(turn: Turn, { platform }: TurnServices): void {
   const changes = turn.draft!.unsaved;
   if (changes === undefined) return;
   for (const { place, isStored } of changes) {
-    if (isStored) throw place.refusal(`${problem}; ${advice}`);
+    if (isStored) throw unsavedRefusal({ place });
     if (warned.has(turn.operation)) continue;
     warned.add(turn.operation);
     turnLogger(turn, platform.logger).warn(`${problem}; ${advice}`, { field: place.label });
   }
+}
+
+export function unsavedRefusal({ place }: Pick<UnsavedChange, "place">): Error {
+  return place.refusal(`${problem}; ${advice}`);
 }

@@ -5,8 +5,13 @@ import type { HandlerContext } from "../../../src/definition/contexts.ts";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import type { AnyFunction } from "../../../src/definition/function-definition.ts";
 import { crdt, type Register } from "../../../src/definition/kinds.ts";
+import type { Migrate } from "../../../src/definition/migration.ts";
 import type { LatticeError } from "../../../src/model/error.ts";
-import { migrate, plainBroughtUp } from "../../../src/features/migration/migration.ts";
+import {
+  migrate,
+  plainBroughtUp,
+  tryMigration,
+} from "../../../src/features/migration/migration.ts";
 import { Registry } from "../../../src/runtime/registry/registry.ts";
 import { Draft } from "../../../src/state/draft.ts";
 import type { Entity } from "../../../src/state/entity.ts";
@@ -319,5 +324,33 @@ test("the trial of a second run changes nothing, and names what that run would c
     assert.deepEqual(migrate(draft, entity, registered), fields);
     const stage = stageOf(account, written());
     for (let left = 2; left > 0; left--) assert.equal(stage.call("account/a look").end, "300");
+  }
+});
+
+test("a trial finds what only a commit would: a lost change, and a key that grows too large", () => {
+  const state = { old: crdt.register({ text: "" }), copy: crdt.register("") };
+  const stage = stageOf(
+    defineFunction({
+      state,
+      handlers: { fill: (ctx) => ctx.state.old.set({ text: "x".repeat(600_000) }) },
+    }),
+  );
+  stage.call("account/a fill");
+  const cases: readonly (readonly [Migrate<typeof state>, RegExp])[] = [
+    [({ old }) => void Object.assign(old.value, { text: "" }), /changed but not written back/],
+    [({ old, copy }) => copy.set(old.value.text), /with what migrate adds, its state would take/],
+  ];
+  for (const [run, message] of cases) {
+    const account = defineFunction({
+      version: 2,
+      state,
+      migrate: run,
+      handlers: { look: () => 1 },
+    });
+    assert.throws(
+      () => tryMigration(entityOf(stage), new Registry({ account }).find("account")),
+      message,
+    );
+    assert.match(failureOf(stageOf(account, stage), "account/a look").message, message);
   }
 });

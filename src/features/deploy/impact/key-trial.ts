@@ -11,10 +11,9 @@ import type { Runtime } from "../../../runtime/feature.ts";
 import type { RegisteredFunction } from "../../../runtime/registry/registry.ts";
 import { sliceMs } from "../../../runtime/scheduler/time-slice.ts";
 import { messageOf } from "../../../runtime/turns/turn-failures.ts";
-import { Draft } from "../../../state/draft.ts";
 import type { Entity } from "../../../state/entity.ts";
 import { writtenOf } from "../../../state/plain.ts";
-import { migrate } from "../../migration/migration.ts";
+import { tryMigration } from "../../migration/migration.ts";
 import { computeValues } from "../../search/indexed-values.ts";
 import { loadMsMax } from "../load-bundle.ts";
 import { deployedFrameOf } from "../stack-traces.ts";
@@ -22,8 +21,6 @@ import type { Findings } from "./findings.ts";
 
 /** A key gets its function's deadline, but at least this long, as it does from the watchdog. */
 const keyMsMin = 5_000;
-/** Stands for a primary's term. Its commits are applied only to copies. */
-const writer = 2 ** 52;
 const shownLengthMax = 200;
 const shownRowsMax = 2;
 
@@ -82,14 +79,9 @@ export class KeyTrial {
 
   #migrated(entity: Entity): Entity {
     const { shape, code } = this.#registered;
-    const draft = new Draft({ entity, shape, code, writer, hybridTime: entity.hybridTime + 1 });
-    const from = draft.outdatedSince;
-    if (from === undefined) return entity;
-    const repeated = migrate(draft, entity, this.#registered);
-    // Finishing the draft checks the size limits.
-    const commit = draft.finish();
-    const migrated = entity.clone();
-    if (commit !== undefined) migrated.apply(commit);
+    const trial = tryMigration(entity, this.#registered);
+    if (trial === undefined) return entity;
+    const { from, migrated, repeated } = trial;
     for (const field of repeated) this.#findings.note("repeated", field);
     this.#findings.note("migrated", `from version ${from} to ${code.version}`, () => ({
       key: this.#key,
