@@ -86,10 +86,12 @@ export class WatchSession {
     // Another node has versions of its own, and sends a result that this side may have already.
     const isNews = !this.#isShown || !this.target.query || differs(before, this.#value);
     this.#isShown = true;
-    const value = this.#value;
-    if (isNews)
-      this.values.push(this.#saysDegraded ? { value, degraded: message.degraded } : value);
+    if (isNews) this.#show(message);
     return true;
+  }
+
+  #show({ degraded }: SnapshotMessage | ChangeMessage): void {
+    this.values.push(this.#saysDegraded ? { value: this.#value, degraded } : this.#value);
   }
 }
 

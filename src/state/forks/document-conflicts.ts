@@ -26,7 +26,7 @@ function contestedMap(
   // A key's value names the value that it replaces, and only the first one names its map.
   if (origin !== null) {
     const replaced = origin.client === id.client ? undefined : itemAt(document, origin);
-    const isTaken = replaced !== undefined && replaced.parentSub !== null && replaced.deleted;
+    const isTaken = replaced?.deleted === true && replaced.parentSub !== null;
     return isTaken && replaced.right !== null ? (replaced.parent as SharedType) : undefined;
   }
   if (parentSub === null) return undefined;

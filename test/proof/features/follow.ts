@@ -74,9 +74,9 @@ async function stageOf({ client }: Shipping, name: "sorter" | "truck") {
 export const proof = shippingProof({
   control: "a source passes its seventh event on twice",
   fault: [
-    "src/features/events/pump.ts",
-    "feed.move(follower, { next, after: recipient });",
-    "if (next === 7) this.#send(calls.get(recipient)!());",
+    "src/features/events/delivery.ts",
+    "feed.move(follower, { next, after: name });",
+    "if (next === 7) this.#pass(recipients.get(name)!, event, next);",
   ],
   run,
 });

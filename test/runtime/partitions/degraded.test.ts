@@ -205,7 +205,7 @@ test("what a degraded call asked for holds, although a dropped call had already 
         state.lines.size,
         state.top.value! >= 5,
         state.paid.value,
-        state.notes.list("seen").length,
+        (state.notes.get("seen") as readonly number[]).length,
       ],
     },
   });
