@@ -25,6 +25,12 @@ export function csvLines(columns: readonly string[], rows: readonly Row[]): stri
   return rows.map((row) => `${columns.map((name) => cellOf(row[name])).join(",")}\r`).join("\n");
 }
 
+/** Removes the apostrophes with which `csvOf` protects a text. */
+export function unescaped(text: string): string {
+  const rest = text.startsWith("'") && convertible.test(text.slice(1)) ? text.slice(1) : text;
+  return rest.replaceAll(/(?<=[;\t\r\n])'(?=[\s"]*[=+@-])/g, "");
+}
+
 function cellOf(cell: Row[string] = ""): string {
   if (typeof cell !== "string") return String(cell ?? "");
   // Where semicolons or tabs separate the columns, a formula could also begin after one of them.

@@ -768,6 +768,10 @@ export const verbs: readonly Verb[] = [
       { flags: "--decimal <mark>", says: "CSV: the decimal mark, . or ," },
       { flags: "--null <text>", says: "CSV: the text that stands for a missing value" },
       {
+        flags: "--apostrophes <what>",
+        says: "CSV: keep or remove the ' that protects text in spreadsheets",
+      },
+      {
         flags: "--encoding <name>",
         says: "CSV: an encoding such as windows-1252 (default: UTF-8 or UTF-16)",
       },

@@ -62,7 +62,7 @@ async function csvOf(
     terminal.comment(`The header is line ${csv.header.line}; what is above it is skipped.`);
   if (migrates && fromVersion === undefined)
     terminal.comment(
-      "The rows count as the running version. To have them migrated, add --from-version.",
+      "The rows count as the running version. If they have an older layout, import them with --from-version, and --replace for keys that exist.",
     );
   if (flags.replace !== undefined) await confirmEmptying(csv.missingFields, flags, terminal);
   return csv;
@@ -94,9 +94,10 @@ async function withReplaceTime(
   if (replace !== true && replace !== "now")
     return { ...flags, replace: new Date(timeOfFlag("--replace", replace)).toISOString() };
   const { time } = await cluster.next().send<Answer>("import?dry-run", "");
-  terminal.comment(
-    `If this is interrupted, resume with --replace ${time} to keep changes made from now on.`,
-  );
+  if (flags.dryRun !== true)
+    terminal.comment(
+      `If this is interrupted, resume with --replace ${time} to keep changes made from now on.`,
+    );
   return { ...flags, replace: time };
 }
 

@@ -74,6 +74,8 @@ test("what can be read in two ways is refused with its place, and a flag resolve
     ["balance", "1970-01-01 01:00:01+01", { column: ["balance=time"] }, 1000],
     ["balance", "9007199254740993", { column: ["balance=text"] }, "9007199254740993"],
     ["zip", "NULL", { null: "" }, "NULL"],
+    ["zip", `"'007"`, { apostrophes: "remove" }, "007"],
+    ["zip", `"'90s"`, { apostrophes: "keep" }, "'90s"],
     ["zip", "é", { encoding: "latin1" }, "é"],
     ["extra", "007", { column: ["extra=text"] }, "007"],
   ] as const;

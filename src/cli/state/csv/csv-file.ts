@@ -1,6 +1,7 @@
 /** Turns the records of a CSV file into the lines that nodes import, one key for each. */
 import { quote } from "../../../definition/checks/known-names.ts";
 import type { FieldTypes } from "../../../views/field-types.ts";
+import { unescaped } from "../../csv.ts";
 import { UsageError } from "../../usage-error.ts";
 import type { Batch, ReadLine } from "../copy-in.ts";
 import { openText } from "../text-lines.ts";
@@ -12,6 +13,7 @@ export interface CsvFlags extends ColumnFlags {
   readonly function: string;
   readonly decimal?: string;
   readonly null?: string;
+  readonly apostrophes?: string;
   readonly encoding?: string;
 }
 
@@ -33,6 +35,8 @@ export async function openCsv(
 ): Promise<CsvFile> {
   const decimal = ([".", ","] as const).find((mark) => mark === flags.decimal);
   if (decimal !== flags.decimal) throw new UsageError("--decimal takes . or ,");
+  if (![undefined, "keep", "remove"].includes(flags.apostrophes))
+    throw new UsageError("--apostrophes takes keep or remove");
   const file = openText(path, { encoding: flags.encoding });
   const expected = [...keyNamesOf(flags), ...Object.keys(fields)];
   const { header, batches } = await openRecords(
@@ -93,9 +97,9 @@ function lineOf(
   const entry = { function: flags.function, key: "", state: {} as Record<string, unknown> };
   for (const [at, column] of columns.entries()) {
     const { name, isKey, field, stated } = column;
-    const cell = cells[at]!;
     if (stated === "skip" && !isKey) continue;
     try {
+      const cell = withoutEscapes(cells[at]!, flags);
       checkDecoded(cell.text, flags);
       if (isKey) entry.key = keyOf(cell, column, notation);
       if (field !== undefined) entry.state[field.name] = valueOf(cell, field.type, notation);
@@ -109,6 +113,14 @@ function lineOf(
   if (Object.values(entry.state).every((value) => value === undefined))
     return refused("this row has a key but no value, and a key without state does not exist");
   return { number: line, text: JSON.stringify(entry), original: text };
+}
+
+function withoutEscapes(cell: Cell, { apostrophes }: CsvFlags): Cell {
+  const text = apostrophes === "keep" ? cell.text : unescaped(cell.text);
+  if (apostrophes === "remove") return { ...cell, text };
+  if (text === cell.text || !cell.isQuoted) return cell;
+  const way = "add --apostrophes remove, or keep";
+  throw refusal(cell.text, `may be escaped for a spreadsheet, as find --csv does: ${way}`);
 }
 
 function keyOf(cell: Cell, { stated }: Column, notation: Notation): string {
