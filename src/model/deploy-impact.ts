@@ -28,6 +28,8 @@ export type FindingType =
   | "hidden-field"
   /** The keys still need the running `migrate`, but it or a field is removed. */
   | "outdated"
+  /** The keys have a higher version than the new code, which lowers it when it writes them. */
+  | "lowered"
   /** The keys already have the version of a changed `migrate`. */
   | "skipped"
   | "migrated"

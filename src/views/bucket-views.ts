@@ -11,10 +11,12 @@ export interface PastView {
   readonly at: number;
   /** The key's state, in which a table shows only its size. Absent if the key held nothing. */
   readonly state?: unknown;
+  /** The fields of an unmigrated key that the running code lacks. Absent if there are none. */
+  readonly stranded?: readonly string[];
 }
 
 /** The response of `/admin/rewind/{function}/{key}?to={time}`. */
-export interface Rewound {
+export interface Rewound extends Pick<PastView, "stranded"> {
   /** The time of the instant that was used. */
   readonly at: number;
   /** The newest instant before the rewind. Absent for a fork, which replaces nothing. */
@@ -63,4 +65,11 @@ export function undoText(undoAt: number): string {
 function sizeText(bytes: number): string {
   if (bytes < 2 ** 20) return `${Math.ceil(bytes / 2 ** 10)} KiB`;
   return bytes < 2 ** 30 ? `${rounded(bytes / 2 ** 20)} MiB` : `${rounded(bytes / 2 ** 30)} GiB`;
+}
+
+export function strandedText(fields: readonly string[]): string {
+  return (
+    `This state is of an older version, and has data in fields that the running code lacks: ${fields.join(", ")}. ` +
+    "To use that data, deploy code that has these fields and their migrate, before the key is written."
+  );
 }

@@ -6,7 +6,12 @@ import { givenNode } from "../given-node.ts";
 import { pasteable } from "../pasteable.ts";
 import type { Invocation } from "../verb.ts";
 
-const failures: readonly FindingType[] = ["migrate-failed", "index-failed", "unindexed"];
+const failures: readonly FindingType[] = [
+  "migrate-failed",
+  "index-failed",
+  "unindexed",
+  "outdated",
+];
 
 /** Returns a paragraph for each finding about a function: a sentence, then its examples. */
 export function impactTexts(impact: Impact, invocation: Invocation): readonly string[] {
@@ -21,7 +26,10 @@ export function impactTexts(impact: Impact, invocation: Invocation): readonly st
 }
 
 export function hasFailures({ findings, danger }: Impact): boolean {
-  return danger !== undefined || findings.some(({ type }) => failures.includes(type));
+  return (
+    danger !== undefined ||
+    findings.some(({ type, keyCount }) => keyCount > 0 && failures.includes(type))
+  );
 }
 
 function sentenceOf(finding: Finding, impact: Impact, invocation: Invocation): string {
@@ -42,8 +50,10 @@ function sentenceOf(finding: Finding, impact: Impact, invocation: Invocation): s
       const first = invocation.options["check"] === true ? "First" : "Roll back, and first";
       return `${name}: this code removes a field or migrate while ${some} still await the migration to version ${detail}. ${first} run ${command}`;
     }
+    case "lowered":
+      return `${name}: version falls to ${detail}, below that of ${keys}. Newer code will migrate each key again that this code writes. Unless this is older code, keep version as it was`;
     case "skipped":
-      return `${name}: migrate has changed, but will not run for ${keys}, already at version ${detail}. If it should, raise version`;
+      return `${name}: migrate differs from the running code, but will not run for ${keys}, already at version ${detail}. If it should, raise version`;
     case "migrated":
       return `${name}: migrate takes ${keys} ${detail}`;
     case "repeated":

@@ -34,7 +34,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   const keys = `${counted(report.keys - report.failed, "key")} of ${functionName}`;
   const outcome = job.isDryRun
     ? `would run on ${keys}${examplesText(report)}`
-    : `has run on ${keys}`;
+    : `has run on ${keys}${resume === undefined ? "" : `, ${report.changed} of them now`}`;
   terminal.result({ function: functionName, ...report }, () =>
     [`${handler} ${outcome}`, ...troubleLines(report)].join("\n"),
   );

@@ -97,9 +97,14 @@ export class JobRun {
     }
     process.off("SIGINT", interrupt);
     const missing = Array.from(this.#open, ({ partition }) => partition);
+    const { job, terminal } = this.#options;
+    if (job.prefix !== "" && this.#counts.keys + missing.length === 0)
+      terminal.comment(
+        "No key matches. --prefix takes the start of keys, without * or the function's name.",
+      );
     return {
       ...this.#counts,
-      isExact: this.#options.job.isDryRun || this.#failure === undefined,
+      isExact: job.isDryRun || this.#failure === undefined,
       missing,
       problem: missing.length === 0 ? undefined : (signal.reason as Error).message,
     };

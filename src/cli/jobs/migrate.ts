@@ -22,7 +22,8 @@ export const run: RunVerb = async (invocation, terminal) => {
   const version = Math.max(...nodes.map((each) => each.version ?? 0));
   const ofNodes = nodeObstacles(nodes, version);
   const obstacles = [...ofNodes, ...keyObstacles(report, nodes, version)];
-  const isDone = job.isDryRun ? ofNodes.length === 0 : obstacles.length === 0;
+  const isDone =
+    job.isDryRun && canMigrate(nodes, version) ? ofNodes.length === 0 : obstacles.length === 0;
   if (job.prefix !== "") obstacles.push("keys without the prefix were not looked at");
   const isFinished = obstacles.length === 0;
   terminal.result({ function: functionName, version, ...report, isFinished, obstacles }, () =>
@@ -35,7 +36,7 @@ export const run: RunVerb = async (invocation, terminal) => {
       ...troubleLines(report),
       isFinished
         ? `All keys are up to date. Fields that version ${version} no longer uses can go, unless you may still roll back or restore older data.`
-        : "Keep the old fields, and run this again:",
+        : "Keep the old fields:",
       ...obstacles.map((obstacle) => `  ${obstacle}`),
     ].join("\n"),
   );
@@ -60,8 +61,11 @@ function keyObstacles(report: JobReport, nodes: readonly NodeCode[], newest: num
     Number(at) < newest ? keys : 0,
   );
   if (count === 0) return [];
-  const canMigrate = nodes.some(({ version, migrates }) => version === newest && migrates === true);
   return [
-    `${counted(count, "key")} below version ${newest}${canMigrate ? "" : ", which has no migrate"}`,
+    `${counted(count, "key")} below version ${newest}${canMigrate(nodes, newest) ? "" : ", which has no migrate: if they need one, deploy it with their fields"}`,
   ];
+}
+
+function canMigrate(nodes: readonly NodeCode[], newest: number): boolean {
+  return nodes.some(({ version, migrates }) => version === newest && migrates === true);
 }

@@ -1,6 +1,6 @@
 /** `latticework state get cart/alice`: prints a key's current state, or with `--at` an earlier one. */
 import { LatticeError } from "latticework";
-import { instantText } from "../../views/bucket-views.ts";
+import { instantText, strandedText } from "../../views/bucket-views.ts";
 import { connected } from "../connected.ts";
 import { givenNode } from "../given-node.ts";
 import { Operator } from "../operate/operator.ts";
@@ -29,11 +29,12 @@ export const run: RunVerb = async (invocation, terminal) => {
 async function printPast(invocation: Invocation, terminal: Terminal, time: number): Promise<void> {
   const [name = ""] = invocation.words;
   const target = targetOf(name);
-  const { at, state } = await pastOf(await Operator.reach(invocation), target, time);
+  const { at, state, stranded } = await pastOf(await Operator.reach(invocation), target, time);
   const instant = instantText(at);
   if (state === undefined)
     throw new LatticeError("not_found", `${name} had no state at ${instant}`);
   terminal.result(state, () => jsonText(state));
   terminal.comment(`as it was at ${instant}`);
+  if (stranded !== undefined) terminal.caveat({ stranded }, strandedText(stranded));
   terminal.next(["state", "rewind", name, "--to", instant, ...givenNode(invocation)]);
 }

@@ -1,6 +1,12 @@
 /** `latticework state rewind cart/alice --to TIME`: gives a key the state that it had earlier. */
 import { LatticeError } from "latticework";
-import { instantText, rewindWarning, undoText, type Rewound } from "../../views/bucket-views.ts";
+import {
+  instantText,
+  rewindWarning,
+  strandedText,
+  undoText,
+  type Rewound,
+} from "../../views/bucket-views.ts";
 import { printable } from "../../views/wording.ts";
 import { givenNode } from "../given-node.ts";
 import { unlessOlder } from "../operate/older-node.ts";
@@ -40,13 +46,14 @@ export const run: RunVerb = async (invocation, terminal) => {
     "",
     patienceMs,
   );
-  const { at, undoAt } = await unlessOlder(operator, answer, "tasks");
+  const { at, undoAt, stranded } = await unlessOlder(operator, answer, "tasks");
   const written = as ?? name;
   const source = as === undefined ? "it" : printable(name);
   terminal.result(
     { key: written, at, undoAt },
     () => `${printable(written)} now has the state that ${source} had at ${instantText(at)}`,
   );
+  if (stranded !== undefined) terminal.caveat({ stranded }, strandedText(stranded));
   const node = givenNode(invocation);
   if (undoAt !== undefined) {
     const undo = pasteable(["state", "rewind", name, "--to", instantText(undoAt), ...node]);
@@ -65,11 +72,12 @@ async function confirmed(
   name: string,
   time: number,
 ): Promise<number> {
-  const { at, state } = await pastOf(operator, targetOf(name), time);
+  const { at, state, stranded } = await pastOf(operator, targetOf(name), time);
   if (state === undefined) {
     const message = `${name} had no state at ${instantText(at)}: choose another time`;
     throw new LatticeError("not_found", message);
   }
+  if (stranded !== undefined) terminal.caveat({ stranded }, strandedText(stranded));
   const question = rewindWarning(name, at);
   if (await terminal.confirm(question)) return at;
   throw new UsageError(`${question} To confirm, add --yes`);

@@ -3,6 +3,7 @@ import { useId, useState } from "preact/hooks";
 import {
   instantText,
   rewindWarning,
+  strandedText,
   undoText,
   type PastView,
   type Rewound,
@@ -98,6 +99,7 @@ function Comparison({ target: { function: functionName, key, at = "" }, now }: P
           <p role="status">The key had no state at {secondOf(past.at)}.</p>
         ) : (
           <>
+            {past.stranded && <p class="notice warning">{strandedText(past.stranded)}</p>}
             <Differences past={past} now={now} />
             <p class="links">
               <button disabled={isBusy} onClick={() => rewind(past.at)}>

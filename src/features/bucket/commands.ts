@@ -5,6 +5,8 @@ import { checkKey } from "../../model/names.ts";
 import { isoTime } from "../../platform/iso-time.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Entity } from "../../state/entity.ts";
+import { versionOf } from "../../state/envelope/code-version.ts";
+import { filledFieldsOf } from "../../state/filled-fields.ts";
 import { checkWhole } from "../backup/cut-entry.ts";
 import { entryOf } from "../backup/read-partition.ts";
 import type { LazyEntry } from "../backup/state-entry.ts";
@@ -21,6 +23,13 @@ export interface KeyAtTime {
   readonly key: string;
   /** Means the newest instant at or before this time, in milliseconds since the epoch. */
   readonly time: number;
+}
+
+/** The instant from which a key was read. */
+interface Instant {
+  readonly at: number;
+  /** The fields of an unmigrated key that the running code lacks, and so cannot migrate. */
+  readonly stranded?: readonly string[];
 }
 
 export class BucketCommands {
@@ -44,12 +53,11 @@ export class BucketCommands {
    * @throws LatticeError `not_found` for a time that is not kept, `failed_precondition` without a
    *   bucket
    */
-  async stateAt(
-    wanted: KeyAtTime,
-  ): Promise<{ readonly at: number; readonly entry: LazyEntry | undefined }> {
+  async stateAt(wanted: KeyAtTime): Promise<Instant & { readonly entry: LazyEntry | undefined }> {
     const { at, entity } = await this.#read(wanted);
     const { registry } = this.#runtime;
-    return { at, entry: entity && entryOf(entity, { registry, expiryNow: () => at }) };
+    const entry = entity && entryOf(entity, { registry, expiryNow: () => at });
+    return { at, entry, ...(entity && this.#strandedIn(entity, wanted)) };
   }
 
   /**
@@ -58,7 +66,7 @@ export class BucketCommands {
    * @throws LatticeError as `stateAt` does; `not_found` if the key held nothing then,
    *   `already_exists` if `as` has state
    */
-  async rewind(wanted: KeyAtTime, as?: string): Promise<{ readonly at: number }> {
+  async rewind(wanted: KeyAtTime, as?: string): Promise<Instant> {
     const { functionName, key } = wanted;
     if (as !== undefined) checkKey(as);
     const { at, entity, name } = await this.#read(wanted);
@@ -73,7 +81,8 @@ export class BucketCommands {
     const isOnlyIfEmpty = as !== undefined;
     this.#writeCount += 1;
     const written = writeFields(writing, target, entity, { isOnlyIfEmpty });
-    if ((await written.finally(() => (this.#writeCount -= 1))) !== "later") return { at };
+    if ((await written.finally(() => (this.#writeCount -= 1))) !== "later")
+      return { at, ...this.#strandedIn(entity, wanted) };
     if (!isOnlyIfEmpty) {
       const why = "is being imported, or was changed by a node whose clock was over a day ahead";
       throw new LatticeError("aborted", `${name} ${why}`);
@@ -94,6 +103,13 @@ export class BucketCommands {
       await requests.ask(coordinator, resumeRequest, null, { timeoutMs: resumeMs });
     }
     return wasHeld;
+  }
+
+  #strandedIn(entity: Entity, { functionName }: KeyAtTime): Pick<Instant, "stranded"> {
+    const { shape, code } = this.#runtime.registry.find(functionName);
+    if (versionOf(entity) >= code.version) return {};
+    const stranded = filledFieldsOf(entity).filter((name) => !Object.hasOwn(shape, name));
+    return stranded.length === 0 ? {} : { stranded };
   }
 
   async #read({ functionName, key, time }: KeyAtTime): Promise<{

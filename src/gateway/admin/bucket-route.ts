@@ -26,11 +26,11 @@ import { demand, type AdmittedRequest } from "../authorization.ts";
 export async function pastOf(node: LatticeNode, request: AdmittedRequest): Promise<PastView> {
   demand(request, "operate");
   const wanted = wantedBy(request, "at", []);
-  const { at, entry } = await node.bucket.stateAt(wanted);
-  if (entry === undefined) return { at };
+  const { entry, ...instant } = await node.bucket.stateAt(wanted);
+  if (entry === undefined) return instant;
   const empty = Entity.create(entityName(wanted.functionName, wanted.key));
   const initial = plainOf(empty, node.registry.find(wanted.functionName).shape);
-  return { at, state: valueToJson({ ...initial, ...entry.state } as Value) };
+  return { ...instant, state: valueToJson({ ...initial, ...entry.state } as Value) };
 }
 
 /** Rewinds or forks a key. @throws LatticeError as `BucketCommands.rewind` does */

@@ -255,4 +255,10 @@ test("a key that is rewound to before a migration is migrated again", async () =
   await bank.time.settled(a0.deposit(1));
   await rewind(bank, "account/a0", before);
   assert.equal(await bank.time.settled(a0.cents()), 500);
+
+  const state = { cents: next.state.cents };
+  await bank
+    .node()
+    .reload({ account: defineFunction({ version: 2, state, handlers: { look: () => 0 } }) });
+  assert.deepEqual((await rewind(bank, "account/a0", before)).stranded, ["balance"]);
 });

@@ -149,9 +149,12 @@ test("a migration that repeats, will not run, or is removed too early gets a war
   await stage.settled(stage.item(1).set(1));
   assert.equal((await stage.deploy({ item: inCents })).impact, undefined);
   assert.equal(countsOf(await stage.check({ item: inPlace }))["item skipped 2"], 1);
-  assert.deepEqual(countsOf(await stage.check({ item: itemOf() })), { "item outdated 2": 29 });
+  assert.deepEqual(countsOf(await stage.check({ item: itemOf() })), {
+    "item outdated 2": 29,
+    "item lowered 1": 1,
+  });
   await stage.fill();
-  assert.deepEqual(countsOf(await stage.check({ item: itemOf() })), {});
+  assert.deepEqual(countsOf(await stage.check({ item: itemOf() })), { "item lowered 1": 30 });
   await stage.end();
 });
 

@@ -5,10 +5,9 @@ import { splitEntityName, type PartitionId } from "../../../model/ids.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { RegisteredFunction } from "../../../runtime/registry/registry.ts";
 import { walkKeys } from "../../../runtime/scheduler/walk-keys.ts";
-import { isPresent } from "../../../state/crdt/dict-node.ts";
 import type { Entity } from "../../../state/entity.ts";
 import { versionOf } from "../../../state/envelope/code-version.ts";
-import { loadedYjs } from "../../../state/yjs.ts";
+import { filledFieldsOf } from "../../../state/filled-fields.ts";
 import { Findings } from "./findings.ts";
 import { KeyTrial } from "./key-trial.ts";
 import type { Plan } from "./plan.ts";
@@ -91,7 +90,7 @@ async function* batchesOf(
 /** Notes what follows from a key's stored fields and version. */
 function noteStored(
   entity: Entity,
-  { isRemoved, removedFields, dueVersion = 0, isMigrateChanged }: Plan,
+  { isRemoved, removedFields, dueVersion = 0, loweredVersion = Infinity, isMigrateChanged }: Plan,
   next: RegisteredFunction | undefined,
   findings: Findings,
 ): void {
@@ -100,17 +99,11 @@ function noteStored(
   for (const field of removedFields)
     if (filled.includes(field)) findings.note("hidden-field", field);
   const version = versionOf(entity);
-  if (version < dueVersion) findings.note("outdated", String(dueVersion));
+  if (version < dueVersion)
+    findings.note("outdated", String(dueVersion), () => ({
+      key: splitEntityName(entity.name).key,
+    }));
+  if (version > loweredVersion) findings.note("lowered", String(loweredVersion));
   if (isMigrateChanged === true && version >= next!.code.version)
     findings.note("skipped", String(version));
-}
-
-function filledFieldsOf({ contents, documents }: Entity): readonly string[] {
-  const present = contents.entries(false).filter(([, node]) => isPresent(node));
-  // A node that has not loaded Yjs has run no code that shows texts, lists or documents.
-  const shared = loadedYjs() === undefined ? [] : documents.fields();
-  return [
-    ...present.map(([field]) => field.slice(field.indexOf("/") + 1)),
-    ...shared.map(([name]) => name),
-  ];
 }

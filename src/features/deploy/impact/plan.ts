@@ -10,6 +10,8 @@ export interface Plan {
   readonly removedFields: readonly string[];
   /** The version that keys should have reached before this deploy. */
   readonly dueVersion?: number | undefined;
+  /** The new version, if it is below the running one. */
+  readonly loweredVersion?: number | undefined;
   /** The bundle whose `migrate` and `index` are tried. Without it, no user code runs. */
   readonly bundleId?: string | undefined;
   readonly isMigrateChanged?: boolean;
@@ -39,6 +41,7 @@ export function deployPlans(before: Definitions, after: Definitions, id: string)
     return {
       ...removals,
       dueVersion: isCleanup && old?.code.migrates === true ? old.code.version : undefined,
+      loweredVersion: goesBack(old, next) ? next.code.version : undefined,
       bundleId: migrate !== undefined || Object.keys(index).length > 0 ? id : undefined,
       isMigrateChanged: hasNewMigrate(old, next),
     };
@@ -46,9 +49,13 @@ export function deployPlans(before: Definitions, after: Definitions, id: string)
   return plans.filter(hasWork);
 }
 
+function goesBack(old: RegisteredFunction | undefined, next: RegisteredFunction): boolean {
+  return next.code.version < (old?.code.version ?? 0);
+}
+
 /** Whether `next` brings another `migrate`, without going back to an older version. */
 function hasNewMigrate(old: RegisteredFunction | undefined, next: RegisteredFunction): boolean {
-  if (!next.code.migrates || next.code.version < (old?.code.version ?? 0)) return false;
+  if (!next.code.migrates || goesBack(old, next)) return false;
   return !isSameCode(String(old?.definition.migrate), String(next.definition.migrate));
 }
 
@@ -60,6 +67,16 @@ function removalsOf(functionName: string, before: Definitions, after: Definition
   return { functionName, isRemoved: shape === undefined, removedFields };
 }
 
-function hasWork({ isRemoved, removedFields, dueVersion, bundleId }: Plan): boolean {
-  return isRemoved || removedFields.length > 0 || (dueVersion ?? bundleId) !== undefined;
+function hasWork({
+  isRemoved,
+  removedFields,
+  dueVersion,
+  loweredVersion,
+  bundleId,
+}: Plan): boolean {
+  return (
+    isRemoved ||
+    removedFields.length > 0 ||
+    (dueVersion ?? loweredVersion ?? bundleId) !== undefined
+  );
 }
