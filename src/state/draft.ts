@@ -26,7 +26,7 @@ import type { DocumentChange } from "./drafts/document-draft.ts";
 import type { Step } from "./documents/step.ts";
 import { appendPlain } from "./documents/values.ts";
 import { MigrationDraft } from "./drafts/migration-draft.ts";
-import { migrationWriter } from "./migrations.ts";
+import { migrationCountOf, migrationWriter } from "./migrations.ts";
 import { DataError } from "../model/data-error.ts";
 import { Place } from "./drafts/draft-node.ts";
 import { ElementsDraft } from "./drafts/elements-draft.ts";
@@ -140,6 +140,8 @@ export class Draft<S extends Shape = Shape> {
    * document's edit history.
    */
   hasEditors = false;
+  /** Called if a turn that migrates exceeds a limit on stored state. It may throw another error. */
+  onOverflow: (() => void) | undefined;
   readonly #scope: Scope;
   #hybridTime: HybridTime;
   readonly #incarnation: number;
@@ -279,11 +281,12 @@ export class Draft<S extends Shape = Shape> {
 
   /** Ends a draft that `beginMigration` made. The limits on stored state are left to the turn. */
   endMigration(version: number): MigrationDraft {
-    const { entity, writer, hybridTime, unsaved = [] } = this;
+    const { entity, writer, unsaved = [] } = this;
     const sequence = entity.sequenceOf(writer) + 1;
     this.#collect(sequence, keepHistory);
     this.revoke();
-    const changes = { version, writer, sequence, hybridTime, operations: gathered.take() };
+    const earlierCount = migrationCountOf(entity);
+    const changes = { version, writer, sequence, earlierCount, operations: gathered.take() };
     return new MigrationDraft({ type: "migration", ...changes }, this.#scope, unsaved);
   }
 
@@ -857,6 +860,7 @@ export class Draft<S extends Shape = Shape> {
       this.#checkTables();
     } catch (error) {
       if (!this.#isMigrated || !DataError.is(error)) throw error;
+      this.onOverflow?.();
       throw new DataError("too_large", commit.entity, `with what migrate adds, ${error.problem}`);
     }
   }

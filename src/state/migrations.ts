@@ -19,14 +19,36 @@ export interface Migratable<E> extends Readonly<EntityParts> {
   apply(commit: StateCommit): boolean;
 }
 
-/** The writer id of the migration of this state to `version`. It is odd, like that of a fork. */
+/** The last 16 bits of a migration's writer id are all set. So it is odd, like that of a fork. */
+const markRange = 2 ** 16;
+/** The timestamp of all migrations. It is so early that they override no concurrent write. */
+const hybridTime = 1;
+
+export function isMigrationWriter(writer: WriterId): boolean {
+  return writer % markRange === markRange - 1;
+}
+
+/** The writer id of the migration of this state to `version`. */
 export function migrationWriter(entity: EntityParts, version: number): WriterId {
   const fields = entity.contents
     .entries(true)
     .filter(([field]) => !isHiddenField(field) || field === documentField);
   const document = loadedYjs() && entity.documentsIfAny?.contentHash();
   const hash = hash53(`${version} ${hash53(canonicalFields(fields))} ${document ?? 0}`);
-  return hash - (hash % 2) + 1;
+  return hash - (hash % markRange) + (markRange - 1);
+}
+
+export function migrationCountOf({ context: { pairs } }: EntityParts): number {
+  let count = 0;
+  for (let at = 0; at < pairs.length; at += 2)
+    if (isMigrationWriter(pairs[at]!)) count += pairs[at + 1]!;
+  return count;
+}
+
+/** Whether the entity has been migrated since `migration` read it, so that this must not count too. */
+export function isSuperseded(entity: EntityParts, migration: MigrationOperation): boolean {
+  const { earlierCount, version } = migration;
+  return migrationCountOf(entity) > earlierCount || versionOf(entity) >= version;
 }
 
 export function migrationIn(operations: readonly Operation[]): MigrationOperation | undefined {
@@ -39,7 +61,7 @@ export function holds({ context }: EntityParts, { writer, sequence }: MigrationO
 
 /** A migration as a commit in the current generation of `entity`. */
 export function commitOf(
-  { writer, sequence, hybridTime, operations }: MigrationOperation,
+  { writer, sequence, operations }: MigrationOperation,
   { name, incarnation }: Pick<EntityParts, "name" | "incarnation">,
 ): StateCommit {
   const body = { incarnation, hybridTime, operations, begins: true };
@@ -63,6 +85,7 @@ export function migrated<E extends Migratable<E>>(
 /** The version of an entity after a migration, which raises it only if it read this very state. */
 export function versionWith(entity: EntityParts, migration: MigrationOperation): number {
   const { version, writer } = migration;
-  const isOfThisState = !holds(entity, migration) && migrationWriter(entity, version) === writer;
-  return isOfThisState ? Math.max(version, versionOf(entity)) : versionOf(entity);
+  const isOfThisState =
+    !isSuperseded(entity, migration) && migrationWriter(entity, version) === writer;
+  return isOfThisState ? version : versionOf(entity);
 }

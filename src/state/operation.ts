@@ -6,7 +6,6 @@
  * by the operation's own writer are implicitly seen (`crdt/seen.ts`).
  */
 import type { WriterId } from "../model/ids.ts";
-import type { HybridTime } from "../model/time.ts";
 import type { Value } from "../model/value.ts";
 import type { EndedCall } from "./envelope/call-record.ts";
 import type { FailedSend } from "./envelope/failed-sends.ts";
@@ -111,8 +110,8 @@ export interface MigrationOperation {
   readonly version: number;
   readonly writer: WriterId;
   readonly sequence: number;
-  /** The time of the state that it read, so that it overrides no later write. */
-  readonly hybridTime: HybridTime;
+  /** The number of earlier migrations in the state that it read. */
+  readonly earlierCount: number;
   readonly operations: readonly Operation[];
 }
 

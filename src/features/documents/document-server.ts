@@ -13,6 +13,9 @@ import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
 import { Entity } from "../../state/entity.ts";
+import { versionOf } from "../../state/envelope/code-version.ts";
+import { noop } from "../../model/empty.ts";
+import { migrationFeature } from "../migration/feature.ts";
 import type { CallMessage } from "../../wire/messages.ts";
 import { emptyReply } from "../../runtime/calls/newest-read.ts";
 import {
@@ -62,9 +65,14 @@ export class DocumentServer {
     this.#runtime = runtime;
   }
 
-  serve(call: CallMessage, address: EntityAddress, origin: Origin): CallUnderWay | undefined {
+  serve(
+    call: CallMessage,
+    address: EntityAddress,
+    origin: Origin,
+    isRepeated = false,
+  ): CallUnderWay | undefined {
     try {
-      return this.#serve(call, this.#roomOf(address), origin);
+      return this.#serve(call, this.#roomOf(address), origin, isRepeated);
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
       this.#answer(call, origin, error);
@@ -104,13 +112,24 @@ export class DocumentServer {
       if (room.address.partition === partition) this.#close(room);
   }
 
-  #serve(call: CallMessage, room: DocumentRoom, origin: Origin): CallUnderWay | undefined {
+  #serve(
+    call: CallMessage,
+    room: DocumentRoom,
+    origin: Origin,
+    isRepeated: boolean,
+  ): CallUnderWay | undefined {
     const request = readRequest(call.input);
     const { principal } = call.metadata;
     const name = `${principal}\n${request.editor}`;
     const editor = room.editors.get(name);
     const answer = (value: unknown): void => this.#answer(call, origin, value);
     if (request.type === "edit") return this.#edit(call, room, origin, withParts(request, editor));
+    // Editors get the stored document, so it must be migrated first, also after a deploy.
+    const migrating = isRepeated ? undefined : this.#migrate(room.address);
+    if (request.type === "join" && migrating !== undefined) {
+      void migrating.then(() => this.serve(call, room.address, origin, true));
+      return { cancel: noop };
+    }
     if (request.type === "join")
       answer(this.#join(room, editor ?? newEditor(name, principal), request));
     else if (editor === undefined) answer(null);
@@ -125,6 +144,14 @@ export class DocumentServer {
       answer(null);
     }
     return undefined;
+  }
+
+  #migrate(address: EntityAddress): Promise<void> | undefined {
+    const { code } = this.#runtime.registry.find(address.functionName);
+    if (!code.migrates) return undefined;
+    const { entity } = this.#show(address);
+    if (entity.isBlank || versionOf(entity) >= code.version) return undefined;
+    return this.#runtime.use(migrationFeature).store(address.name);
   }
 
   #join(room: DocumentRoom, editor: Editor, request: RequestOf<"join">): Joined {

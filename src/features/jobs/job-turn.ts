@@ -9,7 +9,7 @@ import { idOf } from "../../runtime/context/call-id.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { deleteOperation } from "../../runtime/operations.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
-import { migrateOperation } from "../migration/store-rows.ts";
+import { migrateOperation } from "../migration/store.ts";
 
 /** The operation that runs a handler for a job, as in `(each)recount`. */
 export const eachPrefix = "(each)";

@@ -10,8 +10,8 @@ import { turnLogger } from "../../runtime/turns/turn-log.ts";
 import { isUnattended } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { FailedMigrations } from "./failed-migrations.ts";
-import { migrate, migrationSite } from "./migration.ts";
-import { emptyHandler, migrateOperation, migrationStorer } from "./store-rows.ts";
+import { migrate, migrationSite, tryMigration } from "./migration.ts";
+import { emptyHandler, migrateOperation, migrationStorer } from "./store.ts";
 
 const changesAgain =
   "migrate would change these fields again if it ran again, as it does after older code has written a key, " +
@@ -24,21 +24,32 @@ declare module "../../runtime/hooks.ts" {
   }
 }
 
-export function migrationFeature(runtime: Runtime): Hooks & { readonly failed: FailedMigrations } {
-  const { platform, registry, settings, turns } = runtime;
+interface Migrations extends Hooks {
+  readonly failed: FailedMigrations;
+  /** Stores a key's migration, without a call of a handler. */
+  readonly store: ReturnType<typeof migrationStorer>;
+}
+
+export function migrationFeature(runtime: Runtime): Migrations {
+  const { platform, settings, turns } = runtime;
   const store = migrationStorer(runtime);
   const failed = new FailedMigrations(runtime);
   const throttle = new LogThrottle(platform.timers, platform.logger);
   const warned = new WeakSet<RegisteredFunction>();
+  /** Reports a failed `migrate` to operators, and returns the error for the caller. */
+  const noteFailure = (turn: Turn, from: number, error: unknown): LatticeError => {
+    if (throttle.admits(`${turn.operation.function.name} migrate failed`))
+      logThrown(turnLogger(turn, platform.logger), "migrate failed", error);
+    const told = migrationFailed(turn, from, error, settings.exposeErrors);
+    failed.add(turn.draft!.entity, error);
+    turns.meter.failures.threw(told, error);
+    return turn.refuse(told);
+  };
   return {
     failed,
+    store,
     onCommit: (_partition, { name }) => failed.forget(name),
     onPartition: (partition) => failed.forgetPartition(partition),
-    onSettled: ({ operation, name }, outcome) => {
-      // The size limits apply only when the turn commits.
-      const isTooLarge = outcome.type === "failed" && outcome.error.code === "too_large";
-      if (isTooLarge && registry.has(operation.function.name)) failed.check(name);
-    },
     reports: {
       failedMigrations: () => failed.byFunction(),
       migrationFailure: ([name = ""]) => failed.check(name),
@@ -61,14 +72,17 @@ export function migrationFeature(runtime: Runtime): Hooks & { readonly failed: F
           turnLogger(turn, platform.logger).warn(changesAgain, { fields });
         }
       } catch (error) {
-        if (throttle.admits(`${registered.name} migrate failed`))
-          logThrown(turnLogger(turn, platform.logger), "migrate failed", error);
-        const told = migrationFailed(turn, from, error, settings.exposeErrors);
-        failed.add(entity, error);
-        turns.meter.failures.threw(told, error);
-        throw turn.refuse(told);
+        throw noteFailure(turn, from, error);
       }
-      if (turn.operation.isQuery && turn.draft!.writesRows) store(entity.name);
+      turn.draft!.onOverflow = () => {
+        try {
+          tryMigration(entity, registered);
+        } catch (error) {
+          const told = noteFailure(turn, from, error);
+          if (isUnattended(turn.request)) throw told;
+        }
+      };
+      if (turn.operation.isQuery && turn.draft!.writesRows) void store(entity.name);
     },
   };
 }

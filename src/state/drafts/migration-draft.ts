@@ -1,6 +1,7 @@
 /** A finished run of `migrate`, on which the rest of a turn builds. */
+import { LatticeError } from "../../model/error.ts";
 import type { Entity } from "../entity.ts";
-import { migrated, versionWith } from "../migrations.ts";
+import { holds, isSuperseded, migrated, versionWith } from "../migrations.ts";
 import type { MigrationOperation } from "../operation.ts";
 import type { UnsavedChange } from "./copies.ts";
 import type { Scope } from "./scope.ts";
@@ -25,10 +26,17 @@ export class MigrationDraft {
     this.#storedDigest = scope.entity.digest;
   }
 
-  /** The version that committing now would give. A fork may have been merged since the run. */
+  /**
+   * The version that committing now would give. A fork may have been merged since the run.
+   * @throws LatticeError `unavailable` if that has brought another migration
+   */
   get version(): number {
     const { entity } = this.scope;
-    const isUnchanged = entity.digest === this.#storedDigest;
-    return isUnchanged ? this.operation.version : versionWith(entity, this.operation);
+    const { operation } = this;
+    if (entity.digest === this.#storedDigest) return operation.version;
+    if (holds(entity, operation) || !isSuperseded(entity, operation))
+      return versionWith(entity, operation);
+    const why = "a merge has migrated the key while this call ran";
+    throw new LatticeError("unavailable", `${entity.name}: ${why}; nothing took effect`);
   }
 }

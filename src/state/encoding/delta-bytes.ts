@@ -147,7 +147,7 @@ export function writeOperation(writer: ByteWriter, operation: Operation, sequenc
       writer.varint(operation.version);
       writer.varint(operation.writer);
       writer.varint(operation.sequence);
-      writer.varint(operation.hybridTime);
+      writer.varint(operation.earlierCount);
       writeOperations(writer, operation);
       return;
     case "record":
@@ -264,12 +264,12 @@ function readMigration(reader: ByteReader): MigrationOperation {
   const version = scalars.readPositive(reader);
   const writer = scalars.readPositive(reader);
   const sequence = scalars.readPositive(reader);
-  const hybridTime = reader.varint();
+  const earlierCount = reader.varint();
   const length = reader.count(scalars.lengthMax, 2);
   const operations = Array.from({ length }, () => readOperation(reader, sequence));
   if (operations.some((operation) => codeOf(operation) > codes.text))
     malformed("has a migration that changes more than fields");
-  return { type: "migration", version, writer, sequence, hybridTime, operations };
+  return { type: "migration", version, writer, sequence, earlierCount, operations };
 }
 
 function readSend(reader: ByteReader): SendOperation {

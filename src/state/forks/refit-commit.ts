@@ -2,10 +2,13 @@
  * Adapts a commit that was made without a majority to the entity that it is merged into: its
  * migration, its edits of the document, and its code version. Followers apply the result as it is.
  */
+import type { WriterId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import type { CommitLike } from "../commit-like.ts";
 import { StateCommit } from "../commit.ts";
 import { refittedEdits, renamingDocument } from "../documents/refit.ts";
+import type { Seen } from "../crdt/seen.ts";
+import { removalAt } from "../drafts/removal-draft.ts";
 import { writeDelta } from "../encoding/delta-bytes.ts";
 import {
   exactStamp,
@@ -20,12 +23,19 @@ import {
 import {
   commitOf,
   holds,
+  isMigrationWriter,
+  isSuperseded,
   migrated,
   migrationIn,
   versionWith,
   type Migratable,
 } from "../migrations.ts";
-import type { MigrationOperation, WriteOperation } from "../operation.ts";
+import type {
+  MigrationOperation,
+  Operation,
+  RemoveOperation,
+  WriteOperation,
+} from "../operation.ts";
 
 interface Target extends Migratable<Target> {
   readonly isBlank: boolean;
@@ -39,7 +49,12 @@ export function refitted(entity: Target, commit: CommitLike): Uint8Array | undef
   if (incarnation !== entity.incarnation) return undefined;
   const offered = migrationIn(decoded.operations);
   const migration = offered && refittedMigration(entity, offered);
-  let operations = refittedEdits(migrated(entity, migration), decoded);
+  const base = migrated(entity, migration);
+  let operations = refittedEdits(base, decoded);
+  if (operations.some(removesMigrated))
+    operations = operations.map((each) =>
+      removesMigrated(each) ? widened(base, each, writer) : each,
+    );
   if (migration !== undefined) operations = operations.with(0, migration);
   const version = mergedVersion(entity, decoded);
   if (version !== undefined) {
@@ -50,14 +65,39 @@ export function refitted(entity: Target, commit: CommitLike): Uint8Array | undef
   return writeDelta({ incarnation, hybridTime, begins, operations, sequence });
 }
 
-/** Empties a migration if the entity has had it, or another that took it as far. */
+/** Empties a migration if the entity has had it, or another in its place. */
 function refittedMigration(entity: Target, migration: MigrationOperation): MigrationOperation {
   if (holds(entity, migration)) return { ...migration, operations: [] };
-  if (versionOf(entity) < migration.version)
+  if (!isSuperseded(entity, migration))
     return { ...migration, operations: refittedEdits(entity, commitOf(migration, entity)) };
   // The fork's later edits refer to items that will never arrive, so they must be redone by content.
   const hasEdited = migration.operations.some(({ type }) => type === "text");
   return { ...migration, operations: hasEdited ? renamingDocument(entity, migration.writer) : [] };
+}
+
+function removesMigrated(operation: Operation): operation is RemoveOperation {
+  return operation.type === "remove" && dotsIn(operation.seen, true).length > 0;
+}
+
+/** Makes the removal of what the fork's migration wrote apply to the migrations that count. */
+function widened(entity: Target, removal: RemoveOperation, writer: WriterId): RemoveOperation {
+  const { path } = removal;
+  const whole = removalAt({ entity, writer }, path, entity.contents.at(path));
+  if (whole === undefined) return removal;
+  const dots = [...dotsIn(removal.seen, false), ...dotsIn(whole.seen, true)];
+  const floors = [
+    ...removal.floors.filter((floor) => !isMigrationWriter(floor.writer)),
+    ...whole.floors.filter((floor) => isMigrationWriter(floor.writer)),
+  ];
+  return { ...removal, seen: dots.sort(([a], [b]) => a - b).flat(), floors };
+}
+
+function dotsIn(seen: Seen, isOfMigration: boolean): (readonly [WriterId, number])[] {
+  return seen.flatMap((writer, at) =>
+    at % 2 === 0 && isMigrationWriter(writer) === isOfMigration
+      ? [[writer, seen[at + 1]!] as const]
+      : [],
+  );
 }
 
 /** The entity's version after the merge, or `undefined` if the commit can keep its own stamp. */

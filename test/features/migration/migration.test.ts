@@ -352,5 +352,8 @@ test("a trial finds what only a commit would: a lost change, and a key that grow
       message,
     );
     assert.match(failureOf(stageOf(account, stage), "account/a look").message, message);
+    if (run !== cases[1]![0]) continue;
+    const sent = { caller: "@8:shop/a", number: 1, outbox: true, endsAt: Infinity };
+    assert.equal(failureOf(stageOf(account, stage), "account/a look", sent).code, "unavailable");
   }
 });

@@ -41,6 +41,7 @@ export function itemAt(version: number) {
         state.visits.add(1);
         if (version >= 2) state.points.add(10);
       },
+      wait: (ctx, ms: number) => ctx.sleep(ms),
       put: ({ state }, name: string) => state.rows.set(name, 5),
       drop: ({ state }, name: string) => state.rows.delete(name),
       note: ({ state }, text: string) => state.notes.push(text),

@@ -39,13 +39,37 @@ test("of two migrations, the one counts that has seen all writes of older code",
   await split(async () => {
     await each((key) => item(key, "a").note("one"));
     await each((key) => item(key, "a").note("two"));
+    await each((key) => Promise.all([item(key, "a").price(9), item(key, "a").drop("gift")]));
     await each((key) => item(key, "b").visit());
     await deploy(2, ["b", "c"]);
     await each((key) => item(key, "b").visit());
   });
   const notes = ["hello", "one", "two"];
-  const wanted = { price: 300, visits: 3, points: 30, rows: { gift: 1 }, notes };
+  const wanted = { price: 9, visits: 3, points: 30, rows: {}, notes };
   for (const key of keys) assert.deepEqual(await read(key), wanted);
+});
+
+test("a step counts once although the sides have migrated to different versions", async () => {
+  const { deploy, split, item, read } = await stocked();
+  await deploy(2);
+  await deploy(3, ["a"]);
+  await split(() => each((key) => Promise.all(["a", "b"].map((id) => item(key, id).visit()))));
+  await deploy(3);
+  const wanted = { price: 307, visits: 3, points: 30, rows: { gift: 2 }, notes: ["hello"] };
+  for (const key of keys) assert.deepEqual(await read(key), wanted);
+});
+
+test("a handler begins again if a merge brings another migration while it waits", async () => {
+  const { deploy, split, item, read, time } = await stocked();
+  await deploy(2, ["a"]);
+  let waits: Promise<unknown> | undefined;
+  await split(async () => {
+    await each((key) => Promise.all(["a", "b"].map((id) => item(key, id).visit())));
+    await deploy(2);
+    waits = each((key) => item(key, "b").wait(20_000));
+  });
+  await time.settled(waits!);
+  for (const key of keys) assert.deepEqual((await read(key)).notes, ["hello"]);
 });
 
 for (const newer of [["a"], ["b", "c"]]) {

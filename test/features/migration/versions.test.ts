@@ -285,3 +285,24 @@ test("a timer waits for its handler while all nodes are back at the older versio
   for (const { id } of cluster.nodes) await replace(cluster, id, second);
   assert.equal(await account.cents(), -1);
 });
+
+test("an editor opens the migrated document", async () => {
+  const pageOf = (version: number) =>
+    defineFunction({
+      version,
+      state: { old: crdt.register(""), body: crdt.text() },
+      documents: { read: true, write: true },
+      migrate:
+        version === 1 ? undefined : ({ old, body }) => body.insert(0, old.value.slice(body.length)),
+      handlers: { put: (ctx, text: string) => ctx.state.old.set(text) },
+    });
+  await using cluster = await createTestCluster({ functions: { page: pageOf(1) }, partitions: 4 });
+  await cluster.client.get("page", "a").put("essay");
+  for (const node of ["node-1", "node-2", "node-3"]) {
+    await cluster.leave(node);
+    await cluster.restart(node, { functions: { page: pageOf(2) } });
+    await cluster.settled();
+  }
+  const { state } = await cluster.client.open("page", "a");
+  assert.equal(state.body.toString(), "essay");
+});

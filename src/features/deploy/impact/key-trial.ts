@@ -11,6 +11,7 @@ import type { Runtime } from "../../../runtime/feature.ts";
 import type { RegisteredFunction } from "../../../runtime/registry/registry.ts";
 import { sliceMs } from "../../../runtime/scheduler/time-slice.ts";
 import { messageOf } from "../../../runtime/turns/turn-failures.ts";
+import { Draft } from "../../../state/draft.ts";
 import type { Entity } from "../../../state/entity.ts";
 import { writtenOf } from "../../../state/plain.ts";
 import { tryMigration } from "../../migration/migration.ts";
@@ -102,7 +103,7 @@ export class KeyTrial {
 
 /** An entity's written fields as JSON, with the first rows of tables, and long values cut short. */
 function excerptOf(entity: Entity, shape: Shape): unknown {
-  const { view } = new Draft({ entity, shape, writer, hybridTime: entity.hybridTime });
+  const { view } = new Draft({ entity, shape, writer: 0, hybridTime: entity.hybridTime });
   const fields = Object.entries(writtenOf(entity, shape)).map(([name, plain]) => {
     const table = shape[name]!.kind === "table" ? (view[name] as Rows) : undefined;
     const json = valueToJson(

@@ -1,6 +1,6 @@
 /**
- * Stores a migration that writes rows as soon as a query has needed it. Otherwise each query would
- * copy a whole map or list again, until a handler ran.
+ * Stores a migration without waiting for a handler. Otherwise each query would copy a whole map or
+ * list into rows again, and editors would open the document as it was before.
  */
 import { noop } from "../../model/empty.ts";
 import type { EntityName } from "../../model/ids.ts";
@@ -29,14 +29,18 @@ export function emptyHandler({ registry }: Runtime): TurnOperation {
   };
 }
 
-/** Returns a function that calls the empty handler of an entity, unless a call is under way. */
-export function migrationStorer(runtime: Runtime): (entity: EntityName) => void {
-  const underWay = new Set<EntityName>();
-  return (entity) => {
-    if (runtime.format.current < 10 || underWay.has(entity)) return;
-    underWay.add(entity);
-    // After a failure, the next query tries again.
-    const end = (): boolean => underWay.delete(entity);
-    runtime.caller.change(entity, migrateOperation, null, { isProtected: false }).then(end, end);
+/**
+ * Returns a function that calls the empty handler of an entity, unless a call is under way. Its
+ * promise never rejects: after a failure, the next reader tries again.
+ */
+export function migrationStorer(runtime: Runtime): (entity: EntityName) => Promise<void> {
+  const underWay = new Map<EntityName, Promise<void>>();
+  return async (entity) => {
+    if (runtime.format.current >= 10 && !underWay.has(entity)) {
+      const end = (): void => void underWay.delete(entity);
+      const call = runtime.caller.change(entity, migrateOperation, null, { isProtected: false });
+      underWay.set(entity, call.then(end, end));
+    }
+    await underWay.get(entity);
   };
 }
