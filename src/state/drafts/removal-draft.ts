@@ -8,10 +8,12 @@ import type { CausalVector } from "../crdt/causal-vector.ts";
 import { isPresent, type StateNode } from "../crdt/dict-node.ts";
 import type { Floor, Path, RemoveOperation } from "../operation.ts";
 import type { WriterId } from "../../model/ids.ts";
-import type { Scope } from "./scope.ts";
 import { seenByAll, type Seen } from "../crdt/seen.ts";
 
-type Remover = Pick<Scope, "entity" | "writer">;
+interface Remover {
+  readonly entity: { readonly context: CausalVector };
+  readonly writer: WriterId;
+}
 
 /**
  * The operation that removes `node` at `path`, or `undefined` if it is absent or only tombstones.
