@@ -153,6 +153,8 @@ export class Draft<S extends Shape = Shape> {
   #migration: MigrationDraft | undefined;
   /** The version stamp to store if `migrate` has run on this draft itself. */
   #broughtUpTo: Value | undefined;
+  /** How many bytes that run has added to the tables. */
+  #broughtUpBytes = 0;
   #fields: FieldDrafts | undefined;
   #live: Live<S> | undefined;
   #view: View<S> | undefined;
@@ -301,12 +303,14 @@ export class Draft<S extends Shape = Shape> {
     return true;
   }
 
-  /** Prepares for `migrate` to run on this draft itself, where `buildOn` is not allowed. */
-  broughtUp(): void {
+  /** Lets `migrate` run on this draft itself, where `buildOn` is not allowed. */
+  broughtUp(migrate?: () => void): void {
     const { entity, writer } = this.#scope;
     // Stamp now, not at the end of the turn: a fork merged in between would bring unmigrated state.
     this.#broughtUpTo = olderStamp(this.#code?.version ?? 1, entity.context, writer);
     this.#scope.tableBudget.allowMigration();
+    migrate?.();
+    this.#broughtUpBytes = this.tableGrowth();
   }
 
   /** Sets the entity's expiry time, in milliseconds since the epoch. `Infinity` means never. */
@@ -888,7 +892,7 @@ export class Draft<S extends Shape = Shape> {
     if (isBlank) return;
     tableBudgetIfAny?.checkStored(this.entity.contents.tableBytes, () => {
       // A handler that frees space must work, whatever the migration before it has added.
-      const own = this.#open().tableGrowth();
+      const own = this.#open().tableGrowth() - this.#broughtUpBytes;
       return own < 0 ? own : this.tableGrowth();
     });
   }

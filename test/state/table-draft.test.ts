@@ -165,6 +165,14 @@ test("a key's tables hold 64 MiB beside its other state, and can always shrink",
   const tooMany = { code: "too_large", problem: /lower the limit to 8,/ };
   assert.throws(() => draftOf(entity).view.rows.range(), tooMany);
 
+  // A migration that overfills the key still lets a handler delete rows.
+  const [kept, freed] = [draftOf(entity), draftOf(entity)];
+  for (const draft of [kept, freed])
+    draft.broughtUp(() => [0, 1].forEach((key) => draft.live.more.set(key, large)));
+  assert.throws(() => kept.finish(), /with what migrate adds/);
+  freed.live.rows.delete(0);
+  assert.ok(freed.finish());
+
   // Each side of a split replaces the same row by another, so together they pass the limit.
   const sides = [3, 5].map((writer) => {
     const draft = draftOf(entity, writer);

@@ -56,10 +56,7 @@ export function migrate(
     const first = runApart(draft);
     const again = new Draft({ entity: first.migration.result, shape, writer: 0, hybridTime: 0 });
     const unsettled = checkSecondRun(shape, first, () => runApart(again));
-    if (!draft.buildOn(first.migration)) {
-      draft.broughtUp();
-      runOn(draft);
-    }
+    if (!draft.buildOn(first.migration)) draft.broughtUp(() => runOn(draft));
     return unsettled;
   });
 }
