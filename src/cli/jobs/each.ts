@@ -5,12 +5,12 @@ import { exitCodes } from "../exit-codes.ts";
 import { Cluster } from "../state/cluster.ts";
 import { UsageError } from "../usage-error.ts";
 import { inputOf, jsonOf } from "../values.ts";
-import type { RunVerb } from "../verb.ts";
+import type { Invocation, RunVerb } from "../verb.ts";
 import { jobFlagsOf } from "./job-flags.ts";
 import { JobRun, planOf } from "./job-run.ts";
 import { examplesText, isComplete, troubleLines } from "./report-text.ts";
 
-export const run: RunVerb = async (invocation, terminal) => {
+function jobOf(invocation: Invocation) {
   const [functionName = "", handler = "", input] = invocation.words;
   const { resume } = invocation.options;
   if (resume === "") throw new UsageError("--resume needs the id that the job has printed");
@@ -25,6 +25,13 @@ export const run: RunVerb = async (invocation, terminal) => {
     ...(input !== undefined && { input: JSON.stringify(jsonOf(inputOf(input))) }),
     ...(typeof resume === "string" && { id: resume }),
   };
+  return { job, rate, handler };
+}
+
+export const run: RunVerb = async (invocation, terminal) => {
+  const { job, rate, handler } = jobOf(invocation);
+  const { functionName } = job;
+  const { resume } = invocation.options;
   const cluster = await Cluster.reach(invocation);
   const plan = await planOf(cluster, job);
   const way = `repeat the command within 24 hours of its start, with --resume ${plan.id}`;

@@ -103,7 +103,7 @@ async function play(seed: number): Promise<void> {
     await shop.deploy(version);
     for (const item of [...model.values(), ...saved.map((each) => each.item)])
       migrate(item, version);
-    for (const key of ["p", "q", "r", "s"].map((letter) => letter + version)) {
+    for (const key of ["p", "q", "r", "s"].map((letter) => `${letter}${version}`)) {
       model.set(key, { price: 3, visits: 0, points: 0, rows: {}, notes: [] });
       await time.settled(shop.item(key).price(3));
     }

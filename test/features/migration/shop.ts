@@ -70,11 +70,11 @@ export async function openShop(options: Parameters<typeof openBank>[0] = {}) {
     ...bank,
     item,
     read: (key: string) => time.settled(item(key).read()),
-    async deploy(version: number, ids = nodes): Promise<void> {
+    async deploy(this: void, version: number, ids = nodes): Promise<void> {
       for (const id of ids) await bank.node(id).reload({ item: itemAt(version) });
     },
     /** Cuts the node `a` off while `during` runs, and waits for the merge. */
-    async split(during: () => Promise<unknown>): Promise<void> {
+    async split(this: void, during: () => Promise<unknown>): Promise<void> {
       await time.sleep(1_000);
       cluster.network.split(["a"], ["b", "c"]);
       await time.settled(during());

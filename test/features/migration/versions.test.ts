@@ -304,5 +304,5 @@ test("an editor opens the migrated document", async () => {
     await cluster.settled();
   }
   const { state } = await cluster.client.open("page", "a");
-  assert.equal(state.body.toString(), "essay");
+  assert.equal(state.body.toJSON(), "essay");
 });
