@@ -9,7 +9,7 @@ import { targetOf } from "../target.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
 import { jobFlagsOf } from "./job-flags.ts";
-import { JobRun, planOf, type JobReport } from "./job-run.ts";
+import { isDefined, JobRun, planOf, type JobReport } from "./job-run.ts";
 import { changedText, examplesText, isComplete, troubleLines } from "./report-text.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
@@ -23,8 +23,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   const perform = async (dryRun: boolean): Promise<JobReport> => {
     const options = { cluster, terminal, plan, rate, job: { ...job, isDryRun: dryRun } };
     const report = await new JobRun(options).finish();
-    const isDefined = plan.nodes.some(({ version = 0 }) => version > 0);
-    if (isDefined || report.keys > 0 || !isComplete(report)) return report;
+    if (isDefined(plan) || report.keys > 0 || !isComplete(report)) return report;
     throw new LatticeError("not_found", `no function ${quote(functionName)}, and no such keys`);
   };
   const named = (report: JobReport): string =>

@@ -97,8 +97,8 @@ export class JobRun {
     }
     process.off("SIGINT", interrupt);
     const missing = Array.from(this.#open, ({ partition }) => partition);
-    const { job, terminal } = this.#options;
-    if (job.prefix !== "" && this.#counts.keys + missing.length === 0)
+    const { job, terminal, plan } = this.#options;
+    if (job.prefix !== "" && isDefined(plan) && this.#counts.keys + missing.length === 0)
       terminal.comment(
         "No key matches. --prefix takes the start of keys, without * or the function's name.",
       );
@@ -168,4 +168,9 @@ export class JobRun {
     const share = 1 - this.#open.size / this.#options.plan.partitions.length;
     this.#progress.show(all.keys, share, all.failed === 0 ? "" : `${all.failed} failed  `);
   }
+}
+
+/** Whether any node has the job's function. Its keys can be deleted even if none has. */
+export function isDefined({ nodes }: JobPlan): boolean {
+  return nodes.some(({ version = 0 }) => version > 0);
 }
