@@ -100,29 +100,17 @@ export class Archive {
   }
 
   /**
-   * Replaces the head if it has the expected version, and returns the new one. It makes a single
+   * Replaces an object if it has the expected version, and returns the new one. It makes a single
    * attempt, because a second could be refused on account of the first.
    */
-  swapHead(head: Head, expected: string | undefined): Promise<string | undefined> {
-    const bytes = encodeHead(head);
+  swap(key: string, bytes: Uint8Array, expected: string | undefined): Promise<string | undefined> {
     this.traffic.requests += 1;
     this.traffic.uploadedBytes += bytes.length;
-    return this.#store.swap(this.#folder + headKey, bytes, expected);
+    return this.#store.swap(this.#folder + key, bytes, expected);
   }
 
-  /** Whether the store refuses both kinds of conditional write when it should. */
-  honorsConditions(): Promise<boolean> {
-    return this.#repeat(async () => {
-      const key = `${this.#folder}probe-${this.#platform.ids.unique()}`;
-      const swap = (expected?: string) => this.#store.swap(key, Uint8Array.of(0), expected);
-      this.traffic.requests += 3;
-      const version = await swap();
-      const overwrites = (await swap()) !== undefined;
-      await this.#store.delete(key);
-      if (!overwrites && (await swap(version)) === undefined) return true;
-      await this.#store.delete(key);
-      return false;
-    });
+  swapHead(head: Head, expected: string | undefined): Promise<string | undefined> {
+    return this.swap(headKey, encodeHead(head), expected);
   }
 
   /** @throws DamagedObject */

@@ -23,6 +23,7 @@ import { loadInstant, withWayOut } from "./load.ts";
 import { instantOfSuccessor } from "./next-instant.ts";
 import type { Buckets } from "./open-buckets.ts";
 import { patiently } from "./patiently.ts";
+import { honorsConditions } from "./probe.ts";
 
 /** A cluster whose head has not changed for this long is taken to be gone. */
 export const silenceMs = 3 * renewMs;
@@ -230,7 +231,8 @@ export class Founder {
       if (done !== true && (await this.#patiently(() => archive.readHead())) === undefined)
         refuse(`has instants, but its head is missing: ${advice}`);
     }
-    if (isLoadForced || (await this.#patiently(() => archive.honorsConditions()))) return;
+    const probe = (): Promise<boolean> => honorsConditions(archive, this.#runtime.platform);
+    if (isLoadForced || (await this.#patiently(probe))) return;
     const why = "is in a store that ignores conditional writes, so two clusters could both use it";
     if (old !== undefined)
       refuse(`${why}: make sure that no other runs, and add --from ${archive.url}`);
