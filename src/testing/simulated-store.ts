@@ -32,8 +32,8 @@ export class SimulatedBucket {
   ignoresConditions = false;
   /** Is called when a request is issued, and may make it fail. */
   onRequest?: ((request: BucketRequest) => BucketFault | undefined) | undefined;
-  /** Is called just after an object was written or deleted, with its key in `objects`. */
-  onChange?: ((key: string) => void) | undefined;
+  /** Is called just after an object was written or deleted, with its key in `objects` and its writer. */
+  onChange?: ((key: string, node: string) => void) | undefined;
 
   readonly #time: VirtualTime;
   readonly #random: Random;
@@ -60,14 +60,14 @@ export class SimulatedBucket {
         }),
       put: (key, bytes) =>
         send("put", key, (whole) => {
-          this.#write(whole, bytes);
+          this.#write(whole, bytes, platform.name);
         }),
       swap: (key, bytes, expected) =>
         send("swap", key, (whole) => {
           const current = this.objects.get(whole);
           if (!this.ignoresConditions && (current && sha256(current)) !== expected)
             return undefined;
-          this.#write(whole, bytes);
+          this.#write(whole, bytes, platform.name);
           return sha256(bytes);
         }),
       list: (folder, after = "") =>
@@ -81,7 +81,7 @@ export class SimulatedBucket {
         ),
       delete: (key) =>
         send("delete", key, (whole) => {
-          if (this.objects.delete(whole)) this.onChange?.(whole);
+          if (this.objects.delete(whole)) this.onChange?.(whole, platform.name);
         }),
       close() {
         for (const abort of aborts) abort();
@@ -90,9 +90,9 @@ export class SimulatedBucket {
     };
   }
 
-  #write(key: string, bytes: Uint8Array): void {
+  #write(key: string, bytes: Uint8Array, node: string): void {
     this.objects.set(key, new Uint8Array(bytes));
-    this.onChange?.(key);
+    this.onChange?.(key, node);
   }
 
   #send<T>(
