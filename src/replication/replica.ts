@@ -22,6 +22,7 @@ import { Copy, type SavedPart } from "./copy/copy.ts";
 import { noMemory, type CopyMemory } from "./copy/copy-memory.ts";
 import type { Users } from "./copy/packing.ts";
 import type { FrozenCopy } from "./copy/frozen-copy.ts";
+import { Salvage } from "./copy/salvage.ts";
 import type { ReplicationEffect, Role, Serving } from "./effect.ts";
 import * as following from "./following.ts";
 import {
@@ -365,6 +366,12 @@ export class Replica<E extends ReplicatedEntity<E>> {
     const { serving, copy } = this.#state;
     assert(serving === "primary" && copy !== undefined, "only a primary's copy is frozen");
     return copy.freeze(grew);
+  }
+
+  /** All that this process holds, committed or not, until the next event; `undefined` without a copy. */
+  get salvage(): Salvage<E> | undefined {
+    const { options, copy, fork } = this.#state;
+    return copy && new Salvage(options.entities, copy, fork);
   }
 
   /** Tells what has changed in the copy since an earlier position; `undefined` without a copy. */

@@ -28,6 +28,8 @@ export class Fork<E extends ReplicatedEntity<E>> {
    * sequence number is reused.
    */
   writer: WriterId;
+  /** How often `commits` has changed other than by growing. */
+  rewriteCount = 0;
   readonly #factory: EntityFactory<E>;
   readonly #rules: ForkRules<E>;
   #commits: Commit[] = [];
@@ -47,6 +49,9 @@ export class Fork<E extends ReplicatedEntity<E>> {
     this.writer = writer;
   }
 
+  get commits(): readonly Commit[] {
+    return this.#commits;
+  }
   /** The number of commits that this fork must see committed, including those kept from the log. */
   get commitCount(): number {
     let count = this.#commits.length;
@@ -80,6 +85,11 @@ export class Fork<E extends ReplicatedEntity<E>> {
   /** Whether degraded service has changed the entity, or answered a call from its log. */
   holds(name: EntityName): boolean {
     return this.#byEntity.has(name) || this.#bases.get(name)?.isUsed === true;
+  }
+
+  /** An entity with this fork's commits, given a clone of its state without them. Nothing is cached. */
+  onTopOf(name: EntityName, entity = this.#factory.create(name)): E {
+    return this.#tips.get(name) ?? this.#applyTo(entity, name);
   }
 
   baseOf(name: EntityName): E | undefined {
@@ -209,6 +219,7 @@ export class Fork<E extends ReplicatedEntity<E>> {
 
   #takeAll(): readonly Commit[] {
     const commits = this.#commits;
+    this.rewriteCount += 1;
     this.#commits = [];
     this.#bytes = 0;
     this.#byEntity = new Map();
@@ -256,6 +267,10 @@ export class Fork<E extends ReplicatedEntity<E>> {
   #stateAfter(copy: Copy<E>, name: EntityName, log: readonly IndexedCommit[]): E {
     const entity = copy.entity(name)?.clone() ?? this.#factory.create(name);
     for (const { commit } of log) addCommit(entity, commit);
+    return this.#applyTo(entity, name);
+  }
+
+  #applyTo(entity: E, name: EntityName): E {
     for (const commit of this.#byEntity.get(name) ?? [])
       addCommit(entity, refitCommit(entity, this.#load(commit)));
     return entity;

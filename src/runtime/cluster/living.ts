@@ -15,3 +15,8 @@ export function hasStayingPeer(members: Members, self: NodeId): boolean {
     ({ id, status, leaving }) => id !== self && status === "alive" && !leaving,
   );
 }
+
+/** Whether the whole cluster is stopping, as far as this node can reach it. */
+export function areAllLeaving(members: Members): boolean {
+  return [...members.values()].every(({ status, leaving }) => leaving || status !== "alive");
+}

@@ -41,6 +41,7 @@ import * as failures from "./turn-failures.ts";
 import { failed, named } from "./turn-failures.ts";
 import { largeResultBytes, TurnMeter } from "../metering/turn-meter.ts";
 import {
+  isPartOfCall,
   isUnattended,
   ownTurn,
   type OwnTurn,
@@ -58,6 +59,10 @@ export class Turns implements TurnWatcher, TurnEnds {
   readonly meter: TurnMeter;
   readonly transactions: Transactions;
   readonly latencies = new Latencies();
+  /** Whether calls are refused as on a stopped node, unless they are part of work that has begun. */
+  refusesCalls = false;
+  /** Is offered every outcome. If it returns true, it must pass one to `request.settle` itself. */
+  holdsAnswer: ((turn: Turn, outcome: TurnOutcome) => boolean) | undefined = undefined;
   readonly #services: TurnServices;
   readonly #hooks: HookLists;
   readonly #wheel: DeadlineWheel;
@@ -349,6 +354,8 @@ export class Turns implements TurnWatcher, TurnEnds {
   #admission(turn: Turn): LatticeError | undefined {
     const { chain } = turn.request.metadata;
     if (this.#isStopped) return failures.stopped(turn);
+    if (this.refusesCalls && !isUnattended(turn.request) && !isPartOfCall(turn.request))
+      return failures.stopped(turn);
     if (this.placedCount >= limits.callsPerNodeMax) return failures.nodeOverloaded(turn);
     if (turn.deadlineAt <= turn.request.arrivedAt) return failures.expired(turn);
     if (chain.length === 0) return undefined;
@@ -669,7 +676,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     this.#wheel.cancel(turn);
     turn.span?.end(outcome);
     for (const onSettled of this.#hooks.onSettled) onSettled(turn, outcome);
-    turn.request.settle(named(turn, outcome));
+    if (this.holdsAnswer?.(turn, outcome) !== true) turn.request.settle(named(turn, outcome));
   }
 
   #noteLatency({ operation, request }: Turn): void {

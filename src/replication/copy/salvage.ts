@@ -1,0 +1,76 @@
+/**
+ * Reads all that a process holds of a partition, whatever its role: the copy, its log and its fork.
+ * That is the best state there is while the partition has no majority. No rule depends on this.
+ */
+import type { EntityName } from "../../model/ids.ts";
+import { sameTerm } from "../../model/term.ts";
+import type { StreamPosition } from "../../wire/replication-messages.ts";
+import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
+import { addCommit, type Copy } from "./copy.ts";
+import type { Fork } from "./fork.ts";
+import type { FrozenCopy } from "./frozen-copy.ts";
+import { LogIndex } from "./log-index.ts";
+
+export class Salvage<E extends ReplicatedEntity<E>> {
+  readonly #factory: EntityFactory<E>;
+  readonly #copy: Copy<E>;
+  readonly #fork: Fork<E> | undefined;
+
+  constructor(factory: EntityFactory<E>, copy: Copy<E>, fork: Fork<E> | undefined) {
+    this.#factory = factory;
+    this.#copy = copy;
+    this.#fork = fork?.commits.length === 0 ? undefined : fork;
+  }
+
+  /**
+   * Identifies the state. A fork counts as a stream of its own, in a term that no copy's history
+   * includes, and which ends when anything happens but that the fork grows.
+   */
+  get at(): StreamPosition {
+    if (this.#fork === undefined) return this.#copy.at;
+    const { writer, rewriteCount, commits } = this.#fork;
+    const { synced, position } = this.#copy;
+    const process = ["fork", writer, rewriteCount, synced.number, position].join("-");
+    return { synced: { number: 0, process }, position: commits.length };
+  }
+
+  hasChangedSince(since: StreamPosition): boolean {
+    if (this.#fork === undefined) return this.#copy.hasChangedSince(since);
+    const { synced, position } = this.at;
+    return !sameTerm(synced, since.synced) || position > since.position;
+  }
+
+  /** The entities that may differ from what they were at an earlier `at`; `undefined` if any may. */
+  changedSince(since: StreamPosition): readonly EntityName[] | undefined {
+    const forked = this.#forkedNames();
+    if (forked.length > 0 && sameTerm(this.at.synced, since.synced))
+      return [...new Set(forked.slice(since.position))];
+    const names = this.#copy.changedSince(since);
+    return names && [...new Set([...names, ...forked])];
+  }
+
+  /** @param wanted the only entities that will be read, which saves encoding the whole fork */
+  freeze(grew: (bytes: number) => void, wanted?: readonly EntityName[]): FrozenCopy<E> {
+    const copy = this.#copy;
+    const frozen = copy.freeze(grew);
+    const log = new LogIndex(copy);
+    const ahead = new Set([...copy.log().map(({ commit }) => commit.entity), ...this.#forkedNames()]);
+    for (const name of wanted ?? ahead)
+      if (ahead.has(name)) frozen.set(name, this.#newest(name, log));
+    return frozen;
+  }
+
+  /** Only a primary applies its log to its entities, so this does that for any role. */
+  #newest(name: EntityName, log: LogIndex): E | undefined {
+    let entity = this.#copy.glance(name)?.clone();
+    for (const { commit } of log.of(name)) {
+      if (commit.kind === "reap") entity = undefined;
+      else addCommit((entity ??= this.#factory.create(name)), commit);
+    }
+    return this.#fork?.holds(name) === true ? this.#fork.onTopOf(name, entity) : entity;
+  }
+
+  #forkedNames(): readonly EntityName[] {
+    return this.#fork?.commits.map(({ entity }) => entity) ?? [];
+  }
+}
