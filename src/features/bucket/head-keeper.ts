@@ -46,6 +46,7 @@ export class HeadKeeper {
   change(next: (head: Head | undefined) => NewHead | undefined): Promise<Head | undefined> {
     const { clock, ids } = this.#platform;
     return this.#inTurn(async () => {
+      const refusedVersions = new Set<string | undefined>();
       for (let count = 0; count < swapsMax; count++) {
         const known = this.#known === "unknown" ? await this.#fetch() : this.#known;
         const old = known === "missing" ? undefined : known;
@@ -55,14 +56,20 @@ export class HeadKeeper {
         const begunAt = clock.now();
         this.#known = "unknown";
         const version = await this.#archive.swapHead(head, old?.version);
-        if (version === undefined) continue;
+        if (version === undefined) {
+          refusedVersions.add(old?.version);
+          continue;
+        }
         this.#known = { head, version };
         this.writtenAt = begunAt;
         return head;
       }
       throw new LatticeError(
         "unavailable",
-        `others keep changing the head of ${this.#archive.url}`,
+        refusedVersions.size > 1
+          ? `others keep changing the head of ${this.#archive.url}`
+          : `${this.#archive.url} refuses a conditional write although its head has not changed: use ` +
+              "a store with consistent reads and If-Match, and no cache in front of it",
       );
     });
   }
