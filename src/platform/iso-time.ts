@@ -28,3 +28,9 @@ export function parseIsoTime(text: string): number | undefined {
   const ms = Number(fraction.slice(0, 3).padEnd(3, "0"));
   return local + ms - (sign === "-" ? -aheadMs : aheadMs);
 }
+
+/** Parses the date in an HTTP header to epoch milliseconds; `undefined` if it is invalid. */
+export function parseHttpDate(text: string): number | undefined {
+  const time = Date.parse(text);
+  return Number.isNaN(time) ? undefined : time;
+}

@@ -5,11 +5,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { describe, test, type TestContext } from "node:test";
 import { pathToFileURL } from "node:url";
-import {
-  amazonAddress,
-  checkStoreUrl,
-  openStore,
-} from "../../../src/features/bucket/stores/open-store.ts";
+import { checkStoreUrl, openStore } from "../../../src/features/bucket/stores/open-store.ts";
 import type { LatticeError } from "../../../src/model/error.ts";
 import { nodeClock } from "../../../src/platform/node/node-clock.ts";
 import { sha256 } from "../../../src/platform/node/sha256.ts";
@@ -209,10 +205,5 @@ describe("the address of a store", () => {
           code === "invalid_argument" && !message.includes("HUSH"),
       );
     }
-  });
-
-  test("at Amazon has the bucket in the host name, unless that has dots", () => {
-    assert.equal(amazonAddress("shop", "eu-west-1"), "https://shop.s3.eu-west-1.amazonaws.com");
-    assert.equal(amazonAddress("a.b", "cn-north-1"), "https://s3.cn-north-1.amazonaws.com.cn/a.b");
   });
 });

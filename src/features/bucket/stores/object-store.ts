@@ -15,7 +15,8 @@ export interface ObjectStore {
   put(key: string, bytes: Uint8Array): Promise<void>;
   /**
    * Writes an object only if its current version is `expected`, where `undefined` means that it is
-   * missing. Returns the new version, or `undefined` if the condition was not met.
+   * missing. Returns the new version, or `undefined` if the condition was not met. Some stores,
+   * such as older MinIO, create a missing object whatever version is expected.
    */
   swap(key: string, bytes: Uint8Array, expected: string | undefined): Promise<string | undefined>;
   /**

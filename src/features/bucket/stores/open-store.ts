@@ -5,24 +5,32 @@ import { LatticeError } from "../../../model/error.ts";
 import { parseUrl } from "../../../model/parse-url.ts";
 import { typeOf } from "../../../model/shown.ts";
 import type { Platform } from "../../../platform/platform.ts";
+import { amazonHost } from "./amazon-host.ts";
+import { suppliedCredentials, type Credentials } from "./credentials.ts";
+import { isWord } from "./exchange.ts";
 import { FolderStore } from "./folder-store.ts";
 import type { ObjectStore } from "./object-store.ts";
+import { RoleCredentials } from "./role-credentials.ts";
+import { roleFromEnvironment } from "./role.ts";
+import type { S3Bucket } from "./s3-client.ts";
 import { S3Store } from "./s3-store.ts";
 import type { BucketCredentials, StoreAddress } from "./store-address.ts";
+import { variable } from "./variable.ts";
 
 /** S3 allows keys of 1,024 bytes, which leaves half for the names under the prefix. */
 const prefixLengthMax = 512;
 const defaultRegion = "us-east-1";
 const forms = "s3://bucket, s3://bucket/prefix or file:///path";
+/** Tigris has announced that its newer buckets take only virtual hosts. */
+const tigrisHosts = ["t3.storage.dev", "fly.storage.tigris.dev"];
+
+type Services = Pick<Platform, "clock" | "timers" | "ids"> & Partial<Pick<Platform, "logger">>;
 
 /**
  * Opens a store without making a request.
- * @throws `invalid_argument` for a bad URL, endpoint or region
+ * @throws `invalid_argument` for a bad URL, endpoint, region or `AWS_` variable
  */
-export function openStore(
-  address: StoreAddress,
-  platform: Pick<Platform, "clock" | "timers" | "ids">,
-): ObjectStore {
+export function openStore(address: StoreAddress, platform: Services): ObjectStore {
   const url = checkStoreUrl(address.url, "the bucket's URL");
   if (url.startsWith("file:")) return new FolderStore(url, platform);
   const { host: bucket, pathname } = new URL(url);
@@ -31,11 +39,11 @@ export function openStore(
     throw invalid("the bucket's region (AWS_REGION) must be a name such as eu-central-1 or auto");
   }
   const endpoint = address.endpoint ?? variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL");
-  const base =
-    endpoint === undefined ? amazonAddress(bucket, region) : `${checkEndpoint(endpoint)}/${bucket}`;
+  const bases = basesOf(bucket, endpoint, region);
   const prefix = pathname === "" ? "" : `${pathname.slice(1)}/`;
-  const credentials = address.credentials ?? credentialsFromEnvironment;
-  return new S3Store({ url, base, prefix, region, credentials }, platform);
+  const credentials = credentialsOf(address, region, platform);
+  const encryption = encryptionHeaders();
+  return new S3Store({ url, ...bases, prefix, region, credentials, encryption }, platform);
 }
 
 /**
@@ -79,10 +87,52 @@ export function checkStoreUrl(url: unknown, what: string): string {
   return `s3://${[bucket, ...names].join("/")}`;
 }
 
-/** The address of a bucket at Amazon, whose certificates cover only plain names as host names. */
-export function amazonAddress(bucket: string, region: string): string {
-  const host = `s3.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
-  return /[._]/.test(bucket) ? `https://${host}/${bucket}` : `https://${bucket}.${host}`;
+/** Puts the bucket's name in the endpoint's path or, as a virtual host, before its host name. */
+function basesOf(
+  bucket: string,
+  endpoint: string | undefined,
+  region: string,
+): Pick<S3Bucket, "base" | "virtualBase"> {
+  const style = variable("AWS_S3_ADDRESSING_STYLE") ?? "auto";
+  if (!["auto", "path", "virtual"].includes(style))
+    throw invalid("AWS_S3_ADDRESSING_STYLE must be auto, path or virtual");
+  const root = checkEndpoint(endpoint ?? `https://${amazonHost("s3", region)}`);
+  const pathBase = `${root}/${bucket}`;
+  const virtualBase = root.replace("://", `://${bucket}.`);
+  // A name before an IP address makes no valid URL.
+  if (style === "path" || parseUrl(virtualBase) === undefined)
+    return { base: pathBase, virtualBase: pathBase };
+  const isPreferred = endpoint === undefined || tigrisHosts.includes(new URL(root).hostname);
+  // Certificates cover only plain names as host names.
+  const isVirtual = style === "virtual" || (isPreferred && !/[._]/.test(bucket));
+  return { base: isVirtual ? virtualBase : pathBase, virtualBase };
+}
+
+/** A function comes before a key in the environment, and that before a role, as in Amazon's SDKs. */
+function credentialsOf(
+  { credentials }: StoreAddress,
+  region: string,
+  platform: Services,
+): Credentials {
+  const hasKey = credentials !== undefined || variable("AWS_ACCESS_KEY_ID") !== undefined;
+  const role = hasKey ? undefined : roleFromEnvironment(region);
+  return role === undefined
+    ? suppliedCredentials(credentials ?? credentialsFromEnvironment)
+    : new RoleCredentials(role, platform);
+}
+
+/** Encryption is never guessed, because a header overrides the key that the bucket would choose. */
+function encryptionHeaders(): Record<string, string> {
+  const keyId = variable("AWS_SSE_KMS_KEY_ID");
+  const method = variable("AWS_SERVER_SIDE_ENCRYPTION") ?? (keyId && "aws:kms");
+  if (method === undefined) return {};
+  if (!["AES256", "aws:kms", "aws:kms:dsse"].includes(method))
+    throw invalid("AWS_SERVER_SIDE_ENCRYPTION must be AES256, aws:kms or aws:kms:dsse");
+  const headers = { "x-amz-server-side-encryption": method };
+  if (keyId === undefined) return headers;
+  if (method === "AES256" || !isWord(keyId))
+    throw invalid("AWS_SSE_KMS_KEY_ID must be a key's id or ARN, and cannot be used with AES256");
+  return { ...headers, "x-amz-server-side-encryption-aws-kms-key-id": keyId };
 }
 
 function checkFolderUrl(url: string, what: string): string {
@@ -116,11 +166,6 @@ function credentialsFromEnvironment(): BucketCredentials {
     secretAccessKey: variable("AWS_SECRET_ACCESS_KEY") ?? "",
     sessionToken: variable("AWS_SESSION_TOKEN"),
   };
-}
-
-/** The value of the first of these environment variables that is not empty. */
-function variable(...names: readonly string[]): string | undefined {
-  return names.map((name) => process.env[name]?.trim() ?? "").find((value) => value !== "");
 }
 
 function invalid(message: string): LatticeError {

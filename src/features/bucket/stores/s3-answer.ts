@@ -5,6 +5,8 @@
 import { LatticeError, type ErrorCode } from "../../../model/error.ts";
 
 export interface Answer {
+  /** The method of the request. */
+  readonly method: string;
   readonly status: number;
   readonly headers: Headers;
   readonly bytes: Uint8Array;
@@ -39,22 +41,56 @@ export function elements(xml: string, name: string): string[] {
 
 /** Whether the store itself says that the key is missing. A status of 404 alone does not. */
 export function isMissingKey(answer: Answer): boolean {
-  return answer.status === 404 && elements(textOf(answer), "Code")[0] === "NoSuchKey";
+  return answer.status === 404 && codeOf(answer) === "NoSuchKey";
+}
+
+/** Whether the store has turned a request away for coming too soon. After any other 503 it may have acted. */
+export function isThrottled(answer: Answer): boolean {
+  return answer.status === 429 || codeOf(answer) === "SlowDown";
+}
+
+export function isExpiredKey(answer: Answer): boolean {
+  return verdictsByCode.get(codeOf(answer)) === expired;
+}
+
+/** Whether the store refuses a bucket's name in the path. Each vendor has its own code for that. */
+export function wantsVirtualHost(answer: Answer): boolean {
+  return (
+    /SecondLevelDomain|PathStyle|VirtualHost/.test(codeOf(answer)) ||
+    /(^| )virtual[ -]host/i.test(errorField(answer, "Message"))
+  );
+}
+
+/** The error code in an answer, or "". */
+export function codeOf(answer: Answer): string {
+  return errorField(answer, "Code");
+}
+
+/** An answer's status, code and message, as far as they are safe to show. */
+export function summaryOf(answer: Answer): string {
+  const code = quotable(answer, codeOf(answer));
+  const message = quotable(answer, errorField(answer, "Message"));
+  return [answer.status, code, message && `(${message})`].filter(Boolean).join(" ");
 }
 
 /** The error for an answer that a request did not expect. */
 export function refusal(what: string, answer: Answer, region: string): LatticeError {
-  const xml = textOf(answer);
-  const quotable = (text: string | undefined): string =>
-    text === undefined || answer.secrets.some((secret) => text.includes(secret))
-      ? ""
-      : text.replace(/[^ -~]+/g, " ").slice(0, quotedLengthMax);
-  const code = quotable(elements(xml, "Code")[0]);
-  const message = quotable(elements(xml, "Message")[0]);
-  const named = quotable(answer.headers.get("x-amz-bucket-region") ?? elements(xml, "Region")[0]);
-  const [errorCode, advice] = verdict(answer.status, code, named === region ? "" : named);
-  const said = [answer.status, code, message && `(${message})`].filter(Boolean).join(" ");
-  return new LatticeError(errorCode, `${what}: the store answered ${said}; ${advice}`);
+  const named = answer.headers.get("x-amz-bucket-region") ?? errorField(answer, "Region");
+  const [code, advice] =
+    verdictsByCode.get(codeOf(answer)) ??
+    verdictOnSettings(answer) ??
+    verdictOnStatus(answer, named === region ? "" : quotable(answer, named));
+  return new LatticeError(code, `${what}: the store answered ${summaryOf(answer)}; ${advice}`);
+}
+
+/** The body of a successful answer is the user's data, and is never searched for an error. */
+function errorField(answer: Answer, name: string): string {
+  return answer.status < 300 ? "" : (elements(textOf(answer), name)[0] ?? "");
+}
+
+function quotable({ secrets }: Answer, text: string): string {
+  if (secrets.some((secret) => text.includes(secret))) return "";
+  return text.replace(/[^ -~]+/g, " ").slice(0, quotedLengthMax);
 }
 
 type Verdict = readonly [code: ErrorCode, advice: string];
@@ -71,6 +107,9 @@ const wrongCredentials: Verdict = [
 
 /** What S3's error codes mean for the operator. */
 const verdictsByCode: ReadonlyMap<string, Verdict> = new Map([
+  // The body was damaged on its way.
+  ["BadDigest", transient],
+  ["KMS.ThrottlingException", transient],
   ["ConditionalRequestConflict", transient],
   ["OperationAborted", transient],
   ["RequestTimeout", transient],
@@ -84,6 +123,11 @@ const verdictsByCode: ReadonlyMap<string, Verdict> = new Map([
   [
     "NoSuchBucket",
     ["failed_precondition", "create the bucket, or check its name and the endpoint"],
+  ],
+  // The store has taken a listing for the read of an object with the bucket's name.
+  [
+    "NoSuchKey",
+    ["failed_precondition", "remove the bucket's name from the endpoint (AWS_ENDPOINT_URL)"],
   ],
   ["RequestTimeTooSkewed", ["failed_precondition", "set this machine's clock to the right time"]],
   [
@@ -100,7 +144,8 @@ const verdictsByStatus: ReadonlyMap<number, Verdict> = new Map([
     [
       "permission_denied",
       "allow s3:GetObject, s3:PutObject and s3:DeleteObject on the prefix, and s3:ListBucket on " +
-        "the bucket, without which a missing object is refused too",
+        "the bucket, without which a missing object is refused too. If the store takes only " +
+        "virtual hosts, set AWS_S3_ADDRESSING_STYLE=virtual",
     ],
   ],
   [408, transient],
@@ -108,8 +153,29 @@ const verdictsByStatus: ReadonlyMap<number, Verdict> = new Map([
   [501, ["incompatible", "use a store that supports conditional writes and ListObjectsV2"]],
 ]);
 
-function verdict(status: number, code: string, otherRegion: string): Verdict {
-  const known = verdictsByCode.get(code) ?? verdictsByStatus.get(status);
+/** Recognizes the refusals that call for a setting, although their status suggests something else. */
+function verdictOnSettings(answer: Answer): Verdict | undefined {
+  const { status, method } = answer;
+  const code = status === 403 ? "permission_denied" : "failed_precondition";
+  if (wantsVirtualHost(answer))
+    return [
+      code,
+      "set AWS_S3_ADDRESSING_STYLE to virtual or path, with a host name as the endpoint",
+    ];
+  const variables = "AWS_SERVER_SIDE_ENCRYPTION (AES256 or aws:kms) and AWS_SSE_KMS_KEY_ID";
+  if ([400, 403, 501].includes(status) && /\b(encryption|kms)\b/i.test(summaryOf(answer)))
+    return [code, `check ${variables}; a KMS key needs kms:GenerateDataKey and kms:Decrypt`];
+  if (status === 403 && method === "PUT")
+    return [
+      code,
+      `if a policy demands encryption, set ${variables}; otherwise allow s3:PutObject on the prefix`,
+    ];
+  return undefined;
+}
+
+function verdictOnStatus(answer: Answer, otherRegion: string): Verdict {
+  const { status } = answer;
+  const known = verdictsByStatus.get(status);
   if (known !== undefined) return known;
   if (status >= 500) return transient;
   if (otherRegion !== "") {
@@ -118,7 +184,7 @@ function verdict(status: number, code: string, otherRegion: string): Verdict {
   if (status >= 300 && status < 400) {
     return ["failed_precondition", "redirects are not followed: check the region and the endpoint"];
   }
-  return code === ""
+  return codeOf(answer) === ""
     ? ["failed_precondition", "that is not how S3 answers: check the endpoint"]
     : ["failed_precondition", "check the region, the endpoint and the bucket's settings"];
 }

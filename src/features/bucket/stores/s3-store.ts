@@ -1,64 +1,43 @@
-/**
- * An `ObjectStore` on Amazon S3, or on a store that speaks its protocol.
- *
- * `aws4fetch` only signs. Its own `fetch` would retry, and a repeated conditional write is refused
- * because of its first attempt. Bodies are not signed, so nothing large is hashed here.
- *
- * A request has no fixed time limit. It fails when it stops making progress, so a small one fails
- * soon and a large one may take long on a slow link.
- */
-import { AwsV4Signer } from "aws4fetch";
+/** An `ObjectStore` on Amazon S3, or on a store that speaks its protocol. */
+import { createHash, getFips } from "node:crypto";
 import { LatticeError } from "../../../model/error.ts";
-import { isoTime } from "../../../platform/iso-time.ts";
-import type { Clock, Platform } from "../../../platform/platform.ts";
+import { letOthersRun } from "../../../platform/pause.ts";
+import type { Platform } from "../../../platform/platform.ts";
 import { Attempts, type Attempt } from "./attempts.ts";
+import { objectBytesMax } from "./exchange.ts";
 import { listedMax, type ByteRange, type ObjectStore, type StoredObject } from "./object-store.ts";
 import { elements, isMissingKey, refusal, textOf, type Answer } from "./s3-answer.ts";
-import type { BucketCredentials } from "./store-address.ts";
+import { S3Client, type S3Bucket } from "./s3-client.ts";
 
-/** A request fails if it moves less than `pieceBytes` in this time. */
-const stallMs = 10_000;
-const pieceBytes = 64 * 1024;
-/**
- * How much of an upload may wait in the buffers of sockets and proxies, where its progress cannot be
- * seen. Each piece that may be there adds `bufferedPieceMs` to the time limit.
- */
-const bufferedPiecesMax = 64;
-const bufferedPieceMs = 1_000;
-const objectBytesMax = 1024 ** 3;
-/** Of an error's body, only about this much is read. */
-const refusalBytesMax = 64 * 1024;
+/** A body is hashed in slices of this size, between which other work runs. */
+const hashedBytesMax = 1024 ** 2;
 /** S3 returns pages without keys, but with more to come, while it passes over deleted objects. */
 const emptyPagesMax = 1_000;
 
-export interface S3Place {
+export interface S3Place extends S3Bucket {
   readonly url: string;
-  /** The bucket's HTTP address, without a trailing slash. */
-  readonly base: string;
   /** What all keys begin with: empty, or ending in a slash. */
   readonly prefix: string;
-  readonly region: string;
-  readonly credentials: () => BucketCredentials | Promise<BucketCredentials>;
+  /** The headers with which every upload asks to be encrypted, if any. */
+  readonly encryption: Readonly<Record<string, string>>;
 }
 
-interface S3Request {
-  readonly method: "GET" | "PUT" | "DELETE";
-  /** What follows the bucket's address and a slash: a whole key, or a query. */
-  readonly target: string;
-  readonly headers?: Readonly<Record<string, string>>;
-  readonly body?: Uint8Array;
-}
+type Services = Pick<Platform, "clock" | "timers">;
 
 export class S3Store implements ObjectStore {
   readonly url: string;
   readonly #place: S3Place;
-  readonly #clock: Clock;
+  readonly #platform: Services;
+  readonly #client: S3Client;
   readonly #attempts: Attempts;
+  /** Whether If-Match has worked with the ETag as the store gave it, or only without its quotes. */
+  #tagForm: "given" | "bare" | undefined;
 
-  constructor(place: S3Place, platform: Pick<Platform, "clock" | "timers">) {
+  constructor(place: S3Place, platform: Services) {
     this.url = place.url;
     this.#place = place;
-    this.#clock = platform.clock;
+    this.#platform = platform;
+    this.#client = new S3Client(place, platform);
     this.#attempts = new Attempts(platform.timers);
   }
 
@@ -68,9 +47,9 @@ export class S3Store implements ObjectStore {
       const { offset, length } = range ?? { offset: 0, length: objectBytesMax };
       // HTTP cannot ask for an empty range.
       const headers = range && { range: `bytes=${offset}-${offset + Math.max(1, length) - 1}` };
-      let answer = await this.#send(attempt, { ...request, headers: headers ?? {} });
+      let answer = await this.#client.send(attempt, { ...request, headers: headers ?? {} });
       // The object ends before the range begins, and this answer does not tell its version.
-      if (answer.status === 416) answer = await this.#send(attempt, request);
+      if (answer.status === 416) answer = await this.#client.send(attempt, request);
       if (isMissingKey(answer)) return undefined;
       const version = this.#versionIn(attempt, answer);
       if (answer.status === 200) {
@@ -90,14 +69,25 @@ export class S3Store implements ObjectStore {
 
   swap(key: string, bytes: Uint8Array, expected: string | undefined): Promise<string | undefined> {
     return this.#attempts.run(`writing ${this.url}/${key}`, async (attempt) => {
-      const condition =
-        expected === undefined ? { "if-none-match": "*" } : { "if-match": expected };
-      const answer = await this.#write(attempt, key, bytes, condition);
-      // Amazon answers If-Match on a missing object with 404, and other stores with 412.
-      if (answer.status === 412 || (expected !== undefined && isMissingKey(answer))) {
-        return undefined;
-      }
-      return this.#versionIn(attempt, answer);
+      const writeIf = async (condition: Record<string, string>): Promise<string | undefined> => {
+        const answer = await this.#write(attempt, key, bytes, condition);
+        // Amazon answers If-Match on a missing object with 404, and other stores with 412.
+        const isUnmet = answer.status === 412 || (expected !== undefined && isMissingKey(answer));
+        return isUnmet ? undefined : this.#versionIn(attempt, answer);
+      };
+      if (expected === undefined) return writeIf({ "if-none-match": "*" });
+      const replace = async (form: "given" | "bare"): Promise<string | undefined> => {
+        const tag = form === "bare" ? expected.replaceAll('"', "") : expected;
+        const version = await writeIf({ "if-match": tag });
+        if (version !== undefined) this.#tagForm = form;
+        return version;
+      };
+      if (this.#tagForm !== undefined) return replace(this.#tagForm);
+      const version = await replace("given");
+      if (version !== undefined) return version;
+      // Ceph matches only bare ETags. Others reject those, or might ignore such a condition, so one
+      // is sent only to a store that has just refused the right ETag.
+      return (await this.get(key))?.version === expected ? replace("bare") : undefined;
     });
   }
 
@@ -113,7 +103,7 @@ export class S3Store implements ObjectStore {
       if (after !== undefined) query.set("start-after", prefix + after);
       for (let pageCount = 0; pageCount < emptyPagesMax; pageCount++) {
         const target = `?${query.toString().replaceAll("+", "%20")}`;
-        const answer = await this.#send(attempt, { method: "GET", target });
+        const answer = await this.#client.send(attempt, { method: "GET", target });
         const xml = textOf(answer);
         if (answer.status !== 200 || !xml.includes("</ListBucketResult>")) {
           throw this.#refusal(attempt, answer);
@@ -140,7 +130,7 @@ export class S3Store implements ObjectStore {
   delete(key: string): Promise<void> {
     return this.#attempts.run(`deleting ${this.url}/${key}`, async (attempt) => {
       const target = this.#place.prefix + key;
-      const answer = await this.#send(attempt, { method: "DELETE", target });
+      const answer = await this.#client.send(attempt, { method: "DELETE", target });
       const isGone = answer.status === 204 || answer.status === 200 || isMissingKey(answer);
       if (!isGone) throw this.#refusal(attempt, answer);
     });
@@ -148,17 +138,28 @@ export class S3Store implements ObjectStore {
 
   close(): void {
     this.#attempts.abortAll();
+    this.#place.credentials.close?.();
   }
 
-  #write(
+  async #write(
     attempt: Attempt,
     key: string,
     body: Uint8Array,
     condition: Readonly<Record<string, string>>,
   ): Promise<Answer> {
-    // Proxies compress by content type, so this one also keeps them from changing the object.
-    const headers = { "content-type": "application/octet-stream", ...condition };
-    return this.#send(attempt, { method: "PUT", target: this.#place.prefix + key, headers, body });
+    const headers = {
+      // Proxies compress by content type, so this one also keeps them from changing the object.
+      "content-type": "application/octet-stream",
+      ...(await checksumOf(body, this.#platform)),
+      ...this.#place.encryption,
+      ...condition,
+    };
+    return this.#client.send(attempt, {
+      method: "PUT",
+      target: this.#place.prefix + key,
+      headers,
+      body,
+    });
   }
 
   /** The version in a successful answer about an object. Throws for any other answer. */
@@ -173,128 +174,15 @@ export class S3Store implements ObjectStore {
   #refusal(attempt: Attempt, answer: Answer): LatticeError {
     return refusal(attempt.what, answer, this.#place.region);
   }
+}
 
-  async #send(attempt: Attempt, request: S3Request): Promise<Answer> {
-    const { base, region } = this.#place;
-    const { method, body } = request;
-    const credentials = await credentialsFor(attempt, this.#place);
-    const { host } = new URL(base);
-    try {
-      attempt.allow(stallMs, host);
-      const { url, headers } = await new AwsV4Signer({
-        ...credentials,
-        method,
-        url: `${base}/${request.target}`,
-        headers: { ...request.headers, "x-amz-content-sha256": "UNSIGNED-PAYLOAD" },
-        service: "s3",
-        region,
-        datetime: isoTime(this.#clock.wallNow()).replace(/[:-]|\.\d+/g, ""),
-      }).sign();
-      const signature = headers.get("authorization")?.split("=").at(-1) ?? "";
-      // This header is not signed, because proxies rewrite it.
-      headers.set("accept-encoding", "identity");
-      // S3 refuses a streamed body of unknown length.
-      if (body !== undefined) headers.set("content-length", String(body.length));
-      const response = await fetch(url, {
-        method,
-        headers,
-        body: body === undefined ? null : upload(attempt, body, host),
-        duplex: "half",
-        redirect: "manual",
-        signal: attempt.signal,
-      });
-      const bytes = await download(attempt, response, host);
-      const secrets = [...Object.values(credentials), signature];
-      return { status: response.status, headers: response.headers, bytes, secrets };
-    } catch (error) {
-      throw error instanceof LatticeError ? error : networkError(attempt.what, host, error);
-    }
+/** The header with a body's checksum, which Object Lock demands. Every store knows MD5, but FIPS forbids it. */
+async function checksumOf(body: Uint8Array, platform: Services): Promise<Record<string, string>> {
+  const isFips = getFips() === 1;
+  const hash = createHash(isFips ? "sha256" : "md5");
+  for (let at = 0; at < body.length; at += hashedBytesMax) {
+    if (at > 0) await letOthersRun(platform);
+    hash.update(body.subarray(at, at + hashedBytesMax));
   }
-}
-
-async function credentialsFor(
-  attempt: Attempt,
-  place: S3Place,
-): Promise<{ accessKeyId: string; secretAccessKey: string; sessionToken?: string }> {
-  attempt.allow(stallMs, "the `credentials` function");
-  let given: Partial<BucketCredentials>;
-  try {
-    const { credentials } = place;
-    const { accessKeyId, secretAccessKey, sessionToken } = await credentials();
-    given = { accessKeyId, secretAccessKey, sessionToken };
-  } catch (error) {
-    // The error's message is left out, because a parser's message quotes what it has read.
-    const problem = `the \`credentials\` function failed with ${kindOf(error)}`;
-    throw new LatticeError("unavailable", `${attempt.what}: ${problem}`);
-  }
-  const { accessKeyId, secretAccessKey, sessionToken = "" } = given;
-  if (isWord(accessKeyId) && isWord(secretAccessKey)) {
-    if (sessionToken === "") return { accessKeyId, secretAccessKey };
-    if (isWord(sessionToken)) return { accessKeyId, secretAccessKey, sessionToken };
-  }
-  throw new LatticeError(
-    "unauthenticated",
-    `${attempt.what}: the credentials are missing or malformed; set AWS_ACCESS_KEY_ID and ` +
-      "AWS_SECRET_ACCESS_KEY, or return { accessKeyId, secretAccessKey } from `credentials`, " +
-      "without spaces or line breaks",
-  );
-}
-
-function isWord(value: unknown): value is string {
-  return typeof value === "string" && /^[!-~]+$/.test(value);
-}
-
-/** Hands out a large body in pieces, each of which shows that the upload makes progress. */
-function upload(attempt: Attempt, body: Uint8Array, host: string): Uint8Array | ReadableStream {
-  if (body.length <= pieceBytes) return body;
-  let pieceCount = 0;
-  return new ReadableStream<Uint8Array>({
-    pull(controller) {
-      const start = pieceCount++ * pieceBytes;
-      attempt.allow(stallMs + Math.min(pieceCount, bufferedPiecesMax) * bufferedPieceMs, host);
-      if (start < body.length) controller.enqueue(body.subarray(start, start + pieceBytes));
-      else controller.close();
-    },
-  });
-}
-
-async function download(attempt: Attempt, response: Response, host: string): Promise<Uint8Array> {
-  const chunks: Uint8Array[] = [];
-  let length = 0;
-  let progressLength = 0;
-  attempt.allow(stallMs, host);
-  for await (const chunk of (response.body ?? []) as AsyncIterable<Uint8Array>) {
-    chunks.push(chunk);
-    length += chunk.length;
-    if (!response.ok && length > refusalBytesMax) break;
-    if (length > objectBytesMax) {
-      const problem = `the answer exceeds ${objectBytesMax} bytes; check the URL and the endpoint`;
-      throw new LatticeError("too_large", `${attempt.what}: ${problem}`);
-    }
-    if (length - progressLength < pieceBytes) continue;
-    progressLength = length;
-    attempt.allow(stallMs, host);
-  }
-  const joined = Buffer.concat(chunks, length);
-  return new Uint8Array(joined.buffer, joined.byteOffset, length);
-}
-
-/** The error for a request without a whole answer. It has no cause, which might quote headers. */
-function networkError(what: string, host: string, error: unknown): LatticeError {
-  const kind = kindOf((error as Error).cause ?? error);
-  if (/CERT|UNABLE_TO_VERIFY|WRONG_VERSION_NUMBER/.test(kind)) {
-    return new LatticeError(
-      "failed_precondition",
-      `${what}: no TLS connection to ${host} (${kind}); check the endpoint, and name a private ` +
-        "certificate authority in NODE_EXTRA_CA_CERTS",
-    );
-  }
-  const problem = `no answer from ${host} (${kind}); check the endpoint and the network`;
-  return new LatticeError("unavailable", `${what}: ${problem}`);
-}
-
-/** An error's code, such as `ECONNREFUSED`, or else its name. */
-function kindOf(error: unknown): string {
-  const { code, name } = (error ?? {}) as { code?: unknown; name?: unknown };
-  return [code, name].find(isWord) ?? "an error";
+  return { [isFips ? "x-amz-checksum-sha256" : "content-md5"]: hash.digest("base64") };
 }

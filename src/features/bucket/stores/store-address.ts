@@ -6,8 +6,8 @@ export interface StoreAddress {
    */
   url: string;
   /**
-   * The address of an S3-compatible store, such as `https://ACCOUNT.r2.cloudflarestorage.com`. The
-   * bucket's name is added to its path.
+   * The address of an S3-compatible store, such as `https://ACCOUNT.r2.cloudflarestorage.com`,
+   * without the bucket's name.
    * @default `AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL`, or else Amazon S3
    */
   endpoint?: string | undefined;
@@ -19,7 +19,8 @@ export interface StoreAddress {
   /**
    * Returns the current credentials. It is called before every request, so it should cache what is
    * costly to get. If it throws or takes more than 10 s, the bucket counts as unreachable.
-   * @default `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and `AWS_SESSION_TOKEN`
+   * @default `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and `AWS_SESSION_TOKEN`, or else the role
+   * that ECS or EKS names in the environment
    */
   credentials?: (() => BucketCredentials | Promise<BucketCredentials>) | undefined;
 }
