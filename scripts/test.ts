@@ -26,6 +26,7 @@ const graceMs = 10_000;
 const knownNeeds = [
   "caddy",
   "chromium",
+  "minio",
   "nats-server",
   "netns",
   "nginx",

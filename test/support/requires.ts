@@ -16,6 +16,7 @@ export type Need =
   | "curl"
   | "history"
   | "loopbacks"
+  | "minio"
   | "nats-server"
   | "netns"
   | "nginx"
@@ -44,6 +45,7 @@ const checks: Readonly<Record<Need, () => string | undefined>> = {
   // Only macOS binds 127.0.0.1 alone of the addresses of its loopback.
   loopbacks: () => (process.platform === "darwin" ? "127.0.0.2 is not bound" : undefined),
   caddy: () => spawnSync("caddy", ["version"]).error?.message,
+  minio: () => spawnSync("minio", ["--version"]).error?.message,
   nginx: () => spawnSync("nginx", ["-v"]).error?.message,
   "nats-server": () => spawnSync("nats-server", ["--version"]).error?.message,
   "redis-server": () => spawnSync("redis-server", ["--version"]).error?.message,
