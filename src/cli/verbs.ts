@@ -221,7 +221,7 @@ export const verbs: readonly Verb[] = [
     group: "Operate",
     summary: "Run one node in production",
     details:
-      "FILE is a JavaScript module that exports `functions`, or each function by name. On Ctrl-C or SIGTERM, the node hands its keys over to the other nodes before it exits. Nodes on different machines need the same secret: set LATTICEWORK_SECRET, or name a file in LATTICEWORK_SECRET_FILE. An s3:// bucket is reached with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and, for other stores than Amazon's, AWS_ENDPOINT_URL.",
+      "FILE is a JavaScript module that exports `functions`, or each function by name. On Ctrl-C or SIGTERM, the node hands its keys over to the other nodes before it exits. Nodes on different machines need the same secret: set LATTICEWORK_SECRET, or name a file in LATTICEWORK_SECRET_FILE. An s3:// bucket is reached with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or a role of ECS or EKS, with AWS_REGION and, for other stores than Amazon's, AWS_ENDPOINT_URL.",
     options: settings([
       { flags: "--host <address>", says: "address to listen on", default: "127.0.0.1" },
       { flags: "--port <port>", says: "port to listen on; 0 picks a free port", default: "7400" },
