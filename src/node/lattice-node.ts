@@ -74,6 +74,8 @@ const leavePollMs = 50;
  * its partitions.
  */
 const drainMs = 5_000;
+/** The same while answers wait for the bucket, when busy clients always have open calls. */
+const lastDrainMs = 1_000;
 /**
  * The time reserved at the end of a graceful leave for handing over the partitions on which
  * handlers were still running.
@@ -446,7 +448,7 @@ export class LatticeNode {
   /**
    * Leaves gracefully. The node takes no new partitions, and hands over those it leads once their
    * handlers have finished. A node without a disk also waits until it is no longer a replica of any
-   * partition. If no node stays, they save their state to the bucket, if any. Then it stops. After
+   * partition. The bucket, if any, is saved at once, and again at the end if no node stays. After
    * `leaveBudgetMs` it waits only for an upload that is under way, and logs what is unfinished.
    */
   async leave(): Promise<void> {
@@ -460,7 +462,7 @@ export class LatticeNode {
     let end: Awaited<ReturnType<Keeper["close"]>> | undefined;
     do {
       await this.#handOver(until);
-      await this.#drain(until);
+      if (!this.#isShutDown) await this.#drain(until);
       end = this.#isLast ? await hooks.keeper?.close(until) : undefined;
     } while (end === "stay");
     if (end instanceof LatticeError) {
@@ -476,7 +478,11 @@ export class LatticeNode {
 
   /** Whether no other member stays, so that nothing can be handed over. */
   get #isLast(): boolean {
-    return !hasStayingPeer(this.#parts.cluster.members, this.identity.id);
+    return this.#isShutDown || !hasStayingPeer(this.#parts.cluster.members, this.identity.id);
+  }
+
+  get #isShutDown(): boolean {
+    return this.#parts.hooks.keeper?.isShutDown() === true;
   }
 
   async #handOver(until: number): Promise<void> {
@@ -546,7 +552,7 @@ export class LatticeNode {
   async #drain(until: number): Promise<void> {
     const { clients, turns, attempts, hooks, foundation } = this.#parts;
     const { clock } = foundation.platform;
-    const clientsUntil = clock.now() + drainMs;
+    const clientsUntil = clock.now() + this.#clientsDrainMs;
     let before: ReadonlySet<object> | undefined;
     while (clock.now() < until && !this.#isStopped) {
       const calls = [...turns.open, ...attempts.ofHandlers];
@@ -556,6 +562,10 @@ export class LatticeNode {
       before = new Set(calls);
       await this.#pause(leavePollMs);
     }
+  }
+
+  get #clientsDrainMs(): number {
+    return this.#isLast && this.#parts.turns.holdsAnswer !== undefined ? lastDrainMs : drainMs;
   }
 
   /**

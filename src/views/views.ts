@@ -48,6 +48,8 @@ export interface Overview extends Percentiles {
    * not affect `healthy`.
    */
   readonly failingKeys?: readonly Remark[];
+  /** What was saved aside in the bucket, newest first; absent if nothing was. It does not affect `healthy`. */
+  readonly savedAside?: readonly Remark[];
   /** The version of the cluster's data format. Older nodes do not report it. */
   readonly format?: number;
   /**

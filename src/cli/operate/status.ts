@@ -36,7 +36,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   if (view.heldAt !== undefined) warnOf([heldRemark(view.heldAt)], invocation, terminal);
   const upgrade = view.format === undefined ? olderNode : view.upgrade;
   if (upgrade !== undefined) warnOf([upgrade], invocation, terminal);
-  warnOf(view.failingKeys ?? [], invocation, terminal);
+  warnOf([...(view.savedAside ?? []), ...(view.failingKeys ?? [])], invocation, terminal);
   warnOf(taskRemarks(view.tasks), invocation, terminal);
   for (const note of uncountedNotes(view.tasksNotReported)) terminal.comment(note);
   // Older nodes do not report this count.

@@ -29,6 +29,9 @@ export function OverviewPage({ overview, samples }: PageProps) {
             {view.summary}
           </p>
           {view.heldAt !== undefined && <Warning remark={heldRemark(view.heldAt)} />}
+          {view.savedAside?.map((remark) => (
+            <Warning key={remark.advice} remark={remark} />
+          ))}
           <TaskNotices overview={view} />
           {!view.healthy && (
             <Findings findings={view.troubles.map((each) => ({ ...each, isGood: false }))} />

@@ -4,7 +4,7 @@
  * too much memory is dropped, which fails only its backup.
  */
 import { LatticeError } from "../../model/error.ts";
-import type { NodeId, PartitionId } from "../../model/ids.ts";
+import type { EntityName, NodeId, PartitionId } from "../../model/ids.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -42,6 +42,8 @@ export interface FrozenPartition {
   readonly newIncarnation: number;
   /** Deduplication records that expired before this cluster time no longer count. */
   readonly watermark: number;
+  /** Set if the copy includes a fork. Only the `changed` keys may then be read, unless that is `undefined`. */
+  readonly forked?: { readonly changed: readonly EntityName[] | undefined };
 }
 
 /** A backup's snapshot is dropped if its reader has not renewed it for this long. */
@@ -133,6 +135,31 @@ export class HeldCuts {
     if (cut !== undefined) this.#release(cut, partition);
   }
 
+  /**
+   * Pauses calls, and freezes all of this node's copies with their forks, whether it leads them or not.
+   * @param since for each partition, the position after which its changes will be read
+   */
+  salvage(id: string, pauseMs: number, since: readonly (StreamPosition | null)[]): void {
+    const { parts } = this.#begin(id, pauseMs);
+    for (const [partition, replica] of this.#runtime.partitions.held()) {
+      const { salvage } = replica;
+      if (salvage === undefined) continue;
+      const from = since[partition];
+      const changed = salvage.hasFork && from ? salvage.changedSince(from) : undefined;
+      const part = this.#partFrom(replica, (grew) => salvage.freeze(grew, changed));
+      if (salvage.hasFork) Object.assign(part, { at: salvage.at, forked: { changed } });
+      parts.set(partition, part);
+    }
+  }
+
+  /** Resumes calls after `salvage`, and frees the copies for which another node was chosen. */
+  goOn(id: string, holders: readonly NodeId[]): void {
+    const cut = this.#paused(id);
+    for (const partition of cut.parts.keys())
+      if (holders[partition] !== this.#runtime.self) this.#release(cut, partition);
+    resume(cut);
+  }
+
   #answerWith(partitions: readonly PartitionId[]): LedPartitions {
     const held = [...this.#runtime.partitions.held()];
     const hasFork = held.some(([, { forkCommits }]) => forkCommits > 0);
@@ -145,6 +172,16 @@ export class HeldCuts {
   }
 
   #freeze(id: string, pauseMs: number): readonly PartitionId[] {
+    const { parts } = this.#begin(id, pauseMs);
+    for (const [partition, replica] of this.#led())
+      parts.set(
+        partition,
+        this.#partFrom(replica, (grew) => replica.freeze(grew)),
+      );
+    return [...parts.keys()];
+  }
+
+  #begin(id: string, pauseMs: number): HeldCut {
     const { self, platform, scheduler, turns } = this.#runtime;
     if (this.#cuts.size >= cutsMax) {
       const message = `${self} takes part in ${cutsMax} backups already: wait until one has ended`;
@@ -156,17 +193,15 @@ export class HeldCuts {
     scheduler.after(pauseMs, () => {
       if (cut.resume !== undefined) this.#end(id);
     });
-    for (const [partition, replica] of this.#led())
-      cut.parts.set(partition, this.#partFrom(replica));
     this.#lookSoon();
-    return [...cut.parts.keys()];
+    return cut;
   }
 
-  #partFrom(replica: Replica<Entity>): Part {
+  #partFrom(replica: Replica<Entity>, freeze: Replica<Entity>["freeze"]): Part {
     const { leadership, forgottenBefore: watermark } = replica;
     const { at, newIncarnation } = replica.history!;
     const part = { replica, leadership, at, newIncarnation, watermark, bytes: 0 };
-    const copy = replica.freeze((bytes) => {
+    const copy = freeze((bytes) => {
       part.bytes += bytes;
       this.#bytes += bytes;
     });
@@ -178,16 +213,20 @@ export class HeldCuts {
    * at the instant of the snapshot.
    */
   async #confirm(id: string): Promise<readonly PartitionId[]> {
-    const cut = this.#cuts.get(id);
-    if (cut?.resume === undefined) {
-      const message = `the nodes did not answer each other in time, and ${this.#runtime.self} went on`;
-      throw new LatticeError("unavailable", message);
-    }
+    const cut = this.#paused(id);
     const unchanged = [...cut.parts].filter(([, { copy }]) => copy.isCurrent);
     resume(cut);
     const confirming = unchanged.map(([partition, part]) => this.#confirmTerm(partition, part));
     const confirmed = await Promise.all(confirming);
     return unchanged.filter((_, at) => confirmed[at]).map(([partition]) => partition);
+  }
+
+  /** @throws LatticeError `unavailable` unless calls have been paused ever since the cut was frozen */
+  #paused(id: string): HeldCut {
+    const cut = this.#cuts.get(id);
+    if (cut?.resume !== undefined) return cut;
+    const message = `the nodes did not answer each other in time, and ${this.#runtime.self} went on`;
+    throw new LatticeError("unavailable", message);
   }
 
   /**

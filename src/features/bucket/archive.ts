@@ -82,9 +82,9 @@ export class Archive {
     return `${this.#store.url}/${this.#folder}`.slice(0, -1);
   }
 
-  /** The archive in which a generation that has lost the prefix leaves its last state. */
-  aside(genesis: string): Archive {
-    const folder = `aside/${genesis}/`;
+  /** The archive in which nodes that have lost the prefix, or their majority, leave their state. */
+  aside(name: string): Archive {
+    const folder = `aside/${name}/`;
     return new Archive(this.#store, this.gzip, this.#platform, [this.traffic, folder]);
   }
 
@@ -221,6 +221,13 @@ export class Archive {
       await this.#store.put(this.#folder + key, bytes);
       this.traffic.uploadedBytes += bytes.length;
     });
+  }
+
+  /** @throws DamagedObject if it is missing */
+  async copyObject(object: SavedObject, to: Archive): Promise<void> {
+    const found = await this.#get(object.key);
+    if (found === undefined) throw new DamagedObject(this.url, object);
+    await to.put(object.key, found.bytes);
   }
 
   delete(key: string): Promise<void> {

@@ -19,4 +19,6 @@ export interface BucketStatus {
   readonly downloadedBytes: number;
   /** Why the bucket is further behind than it should be. */
   readonly problem?: string;
+  /** Present while the nodes lack a majority, and save what they hold to the place that `problem` names. */
+  readonly isAside?: true;
 }

@@ -7,6 +7,7 @@ import type { ClusterHead } from "./cluster-head.ts";
 import type { Instant, SavedObject } from "./format/instant.ts";
 import type { Parent } from "./next-instant.ts";
 import { isUnchangedSince, saveCut } from "./save-cut.ts";
+import type { Survey } from "./survivors.ts";
 
 /** The coordinator checks this often that the store still has the objects of the newest instant. */
 const checkMs = 3_600_000;
@@ -30,8 +31,9 @@ export class Chain {
   /**
    * Commits an instant if anything has changed, and returns the cluster time up to which all is saved.
    * @param isLast whether to close the head
+   * @param survivors the copies to save, if no normal cut is possible
    */
-  async save(isLast: boolean): Promise<number> {
+  async save(isLast: boolean, survivors?: Survey): Promise<number> {
     const { generation, instant: parentKey } = this.#head.current ?? (await this.#head.change());
     let newest = await this.#readParent(parentKey);
     let currentAt = this.#runtime.clusterNow();
@@ -41,7 +43,7 @@ export class Chain {
       lost.length > 0 ||
       !(await isUnchangedSince(this.#runtime, newest.instant))
     ) {
-      const how = { generation, isAside: false, lost };
+      const how = { generation, isAside: false, lost, survivors };
       const instant = await saveCut(this.#runtime, this.#backups, newest, how);
       newest = { key: await this.#archive.writeInstant(instant), instant };
       currentAt = instant.at;

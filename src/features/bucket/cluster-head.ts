@@ -3,7 +3,7 @@ import { isLive } from "../../membership/member.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Head } from "./format/head.ts";
-import { firstBucketFormat } from "./format/version.ts";
+import { bucketFormatAt, firstBucketFormat } from "./format/version.ts";
 import type { HeadKeeper, NewHead } from "./head-keeper.ts";
 import type { Buckets } from "./open-buckets.ts";
 
@@ -22,6 +22,10 @@ export class ClusterHead {
   current: Head | undefined;
   /** Whether the cluster has closed the head or lost the prefix. A closed head then stays closed. */
   hasEnded = false;
+  /** Whether all nodes are leaving, and an instant has been saved since they began to. */
+  isStopping = false;
+  /** What the head was when this node last wrote it. */
+  #last: Head | undefined;
 
   constructor(runtime: Runtime, buckets: Buckets, heads: HeadKeeper) {
     this.#runtime = runtime;
@@ -32,7 +36,8 @@ export class ClusterHead {
   /** Whether the cluster's members or its hold have changed since the head was written. */
   get isOutdated(): boolean {
     if (this.current === undefined) return false;
-    const { members, heldAt } = this.current;
+    const { members, heldAt, isStopping } = this.current;
+    if (isStopping === true && !this.isStopping) return true;
     return heldAt !== this.#runtime.fence.heldAt || members.join() !== this.#members().join();
   }
 
@@ -45,21 +50,46 @@ export class ClusterHead {
     format.require(10, "a bucket");
     fence.begin();
     const { genesis } = fence.generation!;
-    const { cluster, hasDisk: hasDisks, source, own } = this.#buckets;
-    const { partitionCount } = this.#runtime.routes;
-    const first = { format: firstBucketFormat, cluster, partitionCount, genesis, sweptAt: 0 };
-    const next = (found: Head | undefined): NewHead | undefined => {
-      if (found !== undefined && found.genesis !== genesis) throw new Taken(own!.archive.url);
-      if (found?.isClosed === true && this.hasEnded) return undefined;
-      const old = found ?? { ...first, generation: 1, copyOf: source?.archive.url };
+    const { hasDisk: hasDisks, own } = this.#buckets;
+    const next = (found: NewHead): NewHead | undefined => {
+      if (found.genesis !== genesis) throw new Taken(own!.archive.url);
+      if (found.isClosed && this.hasEnded) return undefined;
       // Another node may have recorded that a copy was let go before this one hears of it.
-      if (found?.heldAt === 0) fence.resume();
-      const facts = { members: this.#members(), heldAt: fence.heldAt, hasDisks, isClosed: false };
-      return { ...old, ...facts, ...changesTo({ ...old, ...facts }) };
+      if (found.heldAt === 0) fence.resume();
+      // Version 0.3.0 would never clear the field, and nodes with data folders hold no answers back.
+      const isStopping =
+        (this.isStopping && !hasDisks && found.format > firstBucketFormat) || undefined;
+      const facts = { members: this.#members(), heldAt: fence.heldAt, hasDisks, isStopping };
+      const head = { ...found, ...facts, isClosed: false };
+      return { ...head, ...changesTo(head) };
     };
     if (this.current === undefined) this.#heads.forget();
     this.current = undefined;
-    return (this.current = (await this.#heads.change(next))!);
+    let head = await this.#heads.change((found) => found && next(found));
+    if (head === undefined) {
+      const first = await this.#first(genesis);
+      head = await this.#heads.change((found) => next(found ?? first));
+    }
+    return (this.#last = this.current = head!);
+  }
+
+  /**
+   * The head of a prefix that has none. If someone has deleted it, the new one must name an instant
+   * from the start, or a crash would leave a prefix that passes for empty.
+   */
+  async #first(genesis: string): Promise<NewHead> {
+    const { cluster, hasDisk: hasDisks, source, own, firstHead } = this.#buckets;
+    const { routes, fence, format, platform } = this.#runtime;
+    const known = this.#last ?? (firstHead?.genesis === genesis ? firstHead : undefined);
+    const owner = { cluster, partitionCount: routes.partitionCount, genesis, generation: 1 };
+    const facts = { members: [], isClosed: false, hasDisks, heldAt: fence.heldAt, sweptAt: 0 };
+    const head = { ...owner, copyOf: source?.archive.url, ...known, ...facts };
+    const [newest] = (await own!.archive.instantsUpTo(Infinity).next()).value ?? [];
+    if (newest === undefined) return { format: firstBucketFormat, ...head };
+    platform.logger.warn(`the head of ${own!.archive.url} has vanished: writing it again`);
+    const { key: instant, generation, at } = newest;
+    const oldestAt = head.oldestAt ?? at;
+    return { ...head, format: bucketFormatAt(format.stages), instant, generation, oldestAt };
   }
 
   #members(): readonly string[] {

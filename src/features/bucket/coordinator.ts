@@ -1,30 +1,48 @@
 /**
- * Commits the cluster's instants and keeps its head fresh, on the node that leads partition 0. Two
- * nodes may do so at once for a while; the swap of the head lets only one instant follow another.
+ * Saves the cluster and keeps its head fresh, on the node that leads partition 0. Two nodes may do so
+ * at once for a while; the swap of the head lets only one instant follow another. Where no reachable
+ * node leads that partition, the one that started first stands in.
  */
 import { equalJitterMs } from "../../model/back-off.ts";
 import { LatticeError } from "../../model/error.ts";
+import { bootOf, nodeOf, processId, type NodeId, type ProcessId } from "../../model/ids.ts";
 import { pause } from "../../platform/pause.ts";
+import { areAllLeaving } from "../../runtime/cluster/living.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
 import type { Backups } from "../backup/feature.ts";
+import { Aside } from "./aside.ts";
 import { Chain } from "./chain.ts";
 import { ClusterHead, Taken } from "./cluster-head.ts";
 import { instantNameOf, storedBytesOf } from "./format/instant.ts";
-import { HeadKeeper } from "./head-keeper.ts";
+import type { HeadKeeper } from "./head-keeper.ts";
 import type { Buckets, OwnBucket } from "./open-buckets.ts";
 import { retryBackOff } from "./patiently.ts";
-import { answerMs, closingRequest, newsRequest, sealRequest, type News } from "./requests.ts";
-import { saveCut } from "./save-cut.ts";
+import {
+  answerMs,
+  closingRequest,
+  glanceMs,
+  newsRequest,
+  outranksRequest,
+  sealRequest,
+  shutDownRequest,
+  type News,
+} from "./requests.ts";
+import { canSurvey, survey, type Survey } from "./survivors.ts";
 import { Sweeper } from "./sweeper.ts";
 
 /** A running cluster writes its head this often, to show that it is alive. */
 export const renewMs = 10_000;
+/** A stopping cluster does so more often, so that the next need not wait long if it is killed. */
+const stoppingRenewMs = 2_000;
 /** A renewal waits this much longer for an instant that is about to be committed anyway. */
 const commitWaitMs = 2_000;
 const renewRetryMs = 2_000;
 /** A cluster that has lost its prefix tries for this long to save its state aside. */
 const asideMs = 60_000;
+
+/** A save is due after its interval, is asked for by a leaving node, or ends the cluster. */
+type Occasion = "due" | "asked" | "last";
 
 export class Coordinator {
   readonly #runtime: Runtime;
@@ -35,13 +53,17 @@ export class Coordinator {
   readonly #head: ClusterHead;
   readonly #chain: Chain;
   readonly #sweeper: Sweeper;
-  #saving: Promise<unknown> | undefined;
+  #aside: Aside | undefined;
+  #saving: Promise<boolean> | undefined;
   #isRenewing = false;
   #saveAt = -Infinity;
   #renewAt = -Infinity;
+  #standInAt = -Infinity;
   #failureCount = 0;
   #currentAt = 0;
   #problem = "";
+  /** Whether the last attempt to save has saved aside. */
+  #isAside = false;
 
   constructor(runtime: Runtime, backups: Backups, buckets: Buckets, heads: HeadKeeper) {
     this.#runtime = runtime;
@@ -73,29 +95,102 @@ export class Coordinator {
     return isSaved === true && this.#problem === "";
   }
 
+  get #isStopping(): boolean {
+    return areAllLeaving(this.#runtime.cluster.members);
+  }
+
   /** Begins whatever is due. Call this about once a second. */
   look(): void {
+    this.#head.isStopping &&= this.#isStopping;
     if (!this.isLeading || this.#head.hasEnded) {
       this.#head.current = undefined;
       return;
     }
     const now = this.#runtime.platform.clock.now();
-    if (!this.isSaving && now >= this.#saveAt) void this.#saveInTurn(false);
-    const dueAt = this.#heads.writtenAt + renewMs + (this.isSaving ? commitWaitMs : 0);
-    const isDue = now >= dueAt || this.#head.isOutdated;
+    if (!this.isSaving && now >= this.#saveAt) void this.#saveInTurn("due");
+    const isDue = now >= this.#renewalDueAt || this.#head.isOutdated;
     if (isDue && !this.#isRenewing && now >= this.#renewAt) void this.#renewInBackground();
   }
 
+  get #renewalDueAt(): number {
+    const everyMs = this.#head.isStopping ? stoppingRenewMs : renewMs;
+    return this.#heads.writtenAt + everyMs + (this.isSaving ? commitWaitMs : 0);
+  }
+
   /**
-   * Saves the last instant and closes the head, unless a node still runs calls. Returns whether that
-   * has succeeded; if so, all nodes have been told.
+   * Saves aside if no coordinator can be reached, and stops the nodes if their cluster has been
+   * replaced. Call this about once a second while a save is overdue.
    */
-  async close(): Promise<boolean> {
+  async standIn(): Promise<void> {
+    const { clock } = this.#runtime.platform;
+    const now = clock.now();
+    if (this.isLeading || this.#head.hasEnded || now < this.#standInAt) return;
+    this.#standInAt = now + Math.min(this.#own.everyMs, renewMs);
+    if (!(await this.#isInCharge())) return;
+    if (!this.isSaving && clock.now() + glanceMs >= this.#saveAt) void this.#saveInTurn("due");
+    if (await this.isReplaced()) this.#failed(new Taken(this.#own.archive.url));
+  }
+
+  /** Whether the head is known to be another cluster's. */
+  async isReplaced(): Promise<boolean> {
+    const found = await this.#own.archive.readHead().catch(() => undefined);
+    const { genesis } = this.#runtime.fence.generation ?? {};
+    return found !== undefined && genesis !== undefined && found.head.genesis !== genesis;
+  }
+
+  /** Whether this node rather than another process is the one to save the cluster. */
+  outranks(other: ProcessId): boolean {
+    const { self, boot } = this.#runtime;
+    return this.isLeading || (boot === bootOf(other) ? self < nodeOf(other) : boot < bootOf(other));
+  }
+
+  async #isInCharge(): Promise<boolean> {
+    const { self, boot, requests, fence } = this.#runtime;
+    if (this.isLeading) return true;
+    if (fence.generation === undefined || !canSurvey(this.#runtime)) return false;
+    const how = { timeoutMs: glanceMs };
+    const ask = (node: NodeId): Promise<boolean> =>
+      requests.ask(node, outranksRequest, processId(self, boot), how).catch(() => false);
+    return !(await Promise.all(requests.peers.map(ask))).includes(true);
+  }
+
+  /** Saves all that has happened so far, if this node is in charge. Returns whether it has. */
+  async saveNow(): Promise<boolean> {
+    if (!(await this.#isInCharge())) return false;
+    // A save that is under way has begun too early, but any later one will do.
+    await this.#saving;
+    return !this.#head.hasEnded && (this.#saving ?? this.#saveInTurn("asked"));
+  }
+
+  /**
+   * Saves the last instant and closes the head, if this node is in charge and no node still runs
+   * calls. If that succeeds, all nodes are told.
+   * @param isShutDown whether the nodes are to end their work although they are not leaving
+   */
+  async close(isShutDown: boolean): Promise<void> {
+    if (!(await this.#isInCharge())) return;
     // Until all have finished their work, they may still need each other's calls.
-    if (!(await this.#all(closingRequest, null)) || !(await this.#all(sealRequest, false)))
-      return false;
+    const areDone = await (isShutDown ? this.#shutDownAll() : this.#all(closingRequest, null));
+    if (!areDone || !(await this.#all(sealRequest, isShutDown))) return;
     while (this.#saving !== undefined) await this.#saving;
-    return !this.#head.hasEnded && (await this.#saveInTurn(true));
+    if (!this.#head.hasEnded) await this.#saveInTurn("last");
+  }
+
+  /** Has all nodes refuse calls for good, save the last instant and close the head. None exits. */
+  shutDown(): void {
+    void this.#shutDownAll();
+  }
+
+  #shutDownAll(): Promise<boolean> {
+    const { requests, format } = this.#runtime;
+    const peers = requests.peers.filter((node) => format.speaks(node, 11));
+    return this.#all(shutDownRequest, null, peers);
+  }
+
+  /** Call this with the news from any coordinator. */
+  heard({ currentAt, end }: News): void {
+    this.#head.hasEnded ||= end !== "";
+    if (end === "" && !this.isSaving) void this.#discardAside(currentAt);
   }
 
   /** Writes the head with the cluster's current members and hold. */
@@ -103,24 +198,26 @@ export class Coordinator {
     await this.#head.change();
   }
 
-  #saveInTurn(isLast: boolean): Promise<boolean> {
+  #saveInTurn(occasion: Occasion): Promise<boolean> {
     const { clock, random } = this.#runtime.platform;
     this.#saveAt = clock.now() + this.#own.everyMs;
-    const saving = this.#save(isLast)
+    const saving = this.#save(occasion)
       .then(
         () => {
           this.#failureCount = 0;
-          this.#problem = "";
           return true;
         },
         (error: unknown) => {
-          this.#saveAt = clock.now() + equalJitterMs(retryBackOff, this.#failureCount++, random);
+          this.#saveAt = clock.now() + equalJitterMs(retryBackOff, this.#failureCount, random);
+          if (occasion === "due") this.#failureCount += 1;
+          this.#isAside = false;
           this.#failed(error);
           return false;
         },
       )
       .then(async (isSaved) => {
-        await this.#tell(isSaved && isLast ? "closed" : "");
+        const end = this.#isAside ? "aside" : "closed";
+        await this.#tell(isSaved && occasion === "last" ? end : "");
         this.#saving = undefined;
         return isSaved;
       });
@@ -128,9 +225,54 @@ export class Coordinator {
     return saving;
   }
 
-  async #save(isLast: boolean): Promise<void> {
-    this.#currentAt = await this.#chain.save(isLast);
-    if (!isLast) void this.#sweeper.sweepIfDue();
+  async #save(occasion: Occasion): Promise<void> {
+    const isStopping = occasion === "last" || this.#isStopping;
+    const found = await this.#surveyIfInDoubt(occasion);
+    // A stop cannot wait for partitions that are moving, or for owners that have left.
+    if (isStopping && found?.isComplete === true)
+      await this.#saveInstant(occasion, found.isSteady ? undefined : found);
+    else if (found?.lacksMajority === true) await this.#saveSurvivors(found);
+    else if (this.isLeading) await this.#saveInstant(occasion);
+    else
+      throw new LatticeError("unavailable", "partition 0 has no primary: run latticework doctor");
+  }
+
+  async #surveyIfInDoubt(occasion: Occasion): Promise<Survey | undefined> {
+    const isRoutine = occasion === "due" && this.isLeading && this.#problem === "";
+    return isRoutine || !canSurvey(this.#runtime) ? undefined : survey(this.#runtime);
+  }
+
+  async #saveInstant(occasion: Occasion, survivors?: Survey): Promise<void> {
+    const wasStopping = this.#isStopping;
+    this.#currentAt = await this.#chain.save(occasion === "last", survivors);
+    this.#head.isStopping = wasStopping && this.#isStopping;
+    this.#problem = "";
+    this.#isAside = false;
+    if (occasion === "due") void this.#sweeper.sweepIfDue();
+    const discarded = this.#discardAside(this.#currentAt);
+    if (occasion !== "due") await discarded;
+  }
+
+  async #saveSurvivors({ omitsForks }: Survey): Promise<void> {
+    const url = await this.#saveAside();
+    const except = omitsForks ? ", except that of two that serve the same key only one counts" : "";
+    this.#isAside = true;
+    this.#problem =
+      `the cluster has lost its majority. What its nodes hold is saved aside${except}; to go on ` +
+      `with that, start new nodes with another --bucket and --from ${url}`;
+  }
+
+  async #saveAside(): Promise<string> {
+    const aside = (this.#aside ??= new Aside(this.#runtime, this.#backups, this.#buckets));
+    await aside.save();
+    return aside.url;
+  }
+
+  async #discardAside(currentAt: number): Promise<void> {
+    const aside = this.#aside;
+    if (aside === undefined || currentAt <= aside.triedAt) return;
+    this.#aside = undefined;
+    await aside.discard();
   }
 
   async #renewInBackground(): Promise<void> {
@@ -157,6 +299,7 @@ export class Coordinator {
     const until = platform.clock.now() + asideMs;
     for (;;) {
       await this.#all(sealRequest, true);
+      await this.#saving;
       try {
         const url = await this.#saveAside();
         this.#problem = `${message}, so this one stops; to see its last state, start a node with --from ${url}`;
@@ -171,25 +314,14 @@ export class Coordinator {
     await this.#tell("taken");
   }
 
-  async #saveAside(): Promise<string> {
-    const { fence, routes, platform } = this.#runtime;
-    const { genesis, heldAt } = fence.generation!;
-    const archive = this.#own.archive.aside(genesis);
-    const how = { generation: 1, isAside: true, lost: [] };
-    const instant = await saveCut(this.#runtime, this.#backups, undefined, how);
-    const saved = { instant: await archive.writeInstant(instant), oldestAt: instant.at };
-    const { cluster } = this.#buckets;
-    const owner = { cluster, partitionCount: routes.partitionCount, generation: 1, genesis };
-    const closed = { members: [], isClosed: true, hasDisks: false, heldAt, sweptAt: 0 };
-    const head = { format: instant.format, ...owner, ...closed, ...saved };
-    await new HeadKeeper(archive, platform).change(() => head);
-    return archive.url;
-  }
-
-  /** Whether all nodes answer a request with `true`. */
-  async #all<Input>(request: RequestName<Input, boolean>, input: Input): Promise<boolean> {
+  /** Whether this node and all its peers answer a request with `true`. */
+  async #all<Input>(
+    request: RequestName<Input, boolean>,
+    input: Input,
+    peers = this.#runtime.requests.peers,
+  ): Promise<boolean> {
     const { self, requests } = this.#runtime;
-    const answers = [self, ...requests.peers].map((node) =>
+    const answers = [self, ...peers].map((node) =>
       requests.ask(node, request, input, { timeoutMs: answerMs }).catch(() => false),
     );
     return (await Promise.all(answers)).every(Boolean);
@@ -198,14 +330,11 @@ export class Coordinator {
   /** Tells all nodes how things stand. This node comes last, because it may stop on hearing it. */
   async #tell(end: News["end"]): Promise<void> {
     const { self, requests, format } = this.#runtime;
-    const head = this.#head.current ?? this.#heads.last;
     const news = {
-      generation: head?.generation ?? 0,
-      oldestAt: head?.oldestAt ?? 0,
-      newestAt: instantNameOf(head?.instant ?? "")?.at ?? 0,
+      ...this.#kept,
       currentAt: this.#currentAt,
-      bytes: this.#chain.parent === undefined ? 0 : storedBytesOf(this.#chain.parent.instant),
       problem: this.#problem,
+      isAside: this.#isAside,
       end,
     };
     const tell = (node: string): Promise<unknown> =>
@@ -213,5 +342,16 @@ export class Coordinator {
     const told = Promise.all(requests.peers.filter((node) => format.speaks(node, 10)).map(tell));
     if (end !== "") await told;
     await tell(self);
+  }
+
+  get #kept(): Pick<News, "generation" | "oldestAt" | "newestAt" | "bytes"> {
+    const head = this.#head.current ?? (this.isLeading ? this.#heads.last : undefined);
+    const { generation = 0, oldestAt = 0, instant = "" } = head ?? {};
+    return {
+      generation,
+      oldestAt,
+      newestAt: instantNameOf(instant)?.at ?? 0,
+      bytes: this.#chain.parent === undefined ? 0 : storedBytesOf(this.#chain.parent.instant),
+    };
   }
 }

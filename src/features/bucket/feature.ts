@@ -6,6 +6,7 @@ import { refusal } from "../../runtime/links/handshake.ts";
 import { answering } from "../../runtime/operations.ts";
 import type { StreamPosition } from "../../wire/replication-messages.ts";
 import { backupFeature } from "../backup/feature.ts";
+import { AsideList, warnOfAsides } from "./aside-list.ts";
 import type { BucketStatus } from "./bucket-status.ts";
 import { BucketCommands } from "./commands.ts";
 import { Coordinator } from "./coordinator.ts";
@@ -14,6 +15,7 @@ import { HeadKeeper } from "./head-keeper.ts";
 import { Member } from "./member.ts";
 import type { Buckets } from "./open-buckets.ts";
 import * as requests from "./requests.ts";
+import { copiesOf } from "./survivors.ts";
 
 declare module "../../runtime/feature.ts" {
   interface FeatureOptions {
@@ -23,8 +25,6 @@ declare module "../../runtime/feature.ts" {
 }
 
 const lookMs = 1_000;
-/** A node that hears of no coordinator reads the head at every so many looks. */
-const looksPerCheck = 10;
 
 export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOptions) => {
   const { self, fence, hasCluster, scheduler, platform } = runtime;
@@ -38,15 +38,15 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
     if (member !== undefined) return member;
     throw new LatticeError("failed_precondition", `${self} has no bucket: give it --bucket too`);
   };
-  const look = (count: number): void => {
-    scheduler.after(lookMs, () => look(count + 1));
+  const look = (): void => {
+    scheduler.after(lookMs, look);
     if (!hasCluster()) return founder?.look();
     coordinator?.look();
     member?.look();
-    if (count % looksPerCheck === 0) void member?.checkOwner();
   };
   return {
     commands,
+    asides: buckets?.own && new AsideList(runtime, buckets.own.archive),
     operations: {
       ...answering(requests.unchangedRequest, ({ input }) => countUnchanged(runtime, input)),
       ...answering(requests.sameBucketRequest, ({ input: url }) => {
@@ -57,6 +57,20 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
       ...answering(requests.uploadRequest, ({ input }) => withBucket().upload(input)),
       ...answering(requests.closingRequest, () => withBucket().isClosing),
       ...answering(requests.sealRequest, ({ input: isForced }) => withBucket().seal(isForced)),
+      ...answering(requests.shutDownRequest, () => withBucket().shutDown()),
+      ...answering(requests.saveRequest, async () => {
+        if ((await coordinator?.saveNow()) === true) return null;
+        throw new LatticeError("unavailable", `${self} has not saved the cluster`);
+      }),
+      ...answering(
+        requests.outranksRequest,
+        ({ input }) => hasCluster() && coordinator?.outranks(input) === true,
+      ),
+      ...answering(requests.copiesRequest, ({ input }) => copiesOf(runtime, backups, input)),
+      ...answering(requests.goOnRequest, ({ input: { cut, holders } }) => {
+        backups.cuts.goOn(cut, holders);
+        return null;
+      }),
       ...answering(requests.newsRequest, ({ input }) => {
         member?.heard(input);
         return null;
@@ -74,16 +88,23 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
           if (member?.isClosing === true) return refusal("not_ready", "the cluster is stopping");
           return hasCluster() ? undefined : founder.refuse(features);
         },
-        found: (founding) => founder.found(founding),
+        found: async (founding) => {
+          const mayCreate = await founder.found(founding);
+          for (const bucket of [buckets.own, buckets.source])
+            if (mayCreate && bucket !== undefined) void warnOfAsides(runtime, bucket.archive);
+          return mayCreate;
+        },
+        isShutDown: () => member?.isShutDown === true,
         close: async (until) => {
           await founder.stop();
           return member !== undefined && hasCluster() ? member.close(until) : "closed";
         },
       },
       onNode: ({ type }) => {
-        if (type === "started") look(1);
+        if (type === "started") look();
         else if (type === "leaving" || type === "stopped") void founder.stop();
-        if (type === "leaving") member?.warnIfUnsaved();
+        if (type === "leaving") member?.leaving();
+        else if (type === "stopped") member?.stopped();
       },
       finish: () => {
         buckets.abort();
@@ -100,7 +121,7 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
       ...(fence.heldAt > 0 && { heldAt: fence.heldAt }),
     }),
     metrics: () => (member === undefined ? [] : metricsOf(member.status)),
-  } satisfies Hooks & { commands: BucketCommands };
+  } satisfies Hooks & { commands: BucketCommands; asides: AsideList | undefined };
 };
 
 function countUnchanged({ partitions }: Runtime, marks: readonly StreamPosition[]): number {

@@ -27,6 +27,8 @@ import { honorsConditions } from "./probe.ts";
 
 /** A cluster whose head has not changed for this long is taken to be gone. */
 export const silenceMs = 3 * renewMs;
+/** The same for a cluster that was stopping, which writes its head more often. */
+const stoppingSilenceMs = 10_000;
 const sayEveryMs = 10_000;
 /** The members that the head lists get this long to answer before the node says that it waits. */
 const quietMs = 3_000;
@@ -152,8 +154,9 @@ export class Founder {
         `--from ${own!.archive.url}`
       );
     }
-    if (head.isClosed || readAt - since >= silenceMs) return undefined;
-    return `${waiting}: it is taken over only when its head has not changed for ${silenceMs / 1_000} s`;
+    const waitMs = head.isStopping === true ? stoppingSilenceMs : silenceMs;
+    if (head.isClosed || readAt - since >= waitMs) return undefined;
+    return `${waiting}: it is taken over only when its head has not changed for ${waitMs / 1_000} s`;
   }
 
   #say(text: string): void {
@@ -209,6 +212,7 @@ export class Founder {
       genesis,
       members: [members.get(this.#runtime.self)!.address],
       isClosed: false,
+      isStopping: undefined,
     };
     return this.#patiently(() =>
       heads.change((found) => (found?.serial === old?.serial ? head : undefined)),

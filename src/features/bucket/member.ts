@@ -10,6 +10,7 @@ import type { BucketStatus } from "./bucket-status.ts";
 import type { Coordinator } from "./coordinator.ts";
 import { silenceMs } from "./founder.ts";
 import { instantNameOf } from "./format/instant.ts";
+import { LastAnswers } from "./last-answers.ts";
 import type { Uploaded } from "./next-instant.ts";
 import type { Buckets, OwnBucket } from "./open-buckets.ts";
 import { Outsiders } from "./outsiders.ts";
@@ -18,12 +19,14 @@ import { checkShared, Uploader } from "./uploader.ts";
 
 /** The bucket counts as behind when it lags by two intervals and this much. */
 const graceMs = 10_000;
+/** A save counts as overdue this long after its interval. */
+const overdueMs = 2_000;
 const closePollMs = 50;
 /** A last attempt to save that has failed is repeated after this pause. */
 const closeRetryMs = 250;
 /**
  * A node waits at least this long for the last instant to begin. One with a data folder loses
- * nothing, so it then waits only for uploads.
+ * nothing, so it waits no longer for a store that fails.
  */
 const patienceMs = 5_000;
 
@@ -34,17 +37,23 @@ export class Member {
   readonly #hasDisk: boolean;
   readonly #coordinator: Coordinator;
   readonly #outsiders: Outsiders;
+  readonly #answers: LastAnswers;
+  /** Whether the next start loads the bucket, rather than data folders. */
+  readonly #needsBucket: boolean;
   /** Whether this node has finished its work, and only waits for the cluster's last instant. */
   isClosing = false;
   #news: News;
-  /** When a coordinator was last heard of, or the head last checked, on the monotonic clock. */
+  /** When a coordinator was last heard of, on the monotonic clock. */
   #heardAt = -Infinity;
   /** When this node last finished an upload, on the monotonic clock. */
   #uploadedAt = -Infinity;
   #lookedAt = Infinity;
   #uploadCount = 0;
   #isShared = false;
-  #isBehind = false;
+  #isStopped = false;
+  #health: "current" | "behind" | "aside" = "current";
+  /** When the cluster was shut down for a successor, on the monotonic clock. */
+  #shutDownAt: number | undefined;
   /** Lets calls run again. It is set while they are stopped for the last instant. */
   #unseal: (() => void) | undefined;
 
@@ -54,6 +63,8 @@ export class Member {
     this.#own = buckets.own!;
     this.#hasDisk = buckets.hasDisk;
     this.#coordinator = coordinator;
+    this.#needsBucket = !buckets.hasDisk || buckets.isLoadForced;
+    this.#answers = new LastAnswers(runtime);
     this.#outsiders = new Outsiders(runtime, this.#own.archive.url);
     const { generation = 0, oldestAt = 0, instant = "" } = buckets.firstHead ?? {};
     const kept = { generation, oldestAt, newestAt: instantNameOf(instant)?.at ?? 0 };
@@ -62,9 +73,12 @@ export class Member {
 
   get status(): BucketStatus {
     const { archive, everyMs } = this.#own;
-    const { generation, oldestAt, newestAt, currentAt, bytes } = this.#news;
-    const lagMs = currentAt === 0 ? 0 : Math.max(0, this.#runtime.clusterNow() - currentAt);
-    const isBehind = lagMs > 2 * everyMs + graceMs || this.#outsiders.problem !== "";
+    const { generation, oldestAt, newestAt, currentAt, bytes, isAside = false } = this.#news;
+    const lagMs =
+      currentAt === 0 || this.#news.end === "closed"
+        ? 0
+        : Math.max(0, this.#runtime.clusterNow() - currentAt);
+    const isBehind = isAside || lagMs > 2 * everyMs + graceMs || this.#outsiders.problem !== "";
     return {
       url: archive.url,
       generation,
@@ -73,6 +87,7 @@ export class Member {
       bytes,
       ...archive.traffic,
       ...(isBehind && { problem: this.#lag }),
+      ...(isAside && { isAside }),
     };
   }
 
@@ -94,19 +109,52 @@ export class Member {
   /** Logs changes of the bucket's health. Call this every second while there is a cluster. */
   look(): void {
     const { platform, clusterNow } = this.#runtime;
+    if (this.#hasEnded) return;
     if (this.#news.currentAt === 0) this.#news = { ...this.#news, currentAt: clusterNow() };
     if (platform.clock.now() > this.#lookedAt + silenceMs) void this.#checkAfterStall();
     this.#lookedAt = platform.clock.now();
     this.#outsiders.look();
-    const { problem } = this.status;
-    if (problem !== undefined && !this.#isBehind) platform.logger.warn(problem);
-    if (problem === undefined && this.#isBehind) platform.logger.info("the bucket has caught up");
-    this.#isBehind = problem !== undefined;
+    const isOverdue = this.status.lagMs > this.#own.everyMs + overdueMs;
+    if (isOverdue || this.#silence !== "") void this.#coordinator.standIn();
+    this.#logHealth();
   }
 
-  /** Call this when the node begins to leave, because the others may not know of the bucket. */
-  warnIfUnsaved(): void {
-    if (this.#outsiders.problem !== "") this.#runtime.platform.logger.warn(this.#lag);
+  #logHealth(): void {
+    const { logger } = this.#runtime.platform;
+    const { problem, isAside = false } = this.status;
+    const health = problem === undefined ? "current" : isAside ? "aside" : "behind";
+    if (health === this.#health) return;
+    this.#health = health;
+    if (problem === undefined) logger.info("the bucket has caught up");
+    else logger.warn(problem);
+  }
+
+  leaving(): void {
+    const { platform, hasCluster } = this.#runtime;
+    // The other nodes may not know of the bucket.
+    if (this.#outsiders.problem !== "") platform.logger.warn(this.#lag);
+    if (hasCluster() && !this.isShutDown) void this.#answers.run(this.#needsBucket);
+  }
+
+  stopped(): void {
+    this.#isStopped = true;
+    this.#answers.end(false);
+  }
+
+  /** Whether the cluster refuses calls for good, to make way for a successor. */
+  get isShutDown(): boolean {
+    return this.#shutDownAt !== undefined;
+  }
+
+  /** Refuses new calls for good. Returns whether the running ones have ended, or had their time. */
+  shutDown(): boolean {
+    const { turns, platform } = this.#runtime;
+    if (this.#shutDownAt === undefined) {
+      this.#shutDownAt = platform.clock.now();
+      turns.refusesCalls = true;
+      void this.#close(() => true);
+    }
+    return turns.open.length === 0 || platform.clock.now() >= this.#shutDownAt + patienceMs;
   }
 
   /**
@@ -117,26 +165,8 @@ export class Member {
     const { turns, scheduler } = this.#runtime;
     const resume = turns.pause();
     const timeout = new Promise<false>((end) => scheduler.after(patienceMs, () => end(false)));
-    if (await Promise.race([this.#isReplaced(), timeout])) this.seal(true);
+    if (await Promise.race([this.#coordinator.isReplaced(), timeout])) this.seal(true);
     resume();
-  }
-
-  async #isReplaced(): Promise<boolean> {
-    const found = await this.#own.archive.readHead().catch(() => undefined);
-    const { genesis } = this.#runtime.fence.generation ?? {};
-    return found !== undefined && genesis !== undefined && found.head.genesis !== genesis;
-  }
-
-  /**
-   * Stops a node that no coordinator reaches, if its cluster has been replaced meanwhile. It would
-   * otherwise keep serving old state. Call this rarely.
-   */
-  async checkOwner(): Promise<void> {
-    const { fatal } = this.#runtime;
-    const { archive } = this.#own;
-    if (this.#silence === "" || this.#coordinator.isLeading || !(await this.#isReplaced())) return;
-    const message = `another cluster has taken over ${archive.url}, so this node stops`;
-    if (this.#silence !== "") fatal(new LatticeError("failed_precondition", message));
   }
 
   heard(news: News): void {
@@ -144,7 +174,8 @@ export class Member {
     // A new coordinator knows nothing until it has read the head.
     const known = news.generation === 0 ? { ...this.#news, problem: news.problem } : news;
     const currentAt = Math.max(news.currentAt, this.#news.currentAt);
-    this.#news = { ...known, currentAt, end: news.end };
+    this.#news = { ...known, currentAt, isAside: news.isAside === true, end: news.end };
+    this.#coordinator.heard(news);
     this.#heardAt = this.#runtime.platform.clock.now();
     if (news.end === "taken")
       this.#runtime.fatal(new LatticeError("failed_precondition", news.problem));
@@ -156,8 +187,10 @@ export class Member {
     this.#uploadCount += 1;
     try {
       if (!order.isAside && !this.#isShared) await checkShared(archive, this.#runtime);
-      this.#isShared = true;
-      const target = order.isAside ? archive.aside(fence.generation!.genesis) : archive;
+      this.#isShared ||= !order.isAside;
+      const target = order.isAside
+        ? archive.aside(order.asideName ?? fence.generation!.genesis)
+        : archive;
       const uploaded = await new Uploader(this.#runtime, this.#cuts, target, order).run();
       this.#uploadedAt = platform.clock.now();
       return uploaded;
@@ -175,40 +208,46 @@ export class Member {
   /** Waits until the cluster's last instant is saved, and saves it if this node is the coordinator. */
   async close(leftBy: number): ReturnType<Keeper["close"]> {
     const { clock, timers, logger } = this.#runtime.platform;
-    const until = Math.max(clock.now() + patienceMs, this.#hasDisk ? 0 : leftBy);
+    const earliest = clock.now() + patienceMs;
+    const until = Math.max(earliest, leftBy);
     // The process may be killed before a slow or hanging request has ended.
     const warning = timers.after(until + closeRetryMs - clock.now(), () => {
       const risk = this.#hasDisk ? "only in the data folders" : "lost";
       logger.warn(`still saving; if this node ends now, ${this.#changes} are ${risk}`);
     });
-    const end = await this.#close(until);
+    const isLast = await this.#close(() => {
+      if (this.#obstacle !== "" && this.#news.isAside !== true)
+        return clock.now() < (this.#needsBucket ? until : earliest);
+      // Other nodes may have been signalled a little later, and an upload is worth waiting for.
+      const latest = Math.max(until, this.#uploadedAt) + patienceMs;
+      return this.#uploadCount > 0 || clock.now() < latest;
+    });
     warning.cancel();
-    return end;
+    if (!isLast) return "stay";
+    this.#answers.end(this.#news.end === "closed" || this.#news.end === "aside");
+    return this.#outcome();
   }
 
   get #changes(): string {
     return `the changes since ${isoTime(this.#news.currentAt)}`;
   }
 
-  async #close(until: number): ReturnType<Keeper["close"]> {
+  /** Waits for the last instant as long as `mayWait` says. Returns false if a node stays after all. */
+  async #close(mayWait: () => boolean): Promise<boolean> {
     const { self, cluster, platform } = this.#runtime;
-    const { clock, timers } = platform;
     this.isClosing = true;
-    while (this.#news.end === "") {
-      if (hasStayingPeer(cluster.members, self)) {
+    while (this.#news.end === "" && !this.#isStopped && mayWait()) {
+      if (!this.isShutDown && hasStayingPeer(cluster.members, self)) {
         this.isClosing = false;
         this.#unseal?.();
         this.#unseal = undefined;
-        return "stay";
+        return false;
       }
-      // An upload that is under way or has just succeeded is worth waiting for.
-      const isBusy = this.#uploadCount > 0 || clock.now() < this.#uploadedAt + patienceMs;
-      if (clock.now() >= until && !(isBusy && this.#news.problem === "")) break;
-      const hasFailed = this.#coordinator.isLeading && !(await this.#coordinator.close());
-      const delayMs = hasFailed ? closeRetryMs : closePollMs;
-      if (!this.#hasEnded) await pause(timers, delayMs);
+      await this.#coordinator.close(this.isShutDown);
+      const delayMs = this.#news.problem === "" ? closePollMs : closeRetryMs;
+      if (!this.#hasEnded) await pause(platform.timers, delayMs);
     }
-    return this.#outcome();
+    return true;
   }
 
   get #hasEnded(): boolean {
@@ -226,8 +265,10 @@ export class Member {
     }
     const unsaved = `${this.#changes} could not be saved to ${url}`;
     const why = this.#obstacle || "too few nodes are left";
-    if (!this.#hasDisk) return new LatticeError("unavailable", `${unsaved}, and are lost: ${why}`);
-    logger.warn(`${unsaved}, and are only in the data folders: ${why}`);
+    const fate = this.#hasDisk ? ", and are only in the data folders" : ", and are lost";
+    const message = `${unsaved}${end === "aside" ? "" : fate}: ${why}`;
+    if (!this.#hasDisk) return new LatticeError("unavailable", message);
+    logger.warn(message);
     return "closed";
   }
 }

@@ -86,6 +86,22 @@ function toRebase({ partitions, objects }: Instant): ReadonlySet<PartitionId> {
   return chosen;
 }
 
+/** Stands in for the upload of partitions that have no copy. Without a parent, they are empty. */
+export function nothingUploaded(
+  parent: Instant | undefined,
+  partitions: readonly PartitionId[],
+): Uploaded {
+  const mark = { synced: { number: 0, process: "" }, position: 0 };
+  const empty = { mark, watermark: 0, newIncarnation: 0 };
+  const asBefore = (partition: PartitionId): UploadedPartition => ({
+    ...(parent?.partitions[partition] ?? empty),
+    partition,
+    isWhole: false,
+    bytes: 0,
+  });
+  return { partitions: partitions.map(asBefore), objects: [] };
+}
+
 /** The instant that the head names, with its key. */
 export interface Parent {
   readonly key: string;
@@ -148,20 +164,27 @@ export function instantOfSuccessor(
   { key, instant }: Parent,
   { at, generation, mark }: Pick<Instant, "at" | "generation"> & Pick<SavedPartition, "mark">,
 ): Instant {
-  const number = instant.number + 1;
-  return {
+  // The new cluster cannot tell what changed before its start.
+  return withChangesKept({
     ...instant,
-    number,
+    number: instant.number + 1,
     generation,
     at: Math.max(Math.floor(at), instant.at + 1),
     parent: key,
-    checkpoint: number,
+    partitions: instant.partitions.map((partition) => ({ ...partition, mark })),
+  });
+}
+
+/** Declares an instant a checkpoint, so that no later one replaces its `changes`. */
+export function withChangesKept(instant: Instant): Instant {
+  return {
+    ...instant,
+    checkpoint: instant.number,
     partitions: instant.partitions.map((partition) => {
       const { base, checkpoint, changes } = partition.bytes;
       const bytes = { base, checkpoint: checkpoint + changes, changes: 0 };
-      return { ...partition, mark, checkpointMark: mark, bytes };
+      return { ...partition, checkpointMark: partition.mark, bytes };
     }),
-    // The new cluster cannot tell what changed before its start, so no checkpoint may replace these.
     objects: instant.objects.map((object) =>
       object.kind === "changes" ? { ...object, kind: "checkpoint" } : object,
     ),

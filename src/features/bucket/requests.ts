@@ -1,4 +1,5 @@
 /** What the coordinator, which is the primary of partition 0, asks of every node. */
+import type { NodeId, PartitionId, ProcessId } from "../../model/ids.ts";
 import type { RequestName } from "../../runtime/operations.ts";
 import type { StreamPosition } from "../../wire/replication-messages.ts";
 import type { Plan, Uploaded } from "./next-instant.ts";
@@ -19,6 +20,22 @@ export const closingRequest: RequestName<null, boolean> = "(bucket-closing)";
  */
 export const sealRequest: RequestName<boolean, boolean> = "(bucket-seal)";
 
+/** Makes a node refuse calls for good, and returns whether those that had begun have ended. */
+export const shutDownRequest: RequestName<null, boolean> = "(bucket-shut-down)";
+
+/** Asks the coordinator to save all that has happened so far. Any other node refuses. */
+export const saveRequest: RequestName<null, null> = "(bucket-save)";
+
+/** Asks whether a node leads partition 0, or else stands in for its primary before this process does. */
+export const outranksRequest: RequestName<ProcessId, boolean> = "(bucket-outranks)";
+
+/** Asks which copies a node holds, in any role. */
+export const copiesRequest: RequestName<CopiesQuery, HeldCopies> = "(bucket-copies)";
+
+/** Lets calls go on after `copiesRequest` has frozen a cut, and says whose copies were chosen. */
+export const goOnRequest: RequestName<{ cut: string; holders: readonly NodeId[] }, null> =
+  "(bucket-go-on)";
+
 export const newsRequest: RequestName<News, null> = "(bucket-news)";
 
 /** Lets a held copy go. The coordinator answers once the bucket says so too. */
@@ -29,8 +46,34 @@ export interface UploadOrder extends Plan {
   readonly generation: number;
   /** The partitions of the cut that the node holds. */
   readonly partitions: readonly number[];
-  /** Whether the cluster has lost its prefix, and saves its last state aside. */
+  /** Whether the cluster has lost its prefix or its majority, and saves its state aside. */
   readonly isAside: boolean;
+  /** The folder below `aside/`. Version 0.3.0 always takes the cluster's id. */
+  readonly asideName?: string;
+}
+
+export interface CopiesQuery extends Pick<Plan, "since"> {
+  /** The id under which the node is to freeze its copies and pause its calls, or "". */
+  readonly cut: string;
+}
+
+export interface HeldCopies {
+  readonly process: ProcessId;
+  readonly copies: readonly HeldCopy[];
+}
+
+export interface HeldCopy {
+  readonly partition: PartitionId;
+  readonly at: StreamPosition;
+  readonly owners: readonly ProcessId[];
+  readonly isPrimary: boolean;
+  /** Whether the node serves the partition as its primary, and reaches half of its owners. */
+  readonly isLed: boolean;
+  /** Whether the node serves the partition without a majority. */
+  readonly isCutOff: boolean;
+  readonly forkCommits: number;
+  /** Whether the copy or its fork has changed since the position in the query. */
+  readonly hasChanged: boolean;
 }
 
 /** The state of the bucket, which every node shows. Times are cluster milliseconds, or 0 for none. */
@@ -43,12 +86,16 @@ export interface News {
   readonly bytes: number;
   /** Why the last attempt to save has failed; "" if it has not. */
   readonly problem: string;
-  /** Set in the last message: the cluster has stopped in order, or has lost its prefix. */
-  readonly end: "" | "closed" | "taken";
+  /** Whether the nodes save aside, for lack of a majority. `problem` then says where. */
+  readonly isAside?: boolean;
+  /** Set in the last message: the last state is saved, or saved only aside, or the prefix is lost. */
+  readonly end: "" | "closed" | "aside" | "taken";
 }
 
 /** How long the coordinator waits for an answer that needs no work. */
 export const answerMs = 5_000;
+/** How long a node waits for an answer that it can do without. */
+export const glanceMs = 2_000;
 
 /** Asks whether a node saves to the bucket with this URL. */
 export const sameBucketRequest: RequestName<string, boolean> = "(bucket-same)";

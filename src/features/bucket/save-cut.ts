@@ -6,17 +6,20 @@ import type { Runtime } from "../../runtime/feature.ts";
 import type { Backups } from "../backup/feature.ts";
 import type { Instant, SavedObject } from "./format/instant.ts";
 import { stagesAt } from "./format/version.ts";
-import { instantAfter, planAfter, type Parent } from "./next-instant.ts";
+import { instantAfter, nothingUploaded, planAfter, type Parent } from "./next-instant.ts";
 import { answerMs, unchangedRequest, uploadRequest, type UploadOrder } from "./requests.ts";
+import { cutOfSurvivors, type Survey } from "./survivors.ts";
 
 /** An upload may take any time. It fails when the link to its node breaks. */
 const uploadMs = 86_400_000;
 /** Nodes drop a cut unless they are asked to keep it. */
 const keepMs = 10_000;
 
-interface SaveOptions extends Pick<UploadOrder, "generation" | "isAside"> {
+interface SaveOptions extends Pick<UploadOrder, "generation" | "isAside" | "asideName"> {
   /** The objects of the parent that the store lacks. Their partitions are saved whole. */
   readonly lost: readonly SavedObject[];
+  /** The copies to save instead of a normal cut. A partition that has none stays as in the parent. */
+  readonly survivors?: Survey | undefined;
 }
 
 /** Whether the cluster is known to be as it was at an instant. This pauses no call. */
@@ -41,11 +44,17 @@ export async function saveCut(
   runtime: Runtime,
   backups: Backups,
   parent: Parent | undefined,
-  { lost, ...how }: SaveOptions,
+  { lost, survivors, ...how }: SaveOptions,
 ): Promise<Instant> {
   const { requests, routes, scheduler } = runtime;
   const plan = planAfter(parent?.instant, routes.partitionCount, lost);
-  const { id: cut, at, holders } = await backups.takeCut();
+  const {
+    id: cut,
+    at,
+    holders,
+  } = await (survivors === undefined
+    ? backups.takeCut()
+    : cutOfSurvivors(runtime, backups, survivors, plan.since));
   const keep = (): Timer =>
     scheduler.after(keepMs, () => {
       backups.keepCut(cut);
@@ -55,6 +64,7 @@ export async function saveCut(
   try {
     const uploads = [...new Set(holders)].map((node) => {
       const partitions = [...holders.keys()].filter((partition) => holders[partition] === node);
+      if (node === "") return Promise.resolve(nothingUploaded(parent?.instant, partitions));
       const order = { ...plan, ...how, cut, partitions };
       return requests.ask(node, uploadRequest, order, { timeoutMs: uploadMs });
     });

@@ -62,10 +62,11 @@ export class Uploader {
     const { at: mark, watermark, newIncarnation } = frozen;
     const replica = partitions.replica(partition)!;
     const changes = changesOf(replica.history, mark, this.#order.since[partition]);
-    const isWhole = changes === undefined;
+    const names = frozen.forked === undefined ? changes?.names : frozen.forked.changed;
+    const isWhole = names === undefined;
     const kind = isWhole ? "base" : isCheckpoint ? "checkpoint" : "changes";
     let bytes = 0;
-    for (const name of isWhole ? frozen.copy.names() : changes.names) {
+    for (const name of names ?? frozen.copy.names()) {
       const commits = changes && commitsOf(frozen, changes, name);
       const writer = this.#writerOf(kind);
       const before = writer.rawBytes;

@@ -1,6 +1,8 @@
 /** Sums up what the nodes report about the cluster's bucket, and whether it is a held copy. */
 import type { BucketStatus } from "../../features/bucket/bucket-status.ts";
-import { bucketFacts, heldRemark } from "../../views/bucket-views.ts";
+import { bucketFeature } from "../../features/bucket/feature.ts";
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import { bucketFacts, heldRemark, instantText } from "../../views/bucket-views.ts";
 import { sum } from "../../views/sum.ts";
 import type { BucketView, Finding, Overview, Remark } from "../../views/views.ts";
 import { printable } from "../../views/wording.ts";
@@ -27,6 +29,14 @@ export function bucketFindingsOf(health: Survey<"health">, now: number): readonl
   return remarks.map((remark) => ({ isGood: true, ...remark }));
 }
 
+export async function savedAsideOf({ parts }: LatticeNode): Promise<readonly Remark[]> {
+  const asides = (await parts.feature(bucketFeature)?.asides?.read()) ?? [];
+  return asides.map(({ url, at }) => ({
+    what: `state of ${instantText(at)} is saved aside, and a plain start does not load it`,
+    advice: `start a copy with --from ${printable(url)} to use it, and delete that folder when you no longer need it`,
+  }));
+}
+
 export function bucketTroublesOf(health: Survey<"health">): readonly Remark[] {
   const buckets = bucketsIn(health);
   const [newest] = buckets;
@@ -43,9 +53,11 @@ export function bucketTroublesOf(health: Survey<"health">): readonly Remark[] {
     ];
   });
   // All nodes repeat what the coordinator tells them, so one of them is enough.
-  const problem = buckets.find((each) => each.problem !== undefined)?.problem;
+  const { problem, isAside } = buckets.find((each) => each.problem !== undefined) ?? {};
   if (problem === undefined) return others;
-  const advice = "calls go on and the nodes keep trying; check the store, and the nodes' logs";
+  const advice = isAside
+    ? "to keep this cluster instead, restart its lost nodes, or run latticework forget for each"
+    : "calls go on and the nodes keep trying; check the store, and the nodes' logs";
   return [...others, { what: printable(problem), advice }];
 }
 

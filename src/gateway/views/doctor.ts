@@ -8,7 +8,7 @@ import { quarantineRemarks } from "../../views/quarantine-text.ts";
 import { failedTaskRemarks, uncountedNotes } from "../../views/task-rows.ts";
 import type { DoctorView, Finding, RefusedView, Remark } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
-import { bucketFindingsOf } from "./bucket.ts";
+import { bucketFindingsOf, savedAsideOf } from "./bucket.ts";
 import { slowReadRemarks } from "./cold-reads.ts";
 import { conflictsOf } from "./conflicts.ts";
 import { connectorsOf } from "./connectors.ts";
@@ -39,6 +39,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     strain,
     conflicts,
     failing,
+    savedAside,
   ] = await Promise.all([
     survey(node, "health"),
     survey(node, "setup"),
@@ -51,6 +52,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     survey(node, "strain"),
     conflictsOf(node, principal),
     failingKeysOf(node, principal),
+    savedAsideOf(node),
   ]);
   const troubles = troublesOf(members, health).map((trouble) => ({ isGood: false, ...trouble }));
   const well = { isGood: true, what: "all nodes answer, and every key has its copies" };
@@ -58,6 +60,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
   const failedTasks = failedTaskRemarks(counts.tasks);
   // Warnings leave the cluster healthy, and so change no exit code.
   const warnings: readonly Remark[] = [
+    ...savedAside,
     ...conflicts,
     ...strainRemarks(strain),
     ...failedTasks.handled,

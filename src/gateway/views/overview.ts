@@ -5,7 +5,7 @@ import { quarantineRemarks } from "../../views/quarantine-text.ts";
 import { sum } from "../../views/sum.ts";
 import type { Overview, UndefinedFunctionView } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
-import { bucketFieldsOf } from "./bucket.ts";
+import { bucketFieldsOf, savedAsideOf } from "./bucket.ts";
 import { connectorsOf } from "./connectors.ts";
 import { failingKeysOf } from "./failing-keys.ts";
 import { fullOutboxesOf } from "./full-outboxes.ts";
@@ -30,6 +30,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     failingKeys,
     tasks,
     { connectors, troubles: ofConnectors },
+    savedAside,
   ] = await Promise.all([
     survey(node, "health"),
     survey(node, "load"),
@@ -40,6 +41,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     failingKeysOf(node, principal),
     taskFieldsOf(node),
     connectorsOf(node, principal),
+    savedAsideOf(node),
   ]);
   const troubles = [
     ...quarantineRemarks(quarantine),
@@ -59,6 +61,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     troubles,
     undefinedFunctions: undefinedFunctionsOf(health),
     ...(failingKeys.length > 0 && { failingKeys }),
+    ...(savedAside.length > 0 && { savedAside }),
     format: format.current,
     ...(upgrade.advice === undefined ? {} : { upgrade }),
     refusedSendCount: sum([...refused.values()], (count) => count),

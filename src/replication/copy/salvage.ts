@@ -22,6 +22,10 @@ export class Salvage<E extends ReplicatedEntity<E>> {
     this.#fork = fork?.commits.length === 0 ? undefined : fork;
   }
 
+  get hasFork(): boolean {
+    return this.#fork !== undefined;
+  }
+
   /**
    * Identifies the state. A fork counts as a stream of its own, in a term that no copy's history
    * includes, and which ends when anything happens but that the fork grows.
@@ -54,7 +58,10 @@ export class Salvage<E extends ReplicatedEntity<E>> {
     const copy = this.#copy;
     const frozen = copy.freeze(grew);
     const log = new LogIndex(copy);
-    const ahead = new Set([...copy.log().map(({ commit }) => commit.entity), ...this.#forkedNames()]);
+    const ahead = new Set([
+      ...copy.log().map(({ commit }) => commit.entity),
+      ...this.#forkedNames(),
+    ]);
     for (const name of wanted ?? ahead)
       if (ahead.has(name)) frozen.set(name, this.#newest(name, log));
     return frozen;

@@ -19,6 +19,8 @@ export interface Head {
   readonly members: readonly string[];
   /** Whether that cluster has stopped in order, so that the next need not wait. */
   readonly isClosed: boolean;
+  /** Whether it is stopping, and answers calls only once they are saved. A takeover then loses none. */
+  readonly isStopping?: boolean | undefined;
   /** Whether its nodes have data folders, which may be newer than the bucket. */
   readonly hasDisks: boolean;
   /** The URL that the cluster was copied from, if any. */
