@@ -1,0 +1,176 @@
+/** Nodes that have lost their majority go on saving, aside, and say so. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { crdt, defineFunction } from "../../../src/entry/main.ts";
+import { chainLimits } from "../../../src/features/bucket/next-instant.ts";
+import { savedAsideOf } from "../../../src/gateway/views/bucket.ts";
+import { money, names, openBank } from "./bank.ts";
+
+const abc = ["a", "b", "c"];
+
+const tally = defineFunction({
+  state: { count: crdt.counter() },
+  handlers: { add: (ctx) => ctx.state.count.add(1) },
+  queries: { count: (ctx) => ctx.state.count.value },
+});
+
+async function funded(ids: readonly string[]) {
+  const bank = await openBank({}, { tally });
+  const { time } = bank;
+  await bank.start(ids);
+  await time.sleep(15_000);
+  await bank.fund();
+  await time.sleep(25_000);
+  const tallies = (id: string, keys = names) =>
+    keys.map((key) => bank.node(id).get<typeof tally>("tally", key));
+  const count = async (id: string): Promise<number> => {
+    const counts = await time.settled(Promise.all(tallies(id).map((one) => one.count())));
+    return counts.reduce((a, b) => a + b);
+  };
+  return {
+    ...bank,
+    count,
+    /** Adds one to each key, and returns how many calls were answered. */
+    async add(id: string, keys = names): Promise<number> {
+      const calls = tallies(id, keys).map((one) => one.add());
+      const ends = await time.settled(Promise.allSettled(calls));
+      return ends.filter(({ status }) => status === "fulfilled").length;
+    },
+    problem: (id: string) => bank.node(id).figures().bucket!.problem,
+    /** Starts the copy that a message advises, and returns its money and its count. */
+    async follow(advice = ""): Promise<readonly number[]> {
+      const [, from] = /--from (\S+)/.exec(advice) ?? assert.fail(bank.logs.join("\n"));
+      await bank.start(["copy"], { bucket: "s3://simulated/next", from });
+      bank.assertNoDefects();
+      return [await bank.total("copy"), await count("copy")];
+    },
+  };
+}
+
+for (const ids of [["a", "b"], abc]) {
+  for (const survivor of ids) {
+    test(`${survivor} alone of ${ids.join()} saves aside, which a later start points out`, async () => {
+      const bank = await funded(ids);
+      let count = await bank.add(survivor);
+      bank.kill(ids.filter((id) => id !== survivor));
+      await bank.start(["new"]);
+      for (let round = 0; round < 3; round++) {
+        count += await bank.add(survivor);
+        await bank.time.sleep(12_000);
+      }
+      assert.equal(count, 4 * names.length);
+      assert.match(bank.problem("new")!, /lost its majority.*--from/);
+      bank.kill([survivor, "new"]);
+      await bank.start(["x"]);
+      await bank.time.sleep(1_000);
+      const [listed] = await bank.time.settled(savedAsideOf(bank.node("x")));
+      assert.match(listed!.advice!, /--from s3:\/\/simulated\/prod\/aside\//);
+      const warning = bank.logs.find((line) => line.includes("starts without the changes"));
+      assert.deepEqual(await bank.follow(warning), [money, count]);
+    });
+  }
+}
+
+test("survivors that stop save aside at once, and fail with the way to it", async () => {
+  const bank = await funded(abc);
+  bank.kill(["b", "c"]);
+  await bank.start(["new"]);
+  const count = await bank.add("a");
+  const signalledAt = bank.time.now;
+  await bank.stop(["a", "new"]);
+  assert.ok(bank.time.now - signalledAt < 3_000);
+  assert.deepEqual(await bank.follow(bank.node("new").failure!.message), [money, count]);
+});
+
+test("a survivor that cannot hand over to its replacement answers only what is saved", async () => {
+  const bank = await funded(abc);
+  bank.kill(["b", "c"]);
+  await bank.start(["new"]);
+  void bank.cluster.leave("a");
+  await bank.time.sleep(2_000);
+  assert.equal(await bank.add("a"), names.length);
+  const problem = bank.problem("a");
+  bank.kill(["a"]);
+  assert.deepEqual(await bank.follow(problem), [money, names.length]);
+});
+
+test("forgetting the lost nodes brings saving back, and removes what was saved aside", async () => {
+  const bank = await funded(abc);
+  bank.kill(["a", "b"]);
+  await bank.start(["d", "e"]);
+  const count = await bank.add("c");
+  await bank.time.sleep(40_000);
+  assert.notDeepEqual(bank.keysIn("prod/aside/"), []);
+  for (const id of ["a", "b"]) bank.node("d").forget(id);
+  await bank.time.sleep(25_000);
+  assert.deepEqual([bank.problem("d"), bank.keysIn("prod/aside/")], [undefined, []]);
+  bank.kill(["c", "d", "e"]);
+  await bank.start(["x"]);
+  assert.deepEqual([await bank.total(), await bank.count("x")], [money, count]);
+});
+
+test("partitions without a surviving copy are taken from the last instant", async (t) => {
+  const limits = { ...chainLimits };
+  t.after(() => Object.assign(chainLimits, limits));
+  const bank = await funded([...abc, "d", "e"]);
+  chainLimits.checkpointEvery = 2;
+  bank.kill(["b", "c", "d", "e"]);
+  let count = 0;
+  for (let round = 0; round < 3; round++) {
+    count += await bank.add("a");
+    await bank.time.sleep(12_000);
+  }
+  assert.ok(count > 0 && count < 3 * names.length, `${count} answers`);
+  for (const key of bank.keysIn("prod/data/")) bank.bucket.objects.delete(key);
+  assert.deepEqual(await bank.follow(bank.problem("a")), [money, count]);
+});
+
+test("saving aside uploads only changes, and its objects do not pile up", async () => {
+  const bank = await funded(["a", "b"]);
+  bank.kill(["b"]);
+  let count = await bank.add("a");
+  await bank.add("a", Array.from({ length: 400 }, (_, at) => `other-${at}`));
+  await bank.time.sleep(30_000);
+  const before = bank.keysIn("prod/aside/");
+  await bank.time.sleep(60_000);
+  assert.deepEqual(bank.keysIn("prod/aside/"), before);
+  const sizes: number[] = [];
+  bank.bucket.onChange = (key) => {
+    if (key.includes("/data/")) sizes.push(bank.bucket.objects.get(key)?.length ?? 0);
+  };
+  for (let round = 0; round < 40; round++) {
+    count += await bank.add("a", ["a0"]);
+    await bank.time.sleep(60_000);
+  }
+  assert.ok(Math.max(...sizes) < 600, sizes.join());
+  assert.ok(bank.keysIn("prod/aside/").filter((key) => key.includes("/instants/")).length < 25);
+  assert.deepEqual(await bank.follow(bank.problem("a")), [money, count]);
+});
+
+test("a minority that is cut off leaves the cluster's instants alone, even when it stops", async () => {
+  const bank = await funded(abc);
+  const id = abc.find((each) => bank.node(each).parts.partitions.isPrimary(0))!;
+  const others = abc.filter((each) => each !== id);
+  bank.cluster.network.split([id], others);
+  await bank.time.sleep(20_000);
+  const count = await bank.add(id);
+  await bank.stop([id]);
+  assert.equal(bank.head().isClosed, false);
+  bank.kill(others);
+  await bank.start(["x"]);
+  assert.equal(await bank.count("x"), 0);
+  assert.deepEqual(await bank.follow(bank.node(id).failure!.message), [money, count]);
+});
+
+test("a minority whose cluster was taken over saves aside before it stops", async () => {
+  const bank = await funded(abc);
+  const { cluster, bucket } = bank;
+  cluster.network.split(["c"], ["x"]);
+  bucket.onRequest = ({ node }) => (node === "c" ? "fail" : undefined);
+  bank.kill(["a", "b"]);
+  await bank.start(["x"]);
+  assert.equal(await bank.add("c"), names.length);
+  bucket.onRequest = undefined;
+  await bank.until("c stops", () => cluster.life("c").state === "fatal");
+  assert.deepEqual(await bank.follow(cluster.life("c").problem!.message), [money, names.length]);
+});
