@@ -154,12 +154,14 @@ export class Coordinator {
     return !(await Promise.all(requests.peers.map(ask))).includes(true);
   }
 
-  /** Saves all that has happened so far, if this node is in charge. Returns whether it has. */
-  async saveNow(): Promise<boolean> {
-    if (!(await this.#isInCharge())) return false;
+  /** Saves all that has happened so far, if this node is in charge. Returns where, if it has. */
+  async saveNow(): Promise<"prefix" | "aside" | undefined> {
+    if (!(await this.#isInCharge())) return undefined;
     // A save that is under way has begun too early, but any later one will do.
     await this.#saving;
-    return !this.#head.hasEnded && (this.#saving ?? this.#saveInTurn("asked"));
+    if (this.#head.hasEnded || !(await (this.#saving ?? this.#saveInTurn("asked"))))
+      return undefined;
+    return this.#isAside ? "aside" : "prefix";
   }
 
   /**

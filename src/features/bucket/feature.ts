@@ -59,7 +59,8 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
       ...answering(requests.sealRequest, ({ input: isForced }) => withBucket().seal(isForced)),
       ...answering(requests.shutDownRequest, () => withBucket().shutDown()),
       ...answering(requests.saveRequest, async () => {
-        if ((await coordinator?.saveNow()) === true) return null;
+        const place = await coordinator?.saveNow();
+        if (place !== undefined) return place;
         throw new LatticeError("unavailable", `${self} has not saved the cluster`);
       }),
       ...answering(

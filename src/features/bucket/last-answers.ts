@@ -9,7 +9,7 @@ import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import { failed, named, turnError } from "../../runtime/turns/turn-failures.ts";
 import { isUnattended } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
-import { saveRequest } from "./requests.ts";
+import { saveRequest, type News } from "./requests.ts";
 
 const pollMs = 50;
 const retryMs = 250;
@@ -18,6 +18,11 @@ const saveMsMax = 30_000;
 export class LastAnswers {
   readonly #runtime: Runtime;
   readonly #held = new Map<Turn, Extract<TurnOutcome, { type: "ok" }>>();
+  /**
+   * Whether the prefix has all that the stopping cluster has acknowledged. That must stay so if its
+   * nodes are killed one by one, so saving aside no longer counts.
+   */
+  #isPrefixComplete = false;
   #hasEnded = false;
 
   constructor(runtime: Runtime) {
@@ -35,15 +40,18 @@ export class LastAnswers {
     let savedAsLast: boolean | undefined;
     while (!this.#hasEnded) {
       const isLast = this.#isLast;
+      this.#isPrefixComplete &&= isLast;
       for (const [turn, { degraded }] of this.#held) if (!isLast && !degraded) this.#answer(turn);
-      const isDone = (savedAsLast === isLast && this.#held.size === 0) || (await this.#save());
+      const isDone =
+        (savedAsLast === isLast && this.#held.size === 0) || (await this.#save(isLast));
       if (isDone) savedAsLast = isLast;
       await pause(scheduler, isDone ? pollMs : retryMs);
     }
   }
 
   /** Gives the answers that still wait, once the last instant is saved or cannot be. */
-  end(isSaved: boolean): void {
+  end(end: News["end"]): void {
+    const isSaved = end === "closed" || (end === "aside" && !this.#isPrefixComplete);
     this.#hasEnded = true;
     const why = "it ran, but the node stopped before that was saved; its outcome is unknown";
     for (const turn of [...this.#held.keys()])
@@ -65,18 +73,17 @@ export class LastAnswers {
   }
 
   /** Has the cluster saved, and gives the answers that waited for that. Returns whether it could. */
-  async #save(): Promise<boolean> {
+  async #save(isLast: boolean): Promise<boolean> {
     const { self, requests, format } = this.#runtime;
     const turns = [...this.#held.keys()];
     // All nodes are asked, because the coordinator changes as they leave.
     const nodes = [self, ...requests.peers.filter((node) => format.speaks(node, 11))];
-    try {
-      await Promise.any(
-        nodes.map((node) => requests.ask(node, saveRequest, null, { timeoutMs: saveMsMax })),
-      );
-    } catch {
-      return false;
-    }
+    const asked = nodes.map((node) =>
+      requests.ask(node, saveRequest, null, { timeoutMs: saveMsMax }),
+    );
+    const place = await Promise.any(asked).catch(() => undefined);
+    if (place === undefined || (place === "aside" && this.#isPrefixComplete)) return false;
+    this.#isPrefixComplete = isLast && place === "prefix";
     for (const turn of turns) this.#answer(turn);
     return true;
   }

@@ -138,7 +138,7 @@ export class Member {
 
   stopped(): void {
     this.#isStopped = true;
-    this.#answers.end(false);
+    this.#answers.end("");
   }
 
   /** Whether the cluster refuses calls for good, to make way for a successor. */
@@ -224,7 +224,7 @@ export class Member {
     });
     warning.cancel();
     if (!isLast) return "stay";
-    this.#answers.end(this.#news.end === "closed" || this.#news.end === "aside");
+    this.#answers.end(this.#news.end);
     return this.#outcome();
   }
 

@@ -23,8 +23,8 @@ export const sealRequest: RequestName<boolean, boolean> = "(bucket-seal)";
 /** Makes a node refuse calls for good, and returns whether those that had begun have ended. */
 export const shutDownRequest: RequestName<null, boolean> = "(bucket-shut-down)";
 
-/** Asks the coordinator to save all that has happened so far. Any other node refuses. */
-export const saveRequest: RequestName<null, null> = "(bucket-save)";
+/** Asks the coordinator to save all that has happened so far, and where it has. Other nodes refuse. */
+export const saveRequest: RequestName<null, "prefix" | "aside"> = "(bucket-save)";
 
 /** Asks whether a node leads partition 0, or else stands in for its primary before this process does. */
 export const outranksRequest: RequestName<ProcessId, boolean> = "(bucket-outranks)";
@@ -67,6 +67,8 @@ export interface HeldCopy {
   readonly at: StreamPosition;
   readonly owners: readonly ProcessId[];
   readonly isPrimary: boolean;
+  /** Whether the node is no owner, so that its copy may be older than the last instant. */
+  readonly isLeftover: boolean;
   /** Whether the node serves the partition as its primary, and reaches half of its owners. */
   readonly isLed: boolean;
   /** Whether the node serves the partition without a majority. */

@@ -45,6 +45,7 @@ export function copiesOf(
       at: history!.at,
       owners: owners!.processes,
       isPrimary: role === "primary",
+      isLeftover: role === "removed",
       isLed: showsAll,
       // A primary that has yet to commit anything has only just been elected.
       isCutOff:
@@ -102,7 +103,7 @@ function judge({ routes, cluster }: Runtime, answers: readonly HeldCopies[]): Su
   const all = Array.from({ length: routes.partitionCount }, (): FoundCopy[] => []);
   for (const { process, copies } of answers)
     for (const copy of copies) all[copy.partition]!.push({ ...copy, node: nodeOf(process) });
-  const best = all.map((copies) => copies.sort(bestFirst)[0]);
+  const best = all.map((copies) => copies.sort(bestFirst).find((copy) => !copy.isLeftover));
   const processes = answers.map(({ process }) => process);
   // A node hands its partitions over before it leaves, so it has taken no later state with it.
   const hasLeft = (owner: ProcessId) => cluster.members.get(nodeOf(owner))?.status === "left";
@@ -118,7 +119,7 @@ function judge({ routes, cluster }: Runtime, answers: readonly HeldCopies[]): Su
     holders: best.map((copy) => copy?.node ?? ""),
     isSteady: best.every((copy) => copy?.isLed === true && !copy.owners.some(hasLeft)),
     lacksMajority: isServing && all.some(isLost),
-    isComplete: !omitsForks && all.every(isNewest),
+    isComplete: !omitsForks && !best.includes(undefined) && all.every(isNewest),
     omitsForks,
     hasChanged: best.some((copy) => copy?.hasChanged === true),
   };
@@ -128,6 +129,7 @@ function bestFirst(a: HeldCopy, b: HeldCopy): number {
   const hasFork = (copy: HeldCopy): number => Number(copy.isCutOff && copy.forkCommits > 0);
   return (
     Number(b.isLed) - Number(a.isLed) ||
+    Number(a.isLeftover) - Number(b.isLeftover) ||
     hasFork(b) - hasFork(a) ||
     laterFirst(a, b) ||
     b.forkCommits - a.forkCommits ||

@@ -44,13 +44,21 @@ function payers(bank: Bank, ids: readonly string[]) {
   return paid;
 }
 
-for (const [ids, gapMs] of [[["a"], 0], [abc, 0], [abc, 20], [abc, 1_500]] as const) {
+for (const [ids, gapMs] of [
+  [["a"], 0],
+  [abc, 0],
+  [abc, 20],
+  [abc, 1_500],
+] as const) {
   test(`${ids.join()} are killed 5 s after signals ${gapMs} ms apart, and lose no answered call`, async () => {
     const bank = await unsaved(ids);
     const { time, cluster } = bank;
     for (const name of names) {
       await time.settled(deskOf(bank, name).ask());
-      deskOf(bank, `slow-${name}`).with({ timeoutMs: 60_000 }).wait(25_000).catch(() => undefined);
+      deskOf(bank, `slow-${name}`)
+        .with({ timeoutMs: 60_000 })
+        .wait(25_000)
+        .catch(() => undefined);
     }
     const paid = payers(bank, ids);
     await time.sleep(200);
@@ -88,7 +96,10 @@ test("a stopping node acknowledges nothing while its store is down", async () =>
     const { time, bucket, cluster } = bank;
     const call = deskOf(bank, "one").with({ timeoutMs: 60_000 }).wait(1_000);
     let outcome = "open";
-    call.then(() => (outcome = "ok"), () => (outcome = "failed"));
+    call.then(
+      () => (outcome = "ok"),
+      () => (outcome = "failed"),
+    );
     bucket.isDown = true;
     const left = cluster.leave("a");
     await time.sleep(10_000);
@@ -117,9 +128,14 @@ for (const gapMs of [0, 2, 30, 300, 2_000, 20_000]) {
     const bank = await unsaved(ids, { hasDisks: true, seed: gapMs + 1 });
     const { time, cluster } = bank;
     const paid = payers(bank, ids);
-    const leave = (id: string, at: number) => pause(time.timers, at * gapMs).then(() => cluster.leave(id));
+    const leave = (id: string, at: number) =>
+      pause(time.timers, at * gapMs).then(() => cluster.leave(id));
     await time.settled(Promise.all(ids.map(leave)));
-    assert.deepEqual([bank.head().isClosed, bank.keysIn("prod/aside/")], [true, []], bank.logs.join("\n"));
+    assert.deepEqual(
+      [bank.head().isClosed, bank.keysIn("prod/aside/")],
+      [true, []],
+      bank.logs.join("\n"),
+    );
     await bank.start(["x"], { from: prod });
     assert.ok((await bank.total()) >= money + paid.count);
     bank.assertNoDefects();
@@ -150,7 +166,8 @@ test("a cluster that is shut down saves, refuses calls, and leaves the bucket al
   await time.settled(deskOf(bank, "one").ask());
   const paid = payers(bank, abc);
   const { requests } = bank.node().parts;
-  for (const id of abc) await time.settled(requests.ask(id, shutDownRequest, null, { timeoutMs: 1_000 }));
+  for (const id of abc)
+    await time.settled(requests.ask(id, shutDownRequest, null, { timeoutMs: 1_000 }));
   await bank.until("the head is closed", () => bank.head().isClosed, 3_000);
   const users = new Set<string>();
   bank.bucket.onRequest = ({ node, method }) => void (method !== "get" && users.add(node));

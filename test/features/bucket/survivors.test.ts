@@ -79,7 +79,7 @@ test("survivors that stop save aside at once, and fail with the way to it", asyn
   const signalledAt = bank.time.now;
   await bank.stop(["a", "new"]);
   assert.ok(bank.time.now - signalledAt < 3_000);
-  assert.deepEqual(await bank.follow(bank.node("new").failure!.message), [money, count]);
+  assert.deepEqual(await bank.follow(bank.node("a").failure!.message), [money, count]);
 });
 
 test("a survivor that cannot hand over to its replacement answers only what is saved", async () => {
@@ -129,7 +129,10 @@ test("saving aside uploads only changes, and its objects do not pile up", async 
   const bank = await funded(["a", "b"]);
   bank.kill(["b"]);
   let count = await bank.add("a");
-  await bank.add("a", Array.from({ length: 400 }, (_, at) => `other-${at}`));
+  await bank.add(
+    "a",
+    Array.from({ length: 400 }, (_, at) => `other-${at}`),
+  );
   await bank.time.sleep(30_000);
   const before = bank.keysIn("prod/aside/");
   await bank.time.sleep(60_000);
