@@ -263,6 +263,14 @@ export const verbs: readonly Verb[] = [
         says: "how long to keep earlier instants, at least 1m (default: 7d)",
       },
       {
+        flags: "--bucket-force",
+        says: "use the bucket even if it was saved with another secret, or is newer than the data folder",
+      },
+      {
+        flags: "--take-over",
+        says: "ask a running cluster that this node cannot reach to hand the bucket over",
+      },
+      {
         flags: "--from <url>",
         says: "start a new cluster as a copy of the one in this bucket, held until `latticework resume`",
       },

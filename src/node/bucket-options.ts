@@ -1,6 +1,6 @@
 /** The options of `startNode` for the cluster's bucket, and for starting a copy from another. */
-import { checkOptions, hidden, integer, invalid } from "../definition/checks/options.ts";
-import { checkStoreUrl } from "../features/bucket/stores/open-store.ts";
+import { boolean, checkOptions, hidden, integer, invalid } from "../definition/checks/options.ts";
+import { checkStoreUrl, isSameStore } from "../features/bucket/stores/open-store.ts";
 import type { StoreAddress } from "../features/bucket/stores/store-address.ts";
 import { parseIsoTime } from "../platform/iso-time.ts";
 
@@ -15,6 +15,18 @@ export interface BucketOptions extends StoreAddress {
    * @default seven days
    */
   readonly keepMs?: number | undefined;
+  /**
+   * Asks a running cluster that this node cannot reach to hand the bucket over. That cluster saves its
+   * state, and then refuses calls and reports that it is not ready.
+   * @default false: waits until that cluster stops
+   */
+  readonly takeOver?: boolean | undefined;
+  /**
+   * Uses the bucket even if it was saved with another secret, or is newer than this node's data
+   * folder, whose state then replaces it. Set it for one start only.
+   * @default false
+   */
+  readonly force?: boolean | undefined;
 }
 
 /** The bucket of another cluster. Its endpoint, region and credentials default to those of `bucket`. */
@@ -29,7 +41,7 @@ export interface FromOptions extends StoreAddress {
 
 export interface BucketSettings {
   readonly bucket:
-    (StoreAddress & { readonly everyMs: number; readonly keepMs: number }) | undefined;
+    (BucketOptions & { readonly everyMs: number; readonly keepMs: number }) | undefined;
   /** `at` is in milliseconds since the epoch. */
   readonly from: (StoreAddress & { readonly at: number | undefined }) | undefined;
 }
@@ -54,6 +66,8 @@ const bucketRules = {
   ...addressRules,
   everyMs: { ...integer(1_000, 3_600_000), default: 10_000 },
   keepMs: { ...integer(60_000), default: 7 * 86_400_000 },
+  takeOver: boolean,
+  force: boolean,
 };
 const fromRules = {
   ...addressRules,
@@ -82,7 +96,10 @@ function checkBucket(given: BucketOptions): BucketSettings["bucket"] {
 function checkFrom(given: FromOptions, bucket: StoreAddress | undefined): BucketSettings["from"] {
   const checked = checkOptions("from", given, fromRules, example);
   const url = checkStoreUrl(given.url, "from (--from)");
-  if (checked.at !== undefined && url === bucket?.url) {
+  if (
+    checked.at !== undefined &&
+    isSameStore({ url, endpoint: checked.endpoint ?? bucket?.endpoint }, bucket)
+  ) {
     const advice = "give the copy a prefix of its own (--bucket)";
     throw invalid("from", `at (--at) would undo everything since then at every start: ${advice}`);
   }

@@ -169,6 +169,7 @@ function startOf(settings: NodeSettings, disk: NodeDisk | undefined): NodeStart 
     partitionCount: takesStoredCount ? disk?.owner?.partitionCount : partitionCount,
     genesis: disk?.owner?.generation?.genesis ?? restored?.genesis,
     hasPeers: settings.join.length > 0,
+    folder: disk?.owner,
     signal,
   };
 }

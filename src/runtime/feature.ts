@@ -18,6 +18,7 @@ import type { GenerationFence } from "./cluster/generation.ts";
 import type { Routes } from "./cluster/routes.ts";
 import type { Announcer } from "./diagnostics/announcer.ts";
 import type { Defects } from "./diagnostics/defects.ts";
+import type { NodeDisk } from "./disk/node-disk.ts";
 import type { Hooks } from "./hooks.ts";
 import type { Operations } from "./operations.ts";
 import type { DormantKeys } from "./partitions/dormant-keys.ts";
@@ -43,6 +44,8 @@ export interface Runtime extends TurnServices {
   readonly boot: BootId;
   /** The boot id of the last process that used this node's data folder, if any. */
   readonly previousBoot: BootId | undefined;
+  /** The record that the node keeps about itself in its data folder, if it has one. */
+  readonly disk: Pick<NodeDisk, "owner" | "note" | "ownerSynced" | "failure"> | undefined;
   /**
    * Returns the cluster's time in milliseconds, like `ctx.now`. All nodes share this clock, so a
    * time stays meaningful after the primary changes.

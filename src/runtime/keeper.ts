@@ -1,6 +1,6 @@
 /** The hook of a feature that saves the cluster's state outside its nodes. */
 import type { LatticeError } from "../model/error.ts";
-import type { PartitionId } from "../model/ids.ts";
+import type { BootId, NodeId, PartitionId } from "../model/ids.ts";
 import type { SavedPart } from "../replication/copy/copy.ts";
 import type { Replica } from "../replication/replica.ts";
 import type { Entity } from "../state/entity.ts";
@@ -41,4 +41,12 @@ export interface Founding {
   room(): Promise<void>;
   /** Declares the state complete. A node that restarts before this starts with an empty folder. */
   finish(): Promise<void>;
+}
+
+/** A mark that a process syncs to its data folder, so that earlier copies of the folder can be told. */
+export interface Stamp {
+  readonly node: NodeId;
+  readonly boot: BootId;
+  /** Counts the stamps of that process. */
+  readonly count: number;
 }

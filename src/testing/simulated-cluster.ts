@@ -75,6 +75,10 @@ export interface StartOptions {
   /** The node's buckets, whose URLs begin with `s3://simulated/`. */
   readonly bucket?: NodeOptions["bucket"];
   readonly from?: NodeOptions["from"];
+  /** The id of the node, to run a clone of another. @default the name of its host */
+  readonly nodeId?: NodeId;
+  /** Only for a lone node, because simulated links prove no secret. */
+  readonly secret?: NodeOptions["secret"];
 }
 
 /**
@@ -295,9 +299,10 @@ export class SimulatedCluster {
     const checked = checkNodeOptions({
       functions: functions ?? this.#options.functions,
       cluster: "simulated",
-      nodeId: id,
+      nodeId: options.nodeId ?? id,
       bucket,
       from,
+      secret: options.secret,
       listen: { host: id, port },
       join: join.map((other) => this.addressOf(other)),
       // Its logs are silent, and all callers are tests.

@@ -26,6 +26,8 @@ export interface NodeFlags {
   readonly bucket?: string | undefined;
   readonly bucketEvery?: string | undefined;
   readonly bucketKeep?: string | undefined;
+  readonly bucketForce?: boolean | undefined;
+  readonly takeOver?: boolean | undefined;
   readonly from?: string | undefined;
   readonly at?: string | undefined;
   readonly tlsKey?: string | undefined;
@@ -94,7 +96,10 @@ export function explainMissedSocket(error: unknown): unknown {
   );
 }
 
-function bucketOf({ bucket: url, bucketEvery, bucketKeep }: NodeFlags): NodeOptions["bucket"] {
+function bucketOf(flags: NodeFlags): NodeOptions["bucket"] {
+  const { bucket: url, bucketEvery, bucketKeep, bucketForce: force, takeOver } = flags;
+  if (url === undefined && takeOver === true) throw new UsageError("--take-over needs --bucket");
+  if (url === undefined && force === true) throw new UsageError("--bucket-force needs --bucket");
   const msOf = (flag: string, text: string | undefined): number | undefined => {
     if (text === undefined) return undefined;
     if (url === undefined) throw new UsageError(`${flag} needs --bucket`);
@@ -102,7 +107,7 @@ function bucketOf({ bucket: url, bucketEvery, bucketKeep }: NodeFlags): NodeOpti
   };
   const everyMs = msOf("--bucket-every", bucketEvery);
   const keepMs = msOf("--bucket-keep", bucketKeep);
-  return url === undefined ? undefined : { url, everyMs, keepMs };
+  return url === undefined ? undefined : { url, everyMs, keepMs, takeOver, force };
 }
 
 function sourceOf({ from: url, at }: NodeFlags): NodeOptions["from"] {

@@ -1,11 +1,13 @@
 /** Checks that a starting node fits its bucket, before the node takes part in anything. */
 import { LatticeError } from "../../model/error.ts";
 import type { Platform } from "../../platform/platform.ts";
+import type { Runtime } from "../../runtime/feature.ts";
 import { isTransient } from "./archive.ts";
-import type { Head } from "./format/head.ts";
+import { ownerOf, type Head } from "./format/head.ts";
 import type { Instant } from "./format/instant.ts";
-import type { Buckets } from "./open-buckets.ts";
+import type { Buckets, OwnBucket } from "./open-buckets.ts";
 import { patiently } from "./patiently.ts";
+import { ageOf, Superseded } from "./stamps.ts";
 
 /** How long a node that can start without its bucket waits for an answer. */
 const glanceMs = 5_000;
@@ -16,6 +18,8 @@ export interface NodeStart {
   /** The id of the cluster whose data the node's folder holds, if any. */
   readonly genesis: string | undefined;
   readonly hasPeers: boolean;
+  /** What the data folder records about its node, if it has been used. */
+  readonly folder: NonNullable<Runtime["disk"]>["owner"];
   readonly signal: AbortSignal | undefined;
 }
 
@@ -66,12 +70,38 @@ async function countOf(
           "that cluster, or give it another prefix (--bucket)",
       );
     }
+    checkFolder(own, head, start);
     return head.partitionCount;
   }
+  await checkNamesake(buckets, platform);
   if (source === undefined || start.genesis !== undefined) return undefined;
   const { length } = (await instantToCopy(source)).partitions;
   checkCount(source.archive.url, length, start.partitionCount);
   return length;
+}
+
+/** Refuses the older folder of a lone node. Several nodes compare theirs later (`ownership.ts`). */
+function checkFolder({ archive, force }: OwnBucket, head: Head, { folder }: NodeStart): void {
+  const listed = ownerOf(head)?.stamps ?? [];
+  if (force === true || folder?.members.length !== 0 || listed.length !== 1) return;
+  const past = { stamps: folder.stamps ?? [], previousBoot: folder.lives.at(-1) };
+  if (listed[0]!.node === folder.node && ageOf(past, listed[0]!) === "older")
+    throw new Superseded(archive.url);
+}
+
+/** Keeps a node from starting empty if `from` only seems to name its own bucket, which has no head. */
+async function checkNamesake({ own, namesake }: Buckets, { logger }: Platform): Promise<void> {
+  if (namesake === undefined) return;
+  if ((await namesake.readHead()) === undefined)
+    logger.warn(`--from names this node's own bucket, ${namesake.url}, which holds nothing yet`);
+  // Another node may have created the head just now.
+  else if ((await own!.archive.readHead()) === undefined) {
+    throw new LatticeError(
+      "failed_precondition",
+      `from and bucket are both ${namesake.url} at one endpoint, but hold different objects: give ` +
+        "the copy another prefix",
+    );
+  }
 }
 
 /**
@@ -121,8 +151,9 @@ function obstacleInPrefix(
   return `${url} holds ${held}; give the copy an empty prefix (--bucket)${orKeep}`;
 }
 
-/** @throws LatticeError `failed_precondition` unless the head is that of a cluster like this node's */
-export function checkHead({ own, cluster }: Buckets, head: Head, count: number | undefined): void {
+/** @throws LatticeError unless the head is that of a cluster like this node's */
+export function checkHead(buckets: Buckets, head: Head, count: number | undefined): void {
+  const { own, cluster } = buckets;
   const { url } = own!.archive;
   if (head.cluster !== cluster) {
     throw new LatticeError(
@@ -131,7 +162,22 @@ export function checkHead({ own, cluster }: Buckets, head: Head, count: number |
         "that cluster (--cluster), or use another prefix",
     );
   }
+  checkSecret(buckets, head);
   checkCount(url, head.partitionCount, count);
+}
+
+/** @throws LatticeError `unauthenticated` if the head's cluster has secrets, and this node none of them */
+export function checkSecret({ own, fingerprints }: Buckets, head: Head): void {
+  const wanted = ownerOf(head)?.fingerprints ?? [];
+  if (wanted.length === 0 || own!.force === true) return;
+  if (fingerprints.for(head).fingerprints.some((one) => wanted.includes(one))) return;
+  const { url } = own!.archive;
+  throw new LatticeError(
+    "unauthenticated",
+    `${url} belongs to a cluster with a secret that this node lacks (LATTICEWORK_SECRET). To work ` +
+      `on a copy, use --from ${url} instead of --bucket. To change the secret, start once with the ` +
+      "new and the old one. If it is lost, start once with --bucket-force",
+  );
 }
 
 export function checkCount(url: string, savedCount: number, count: number | undefined): void {

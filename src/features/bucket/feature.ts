@@ -11,9 +11,10 @@ import type { BucketStatus } from "./bucket-status.ts";
 import { BucketCommands } from "./commands.ts";
 import { Coordinator } from "./coordinator.ts";
 import { Founder } from "./founder.ts";
-import { HeadKeeper } from "./head-keeper.ts";
+import { HeadKeeper, type Amend } from "./head-keeper.ts";
 import { Member } from "./member.ts";
 import type { Buckets } from "./open-buckets.ts";
+import { Ownership } from "./ownership.ts";
 import * as requests from "./requests.ts";
 import { copiesOf } from "./survivors.ts";
 
@@ -28,7 +29,12 @@ const lookMs = 1_000;
 
 export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOptions) => {
   const { self, fence, hasCluster, scheduler, platform } = runtime;
-  const heads = buckets?.own && new HeadKeeper(buckets.own.archive, platform);
+  const ownership = buckets?.own && new Ownership(runtime, buckets);
+  const amend: Amend = async (found, next) => {
+    if (!hasCluster() || next.genesis !== fence.generation?.genesis) return next;
+    return { ...next, owner: await ownership!.confirm(found, next) };
+  };
+  const heads = buckets?.own && new HeadKeeper(buckets.own.archive, platform, amend);
   const founder = buckets && new Founder(runtime, buckets, heads);
   const backups = runtime.use(backupFeature);
   const coordinator = heads && new Coordinator(runtime, backups, buckets, heads);
@@ -40,7 +46,8 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
   };
   const look = (): void => {
     scheduler.after(lookMs, look);
-    if (!hasCluster()) return founder?.look();
+    founder?.look();
+    if (!hasCluster()) return;
     coordinator?.look();
     member?.look();
   };
@@ -48,6 +55,7 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
     commands,
     asides: buckets?.own && new AsideList(runtime, buckets.own.archive),
     operations: {
+      ...ownership?.operations,
       ...answering(requests.unchangedRequest, ({ input }) => countUnchanged(runtime, input)),
       ...answering(requests.sameBucketRequest, ({ input: url }) => {
         if (url === buckets?.own?.archive.url) return true;
@@ -101,7 +109,9 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
           return member !== undefined && hasCluster() ? member.close(until) : "closed";
         },
       },
-      onNode: ({ type }) => {
+      onNode: (event) => {
+        const { type } = event;
+        if (type === "linked") ownership?.met.add(event.node);
         if (type === "started") look();
         else if (type === "leaving" || type === "stopped") void founder.stop();
         if (type === "leaving") member?.leaving();

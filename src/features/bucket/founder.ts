@@ -5,6 +5,7 @@
  */
 import { hash53 } from "../../codec/hash53.ts";
 import { LatticeError } from "../../model/error.ts";
+import { processId } from "../../model/ids.ts";
 import { partitionOf } from "../../ring/partition.ts";
 import type { Founding } from "../../runtime/keeper.ts";
 import { originIn } from "../../runtime/cluster/generation.ts";
@@ -15,7 +16,7 @@ import { codeFunction, historyName } from "../deploy/code-store.ts";
 import { isTransient, type Archive } from "./archive.ts";
 import { checkCount, checkHead, instantToCopy } from "./check-start.ts";
 import { renewMs } from "./coordinator.ts";
-import type { Head } from "./format/head.ts";
+import { ownerOf, type Head, type Owner } from "./format/head.ts";
 import { instantFolder, type Instant } from "./format/instant.ts";
 import { firstBucketFormat, stagesAt } from "./format/version.ts";
 import type { HeadKeeper, NewHead } from "./head-keeper.ts";
@@ -24,13 +25,14 @@ import { instantOfSuccessor } from "./next-instant.ts";
 import type { Buckets } from "./open-buckets.ts";
 import { patiently } from "./patiently.ts";
 import { honorsConditions } from "./probe.ts";
+import { Rendezvous } from "./rendezvous.ts";
 
 /** A cluster whose head has not changed for this long is taken to be gone. */
 export const silenceMs = 3 * renewMs;
 /** The same for a cluster that was stopping, which writes its head more often. */
 const stoppingSilenceMs = 10_000;
 const sayEveryMs = 10_000;
-/** The members that the head lists get this long to answer before the node says that it waits. */
+/** The members that the head lists get this long to answer before the node takes them for unreachable. */
 const quietMs = 3_000;
 
 /** The head as this node has watched it. */
@@ -48,12 +50,16 @@ export class Founder {
   readonly #buckets: Buckets;
   /** It is `undefined` for a copy without a bucket of its own. */
   readonly #heads: HeadKeeper | undefined;
+  readonly #rendezvous: Rendezvous | undefined;
   readonly #stopping = new AbortController();
   #watched: Watched | undefined;
   /** The last head that was read, which outlasts failed reads. */
   #head: Head | undefined;
   /** When the head first kept this node from creating a cluster. */
   #heldUpAt: number | undefined;
+  /** Whether this node would have created a cluster since the last read, but for the head. */
+  #wouldFound = false;
+  #hasAsked = false;
   #isReading = false;
   #founding: Promise<boolean> | undefined;
   /** The id of the cluster for which this node has claimed the head, and is loading. */
@@ -65,14 +71,18 @@ export class Founder {
     this.#buckets = buckets;
     this.#heads = heads;
     this.#head = buckets.firstHead;
+    if (buckets.seeksPeers && buckets.own)
+      this.#rendezvous = new Rendezvous(runtime, buckets.own.archive);
     const name = buckets.own?.archive.url ?? `a copy of ${buckets.source!.archive.url}`;
     this.feature = `bucket=${hash53(name).toString(36)}`;
   }
 
-  /** Watches the head, or renews it during a load. Call this every second until there is a cluster. */
+  /** Watches the head, or renews it during a load. Call this every second. */
   look(): void {
     const heads = this.#heads;
     if (heads === undefined || this.#isReading) return;
+    if (this.#runtime.hasCluster() || this.#stopping.signal.aborted)
+      return void this.#rendezvous?.clear();
     this.#isReading = true;
     const work = this.#founding === undefined ? this.#watch(heads) : this.#renew(heads);
     void work
@@ -88,10 +98,13 @@ export class Founder {
   refuse(features: readonly string[]): RefusedMessage | undefined {
     const { genesis } = originIn(features);
     const wanted = this.#claimed ?? this.#head?.genesis;
+    const { own, source } = this.#buckets;
+    // The original of a copy may have a bucket with the same URL, in another store.
+    const needsHead = wanted !== undefined || (own && source) !== undefined;
     const fits =
-      genesis !== undefined && wanted !== undefined
+      genesis !== undefined && needsHead
         ? genesis === wanted
-        : features.includes(this.feature) || (genesis !== undefined && !this.#buckets.source);
+        : features.includes(this.feature) || (genesis !== undefined && !source);
     // The head may be about to change, so the other node should try again.
     return fits ? undefined : refusal("not_ready", "it does not belong to this node's bucket");
   }
@@ -99,6 +112,7 @@ export class Founder {
   async found(founding: Founding): Promise<boolean> {
     const watched = this.#watched;
     if (this.#stopping.signal.aborted) return false;
+    this.#wouldFound = true;
     if (this.#heads !== undefined && (watched === undefined || this.#obstacleIn(watched)))
       return false;
     this.#founding = this.#claimAndLoad(founding, watched?.head).catch((error: unknown) => {
@@ -115,6 +129,7 @@ export class Founder {
   async stop(): Promise<void> {
     if (!this.#stopping.signal.aborted && !this.#runtime.hasCluster()) this.#buckets.abort();
     this.#stopping.abort();
+    void this.#rendezvous?.clear();
     await this.#founding;
   }
 
@@ -127,7 +142,7 @@ export class Founder {
   }
 
   async #watch(heads: HeadKeeper): Promise<void> {
-    const { platform, routes, dial, hasCluster } = this.#runtime;
+    const { platform, routes, hasCluster } = this.#runtime;
     const readAt = platform.clock.now();
     const head = await heads.read();
     if (hasCluster()) return;
@@ -135,12 +150,41 @@ export class Founder {
     const before = this.#watched;
     const isSame = before !== undefined && before.head?.serial === head?.serial;
     this.#watched = { head, since: isSame ? before.since : platform.clock.now(), readAt };
+    if (head?.genesis !== this.#head?.genesis) this.#heldUpAt = undefined;
     this.#head = head;
-    const obstacle = this.#obstacleIn(this.#watched);
-    if (obstacle === undefined) return;
-    for (const address of head!.members) dial(address);
+    await this.#approach(heads, this.#watched);
+    await this.#rendezvous?.attend();
+  }
+
+  /** Tries to join the cluster that holds the head, and otherwise to take over from it, if wanted. */
+  async #approach(heads: HeadKeeper, watched: Watched): Promise<void> {
+    const { head, readAt } = watched;
+    const mayAsk = this.#wouldFound && this.#buckets.own!.takeOver === true;
+    this.#wouldFound = false;
+    const obstacle = this.#obstacleIn(watched);
+    if (head === undefined || obstacle === undefined) return;
+    for (const address of head.members) this.#runtime.dial(address);
     this.#heldUpAt ??= readAt;
-    if (readAt >= this.#heldUpAt + quietMs) this.#say(obstacle);
+    if (readAt < this.#heldUpAt + quietMs) return;
+    this.#say(obstacle);
+    if (mayAsk && !head.isClosed && head.successor === undefined) await this.#ask(heads, watched);
+  }
+
+  /** Names this node in the head as the successor (`handover.ts`), unless it is about to join. */
+  async #ask(heads: HeadKeeper, watched: Watched): Promise<void> {
+    const { self, boot, requests, cluster } = this.#runtime;
+    const old = watched.head!;
+    const addresses = requests.peers.map((node) => cluster.members.get(node)?.address);
+    if (old.members.some((address) => addresses.includes(address))) return;
+    // A node that could not claim the head must not stop the cluster.
+    if (!this.#hasAsked) await this.#checkPrefix(old);
+    this.#hasAsked = true;
+    const successor = processId(self, boot);
+    const head = await heads.change((found) =>
+      found?.serial === old.serial ? { ...old, successor } : undefined,
+    );
+    // This node's own write is no sign of life from the cluster.
+    if (head?.successor === successor) this.#watched = { ...watched, head };
   }
 
   /** Says why no new cluster may be created yet, if that is so. */
@@ -148,15 +192,20 @@ export class Founder {
     if (head === undefined) return undefined;
     const { own, isLoadForced } = this.#buckets;
     const waiting = `waiting for the cluster of ${own!.archive.url} (${head.members.join(", ")})`;
+    const mayTake = own!.takeOver === true;
+    const waitMs = head.isStopping === true ? stoppingSilenceMs : silenceMs;
+    const isSilent = readAt - since >= waitMs;
+    if (mayTake && head.isClosed && head.successor !== undefined) return undefined;
+    if (mayTake && !head.isClosed && !isSilent)
+      return `${waiting} to hand over. If it cannot save, or has nodes of version 0.3.0, stop it yourself`;
     if (head.hasDisks && !isLoadForced) {
       return (
         `${waiting}, whose data folders may be newer than the bucket. If they are lost, add ` +
         `--from ${own!.archive.url}`
       );
     }
-    const waitMs = head.isStopping === true ? stoppingSilenceMs : silenceMs;
-    if (head.isClosed || readAt - since >= waitMs) return undefined;
-    return `${waiting}: it is taken over only when its head has not changed for ${waitMs / 1_000} s`;
+    if (head.isClosed || isSilent) return undefined;
+    return `${waiting}: it is taken over only when its head has not changed for ${waitMs / 1_000} s, or with --take-over`;
   }
 
   #say(text: string): void {
@@ -213,10 +262,20 @@ export class Founder {
       members: [members.get(this.#runtime.self)!.address],
       isClosed: false,
       isStopping: undefined,
+      owner: this.#ownerAfter(old, genesis),
+      successor: undefined,
     };
     return this.#patiently(() =>
       heads.change((found) => (found?.serial === old?.serial ? head : undefined)),
     );
+  }
+
+  /** A head without an owner may be of an older format, so the coordinator decides that after the load. */
+  #ownerAfter(old: Head | undefined, genesis: string): Owner | undefined {
+    if (old !== undefined && ownerOf(old) === undefined) return undefined;
+    const { self, boot } = this.#runtime;
+    const fingerprints = this.#buckets.fingerprints.for(old ?? { genesis });
+    return { genesis, ...fingerprints, writer: processId(self, boot), stamps: [] };
   }
 
   /** @throws LatticeError `failed_precondition` if starting a cluster here could lose data */

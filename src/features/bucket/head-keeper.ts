@@ -8,7 +8,11 @@ const swapsMax = 3;
 
 export type NewHead = Omit<Head, "serial">;
 
+/** Completes a head just before it replaces `found`, or rejects to prevent that. */
+export type Amend = (found: Head | undefined, next: NewHead) => Promise<NewHead>;
+
 export class HeadKeeper {
+  readonly #amend: Amend | undefined;
   readonly #archive: Archive;
   readonly #platform: Pick<Platform, "clock" | "ids">;
   /** The head as last read or written. It is unknown after a write whose outcome is in doubt. */
@@ -17,7 +21,8 @@ export class HeadKeeper {
   /** When this node last began a write that succeeded, on the monotonic clock. */
   writtenAt = -Infinity;
 
-  constructor(archive: Archive, platform: Pick<Platform, "clock" | "ids">) {
+  constructor(archive: Archive, platform: Pick<Platform, "clock" | "ids">, amend?: Amend) {
+    this.#amend = amend;
     this.#archive = archive;
     this.#platform = platform;
   }
@@ -52,7 +57,8 @@ export class HeadKeeper {
         const old = known === "missing" ? undefined : known;
         const changed = next(old?.head);
         if (changed === undefined) return old?.head;
-        const head = { ...changed, serial: ids.unique() };
+        const amended = (await this.#amend?.(old?.head, changed)) ?? changed;
+        const head = { ...amended, serial: ids.unique() };
         const begunAt = clock.now();
         this.#known = "unknown";
         const version = await this.#archive.swapHead(head, old?.version);

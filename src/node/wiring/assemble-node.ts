@@ -58,6 +58,7 @@ function runtimeOf(parts: NodeParts): Runtime {
     boot: identity.boot,
     // The disk learns the boot id of this process only after the node has been assembled.
     previousBoot: disk?.owner?.lives.at(-1),
+    disk,
     pinLog: () => disk?.pin(),
     ownToken: access.ownToken,
     follow: watches.watch,

@@ -12,6 +12,7 @@ import type { DiskLog } from "../../storage/disk-log.ts";
 import { ofNode, type ReadOutcome } from "../../storage/records.ts";
 import type { MemberIdentity } from "../../wire/membership-messages.ts";
 import type { FormatStages, Generation } from "../../wire/messages.ts";
+import type { Stamp } from "../keeper.ts";
 import { RestoredCopies, type RestoreOptions } from "./restored-copies.ts";
 
 /** How often a starting node logs its progress in reading the disk. */
@@ -27,6 +28,7 @@ export interface DiskIdentity extends Partial<FormatStages> {
   /** The other members of the cluster, as last known. */
   readonly members: readonly MemberIdentity[];
   readonly generation?: Generation;
+  readonly stamps?: readonly Stamp[];
   /** Set while the log holds only a part of the state with which a new cluster begins. */
   readonly isLoading?: boolean;
 }

@@ -2,6 +2,8 @@
 import { decodeUtf8, textEncoder } from "../../../codec/utf8.ts";
 import { isRecord } from "../../../definition/checks/options.ts";
 import { LatticeError } from "../../../model/error.ts";
+import type { ProcessId } from "../../../model/ids.ts";
+import type { Stamp } from "../../../runtime/keeper.ts";
 import { newestBucketFormat } from "./version.ts";
 
 export const headKey = "head.json";
@@ -35,8 +37,29 @@ export interface Head {
   readonly oldestAt?: number | undefined;
   /** The cluster time at which old instants were last removed. */
   readonly sweptAt: number;
+  /** It is written from cluster format 11 on. Read it with `ownerOf`. */
+  readonly owner?: Owner | undefined;
+  /** The process that asks the cluster to hand the prefix over, or for which it has closed the head. */
+  readonly successor?: ProcessId | undefined;
   /** Differs in every version, so that each renewal can be seen. */
   readonly serial: string;
+}
+
+/** What tells the cluster that owns a prefix from strangers, and from its own clones. */
+export interface Owner {
+  readonly genesis: string;
+  readonly salt: string;
+  /** One for each of the cluster's secrets. */
+  readonly fingerprints: readonly string[];
+  /** The process that wrote this record. */
+  readonly writer: ProcessId;
+  /** The latest stamp in the data folder of each node. */
+  readonly stamps: readonly Stamp[];
+}
+
+/** Ignores the owner of an earlier cluster, which version 0.3.0 keeps when it claims a head. */
+export function ownerOf(head: Head | undefined): Owner | undefined {
+  return head?.owner?.genesis === head?.genesis ? head?.owner : undefined;
 }
 
 export function encodeHead(head: Head): Uint8Array {
@@ -90,5 +113,13 @@ function isHead(head: unknown): head is Head {
   // Each of these is written with the other, so damage to a name cannot make a bucket look empty.
   const hasInstant = typeof head["instant"] === "string";
   if (hasInstant !== (typeof head["oldestAt"] === "number")) return false;
+  const { owner, successor = "" } = head;
+  if (typeof successor !== "string" || (owner !== undefined && !isOwner(owner))) return false;
   return Object.entries(fieldTypes).every(([name, type]) => typeof head[name] === type);
+}
+
+function isOwner(owner: unknown): boolean {
+  if (!isRecord(owner) || typeof owner["salt"] !== "string") return false;
+  const { fingerprints, stamps } = owner;
+  return Array.isArray(fingerprints) && Array.isArray(stamps) && stamps.every(isRecord);
 }

@@ -38,12 +38,23 @@ export function openStore(address: StoreAddress, platform: Services): ObjectStor
   if (!/^[\w-]{1,64}$/.test(region)) {
     throw invalid("the bucket's region (AWS_REGION) must be a name such as eu-central-1 or auto");
   }
-  const endpoint = address.endpoint ?? variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL");
-  const bases = basesOf(bucket, endpoint, region);
+  const bases = basesOf(bucket, endpointOf(address), region);
   const prefix = pathname === "" ? "" : `${pathname.slice(1)}/`;
   const credentials = credentialsOf(address, region, platform);
   const encryption = encryptionHeaders();
   return new S3Store({ url, ...bases, prefix, region, credentials, encryption }, platform);
+}
+
+/** Whether two addresses, whose URLs are in their normal form, name one prefix at one endpoint. */
+export function isSameStore(a: StoreAddress, b: StoreAddress | undefined): boolean {
+  if (a.url !== b?.url) return false;
+  if (a.url.startsWith("file:") || a.endpoint === b.endpoint) return true;
+  const [first, second] = [a, b].map(endpointOf).map((one) => one && checkEndpoint(one));
+  return first === second;
+}
+
+function endpointOf({ endpoint }: StoreAddress): string | undefined {
+  return endpoint ?? variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL");
 }
 
 /**
