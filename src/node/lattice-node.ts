@@ -223,6 +223,7 @@ export class LatticeNode {
   get isReady(): boolean {
     const parts = this.#parts;
     if (!parts.bootstrap.exists || parts.peers.selfLeaving || this.#isStopped) return false;
+    if (this.#isShutDown) return false;
     const areEnough = aliveNodes(parts.cluster.members).length >= parts.settings.minNodes;
     const knowsCode = this.deploys?.running.phase !== "starting";
     return areEnough && knowsCode && parts.isOpen && parts.minCopies.hasShare;

@@ -113,7 +113,10 @@ export interface Runtime extends TurnServices {
    * an older release can still read it.
    */
   readonly format: Pick<ClusterFormat, "current" | "require" | "speaks" | "stages" | "inherit">;
-  readonly clients: Pick<ClientSessions, "isConnected" | "push" | "hasRoom">;
+  readonly clients: Pick<
+    ClientSessions,
+    "isConnected" | "push" | "hasRoom" | "announceLeaving" | "close"
+  >;
 
   /**
    * Replaces the function definitions from the next turn on. `releasedAt` is the cluster time of

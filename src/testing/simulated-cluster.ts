@@ -204,7 +204,8 @@ export class SimulatedCluster {
       compute: this.#compute,
       folder: disk && new VirtualFolder(disk, platform),
       stores: {
-        open: ({ url }: StoreAddress) => this.bucket.open(url.slice(bucketUrl.length), platform),
+        open: ({ url, endpoint = "" }: StoreAddress) =>
+          this.bucket.open(endpoint + url.slice(bucketUrl.length), platform),
         gzip: blockingGzip,
       },
       connectToWatch: (address: string, auth: string) =>

@@ -28,6 +28,7 @@ import {
   shutDownRequest,
   type News,
 } from "./requests.ts";
+import { Superseded } from "./stamps.ts";
 import { canSurvey, survey, type Survey } from "./survivors.ts";
 import { Sweeper } from "./sweeper.ts";
 
@@ -292,6 +293,8 @@ export class Coordinator {
     }
     if (!(error instanceof LatticeError)) this.#runtime.defects.note(error);
     this.#problem = error instanceof Error ? error.message : String(error);
+    // Nothing is saved aside, because the data folders have it, and the prefix is the original's.
+    if (error instanceof Superseded) void this.#tell("taken");
   }
 
   /** Stops all calls, saves what the cluster holds where it disturbs nobody, and stops all nodes. */

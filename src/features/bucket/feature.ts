@@ -5,12 +5,13 @@ import type { FeatureMetric, Hooks } from "../../runtime/hooks.ts";
 import { refusal } from "../../runtime/links/handshake.ts";
 import { answering } from "../../runtime/operations.ts";
 import type { StreamPosition } from "../../wire/replication-messages.ts";
-import { backupFeature } from "../backup/feature.ts";
+import { backupFeature, type Backups } from "../backup/feature.ts";
 import { AsideList, warnOfAsides } from "./aside-list.ts";
 import type { BucketStatus } from "./bucket-status.ts";
 import { BucketCommands } from "./commands.ts";
 import { Coordinator } from "./coordinator.ts";
 import { Founder } from "./founder.ts";
+import { Handover } from "./handover.ts";
 import { HeadKeeper, type Amend } from "./head-keeper.ts";
 import { Member } from "./member.ts";
 import type { Buckets } from "./open-buckets.ts";
@@ -29,16 +30,9 @@ const lookMs = 1_000;
 
 export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOptions) => {
   const { self, fence, hasCluster, scheduler, platform } = runtime;
-  const ownership = buckets?.own && new Ownership(runtime, buckets);
-  const amend: Amend = async (found, next) => {
-    if (!hasCluster() || next.genesis !== fence.generation?.genesis) return next;
-    return { ...next, owner: await ownership!.confirm(found, next) };
-  };
-  const heads = buckets?.own && new HeadKeeper(buckets.own.archive, platform, amend);
-  const founder = buckets && new Founder(runtime, buckets, heads);
   const backups = runtime.use(backupFeature);
-  const coordinator = heads && new Coordinator(runtime, backups, buckets, heads);
-  const member = coordinator && new Member(runtime, backups.cuts, buckets, coordinator);
+  const { heads, coordinator, member, ownership, handover } = saversOf(runtime, backups, buckets);
+  const founder = buckets && new Founder(runtime, buckets, heads);
   const commands = new BucketCommands(runtime, buckets?.own?.archive);
   const withBucket = (): Member => {
     if (member !== undefined) return member;
@@ -50,6 +44,7 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
     if (!hasCluster()) return;
     coordinator?.look();
     member?.look();
+    void handover?.look();
   };
   return {
     commands,
@@ -134,6 +129,23 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
     metrics: () => (member === undefined ? [] : metricsOf(member.status)),
   } satisfies Hooks & { commands: BucketCommands; asides: AsideList | undefined };
 };
+
+/** The parts that only a node with a bucket of its own has. */
+function saversOf(runtime: Runtime, backups: Backups, buckets: Buckets | undefined) {
+  if (buckets?.own === undefined) return {};
+  const amend: Amend = async (found, next) => {
+    // The founder completes its heads itself.
+    if (!runtime.hasCluster() || next.genesis !== runtime.fence.generation?.genesis) return next;
+    const owner = await ownership.confirm(found, next);
+    return { ...next, owner, successor: handover.answer(found) };
+  };
+  const ownership = new Ownership(runtime, buckets);
+  const heads = new HeadKeeper(buckets.own.archive, runtime.platform, amend);
+  const coordinator = new Coordinator(runtime, backups, buckets, heads);
+  const member = new Member(runtime, backups.cuts, buckets, coordinator);
+  const handover = new Handover(runtime, buckets.own, coordinator, member);
+  return { heads, coordinator, member, ownership, handover };
+}
 
 function countUnchanged({ partitions }: Runtime, marks: readonly StreamPosition[]): number {
   let count = 0;

@@ -192,19 +192,21 @@ export class Founder {
     if (head === undefined) return undefined;
     const { own, isLoadForced } = this.#buckets;
     const waiting = `waiting for the cluster of ${own!.archive.url} (${head.members.join(", ")})`;
-    const mayTake = own!.takeOver === true;
     const waitMs = head.isStopping === true ? stoppingSilenceMs : silenceMs;
-    const isSilent = readAt - since >= waitMs;
-    if (mayTake && head.isClosed && head.successor !== undefined) return undefined;
-    if (mayTake && !head.isClosed && !isSilent)
-      return `${waiting} to hand over. If it cannot save, or has nodes of version 0.3.0, stop it yourself`;
+    const isGone = head.isClosed || readAt - since >= waitMs;
+    if (own!.takeOver === true) {
+      if (!isGone)
+        return `${waiting} to hand over. If it cannot save, or has nodes of version 0.3.0, stop it yourself`;
+      // A cluster that has handed over has nothing newer in its data folders.
+      if (head.isClosed && head.successor !== undefined) return undefined;
+    }
     if (head.hasDisks && !isLoadForced) {
       return (
         `${waiting}, whose data folders may be newer than the bucket. If they are lost, add ` +
         `--from ${own!.archive.url}`
       );
     }
-    if (head.isClosed || isSilent) return undefined;
+    if (isGone) return undefined;
     return `${waiting}: it is taken over only when its head has not changed for ${waitMs / 1_000} s, or with --take-over`;
   }
 

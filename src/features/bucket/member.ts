@@ -14,6 +14,7 @@ import { LastAnswers } from "./last-answers.ts";
 import type { Uploaded } from "./next-instant.ts";
 import type { Buckets, OwnBucket } from "./open-buckets.ts";
 import { Outsiders } from "./outsiders.ts";
+import { originalMs } from "./ownership.ts";
 import type { News, UploadOrder } from "./requests.ts";
 import { checkShared, Uploader } from "./uploader.ts";
 
@@ -40,6 +41,8 @@ export class Member {
   readonly #answers: LastAnswers;
   /** Whether the next start loads the bucket, rather than data folders. */
   readonly #needsBucket: boolean;
+  /** A cluster that restarts after a crash may not save before this time, in case it is a clone. */
+  readonly #maySaveAt: number;
   /** Whether this node has finished its work, and only waits for the cluster's last instant. */
   isClosing = false;
   #news: News;
@@ -64,6 +67,8 @@ export class Member {
     this.#hasDisk = buckets.hasDisk;
     this.#coordinator = coordinator;
     this.#needsBucket = !buckets.hasDisk || buckets.isLoadForced;
+    const mayBeClone = buckets.hasDisk && buckets.firstHead?.isClosed === false;
+    this.#maySaveAt = mayBeClone ? runtime.platform.clock.now() + originalMs : -Infinity;
     this.#answers = new LastAnswers(runtime);
     this.#outsiders = new Outsiders(runtime, this.#own.archive.url);
     const { generation = 0, oldestAt = 0, instant = "" } = buckets.firstHead ?? {};
@@ -109,7 +114,7 @@ export class Member {
   /** Logs changes of the bucket's health. Call this every second while there is a cluster. */
   look(): void {
     const { platform, clusterNow } = this.#runtime;
-    if (this.#hasEnded) return;
+    if (this.hasEnded) return;
     if (this.#news.currentAt === 0) this.#news = { ...this.#news, currentAt: clusterNow() };
     if (platform.clock.now() > this.#lookedAt + silenceMs) void this.#checkAfterStall();
     this.#lookedAt = platform.clock.now();
@@ -208,7 +213,7 @@ export class Member {
   /** Waits until the cluster's last instant is saved, and saves it if this node is the coordinator. */
   async close(leftBy: number): ReturnType<Keeper["close"]> {
     const { clock, timers, logger } = this.#runtime.platform;
-    const earliest = clock.now() + patienceMs;
+    const earliest = Math.max(clock.now(), this.#maySaveAt) + patienceMs;
     const until = Math.max(earliest, leftBy);
     // The process may be killed before a slow or hanging request has ended.
     const warning = timers.after(until + closeRetryMs - clock.now(), () => {
@@ -245,12 +250,13 @@ export class Member {
       }
       await this.#coordinator.close(this.isShutDown);
       const delayMs = this.#news.problem === "" ? closePollMs : closeRetryMs;
-      if (!this.#hasEnded) await pause(platform.timers, delayMs);
+      if (!this.hasEnded) await pause(platform.timers, delayMs);
     }
     return true;
   }
 
-  get #hasEnded(): boolean {
+  /** Whether the cluster has saved for the last time. */
+  get hasEnded(): boolean {
     return this.#news.end !== "";
   }
 

@@ -5,6 +5,7 @@
 import { LatticeError } from "../../model/error.ts";
 import { processId, type NodeId, type ProcessId } from "../../model/ids.ts";
 import { pause } from "../../platform/pause.ts";
+import { areAllLeaving } from "../../runtime/cluster/living.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Stamp } from "../../runtime/keeper.ts";
 import { answering, type RequestName } from "../../runtime/operations.ts";
@@ -30,7 +31,7 @@ const stampMs = 1_000;
 /** A folder remembers the stamps of this many earlier processes. */
 const stampsMax = 16;
 /** A running cluster renews its head within this time. */
-const originalMs = 15_000;
+export const originalMs = 15_000;
 
 export class Ownership {
   readonly #runtime: Runtime;
@@ -112,8 +113,9 @@ export class Ownership {
   async #newStamps(listed: readonly Stamp[], isInstant: boolean): Promise<Stamp[]> {
     if (!this.#buckets.hasDisk) return [];
     const answers = await this.#askAll(stampRequest, isInstant, stampMs);
-    // The folder of an absent node is as good as any until an instant is saved without it.
-    const kept = listed.filter(({ node }) => (answers.has(node) ? !answers.get(node) : !isInstant));
+    // The folder of an absent node is as good as any until the others go on without it.
+    const goOn = isInstant && !areAllLeaving(this.#runtime.cluster.members);
+    const kept = listed.filter(({ node }) => (answers.has(node) ? !answers.get(node) : !goOn));
     return [...kept, ...[...answers.values()].flatMap((stamp) => stamp ?? [])];
   }
 

@@ -80,7 +80,7 @@ function troublesOfNode(
     [
       !status.ready && !status.leaving,
       "is not ready",
-      "start as many nodes as its minNodes option requires",
+      "start as many nodes as its minNodes option requires, or stop it if it has handed its bucket over",
     ],
     [
       status.degraded.length > 0,

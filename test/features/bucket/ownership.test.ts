@@ -194,3 +194,15 @@ test("nodes that need each other meet through an empty or a used prefix", async 
   }
   assert.equal(await saved(bank), 2 * money);
 });
+
+test("a bucket with the same URL in another store is copied, and only once", async () => {
+  const bank = await openBank();
+  const from = { url: prod, endpoint: "https://old.invalid/" };
+  await bank.start(["a"], { bucket: from });
+  for (const count of [1, 2]) {
+    await bank.fund();
+    await bank.stop(["a"]);
+    await bank.start(["a"], { bucket: { url: prod, endpoint: "https://new.invalid/" }, from });
+    assert.equal(await bank.total(), count * money);
+  }
+});

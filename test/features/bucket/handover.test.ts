@@ -1,0 +1,116 @@
+/** Deploys in which the new nodes have no network to the old ones. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { crdt, defineFunction, internal } from "../../../src/entry/main.ts";
+import { money, openBank, prod, type account, type Bank } from "./bank.ts";
+
+const xyz = ["x", "y", "z"];
+const taking = { bucket: { url: prod, takeOver: true }, join: [] };
+
+async function walledOff(
+  ids: readonly string[],
+  ...options: Parameters<typeof openBank>
+): Promise<Bank> {
+  const bank = await openBank(...options);
+  await bank.start(ids, taking);
+  await bank.fund();
+  bank.cluster.network.split(ids, xyz);
+  return bank;
+}
+
+for (const [old, hasDisks] of [
+  [["a"], false],
+  [["a"], true],
+  [["a", "b", "c"], false],
+] as const) {
+  test(`${old.join()} ${hasDisks ? "with" : "without"} disks: a handover loses no call, and repeats no timer`, async () => {
+    let chargeCount = 0;
+    const order = defineFunction({
+      state: { unused: crdt.counter() },
+      handlers: {
+        place: (ctx) => ctx.schedule("charge", { inMs: 40_000 }),
+        charge: internal(() => void (chargeCount += 1)),
+      },
+    });
+    const bank = await walledOff(old, { hasDisks }, { order });
+    const { time, cluster } = bank;
+    await time.settled(bank.node().get<typeof order>("order", "one").place());
+    const next = xyz.slice(0, old.length);
+    const begunAt = time.now;
+    bank.begin(next, taking);
+    const pay = () =>
+      bank
+        .get("a0", "a")
+        .with({ timeoutMs: 2_000 })
+        .deposit(1)
+        .then(
+          () => 1,
+          () => 0,
+        );
+    let answered = 0;
+    while (!next.every(bank.isReady)) {
+      assert.ok(time.now < begunAt + 25_000, bank.logs.join("\n"));
+      answered += await time.settled(pay());
+      await time.sleep(100);
+    }
+    await time.sleep(90_000);
+    assert.deepEqual([await bank.total("x"), chargeCount], [money + answered, 1]);
+    await assert.rejects(time.settled(bank.get("a0", "a").balance()));
+    for (const id of old)
+      assert.deepEqual([cluster.life(id).state, bank.isReady(id)], ["up", false]);
+    await bank.stop(old);
+    for (const id of old) assert.equal(bank.node(id).failure, undefined);
+    assert.deepEqual([bank.head().generation, bank.keysIn("prod/aside/")], [2, []]);
+    bank.assertNoDefects();
+  });
+}
+
+test("a client of the old node goes on with the new one", async () => {
+  const bank = await walledOff(["a"]);
+  const { time, cluster } = bank;
+  const client = await time.settled(cluster.connect<{ account: typeof account }>(["a", "x"]));
+  await bank.start(["x"], taking);
+  await time.settled(client.get("account", "a0").with({ timeoutMs: 30_000 }).deposit(1));
+  assert.equal(await bank.total("x"), money + 1);
+});
+
+test("a node that reaches the cluster joins it, even after it has asked", async () => {
+  const bank = await walledOff(["a"]);
+  bank.begin(["x"], taking);
+  await bank.until("x asks", () => bank.head().successor !== undefined);
+  bank.cluster.network.heal();
+  await bank.start(["y"], taking);
+  await bank.time.sleep(30_000);
+  assert.deepEqual([["a", "x", "y"].every(bank.isReady), bank.head().generation], [true, 1]);
+});
+
+test("of two new nodes that reach nobody, one serves in the end", async () => {
+  const bank = await walledOff(["a"]);
+  bank.cluster.network.split(["a"], ["x"], ["y"]);
+  for (const id of ["x", "y"]) bank.begin([id], taking);
+  await bank.time.sleep(120_000);
+  const readyCount = ["a", "x", "y"].filter(bank.isReady).length;
+  assert.deepEqual([readyCount, bank.head().generation, await bank.total()], [1, 3, money]);
+});
+
+test("the request of a node that has died stops nothing", async () => {
+  const bank = await walledOff(["a"]);
+  bank.begin(["x"], taking);
+  await bank.until("x asks", () => bank.head().successor !== undefined);
+  bank.kill(["x"]);
+  await bank.time.sleep(30_000);
+  assert.deepEqual([bank.isReady("a"), bank.head().successor], [true, undefined]);
+});
+
+for (const hasServed of [false, true]) {
+  test(`the old node exits for a restart if the new one dies ${hasServed ? "after" : "before"} its claim`, async () => {
+    const bank = await walledOff(["a"]);
+    bank.begin(["x"], taking);
+    await bank.until("a hands over", () => (hasServed ? bank.isReady("x") : !bank.isReady("a")));
+    bank.kill(["x"]);
+    await bank.until("a exits", () => bank.cluster.life("a").state === "fatal", 40_000);
+    assert.match(bank.cluster.life("a").problem!.message, /its successor is gone/);
+    await bank.start(["a"], taking);
+    assert.equal(await bank.total(), money);
+  });
+}
