@@ -111,6 +111,7 @@ exports.layers = {
       ...["features/bucket/stores", "runtime/keeper", "runtime/links/handshake"],
       ...["runtime/cluster/generation", "runtime/cluster/living"],
       ...["runtime/cluster/format-stage", "runtime/cluster/format-steps"],
+      ...["replication/copy/recent-commits", "replication/copy/slot"],
     ],
     builtins: ["*"],
   },

@@ -12,7 +12,7 @@ export interface BucketOptions extends StoreAddress {
   readonly everyMs?: number | undefined;
   /**
    * How long earlier instants are kept, in milliseconds, at least 60,000. The newest is always kept.
-   * @default seven days
+   * @default seven days, or the time that the bucket was last given if that is longer
    */
   readonly keepMs?: number | undefined;
   /**
@@ -40,8 +40,7 @@ export interface FromOptions extends StoreAddress {
 }
 
 export interface BucketSettings {
-  readonly bucket:
-    (BucketOptions & { readonly everyMs: number; readonly keepMs: number }) | undefined;
+  readonly bucket: (BucketOptions & { readonly everyMs: number }) | undefined;
   /** `at` is in milliseconds since the epoch. */
   readonly from: (StoreAddress & { readonly at: number | undefined }) | undefined;
 }
@@ -65,7 +64,7 @@ const addressRules = {
 const bucketRules = {
   ...addressRules,
   everyMs: { ...integer(1_000, 3_600_000), default: 10_000 },
-  keepMs: { ...integer(60_000), default: 7 * 86_400_000 },
+  keepMs: integer(60_000),
   takeOver: boolean,
   force: boolean,
 };

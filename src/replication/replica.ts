@@ -378,7 +378,13 @@ export class Replica<E extends ReplicatedEntity<E>> {
   get history():
     | Pick<
         Copy<E>,
-        "at" | "includes" | "hasChangedSince" | "changedSince" | "commitsSince" | "newIncarnation"
+        | "at"
+        | "includes"
+        | "hasChangedSince"
+        | "changedSince"
+        | "commitsSince"
+        | "newIncarnation"
+        | "watcher"
       >
     | undefined {
     return this.#state.copy;

@@ -18,6 +18,12 @@ import {
   type InstantName,
   type SavedObject,
 } from "./format/instant.ts";
+import {
+  applyDelta,
+  deltaOf,
+  type InstantDelta,
+  type StoredInstant,
+} from "./format/instant-delta.ts";
 import { newestBucketFormat } from "./format/version.ts";
 import type { ByteRange, ObjectStore } from "./stores/object-store.ts";
 
@@ -115,28 +121,57 @@ export class Archive {
 
   /** @throws DamagedObject */
   async readInstant(key: string): Promise<Instant> {
+    return (await this.readWithBases(key)).instant;
+  }
+
+  /** @throws DamagedObject */
+  async readWithBases(key: string): Promise<StoredInstant> {
+    const stored = await this.readAsStored(key);
+    if (!("basis" in stored)) return { key, instant: stored };
+    const basis = await this.readWithBases(stored.basis);
+    return { key, instant: applyDelta(basis.instant, stored), basis };
+  }
+
+  /** Reads only an instant's own object. @throws DamagedObject */
+  async readAsStored(key: string): Promise<Instant | InstantDelta> {
     const object = { key, number: instantNameOf(key)?.number ?? Infinity };
     const text = await this.#decode(object, (await this.#get(key))?.bytes, (bytes) =>
       this.gzip.decompress(bytes),
     );
-    const instant = JSON.parse(decodeUtf8(text, 0, text.length)) as Instant;
+    const instant = JSON.parse(decodeUtf8(text, 0, text.length)) as Instant | InstantDelta;
     if (instant.format <= newestBucketFormat) return instant;
     const message = `${this.url} was written by a later version of latticework: upgrade this node`;
     throw new LatticeError("failed_precondition", message);
   }
 
   /** Stores an instant, and returns its key. It counts only once the head names it. */
-  async writeInstant(instant: Instant): Promise<string> {
+  async writeInstant(instant: Instant, basis?: StoredInstant): Promise<string> {
     const key = instantKey(instant, this.#platform.ids.unique());
-    await this.put(key, await this.gzip.compress(textEncoder.encode(JSON.stringify(instant))));
+    const text = JSON.stringify(basis === undefined ? instant : deltaOf(instant, basis));
+    await this.put(key, await this.gzip.compress(textEncoder.encode(text)));
     return key;
   }
 
-  /** Yields the instants at or before a time in pages, newest first. */
+  /** Yields the kept instants at or before a time in pages, newest first. */
   async *instantsUpTo(at: number): AsyncGenerator<readonly InstantName[], undefined> {
+    // A copy can be started from a prefix whose head is damaged.
+    const found = await this.readHead().catch((error: unknown) => {
+      if (isTransient(error)) throw error;
+    });
+    // Older instants remain only as the bases of others, without their own data.
+    yield* this.instantsBetween(found?.head.oldestAt ?? -Infinity, at);
+  }
+
+  /** Like `instantsUpTo`, for all stored instants between two times, which are included. */
+  async *instantsBetween(
+    from: number,
+    at: number,
+  ): AsyncGenerator<readonly InstantName[], undefined> {
     for await (const keys of this.list(instantFolder, instantKeyBefore(at))) {
       const names = keys.flatMap((key) => instantNameOf(key) ?? []);
-      if (names.length > 0) yield names;
+      const wanted = names.filter((name) => name.at >= from);
+      if (wanted.length > 0) yield wanted;
+      if (wanted.length < names.length) return;
     }
   }
 

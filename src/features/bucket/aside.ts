@@ -29,7 +29,7 @@ export class Aside {
   readonly #sources = new Set<ProcessId>();
   #parent: Parent | undefined;
   /** The instant up to which the next sweep deletes. */
-  #sweepsTo: Instant | undefined;
+  #sweepsTo: Parent | undefined;
   #oldestAt: number | undefined;
   /** The cluster time at which the last attempt to save began. */
   triedAt = Infinity;
@@ -57,7 +57,7 @@ export class Aside {
     const survivors = canSurvey(runtime) ? await survey(runtime, marks) : undefined;
     if (marks === undefined) await markAside(this.#buckets.own!.archive, this.#name);
     else if (survivors?.hasChanged === false) return;
-    const how = { generation: 1, isAside: true, asideName: this.#name, lost: [], survivors };
+    const how = { generation: 1, isAside: true, asideName: this.#name, survivors };
     const parent = survivors && (await this.#parentFor(survivors));
     await this.#commit(await saveCut(runtime, this.#backups, parent, how));
   }
@@ -108,9 +108,9 @@ export class Aside {
     const { fence, routes } = this.#runtime;
     const { genesis, heldAt } = fence.generation!;
     const key = await this.#archive.writeInstant(instant);
-    const oldest = (this.#sweepsTo ??= instant);
-    const isSweepDue = instant.at >= oldest.at + keepMs;
-    if (isSweepDue || this.#oldestAt === undefined) this.#oldestAt = oldest.at;
+    const oldest = (this.#sweepsTo ??= { key, instant });
+    const isSweepDue = instant.at >= oldest.instant.at + keepMs;
+    if (isSweepDue || this.#oldestAt === undefined) this.#oldestAt = oldest.instant.at;
     const { cluster } = this.#buckets;
     const owner = { cluster, partitionCount: routes.partitionCount, generation: 1, genesis };
     const closed = { members: [], isClosed: true, hasDisks: false, heldAt, sweptAt: 0 };
@@ -118,7 +118,7 @@ export class Aside {
     await this.#heads.change(() => ({ ...owner, ...closed, ...saved }));
     this.#parent = { key, instant };
     if (!isSweepDue) return;
-    this.#sweepsTo = instant;
+    this.#sweepsTo = this.#parent;
     // The next sweep deletes what this one leaves.
     sweepBefore(this.#archive, oldest).catch(() => undefined);
   }

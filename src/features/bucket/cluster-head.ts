@@ -60,7 +60,7 @@ export class ClusterHead {
       const isStopping =
         (this.isStopping && !hasDisks && found.format > firstBucketFormat) || undefined;
       const facts = { members: this.#members(), heldAt: fence.heldAt, hasDisks, isStopping };
-      const head = { ...found, ...facts, isClosed: false };
+      const head = { ...found, ...facts, keepMs: own!.keepMs ?? found.keepMs, isClosed: false };
       return { ...head, ...changesTo(head) };
     };
     if (this.current === undefined) this.#heads.forget();

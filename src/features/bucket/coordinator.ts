@@ -73,7 +73,7 @@ export class Coordinator {
     this.#own = buckets.own!;
     this.#heads = heads;
     this.#head = new ClusterHead(runtime, buckets, heads);
-    this.#chain = new Chain(runtime, backups, this.#own.archive, this.#head);
+    this.#chain = new Chain(runtime, backups, this.#own, this.#head);
     this.#sweeper = new Sweeper(runtime, this.#own, this.#head);
   }
 

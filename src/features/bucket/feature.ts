@@ -17,6 +17,7 @@ import { Member } from "./member.ts";
 import type { Buckets } from "./open-buckets.ts";
 import { Ownership } from "./ownership.ts";
 import * as requests from "./requests.ts";
+import { RowLog } from "./row-log.ts";
 import { copiesOf } from "./survivors.ts";
 
 declare module "../../runtime/feature.ts" {
@@ -42,6 +43,7 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
     scheduler.after(lookMs, look);
     founder?.look();
     if (!hasCluster()) return;
+    if (member) RowLog.maintain(runtime.partitions.held(), platform.heapBytesMax);
     coordinator?.look();
     member?.look();
     void handover?.look();

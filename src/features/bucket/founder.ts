@@ -24,6 +24,7 @@ import { loadInstant, withWayOut } from "./load.ts";
 import { instantOfSuccessor } from "./next-instant.ts";
 import type { Buckets } from "./open-buckets.ts";
 import { patiently } from "./patiently.ts";
+import { RowLog } from "./row-log.ts";
 import { honorsConditions } from "./probe.ts";
 import { Rendezvous } from "./rendezvous.ts";
 
@@ -311,6 +312,7 @@ export class Founder {
     if (key !== undefined) {
       const { archive } = own!;
       const instant = await this.#fill(founding, archive, () => archive.readInstant(key));
+      RowLog.maintain(founding.replicas.entries(), this.#runtime.platform.heapBytesMax);
       const mark = founding.replicas[0]!.history!.at;
       const now = { at: this.#runtime.clusterNow(), generation: head!.generation, mark };
       const first = instantOfSuccessor({ key, instant }, now);

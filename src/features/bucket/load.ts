@@ -4,7 +4,7 @@ import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import { isoTime } from "../../platform/iso-time.ts";
-import type { Platform } from "../../platform/platform.ts";
+import type { NodePlatform } from "../../platform/platform.ts";
 import type { Founding } from "../../runtime/keeper.ts";
 import { outboxCaller } from "../../runtime/outbox/outbox-caller.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -13,16 +13,19 @@ import { DamagedObject, type Archive } from "./archive.ts";
 import type { SavedRecord } from "./format/data-object.ts";
 import { storedBytesOf, type Instant, type SavedObject } from "./format/instant.ts";
 import { patiently, stoppedEarly } from "./patiently.ts";
+import { PendingPatches } from "./pending-patches.ts";
 
 /** Objects are downloaded ahead of their turn, within both of these limits. */
 const aheadCountMax = 16;
 const aheadBytesMax = 32 * 1024 * 1024;
+/** Patches are applied once they take this share of the heap. */
+const patchesShareMax = 0.1;
 const progressMs = 2_000;
 /** The receivers of sends that are pending in a loaded instant remember them for this long. */
 const receiptMs = 365 * 86_400_000;
 
 export interface Load {
-  readonly platform: Platform;
+  readonly platform: NodePlatform;
   readonly archive: Archive;
   readonly instant: Instant;
   readonly founding: Founding;
@@ -43,17 +46,23 @@ export async function loadInstant(load: Load): Promise<void> {
   logger.info("loading the cluster's state", fields);
   for (const [partition, { watermark, newIncarnation }] of instant.partitions.entries())
     founding.load(partition, { watermark, newIncarnation });
+  const patches = new PendingPatches();
+  const pause = async (): Promise<void> => {
+    if (signal.aborted) throw stoppedEarly();
+    await founding.room();
+  };
   let doneBytes = 0;
   let saidAt = startedAt;
   for await (const [object, blocks] of downloads(load)) {
     for await (const records of blocks) {
-      if (signal.aborted) throw stoppedEarly();
       const live = records.filter(
         (one) => instant.partitions[one.partition]!.base <= object.number,
       );
-      install(founding, live);
-      await founding.room();
+      install(founding, live, patches);
+      await pause();
     }
+    if (patches.bytes > patchesShareMax * platform.heapBytesMax)
+      await patches.install(founding, pause);
     doneBytes += object.bytes;
     if (clock.now() - saidAt < progressMs) continue;
     saidAt = clock.now();
@@ -61,6 +70,7 @@ export async function loadInstant(load: Load): Promise<void> {
     const percent = Math.floor((100 * doneBytes) / allBytes);
     logger.info(`loading the cluster's state: ${percent} %, about ${leftS} s left`);
   }
+  await patches.install(founding, pause);
   await extendReceipts(founding, Math.ceil(Math.max(clock.wallNow(), instant.at)) + receiptMs);
   const keys = founding.replicas.reduce((sum, { entityCount }) => sum + entityCount, 0);
   logger.info("loaded the cluster's state", { keys, ms: Math.round(clock.now() - startedAt) });
@@ -92,13 +102,18 @@ async function* downloads({
   }
 }
 
-function install(founding: Founding, records: readonly SavedRecord[]): void {
+function install(
+  founding: Founding,
+  records: readonly SavedRecord[],
+  patches: PendingPatches,
+): void {
   const parts = new Map<PartitionId, { entities: ImageEntity[]; commits: Commit[] }>();
   for (const record of records) {
+    if (patches.takes(record)) continue;
     let part = parts.get(record.partition);
     if (part === undefined) parts.set(record.partition, (part = { entities: [], commits: [] }));
     if ("commit" in record) part.commits.push(record.commit);
-    else part.entities.push({ ...record, image: trusted(record.image) });
+    else if ("image" in record) part.entities.push({ ...record, image: trusted(record.image) });
   }
   for (const [partition, part] of parts) founding.load(partition, part);
 }

@@ -1,5 +1,6 @@
 /** Decides what the next instant saves, and builds it from what the nodes have uploaded. It is pure. */
 import type { PartitionId } from "../../model/ids.ts";
+import { sameTerm } from "../../model/term.ts";
 import type { StreamPosition } from "../../wire/replication-messages.ts";
 import type { FormatStages } from "../../wire/messages.ts";
 import {
@@ -8,7 +9,8 @@ import {
   type SavedObject,
   type SavedPartition,
 } from "./format/instant.ts";
-import { bucketFormatAt } from "./format/version.ts";
+import type { StoredInstant } from "./format/instant-delta.ts";
+import { bucketFormatAt, firstBucketFormat } from "./format/version.ts";
 
 const mebibyte = 1024 * 1024;
 
@@ -29,6 +31,8 @@ const largeBytes = 4 * mebibyte;
 export interface Plan {
   readonly number: number;
   readonly isCheckpoint: boolean;
+  /** Whether the parent is a checkpoint. Version 0.3.0 does not say. */
+  readonly followsCheckpoint?: boolean;
   /** For each partition, the position after which its changes are wanted; `null` for all of it. */
   readonly since: readonly (StreamPosition | null)[];
 }
@@ -45,27 +49,26 @@ export interface UploadedPartition extends Pick<
 > {
   readonly partition: PartitionId;
   readonly isWhole: boolean;
-  /** The uncompressed size of its records. */
+  /** The uncompressed size of its records, and at least 1 if it has changed. */
   readonly bytes: number;
 }
 
-/** @param lost objects of the parent that the store no longer has */
+/** @param rewritten the partitions to save whole in any case */
 export function planAfter(
   parent: Instant | undefined,
   partitionCount: number,
-  lost: readonly SavedObject[] = [],
+  rewritten: readonly PartitionId[] = [],
 ): Plan {
-  if (parent === undefined)
-    return { number: 1, isCheckpoint: true, since: new Array<null>(partitionCount).fill(null) };
-  const number = parent.number + 1;
+  const number = (parent?.number ?? 0) + 1;
+  if (parent === undefined || parent.partitions.length === 0)
+    return { number, isCheckpoint: true, since: new Array<null>(partitionCount).fill(null) };
   const isCheckpoint = number - parent.checkpoint >= chainLimits.checkpointEvery;
-  const broken = lost.flatMap((object) => [...livePartitions(object, parent.partitions)]);
-  const whole = new Set([...toRebase(parent), ...broken]);
+  const whole = new Set([...toRebase(parent), ...rewritten]);
   const since = parent.partitions.map(({ mark, checkpointMark }, partition) => {
     if (whole.has(partition)) return null;
     return isCheckpoint ? checkpointMark : mark;
   });
-  return { number, isCheckpoint, since };
+  return { number, isCheckpoint, followsCheckpoint: parent.checkpoint === parent.number, since };
 }
 
 /** The partitions whose changes outweigh their base, or keep too many old objects alive. */
@@ -102,11 +105,8 @@ export function nothingUploaded(
   return { partitions: partitions.map(asBefore), objects: [] };
 }
 
-/** The instant that the head names, with its key. */
-export interface Parent {
-  readonly key: string;
-  readonly instant: Instant;
-}
+/** The instant that the head names. It has no partitions if it could not be read. */
+export type Parent = StoredInstant;
 
 /** @param uploads must cover every partition */
 export function instantAfter(
@@ -116,10 +116,16 @@ export function instantAfter(
   uploads: readonly Uploaded[],
 ): Instant {
   const before = parent?.instant;
+  const isDelta = !isCheckpoint && bucketFormatAt(stages) > firstBucketFormat;
   const partitions = uploads
     .flatMap((uploaded) => uploaded.partitions)
     .sort((a, b) => a.partition - b.partition)
-    .map((part) => partitionAfter(before?.partitions[part.partition], part, number, isCheckpoint));
+    .map((part) => {
+      const old = before?.partitions[part.partition];
+      return isDelta && isAsBefore(old!, part)
+        ? old!
+        : partitionAfter(old, part, number, isCheckpoint);
+    });
   const kept = (before?.objects ?? []).filter(
     (object) =>
       !(isCheckpoint && object.kind === "changes") &&
@@ -136,6 +142,14 @@ export function instantAfter(
     partitions,
     objects: [...kept, ...uploads.flatMap(({ objects }) => objects)],
   };
+}
+
+/**
+ * Whether a partition can keep its entry, and so stay out of a delta. Every cut moves its position,
+ * but only a new term matters, because copies remember few terms.
+ */
+function isAsBefore(before: SavedPartition, { mark, isWhole, bytes }: UploadedPartition): boolean {
+  return !isWhole && bytes === 0 && sameTerm(before.mark.synced, mark.synced);
 }
 
 function partitionAfter(

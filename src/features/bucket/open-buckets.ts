@@ -27,7 +27,8 @@ interface Settings {
 export interface OwnBucket {
   readonly archive: Archive;
   readonly everyMs: number;
-  readonly keepMs: number;
+  /** It is `undefined` unless the node was given the option. */
+  readonly keepMs?: number | undefined;
   readonly takeOver?: boolean | undefined;
   readonly force?: boolean | undefined;
 }

@@ -4,6 +4,7 @@ import { Entity } from "../../state/entity.ts";
 import type { Archive } from "./archive.ts";
 import type { SavedRecord } from "./format/data-object.ts";
 import { livePartitions, type Instant, type SavedObject } from "./format/instant.ts";
+import { applyPatch } from "./format/patch.ts";
 import { trusted } from "./load.ts";
 
 const objectsAtOnce = 8;
@@ -34,6 +35,7 @@ export async function readKey(
   let entity: Entity | undefined;
   for (const record of records.slice(Math.max(0, start))) {
     if ("image" in record) entity = Entity.decode(name, trusted(record.image));
+    else if ("patch" in record) entity &&= applyPatch(entity, record.patch);
     else entity?.apply(record.commit);
   }
   return entity;

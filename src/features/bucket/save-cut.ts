@@ -1,10 +1,10 @@
 /** Takes a cut, and has every node upload its part. */
-import type { NodeId } from "../../model/ids.ts";
+import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { Timer } from "../../platform/platform.ts";
 import { areSameStages } from "../../runtime/cluster/format-stage.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Backups } from "../backup/feature.ts";
-import type { Instant, SavedObject } from "./format/instant.ts";
+import type { Instant } from "./format/instant.ts";
 import { stagesAt } from "./format/version.ts";
 import { instantAfter, nothingUploaded, planAfter, type Parent } from "./next-instant.ts";
 import { answerMs, unchangedRequest, uploadRequest, type UploadOrder } from "./requests.ts";
@@ -16,8 +16,8 @@ const uploadMs = 86_400_000;
 const keepMs = 10_000;
 
 interface SaveOptions extends Pick<UploadOrder, "generation" | "isAside" | "asideName"> {
-  /** The objects of the parent that the store lacks. Their partitions are saved whole. */
-  readonly lost: readonly SavedObject[];
+  /** The partitions to save whole in any case. */
+  readonly rewritten?: readonly PartitionId[];
   /** The copies to save instead of a normal cut. A partition that has none stays as in the parent. */
   readonly survivors?: Survey | undefined;
 }
@@ -44,10 +44,10 @@ export async function saveCut(
   runtime: Runtime,
   backups: Backups,
   parent: Parent | undefined,
-  { lost, survivors, ...how }: SaveOptions,
+  { rewritten, survivors, ...how }: SaveOptions,
 ): Promise<Instant> {
   const { requests, routes, scheduler } = runtime;
-  const plan = planAfter(parent?.instant, routes.partitionCount, lost);
+  const plan = planAfter(parent?.instant, routes.partitionCount, rewritten);
   const {
     id: cut,
     at,

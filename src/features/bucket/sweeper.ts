@@ -1,7 +1,10 @@
 /** Decides when the coordinator sweeps a prefix, and records in the head what is kept. */
 import type { Runtime } from "../../runtime/feature.ts";
 import type { ClusterHead } from "./cluster-head.ts";
+import { instantNameOf } from "./format/instant.ts";
 import type { OwnBucket } from "./open-buckets.ts";
+import { sweepProbes } from "./probe.ts";
+import { keepMsOf } from "./retention.ts";
 import { oldestToKeep, sweepBefore } from "./sweep.ts";
 
 const sweepMsMax = 3_600_000;
@@ -11,6 +14,7 @@ export class Sweeper {
   readonly #own: OwnBucket;
   readonly #head: ClusterHead;
   #isSweeping = false;
+  #triedAt = -Infinity;
 
   constructor(runtime: Runtime, own: OwnBucket, head: ClusterHead) {
     this.#runtime = runtime;
@@ -30,15 +34,27 @@ export class Sweeper {
   }
 
   async #sweep(): Promise<void> {
-    const { archive, keepMs } = this.#own;
+    const head = this.#head.current;
+    if (head?.instant === undefined) return;
+    const keepMs = keepMsOf(this.#own, head);
     const now = Math.floor(this.#runtime.clusterNow());
-    const { instant, sweptAt = now, oldestAt = now } = this.#head.current ?? {};
-    const isDue = Math.abs(now - sweptAt) >= Math.min(sweepMsMax, keepMs / 2);
-    if (instant === undefined || !isDue || oldestAt > now - keepMs) return;
+    const isRecent = (at: number): boolean => Math.abs(now - at) < Math.min(sweepMsMax, keepMs / 2);
+    if (isRecent(head.sweptAt) || isRecent(this.#triedAt)) return;
+    this.#triedAt = now;
+    await sweepProbes(this.#own.archive);
+    const time = now - keepMs;
+    if (head.oldestAt! > time) return;
+    await this.#sweepUpTo(time, head.instant, head.oldestAt!);
+    // This comes last, so that the next start goes on with a sweep that a stop has cut short.
     await this.#head.change(() => ({ sweptAt: now }));
-    const oldest = await oldestToKeep(archive, instant, now - keepMs);
-    if (oldest === undefined) return;
-    await this.#head.change((head) => ({ oldestAt: Math.max(head.oldestAt ?? 0, oldest.at) }));
+  }
+
+  async #sweepUpTo(time: number, newest: string, oldestAt: number): Promise<void> {
+    const { archive } = this.#own;
+    const name = instantNameOf((await oldestToKeep(archive, newest, time)) ?? "");
+    if (name === undefined || name.at < oldestAt) return;
+    const oldest = await archive.readWithBases(name.key);
+    await this.#head.change((head) => ({ oldestAt: Math.max(head.oldestAt ?? 0, name.at) }));
     await sweepBefore(archive, oldest);
   }
 }

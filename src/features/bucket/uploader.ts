@@ -1,16 +1,17 @@
 /** Uploads what has changed in the partitions that this node holds of a cut. Calls go on meanwhile. */
-import { bytesOf } from "../../model/cold-image.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import { letOthersRun } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import type { StreamPosition } from "../../wire/replication-messages.ts";
-import type { FrozenPartition, HeldCuts } from "../backup/held-cuts.ts";
+import type { HeldCuts } from "../backup/held-cuts.ts";
 import type { Archive } from "./archive.ts";
-import { ObjectWriter, type SavedRecord } from "./format/data-object.ts";
+import { changesOf, recordsOf, type Changes } from "./changed-records.ts";
+import { ObjectWriter } from "./format/data-object.ts";
 import { dataKey, encodePartitions, type ObjectKind, type SavedObject } from "./format/instant.ts";
+import { bucketFormatAt, firstBucketFormat } from "./format/version.ts";
 import type { Uploaded, UploadedPartition } from "./next-instant.ts";
 import type { UploadOrder } from "./requests.ts";
+import { RowLog } from "./row-log.ts";
 
 /** A block ends once it has this many uncompressed bytes. */
 const blockBytes = 256 * 1024;
@@ -27,13 +28,12 @@ const objectBytes = 16 * 1024 * 1024;
 /** The event loop also gets a turn after this many keys have been checked for changes. */
 const scanCountMax = 16_384;
 
-type History = NonNullable<NonNullable<ReturnType<Runtime["partitions"]["replica"]>>["history"]>;
-
 export class Uploader {
   readonly #runtime: Runtime;
   readonly #cuts: Pick<HeldCuts, "partOf" | "release">;
   readonly #archive: Archive;
   readonly #order: UploadOrder;
+  readonly #mayPatch: boolean;
   /** The unfinished objects. */
   readonly #writers = new Map<ObjectKind, ObjectWriter>();
   readonly #puts: Promise<SavedObject>[] = [];
@@ -45,6 +45,7 @@ export class Uploader {
     this.#cuts = cuts;
     this.#archive = archive;
     this.#order = order;
+    this.#mayPatch = bucketFormatAt(runtime.format.stages) > firstBucketFormat;
   }
 
   /** @throws LatticeError if the store fails, or the cut is no longer held */
@@ -52,6 +53,7 @@ export class Uploader {
     const partitions: UploadedPartition[] = [];
     for (const partition of this.#order.partitions) partitions.push(await this.#save(partition));
     for (const kind of this.#writers.keys()) await this.#put(kind);
+    if (this.#order.followsCheckpoint === true) await this.#shortenRowLogs();
     return { partitions, objects: await Promise.all(this.#puts) };
   }
 
@@ -65,21 +67,12 @@ export class Uploader {
     const names = frozen.forked === undefined ? changes?.names : frozen.forked.changed;
     const isWhole = names === undefined;
     const kind = isWhole ? "base" : isCheckpoint ? "checkpoint" : "changes";
-    let bytes = 0;
-    for (const name of names ?? frozen.copy.names()) {
-      const commits = changes && commitsOf(frozen, changes, name);
-      const writer = this.#writerOf(kind);
-      const before = writer.rawBytes;
-      if (commits === undefined) {
-        for (const { image, summary } of frozen.copy.takeImages([name]))
-          writer.add({ partition, name, image: bytesOf(image), summary });
-      } else for (const commit of commits) writer.add({ partition, name, commit });
-      bytes += writer.rawBytes - before;
-      if (writer.blockBytes < blockBytes) continue;
-      await (writer.rawBytes < objectBytes ? this.#endBlock(writer) : this.#put(kind));
-      // A cut that was dropped meanwhile would show the current state.
-      this.#cuts.partOf(cut, partition);
-    }
+    const written = await this.#write(kind, partition, names ?? frozen.copy.names(), changes);
+    // Reaping a deleted key writes no record, but outdates the one that still holds its name.
+    const bytes = Math.max(
+      written,
+      Number(changes?.history.hasChangedSince(changes.since) === true),
+    );
     this.#cuts.release(cut, partition);
     this.#scanCount += replica.entityCount;
     if (this.#scanCount > scanCountMax) {
@@ -87,6 +80,42 @@ export class Uploader {
       await letOthersRun(platform);
     }
     return { partition, mark, watermark, newIncarnation, isWhole, bytes };
+  }
+
+  /** Writes keys of a partition, and returns the size of the records. */
+  async #write(
+    kind: ObjectKind,
+    partition: PartitionId,
+    names: Iterable<EntityName>,
+    changes: Changes | undefined,
+  ): Promise<number> {
+    const { cut } = this.#order;
+    let bytes = 0;
+    for (const name of names) {
+      // This throws if the cut was dropped meanwhile, and would show the current state.
+      const frozen = this.#cuts.partOf(cut, partition);
+      const writer = this.#writerOf(kind);
+      const before = writer.rawBytes;
+      for (const record of recordsOf(frozen, name, changes, this.#mayPatch)) {
+        writer.add({ partition, name, ...record });
+        if (writer.blockBytes >= blockBytes) await this.#endBlock(writer);
+      }
+      bytes += writer.rawBytes - before;
+      if (writer.rawBytes >= objectBytes) await this.#put(kind);
+    }
+    // If each object shared a partition with the next, rewriting one would outdate them all in turn.
+    if (kind === "base" && Math.max(bytes, this.#writerOf(kind).rawBytes) >= objectBytes / 2)
+      await this.#put(kind);
+    return bytes;
+  }
+
+  /** No upload asks for the changes before a committed checkpoint. */
+  async #shortenRowLogs(): Promise<void> {
+    const { partitions, platform } = this.#runtime;
+    for (const [partition, { history }] of partitions.held()) {
+      const since = this.#order.since[partition];
+      if (since && history && RowLog.of(history).keepAfter(since)) await letOthersRun(platform);
+    }
   }
 
   #writerOf(kind: ObjectKind): ObjectWriter {
@@ -126,36 +155,9 @@ export class Uploader {
     const partitions = encodePartitions(writer.partitions);
     const bytes = await writer.finish();
     await this.#archive.put(key, bytes);
-    return { key, kind, number, bytes: bytes.length, partitions };
+    const writtenAt = Math.floor(this.#runtime.platform.clock.wallNow());
+    return { key, kind, number, bytes: bytes.length, writtenAt, partitions };
   }
-}
-
-interface Changes {
-  readonly history: History;
-  readonly since: StreamPosition;
-  readonly names: Iterable<EntityName>;
-}
-
-/** What a live copy knows to have changed, unless it has been replaced by one without the cut's `mark`. */
-function changesOf(
-  history: History | undefined,
-  mark: StreamPosition,
-  since: StreamPosition | null | undefined,
-): Changes | undefined {
-  if (!since || history?.includes(mark) !== true) return undefined;
-  const names = history.changedSince(since);
-  return names && { history, since, names };
-}
-
-/** The commits that bring a key with large tables from `since` to the cut, if they are all kept. */
-function commitsOf(
-  { copy }: FrozenPartition,
-  { history, since }: Changes,
-  name: EntityName,
-): readonly Extract<SavedRecord, { commit: unknown }>["commit"][] | undefined {
-  const recent = history.commitsSince(name, since);
-  const entity = recent && copy.glance(name);
-  return entity && recent.filter(({ writer, sequence }) => entity.includes(writer, sequence));
 }
 
 /** @throws LatticeError `failed_precondition` unless this node sees the coordinator's bucket */

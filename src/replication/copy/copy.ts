@@ -56,6 +56,17 @@ export interface SavedPart {
   readonly newIncarnation?: number;
 }
 
+/** Is told how the committed states of a copy's entities change. It takes no part in the protocol. */
+interface ChangeWatcher<E> {
+  beforeCommit(entity: E | undefined): void;
+  /**
+   * @param at the change was at or before this position
+   * @param tableBytes the entity's tables are now no larger than this
+   * @param commit the commit that was applied; none if the state was replaced
+   */
+  changed(name: EntityName, at: Touched, tableBytes: number, commit?: Commit): void;
+}
+
 /** How a copy is read from disk. */
 export interface ReplayOptions {
   /** If given, entities stay undecoded where possible, until `endReplay`. */
@@ -96,6 +107,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   #frozen: readonly FrozenCopy<E>[] | undefined = undefined;
   /** The recent commits of each entity with tables. Any change of such an entity must be noted. */
   #recent: Map<EntityName, RecentCommits> | undefined = undefined;
+  /** Only a node with a bucket sets a watcher. A full image removes it. */
+  watcher: ChangeWatcher<E> | undefined = undefined;
   /** The largest size that the tables of one entity have had in this copy. */
   tableBytesMax = 0;
   /** On a primary, the states that some commits in the log lead to (`tips.ts`). */
@@ -646,6 +659,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   #noteChange(name: EntityName, slot: Slot<E>, commit?: Commit): void {
     this.#slots.changed(slot);
     const tableBytes = slot.committed?.tableBytes ?? 0;
+    this.watcher?.changed(name, slot, tableBytes, commit);
     if (tableBytes < recentLimits.tableBytesMin) {
       this.#recent?.delete(name);
       return;
@@ -740,6 +754,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
       // Frozen views keep the old slots, which no longer change.
       this.#frozen = undefined;
       this.#recent = undefined;
+      this.watcher = undefined;
       this.#latest = undefined;
       this.#latestReaped = undefined;
       this.calls.clear();
@@ -819,6 +834,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.#recent?.delete(name);
     // Without decoding a large image, we must assume that it holds tables.
     const bytes = byteCountOf(arrival.image);
+    this.watcher?.changed(name, this.#latest, bytes);
     if (bytes < recentLimits.tableBytesMin) return;
     this.tableBytesMax = Math.max(this.tableBytesMax, bytes);
     if (!isCold(arrival.image))
@@ -886,6 +902,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
 
   #applyTo(slot: Slot<E>, commit: Commit): void {
     this.#preserve(commit.entity);
+    this.watcher?.beforeCommit(slot.committed);
     const known = this.statesAfter?.get(commit);
     if (known === undefined) {
       slot.committed ??= this.#factory.create(commit.entity);

@@ -51,6 +51,10 @@ export const formatSteps = [
     field: "stage11",
     logVersion: 4,
     bucketFormat: 2,
-    unlocks: ["more room for the rejected messages of sinks", "migrating once through splits"],
+    unlocks: [
+      "more room for the rejected messages of sinks",
+      "migrating once through splits",
+      "smaller uploads to a bucket",
+    ],
   },
 ] as const satisfies readonly Step[];

@@ -21,6 +21,7 @@ import {
   keyAt,
   rawEntry,
   rowOffsets,
+  type RawCell,
 } from "./row-bytes.ts";
 
 /** The rows from the key `from` up to, but not including, the key `to`. */
@@ -64,6 +65,14 @@ export class TableNode {
     return start < end ? decodeCell(cellAt(page.rows, start)) : undefined;
   }
 
+  /** The bytes of the row `key`, as a view of its page. */
+  encodedRow(key: string): Uint8Array | undefined {
+    if (this.#root === undefined) return undefined;
+    const { page } = pageForKey(this.#root, key);
+    const { start, end } = page.find(key);
+    return start < end ? page.rows.subarray(start, end) : undefined;
+  }
+
   has(key: string): boolean {
     if (this.#root === undefined) return false;
     const { start, end } = pageForKey(this.#root, key).page.find(key);
@@ -100,6 +109,11 @@ export class TableNode {
   /** Returns the table without the writes to the row `key` that the removing commit had seen. */
   remove(key: string, removal: Removal): TableNode {
     return withChange(this.#root, key, (cell) => cell && removeFromCell(cell, removal));
+  }
+
+  /** Returns the table with the row `key` as a later copy has it, or lacks it. */
+  replace(key: string, cell: RawCell | undefined): TableNode {
+    return withChange(this.#root, key, () => cell);
   }
 
   /** Returns the table without any of the writes that the removing commit had seen. */

@@ -5,6 +5,7 @@ import { crdt, defineFunction, type Functions } from "../../../src/entry/main.ts
 import { Archive } from "../../../src/features/bucket/archive.ts";
 import { blockingGzip } from "../../../src/features/bucket/format/gzip.ts";
 import { decodeHead, type Head } from "../../../src/features/bucket/format/head.ts";
+import { instantNameOf } from "../../../src/features/bucket/format/instant.ts";
 import { readKey } from "../../../src/features/bucket/read-key.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import { silentLogger } from "../../../src/platform/silent-logger.ts";
@@ -114,6 +115,12 @@ export async function openBank(
     },
     head: (prefix = "prod"): Head => decodeHead(bucket.objects.get(`${prefix}/head.json`)!, prefix),
     keysIn: (folder: string) => [...bucket.objects.keys()].filter((key) => key.startsWith(folder)),
+    /** The keys of the instants in the kept range. Older ones may remain as their bases. */
+    keptInstants(): string[] {
+      const { oldestAt = 0 } = this.head();
+      const keys = this.keysIn("prod/instants/").map((key) => key.slice("prod/".length));
+      return keys.filter((key) => instantNameOf(key)!.at >= oldestAt);
+    },
     assertNoDefects(): void {
       for (const { node } of cluster.allLives)
         assert.equal(node?.parts.foundation.defects.count ?? 0, 0, logs.join("\n"));

@@ -89,8 +89,8 @@ for (let seed = firstSeed + 1; seed <= firstSeed + seedCount; seed++) {
     assert.ok(committed.size > requestsMax / 2, `${committed.size} instants`);
     for (const [key, objects] of committed)
       assert.equal(await moneyIn(bank, objects, key), money, key);
-    for (const key of bank.keysIn("prod/instants/"))
-      assert.equal(await moneyIn(bank, bucket.objects, key.slice("prod/".length)), money, key);
+    for (const key of bank.keptInstants())
+      assert.equal(await moneyIn(bank, bucket.objects, key), money, key);
     bank.assertNoDefects();
   });
 }

@@ -1,11 +1,12 @@
 /** Earlier instants: copies that start from them, rewinds, and what is kept of them. */
 import assert from "node:assert/strict";
-import { test, type TestContext } from "node:test";
+import { test } from "node:test";
 import { searcherOf } from "../../../src/client/searcher.ts";
 import { crdt, defineFunction, event, internal, on } from "../../../src/entry/main.ts";
 import { chainLimits } from "../../../src/features/bucket/next-instant.ts";
 import { isoTime } from "../../../src/platform/iso-time.ts";
 import { account, money, names, openBank, prod, type Bank } from "./bank.ts";
+import { lowerLimits } from "./lower-limits.ts";
 
 const trial = "s3://simulated/trial";
 const dueMs = 60_000;
@@ -83,12 +84,6 @@ async function shop(options: Parameters<typeof openBank>[0] = {}) {
 function rewind({ time, node }: Bank, name: string, to: number, as?: string) {
   const [functionName = "", key = ""] = name.split("/");
   return time.settled(node().bucket.rewind({ functionName, key, time: to }, as));
-}
-
-function lowerLimits(t: TestContext, limits: Partial<typeof chainLimits>): void {
-  const before = { ...chainLimits };
-  Object.assign(chainLimits, limits);
-  t.after(() => Object.assign(chainLimits, before));
 }
 
 for (const [kept, hasDisks, bucket] of [
@@ -178,7 +173,7 @@ test("a time that is not kept is refused with the range that is", async () => {
 });
 
 test("of a large table only the new rows are uploaded, and it can be loaded and rewound", async (t) => {
-  lowerLimits(t, { checkpointEvery: 6 });
+  lowerLimits(t, chainLimits, { checkpointEvery: 6 });
   const bank = await shop();
   const { time } = bank;
   for (let count = 0; count < 4; count++) await bank.saved(bank.room("main").say(800));
@@ -218,7 +213,7 @@ test("a change uploads its key and no other, also after a failover", async () =>
 });
 
 test("old instants are removed, the objects of an instant stay few, and the newest is kept", async (t) => {
-  lowerLimits(t, { checkpointEvery: 5, checkpointsMax: 4 });
+  lowerLimits(t, chainLimits, { checkpointEvery: 5, checkpointsMax: 4 });
   const bank = await openBank();
   const { time } = bank;
   await bank.start(["a"], { bucket: { url: prod, everyMs: 1_000, keepMs: 60_000 } });
@@ -233,7 +228,8 @@ test("old instants are removed, the objects of an instant stay few, and the newe
   assert.ok(oldestAt! <= time.wallNow - 60_000);
   await rewind(bank, "account/a0", oldestAt!, "old");
   await time.sleep(600_000);
-  assert.equal(bank.keysIn("prod/instants/").length, 1);
+  assert.equal(bank.keptInstants().length, 1);
+  assert.ok(bank.keysIn("prod/instants/").length <= 3);
   assert.ok(bank.keysIn("prod/data/").length <= 20);
   bank.kill(["a"]);
   await bank.start(["x"]);

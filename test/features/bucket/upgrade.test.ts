@@ -10,8 +10,8 @@ function formatsOf(bank: Bank, id: string, prefix?: string): unknown[] {
   return [bank.node(id).status().format, bank.head(prefix).format];
 }
 
-async function funded(): Promise<Bank> {
-  const bank = await openBank();
+async function funded(options?: Parameters<typeof openBank>[0]): Promise<Bank> {
+  const bank = await openBank(options);
   await bank.start(["a"]);
   await bank.fund();
   await bank.time.sleep(25_000);
@@ -19,8 +19,10 @@ async function funded(): Promise<Bank> {
 }
 
 test("an unfinished upgrade outlasts all nodes, and so does a finish in an idle cluster", async () => {
-  const bank = await funded();
-  bank.node().parts.format.advance({ stage11: "upgrading" });
+  const buggify: { format: 10 | undefined } = { format: 10 };
+  const bank = await funded({ buggify });
+  // Later nodes learn the format from the bucket alone.
+  buggify.format = undefined;
   await bank.stop(["a"]);
   await bank.start(["b", "c"]);
   await bank.start(["copy"], { bucket: "s3://simulated/copy", from: prod });
@@ -37,15 +39,9 @@ test("an unfinished upgrade outlasts all nodes, and so does a finish in an idle 
   bank.assertNoDefects();
 });
 
-test("a new cluster has nothing to finish after a restart, and raises its bucket's format on first use", async () => {
+test("a new cluster has nothing to finish after a restart", async () => {
   const bank = await funded();
   await bank.stop(["a"]);
   await bank.start(["b"]);
-  assert.deepEqual(formatsOf(bank, "b"), [newestFormat, 1]);
-  bank.node("b").parts.format.require(newestFormat, "a marvel");
-  await bank.stop(["b"]);
-  await bank.start(["c"]);
-  await bank.fund();
-  await bank.time.sleep(25_000);
-  assert.deepEqual(formatsOf(bank, "c"), [newestFormat, 2]);
+  assert.deepEqual(formatsOf(bank, "b"), [newestFormat, 2]);
 });

@@ -4,7 +4,7 @@
  *
  *     object = indexLength u32 · gzip(index) · gzip(block)…
  *     index  = (firstPartition · lastPartition · compressedLength)…
- *     block  = (partition · name · (0 image | 1 summary image | 2 writer sequence delta))…
+ *     block  = (partition · name · (0 image | 1 summary image | 2 writer sequence delta | 3 patch))…
  */
 import { ByteReader } from "../../../codec/byte-reader.ts";
 import { ByteWriter } from "../../../codec/byte-writer.ts";
@@ -21,11 +21,16 @@ import type { EntityName, PartitionId } from "../../../model/ids.ts";
 import type { Commit } from "../../../wire/replication-messages.ts";
 import type { Gzip } from "./gzip.ts";
 
-/** A whole entity, or a commit to add to the entity as an earlier object holds it. */
-export type SavedRecord = { readonly partition: PartitionId; readonly name: EntityName } & (
+export type SavedRecord = {
+  readonly partition: PartitionId;
+  readonly name: EntityName;
+} & RecordBody;
+
+/** A whole entity, or a commit or patch (`patch.ts`) for the entity that earlier records hold. */
+export type RecordBody =
   | { readonly image: Chunked; readonly summary: EntitySummary | undefined }
   | { readonly commit: Commit }
-);
+  | { readonly patch: Uint8Array };
 
 export interface Block {
   readonly first: PartitionId;
@@ -35,7 +40,7 @@ export interface Block {
   readonly length: number;
 }
 
-const tags = { image: 0, summarized: 1, commit: 2 } as const;
+const tags = { image: 0, summarized: 1, commit: 2, patch: 3 } as const;
 
 const summary = new Uint8Array(summaryBytes);
 const summaryView = new DataView(summary.buffer);
@@ -96,6 +101,11 @@ export class ObjectWriter {
 function writeRecord(writer: ByteWriter, record: SavedRecord): void {
   writer.varint(record.partition);
   writer.string(record.name);
+  if ("patch" in record) {
+    writer.u8(tags.patch);
+    writer.bytes(record.patch);
+    return;
+  }
   if ("commit" in record) {
     writer.u8(tags.commit);
     writer.varint(record.commit.writer);
@@ -149,7 +159,11 @@ export function readRecords(block: Uint8Array): SavedRecord[] {
       records.push({ partition, name, commit: { ...dot, delta: reader.bytes(), kind: "missed" } });
       continue;
     }
-    if (tag > tags.commit) throw new MalformedBytes("has an unknown record");
+    if (tag === tags.patch) {
+      records.push({ partition, name, patch: reader.bytes() });
+      continue;
+    }
+    if (tag > tags.patch) throw new MalformedBytes("has an unknown record");
     if (tag === tags.summarized) summary.set(reader.raw(summaryBytes));
     const known = tag === tags.summarized ? readSummary(summaryView, 0) : undefined;
     records.push({ partition, name, summary: known, image: reader.bytes() });

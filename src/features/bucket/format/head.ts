@@ -37,6 +37,8 @@ export interface Head {
   readonly oldestAt?: number | undefined;
   /** The cluster time at which old instants were last removed. */
   readonly sweptAt: number;
+  /** How long instants are kept, as a coordinator was last told. */
+  readonly keepMs?: number | undefined;
   /** It is written from cluster format 11 on. Read it with `ownerOf`. */
   readonly owner?: Owner | undefined;
   /** The process that asks the cluster to hand the prefix over, or for which it has closed the head. */

@@ -14,7 +14,7 @@ export interface Instant {
   readonly generation: number;
   /** The cluster time in milliseconds, which is later than that of the parent. */
   readonly at: number;
-  /** The key of the instant that this one builds on, which was committed. */
+  /** The key of the instant before this one, which was committed. */
   readonly parent?: string | undefined;
   /** The number of the last checkpoint. */
   readonly checkpoint: number;
@@ -24,7 +24,7 @@ export interface Instant {
 }
 
 export interface SavedPartition {
-  /** How far the partition's stream had got at this instant. */
+  /** A position of the partition's stream at which its keys were as in this instant. */
   readonly mark: StreamPosition;
   /** Its mark at the last checkpoint, or at its base if that is later. */
   readonly checkpointMark: StreamPosition;
@@ -48,6 +48,8 @@ export interface SavedObject {
   /** The number of the instant that wrote the object. */
   readonly number: number;
   readonly bytes: number;
+  /** When the object was written, by its writer's wall clock. Version 0.3.0 does not record it. */
+  readonly writtenAt?: number;
   /** The partitions that have records in the object: one bit each, in base64. */
   readonly partitions: string;
 }
@@ -58,16 +60,20 @@ export function encodePartitions(partitions: readonly PartitionId[]): string {
   return encodeBase64(bits);
 }
 
+/** Yields the partitions that have records in an object. */
+export function* listedPartitions({ partitions }: SavedObject): Generator<PartitionId, undefined> {
+  const bits = decodeBase64(partitions)!;
+  for (let partition = 0; partition < 8 * bits.length; partition++)
+    if ((bits[partition >> 3]! & (1 << (partition & 7))) !== 0) yield partition;
+}
+
 /** Yields the partitions whose records in an object still count. */
 export function* livePartitions(
-  { number, partitions: encoded }: SavedObject,
+  object: SavedObject,
   partitions: readonly SavedPartition[],
 ): Generator<PartitionId, undefined> {
-  const bits = decodeBase64(encoded)!;
-  for (let partition = 0; partition < 8 * bits.length; partition++) {
-    const isListed = (bits[partition >> 3]! & (1 << (partition & 7))) !== 0;
-    if (isListed && partitions[partition]!.base <= number) yield partition;
-  }
+  for (const partition of listedPartitions(object))
+    if (partitions[partition]!.base <= object.number) yield partition;
 }
 
 export function storedBytesOf({ objects }: Instant): number {
