@@ -1,4 +1,5 @@
 /** Sends requests to the node that served the page, with the visitor's credentials. */
+import { clockHeader, instantText } from "../views/bucket-views.ts";
 
 /** The base URL of the node's HTTP API. The console is served at `console` below it. */
 export const base = new URL(".", location.href).href;
@@ -56,7 +57,11 @@ export async function request(
   init: RequestInit,
   accept = "application/json",
 ): Promise<Response> {
-  const headers = { accept, ...(token === null ? {} : { authorization: `Bearer ${token}` }) };
+  const headers = {
+    accept,
+    [clockHeader]: instantText(Date.now()),
+    ...(token === null ? {} : { authorization: `Bearer ${token}` }),
+  };
   const response = await fetch(base + path, { ...init, headers, cache: "no-store" });
   if (response.ok) return response;
   // The node's listener and proxies send their errors as plain text.

@@ -32,3 +32,8 @@ export function commandText(words: readonly string[]): string {
   const node = needsNode ? ["--node", nodeAddress] : [];
   return ["npx", "latticework", ...words, ...node].map(quoted).join(" ");
 }
+
+/** The time of a bucket's instant, as the first whole second that finds it. */
+export function secondOf(at: number): string {
+  return timeText(Math.ceil(at / 1_000) * 1_000);
+}

@@ -50,6 +50,8 @@ export type AroundHandler = <A>(
 ) => unknown;
 
 interface Callbacks {
+  /** Called before the first turn after the event loop has polled. It may pause turns. */
+  readonly beforeTurns: () => void;
   /**
    * Decides whether and how a new turn (one run of a handler) proceeds, before it gets its mutable
    * draft of the state. The first hook that returns a verdict wins.
@@ -244,6 +246,7 @@ type NodeChange =
   | { readonly type: "memory-ample" };
 
 const callbackNames: readonly (keyof Callbacks)[] = [
+  "beforeTurns",
   "admit",
   "beforeHandler",
   "beforeCommit",
@@ -273,6 +276,7 @@ const callbackNames: readonly (keyof Callbacks)[] = [
 export class HookLists {
   readonly operations = new Operations();
   readonly context = contextClass();
+  readonly beforeTurns: Callbacks["beforeTurns"][] = [];
   readonly admit: Callbacks["admit"][] = [];
   readonly beforeHandler: Callbacks["beforeHandler"][] = [];
   readonly beforeCommit: Callbacks["beforeCommit"][] = [];

@@ -23,6 +23,16 @@ export interface Rewound extends Pick<PastView, "stranded"> {
   readonly undoAt?: number | undefined;
 }
 
+/** The response of `/admin/last-change/{function}/{key}`. */
+export interface LastChange {
+  readonly at: number;
+  /** What the instant `at` is. After `nothing`, ask again with that time to search on. */
+  readonly found: "change" | "oldest" | "nothing";
+}
+
+/** The request header with the ISO time on the sender's clock, by which a node notices skew. */
+export const clockHeader = "lattice-clock";
+
 /** The work that a copy holds until it is resumed. */
 export const heldWork = "timers, tasks, sends, expiry and connectors";
 

@@ -18,11 +18,20 @@ test(
 
     await press("link", "State");
     await press("link", "alice");
+    const cells = page.getByRole("group", { name: "Changes since then" }).locator("td");
+    await press("button", "Previous change");
+    await see("No differences.");
+    await press("button", "Previous change");
+    await cells.first().waitFor();
+    await judge("rewind-2-previous-change");
+    await press("button", "Previous change");
+    await see("No earlier change is kept");
+
     const local = await page.evaluate((at) => new Date(at).toLocaleString("sv-SE"), then);
     // The field leaves out seconds that are zero.
     await page.getByLabel("Local time").fill(local.replace(" ", "T").replace(/:00$/, ""));
     await press("button", "Compare");
-    const cells = page.getByRole("group", { name: "Changes since then" }).locator("td");
+    await page.getByText("No earlier change is kept").waitFor({ state: "detached" });
     await cells.first().waitFor();
     const differences = ["count", "1", "2", "note", '"<img src=x> tea"', '"milk"'];
     assert.deepEqual(await cells.allTextContents(), differences);

@@ -34,7 +34,7 @@ async function shop(nodes: Readonly<Record<string, Partial<StartOptions>>>) {
   async function answer(line: string, may: readonly string[]): Promise<unknown> {
     const [method, path = "", query = ""] = line.split(/[ ?]/);
     const principal = { id: "ops", grants: [{ may }] };
-    const given = { http: { method }, path: path.split("/"), query, principal };
+    const given = { http: { method, headers: {} }, path: path.split("/"), query, principal };
     const request = given as unknown as AdmittedRequest;
     demand(request, permissionFor(request));
     return JSON.parse((await answerAdmin(node(), request)).body as string);
@@ -79,6 +79,8 @@ test("missing grants and mistaken requests change nothing", async () => {
   for (const [line, may] of [
     [past, "observe"],
     [past, "operate"],
+    ["GET last-change/cart/a/b", "observe"],
+    ["GET last-change/cart/a/b", "operate"],
     [rewind, "observe"],
     [`${rewind}&as=cart/mine`, "operate"],
     ["POST resume", "observe"],

@@ -2,6 +2,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { LatticeError, type ErrorCode } from "latticework";
 import type { MemberState, NodeStatus } from "latticework/node";
+import { clockHeader, instantText } from "../../views/bucket-views.ts";
 import type { Views } from "../../views/views.ts";
 import { entrancesOf, restartWaitMs } from "../addresses.ts";
 import { authorizationHeaders } from "../credentials.ts";
@@ -193,7 +194,7 @@ export class Operator {
     const until = timeoutMs === undefined ? signal : AbortSignal.timeout(timeoutMs);
     const response = await fetch(url, {
       method,
-      headers: authorizationHeaders(),
+      headers: { ...authorizationHeaders(), [clockHeader]: instantText(Date.now()) },
       ...(body === undefined ? {} : { body }),
       ...(until === undefined ? {} : { signal: until }),
     }).catch((error: unknown) => {

@@ -13,9 +13,10 @@ import { changeRow } from "../../views/rows.ts";
 import type { BucketView } from "../../views/views.ts";
 import { linkTo, queryOf } from "../place.ts";
 import { pathOf } from "../requests.ts";
-import { timeText } from "../texts.ts";
+import { secondOf } from "../texts.ts";
 import { useOrders } from "../use-orders.tsx";
 import { usePolled } from "../use-polled.ts";
+import { usePreviousChange } from "../use-previous-change.tsx";
 import { Card } from "./card.tsx";
 import { Elsewhere } from "./elsewhere.tsx";
 import { Shown } from "./shown.tsx";
@@ -36,11 +37,11 @@ export function PastState({ target, now, bucket }: PastProps & { readonly bucket
   const { kept } = bucket;
   const id = useId();
   const [attemptCount, setAttemptCount] = useState(0);
-  const show = (form: HTMLFormElement): void => {
-    const at = instantText(Date.parse(form.querySelector("input")!.value));
+  const show = (at: string): void => {
     if (at === target.at) setAttemptCount(attemptCount + 1);
     else location.hash = linkTo("state", { ...target, at });
   };
+  const previous = usePreviousChange(`${target.function}/${target.key}`, target.at ?? "", show);
   return (
     <Card title="Earlier state">
       <p class="quiet">
@@ -52,7 +53,7 @@ export function PastState({ target, now, bucket }: PastProps & { readonly bucket
         class="fields"
         onSubmit={(event) => {
           event.preventDefault();
-          show(event.currentTarget);
+          show(instantText(Date.parse(event.currentTarget.querySelector("input")!.value)));
         }}
       >
         <div class="field time">
@@ -60,7 +61,9 @@ export function PastState({ target, now, bucket }: PastProps & { readonly bucket
           <TimeInput key={target.at} id={id} at={target.at} />
         </div>
         <button class="primary">Compare</button>
+        {previous.button}
       </form>
+      {previous.outcome}
       {target.at !== undefined && (
         <Comparison key={`${target.at} ${attemptCount}`} target={target} now={now} />
       )}
@@ -68,15 +71,12 @@ export function PastState({ target, now, bucket }: PastProps & { readonly bucket
   );
 }
 
-/** The field takes whole seconds, and the first that finds an instant is the one after it. */
-function secondOf(at: number): string {
-  return timeText(Math.ceil(at / 1_000) * 1_000);
-}
-
 function TimeInput({ id, at }: { readonly id: string; readonly at: string | undefined }) {
   // The value is computed once, or every change of the key would erase what the user is typing.
   const [local] = useState(() =>
-    new Date(at ?? Date.now()).toLocaleString("sv-SE").replace(" ", "T"),
+    new Date(at === undefined ? Date.now() : Math.ceil(Date.parse(at) / 1_000) * 1_000)
+      .toLocaleString("sv-SE")
+      .replace(" ", "T"),
   );
   return <input id={id} type="datetime-local" step={1} required defaultValue={local} />;
 }

@@ -149,7 +149,7 @@ export async function writeFields(
     ...Object.keys(fields),
     ...tables.map(({ field }) => field),
   ];
-  const before = Math.floor(writing.now() + aheadMsMax) * hybridTicksPerMs;
+  const before = Number.MAX_SAFE_INTEGER;
   const how = { before, isOnlyIfEmpty, isOneOfMany: false, isDryRun: false };
   return adopt(writing, name, { state: { ...whole, fields, about }, tables }, how);
 }

@@ -3,7 +3,6 @@ import { decodeUtf8, textEncoder } from "../../codec/utf8.ts";
 import { equalJitterMs, type BackOff } from "../../model/back-off.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
-import { isoTime } from "../../platform/iso-time.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { readIndex, readRecords, type Block, type SavedRecord } from "./format/data-object.ts";
@@ -33,8 +32,6 @@ const attemptBackOff: BackOff = { baseMs: 500, maxMs: 2_000 };
 const checksAtOnce = 32;
 /** An object's index is far shorter than this. Many objects are, too, and so take one request. */
 const startBytes = 64 * 1024;
-/** A time this far beyond the clock is taken for a mistake, such as a wrong time zone. */
-const aheadMsMax = 60_000;
 
 export interface VersionedHead {
   readonly head: Head;
@@ -173,48 +170,6 @@ export class Archive {
       if (wanted.length > 0) yield wanted;
       if (wanted.length < names.length) return;
     }
-  }
-
-  /**
-   * Returns the key of the newest instant at or before a time.
-   * @throws LatticeError `not_found`, with the range that is kept
-   */
-  async findInstant(at: number): Promise<string> {
-    const latest = this.#platform.clock.wallNow() + aheadMsMax;
-    const newest = await this.#newestUpTo(Infinity);
-    if (at > Math.max(latest, newest?.at ?? 0))
-      throw await this.#notKept(`${isoTime(at)} is in the future`);
-    const found = await this.#newestUpTo(at);
-    if (found === undefined) throw await this.#notKept(`nothing is as old as ${isoTime(at)}`);
-    if (at > found.at && at <= latest && newest!.at > latest)
-      await this.#checkDates(found, latest, newest!);
-    return found.key;
-  }
-
-  async #notKept(why: string): Promise<LatticeError> {
-    const { instant = "", oldestAt } = (await this.readHead())?.head ?? {};
-    const newestAt = instantNameOf(instant)?.at;
-    const kept =
-      oldestAt === undefined || newestAt === undefined
-        ? "it holds no instant yet"
-        : `it keeps ${isoTime(oldestAt)} to ${isoTime(newestAt)}`;
-    return new LatticeError("not_found", `${this.url}: ${why}; ${kept}`);
-  }
-
-  async #newestUpTo(at: number): Promise<InstantName | undefined> {
-    const names = (await this.instantsUpTo(at).next()).value;
-    // A generation that has lost the prefix may have left an instant that it could not commit.
-    return names?.reduce((a, b) => (b.generation > a.generation ? b : a));
-  }
-
-  /** Instants never go back in time, so after a clock was ahead, none has its true time for a while. */
-  async #checkDates(found: InstantName, latest: number, newest: InstantName): Promise<void> {
-    if ((await this.#newestUpTo(latest))?.key !== found.key) return;
-    throw new LatticeError(
-      "failed_precondition",
-      `${this.url}: a node's clock was ahead, so the instants after ${isoTime(found.at)} are dated ` +
-        `in the future, up to ${isoTime(newest.at)}: name one of those times`,
-    );
   }
 
   /** Returns those of an instant's objects that the store lacks. */

@@ -4,6 +4,7 @@ import { isoTime } from "../../platform/iso-time.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Archive } from "./archive.ts";
+import { dateOf } from "./format/dating.ts";
 import { headKey } from "./format/head.ts";
 import { dataFolder, instantFolder, instantNameOf } from "./format/instant.ts";
 import { glanceMs } from "./requests.ts";
@@ -85,7 +86,7 @@ async function listAsides(archive: Archive): Promise<readonly SavedAside[]> {
     for (const key of keys.filter((each) => /^aside\/[\w-][\w.-]*\.txt$/.test(each))) {
       const aside = archive.aside(key.slice(folder.length, -suffix.length));
       const newest = instantNameOf((await aside.readHead())?.head.instant ?? "");
-      if (newest !== undefined) found.push({ url: aside.url, at: newest.at });
+      if (newest !== undefined) found.push({ url: aside.url, at: dateOf(newest) });
     }
   }
   return found.sort((a, b) => b.at - a.at);

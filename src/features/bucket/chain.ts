@@ -5,6 +5,7 @@ import type { Runtime } from "../../runtime/feature.ts";
 import type { Backups } from "../backup/feature.ts";
 import { DamagedObject, type Archive } from "./archive.ts";
 import type { ClusterHead } from "./cluster-head.ts";
+import { clusterTimeOf } from "./format/dating.ts";
 import type { Head } from "./format/head.ts";
 import { basisAfter } from "./format/instant-delta.ts";
 import { instantNameOf, livePartitions, type Instant } from "./format/instant.ts";
@@ -53,7 +54,7 @@ export class Chain {
       const how = { generation: head.generation, isAside: false, rewritten, survivors };
       const instant = await saveCut(this.#runtime, this.#backups, newest, how);
       newest = await this.#write(instant, broken !== undefined);
-      currentAt = instant.at;
+      currentAt = clusterTimeOf(instant);
     }
     if (isLast || newest !== this.parent) await this.#commit(head.instant, newest!, isLast);
     return currentAt;

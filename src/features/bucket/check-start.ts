@@ -8,6 +8,7 @@ import type { Instant } from "./format/instant.ts";
 import type { Buckets, OwnBucket } from "./open-buckets.ts";
 import { patiently } from "./patiently.ts";
 import { ageOf, Superseded } from "./stamps.ts";
+import { Timeline } from "./timeline.ts";
 
 /** How long a node that can start without its bucket waits for an answer. */
 const glanceMs = 5_000;
@@ -75,7 +76,7 @@ async function countOf(
   }
   await checkNamesake(buckets, platform);
   if (source === undefined || start.genesis !== undefined) return undefined;
-  const { length } = (await instantToCopy(source)).partitions;
+  const { length } = (await instantToCopy(source, platform)).partitions;
   checkCount(source.archive.url, length, start.partitionCount);
   return length;
 }
@@ -191,12 +192,14 @@ export function checkCount(url: string, savedCount: number, count: number | unde
 }
 
 /** @throws LatticeError `not_found` if there is no such instant */
-export async function instantToCopy({
-  archive,
-  at,
-}: NonNullable<Buckets["source"]>): Promise<Instant> {
+export async function instantToCopy(
+  { archive, at }: NonNullable<Buckets["source"]>,
+  { clock }: Platform,
+): Promise<Instant> {
   const key =
-    at === undefined ? (await archive.readHead())?.head.instant : await archive.findInstant(at);
+    at === undefined
+      ? (await archive.readHead())?.head.instant
+      : (await (await Timeline.open(archive, clock.wallNow())).find(at)).key;
   if (key !== undefined) return archive.readInstant(key);
   throw new LatticeError("not_found", `${archive.url} holds no saved cluster: check from (--from)`);
 }

@@ -1,4 +1,5 @@
 /** What operators can ask of any node: earlier states of keys, rewinds, and letting a copy go. */
+import { clockSkewMsMax } from "../../membership/clock/cluster-clock.ts";
 import { LatticeError } from "../../model/error.ts";
 import { entityName, type EntityName } from "../../model/ids.ts";
 import { checkKey } from "../../model/names.ts";
@@ -12,17 +13,27 @@ import { entryOf } from "../backup/read-partition.ts";
 import type { LazyEntry } from "../backup/state-entry.ts";
 import { writeFields } from "../backup/write-state.ts";
 import type { Archive } from "./archive.ts";
-import { readKey } from "./read-key.ts";
+import { ChangeSearch, type FoundChange } from "./change-search.ts";
+import { clusterTimeOf, dateOf } from "./format/dating.ts";
+import type { InstantName } from "./format/instant.ts";
+import { hasStateAt, readKey } from "./read-key.ts";
 import { resumeRequest } from "./requests.ts";
+import { aheadMsMax, Timeline } from "./timeline.ts";
+import { measureWall, wallNowOf } from "./wall-clock.ts";
 
 /** How long the coordinator may take to note in the bucket that a copy was let go. */
 const resumeMs = 30_000;
 
-export interface KeyAtTime {
+export interface Key {
   readonly functionName: string;
   readonly key: string;
+}
+
+export interface KeyAtTime extends Key {
   /** Means the newest instant at or before this time, in milliseconds since the epoch. */
   readonly time: number;
+  /** What the clock of whoever gave the time shows now, if that is known. */
+  readonly callerNow?: number | undefined;
 }
 
 /** The instant from which a key was read. */
@@ -51,13 +62,39 @@ export class BucketCommands {
    * Returns the time of the instant, and the key as an export would have shown it then. There is no
    * entry if the key held nothing.
    * @throws LatticeError `not_found` for a time that is not kept, `failed_precondition` without a
-   *   bucket
+   *   bucket, or if a wrong clock leaves the time in doubt
    */
   async stateAt(wanted: KeyAtTime): Promise<Instant & { readonly entry: LazyEntry | undefined }> {
-    const { at, entity } = await this.#read(wanted);
+    const { at, clusterAt, entity } = await this.#read(wanted);
     const { registry } = this.#runtime;
-    const entry = entity && entryOf(entity, { registry, expiryNow: () => at });
+    const entry = entity && entryOf(entity, { registry, expiryNow: () => clusterAt });
     return { at, entry, ...(entity && this.#strandedIn(entity, wanted)) };
+  }
+
+  /**
+   * Searches back for a key's last change, from a time or else from the newest instant.
+   * @param isBefore whether to leave out an instant of exactly that time
+   * @throws LatticeError as `stateAt` does
+   */
+  async lastChange(wanted: Key | KeyAtTime, isBefore = false): Promise<FoundChange> {
+    const { archive, name } = this.#check(wanted);
+    const { instant: newest, oldestAt = 0 } = (await archive.readHead())?.head ?? {};
+    if (newest === undefined)
+      throw new LatticeError("not_found", `${archive.url} holds no instant yet`);
+    const search = new ChangeSearch(this.#runtime, archive, name, oldestAt);
+    if (!("time" in wanted)) return search.upTo(newest);
+    const from = await this.#find(archive, wanted);
+    return isBefore && dateOf(from) === wanted.time
+      ? search.before(from.key)
+      : search.upTo(from.key);
+  }
+
+  /** The time on the clock that dates instants. */
+  async now(): Promise<number> {
+    const runtime = this.#runtime;
+    return this.#archive === undefined
+      ? runtime.platform.clock.wallNow()
+      : await wallNowOf(runtime);
   }
 
   /**
@@ -83,10 +120,7 @@ export class BucketCommands {
     const written = writeFields(writing, target, entity, { isOnlyIfEmpty });
     if ((await written.finally(() => (this.#writeCount -= 1))) !== "later")
       return { at, ...this.#strandedIn(entity, wanted) };
-    if (!isOnlyIfEmpty) {
-      const why = "is being imported, or was changed by a node whose clock was over a day ahead";
-      throw new LatticeError("aborted", `${name} ${why}`);
-    }
+    if (!isOnlyIfEmpty) throw new LatticeError("aborted", `${name} is being imported`);
     throw new LatticeError("already_exists", `${target} has state already: choose another name`);
   }
 
@@ -112,25 +146,36 @@ export class BucketCommands {
     return stranded.length === 0 ? {} : { stranded };
   }
 
-  async #read({ functionName, key, time }: KeyAtTime): Promise<{
+  async #read(wanted: KeyAtTime): Promise<{
     readonly at: number;
+    readonly clusterAt: number;
     readonly name: EntityName;
     readonly entity: Entity | undefined;
   }> {
-    const { registry, partitions } = this.#runtime;
-    const archive = this.#archive;
-    registry.find(functionName);
+    const { archive, name } = this.#check(wanted);
+    const instant = await archive.readInstant((await this.#find(archive, wanted)).key);
+    const saved = await readKey(archive, instant, this.#runtime.partitions.partitionOf(name), name);
+    const entity = saved && hasStateAt(saved, instant) ? saved : undefined;
+    if (entity !== undefined) checkWhole(entity);
+    return { at: dateOf(instant), clusterAt: clusterTimeOf(instant), name, entity };
+  }
+
+  async #find(archive: Archive, { time, callerNow }: KeyAtTime): Promise<InstantName> {
+    const clusterAt = this.#runtime.clusterNow();
+    const now = clusterAt + (await measureWall(this.#runtime));
+    const aheadMs = now - (callerNow ?? now);
+    // A few seconds may be a slow request, unless cluster time sides with the caller.
+    const isOutvoted = Math.abs(now - aheadMs - clusterAt) < Math.abs(aheadMs) / 2;
+    const isSkewed = Math.abs(aheadMs) > (isOutvoted ? clockSkewMsMax : aheadMsMax);
+    return (await Timeline.open(archive, now)).find(time, isSkewed ? aheadMs : 0);
+  }
+
+  #check({ functionName, key }: Key): { readonly archive: Archive; readonly name: EntityName } {
+    this.#runtime.registry.find(functionName);
     checkKey(key);
-    if (archive === undefined) {
-      const message = "this node has no bucket (--bucket), so no earlier states are kept";
-      throw new LatticeError("failed_precondition", message);
-    }
-    const name = entityName(functionName, key);
-    const instant = await archive.readInstant(await archive.findInstant(time));
-    const { at } = instant;
-    const entity = await readKey(archive, instant, partitions.partitionOf(name), name);
-    const isThere = entity !== undefined && entity.stateBytes > 0 && !entity.hasExpired(at);
-    if (isThere) checkWhole(entity);
-    return { at, name, entity: isThere ? entity : undefined };
+    const archive = this.#archive;
+    if (archive !== undefined) return { archive, name: entityName(functionName, key) };
+    const message = "this node has no bucket (--bucket), so no earlier states are kept";
+    throw new LatticeError("failed_precondition", message);
   }
 }

@@ -14,7 +14,8 @@ import type { Backups } from "../backup/feature.ts";
 import { Aside } from "./aside.ts";
 import { Chain } from "./chain.ts";
 import { ClusterHead, Taken } from "./cluster-head.ts";
-import { instantNameOf, storedBytesOf } from "./format/instant.ts";
+import { keptRangeOf } from "./format/head.ts";
+import { storedBytesOf } from "./format/instant.ts";
 import type { HeadKeeper } from "./head-keeper.ts";
 import type { Buckets, OwnBucket } from "./open-buckets.ts";
 import { retryBackOff } from "./patiently.ts";
@@ -351,11 +352,9 @@ export class Coordinator {
 
   get #kept(): Pick<News, "generation" | "oldestAt" | "newestAt" | "bytes"> {
     const head = this.#head.current ?? (this.isLeading ? this.#heads.last : undefined);
-    const { generation = 0, oldestAt = 0, instant = "" } = head ?? {};
     return {
-      generation,
-      oldestAt,
-      newestAt: instantNameOf(instant)?.at ?? 0,
+      generation: head?.generation ?? 0,
+      ...keptRangeOf(head),
       bytes: this.#chain.parent === undefined ? 0 : storedBytesOf(this.#chain.parent.instant),
     };
   }

@@ -19,6 +19,7 @@ import { Ownership } from "./ownership.ts";
 import * as requests from "./requests.ts";
 import { RowLog } from "./row-log.ts";
 import { copiesOf } from "./survivors.ts";
+import { wallRequest } from "./wall-clock.ts";
 
 declare module "../../runtime/feature.ts" {
   interface FeatureOptions {
@@ -59,6 +60,7 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
         platform.logger.warn(`nothing is saved to ${url} until this node has that --bucket too`);
         return false;
       }),
+      ...answering(wallRequest, () => platform.clock.wallNow()),
       ...answering(requests.uploadRequest, ({ input }) => withBucket().upload(input)),
       ...answering(requests.closingRequest, () => withBucket().isClosing),
       ...answering(requests.sealRequest, ({ input: isForced }) => withBucket().seal(isForced)),
@@ -114,6 +116,7 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
         if (type === "leaving") member?.leaving();
         else if (type === "stopped") member?.stopped();
       },
+      beforeTurns: () => member?.noticeStall(),
       finish: () => {
         buckets.abort();
         return Promise.resolve();
@@ -126,7 +129,7 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
     },
     status: () => ({
       ...(member && { bucket: member.status }),
-      ...(fence.heldAt > 0 && { heldAt: fence.heldAt }),
+      ...(fence.heldAt > 0 && { heldAt: founder?.heldDate ?? fence.heldAt }),
     }),
     metrics: () => (member === undefined ? [] : metricsOf(member.status)),
   } satisfies Hooks & { commands: BucketCommands; asides: AsideList | undefined };

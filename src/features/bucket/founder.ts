@@ -16,6 +16,7 @@ import { codeFunction, historyName } from "../deploy/code-store.ts";
 import { isTransient, type Archive } from "./archive.ts";
 import { checkCount, checkHead, instantToCopy } from "./check-start.ts";
 import { renewMs } from "./coordinator.ts";
+import { clusterTimeOf, dateOf } from "./format/dating.ts";
 import { ownerOf, type Head, type Owner } from "./format/head.ts";
 import { instantFolder, type Instant } from "./format/instant.ts";
 import { firstBucketFormat, stagesAt } from "./format/version.ts";
@@ -27,6 +28,7 @@ import { patiently } from "./patiently.ts";
 import { RowLog } from "./row-log.ts";
 import { honorsConditions } from "./probe.ts";
 import { Rendezvous } from "./rendezvous.ts";
+import { measureWall } from "./wall-clock.ts";
 
 /** A cluster whose head has not changed for this long is taken to be gone. */
 export const silenceMs = 3 * renewMs;
@@ -47,6 +49,8 @@ interface Watched {
 export class Founder {
   /** Tells other nodes which bucket this one starts from. */
   readonly feature: string;
+  /** The date of the instant that the cluster is a copy of, if this node knows it. */
+  heldDate: number | undefined;
   readonly #runtime: Runtime;
   readonly #buckets: Buckets;
   /** It is `undefined` for a copy without a bucket of its own. */
@@ -74,6 +78,7 @@ export class Founder {
     this.#head = buckets.firstHead;
     if (buckets.seeksPeers && buckets.own)
       this.#rendezvous = new Rendezvous(runtime, buckets.own.archive);
+    this.heldDate = this.#head?.heldDate;
     const name = buckets.own?.archive.url ?? `a copy of ${buckets.source!.archive.url}`;
     this.feature = `bucket=${hash53(name).toString(36)}`;
   }
@@ -314,16 +319,24 @@ export class Founder {
       const instant = await this.#fill(founding, archive, () => archive.readInstant(key));
       RowLog.maintain(founding.replicas.entries(), this.#runtime.platform.heapBytesMax);
       const mark = founding.replicas[0]!.history!.at;
-      const now = { at: this.#runtime.clusterNow(), generation: head!.generation, mark };
+      const wallAheadMs = await measureWall(this.#runtime);
+      const now = {
+        at: this.#runtime.clusterNow(),
+        wallAheadMs,
+        generation: head!.generation,
+        mark,
+      };
       const first = instantOfSuccessor({ key, instant }, now);
       const firstKey = await this.#patiently(() => archive.writeInstant(first));
       await this.#changeOwn({ instant: firstKey });
       return head!.heldAt;
     }
     if (source === undefined) return 0;
-    const { at } = await this.#fill(founding, source.archive, () => instantToCopy(source));
-    await this.#changeOwn({ heldAt: at });
-    return at;
+    const find = (): Promise<Instant> => instantToCopy(source, this.#runtime.platform);
+    const copied = await this.#fill(founding, source.archive, find);
+    this.heldDate = dateOf(copied);
+    await this.#changeOwn({ heldAt: clusterTimeOf(copied), heldDate: this.heldDate });
+    return clusterTimeOf(copied);
   }
 
   async #fill(

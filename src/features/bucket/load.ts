@@ -11,6 +11,7 @@ import type { Entity } from "../../state/entity.ts";
 import type { Commit, ImageEntity } from "../../wire/replication-messages.ts";
 import { DamagedObject, type Archive } from "./archive.ts";
 import type { SavedRecord } from "./format/data-object.ts";
+import { clusterTimeOf, dateOf } from "./format/dating.ts";
 import { storedBytesOf, type Instant, type SavedObject } from "./format/instant.ts";
 import { patiently, stoppedEarly } from "./patiently.ts";
 import { PendingPatches } from "./pending-patches.ts";
@@ -42,7 +43,7 @@ export async function loadInstant(load: Load): Promise<void> {
   const { logger, clock } = platform;
   const startedAt = clock.now();
   const allBytes = storedBytesOf(instant);
-  const fields = { from: archive.url, at: isoTime(instant.at), bytes: allBytes };
+  const fields = { from: archive.url, at: isoTime(dateOf(instant)), bytes: allBytes };
   logger.info("loading the cluster's state", fields);
   for (const [partition, { watermark, newIncarnation }] of instant.partitions.entries())
     founding.load(partition, { watermark, newIncarnation });
@@ -71,7 +72,10 @@ export async function loadInstant(load: Load): Promise<void> {
     logger.info(`loading the cluster's state: ${percent} %, about ${leftS} s left`);
   }
   await patches.install(founding, pause);
-  await extendReceipts(founding, Math.ceil(Math.max(clock.wallNow(), instant.at)) + receiptMs);
+  await extendReceipts(
+    founding,
+    Math.ceil(Math.max(clock.wallNow(), clusterTimeOf(instant))) + receiptMs,
+  );
   const keys = founding.replicas.reduce((sum, { entityCount }) => sum + entityCount, 0);
   logger.info("loaded the cluster's state", { keys, ms: Math.round(clock.now() - startedAt) });
 }
@@ -171,7 +175,7 @@ export async function withWayOut(error: unknown, archive: Archive): Promise<unkn
       if (earlier === undefined) continue;
       advice =
         "the newest instant that does without it can be started as a copy, with another --bucket " +
-        `and --from ${archive.url} --at ${isoTime(earlier.at)}`;
+        `and --from ${archive.url} --at ${isoTime(dateOf(earlier))}`;
       break;
     }
   } catch {

@@ -9,7 +9,7 @@ import type { HeldCuts } from "../backup/held-cuts.ts";
 import type { BucketStatus } from "./bucket-status.ts";
 import type { Coordinator } from "./coordinator.ts";
 import { silenceMs } from "./founder.ts";
-import { instantNameOf } from "./format/instant.ts";
+import { keptRangeOf } from "./format/head.ts";
 import { LastAnswers } from "./last-answers.ts";
 import type { Uploaded } from "./next-instant.ts";
 import type { Buckets, OwnBucket } from "./open-buckets.ts";
@@ -50,7 +50,11 @@ export class Member {
   #heardAt = -Infinity;
   /** When this node last finished an upload, on the monotonic clock. */
   #uploadedAt = -Infinity;
-  #lookedAt = Infinity;
+  /** When this node was last seen running, on the monotonic clock and on its wall clock. */
+  #awakeAt = Infinity;
+  #awakeWallAt = Infinity;
+  /** How far this node's wall clock was ahead of cluster time when the bucket was last current. */
+  #wallAheadMs = 0;
   #uploadCount = 0;
   #isShared = false;
   #isStopped = false;
@@ -71,8 +75,8 @@ export class Member {
     this.#maySaveAt = mayBeClone ? runtime.platform.clock.now() + originalMs : -Infinity;
     this.#answers = new LastAnswers(runtime);
     this.#outsiders = new Outsiders(runtime, this.#own.archive.url);
-    const { generation = 0, oldestAt = 0, instant = "" } = buckets.firstHead ?? {};
-    const kept = { generation, oldestAt, newestAt: instantNameOf(instant)?.at ?? 0 };
+    const { firstHead } = buckets;
+    const kept = { generation: firstHead?.generation ?? 0, ...keptRangeOf(firstHead) };
     this.#news = { ...kept, currentAt: 0, bytes: 0, problem: "", end: "" };
   }
 
@@ -98,7 +102,7 @@ export class Member {
 
   get #lag(): string {
     const why = this.#obstacle || this.#silence || "an upload is taking long";
-    const since = isoTime(this.#news.currentAt);
+    const since = isoTime(this.#news.currentAt + this.#wallAheadMs);
     return `nothing has been saved to ${this.#own.archive.url} since ${since}: ${why}`;
   }
 
@@ -116,8 +120,7 @@ export class Member {
     const { platform, clusterNow } = this.#runtime;
     if (this.hasEnded) return;
     if (this.#news.currentAt === 0) this.#news = { ...this.#news, currentAt: clusterNow() };
-    if (platform.clock.now() > this.#lookedAt + silenceMs) void this.#checkAfterStall();
-    this.#lookedAt = platform.clock.now();
+    this.noticeStall();
     this.#outsiders.look();
     const isOverdue = this.status.lagMs > this.#own.everyMs + overdueMs;
     if (isOverdue || this.#silence !== "") void this.#coordinator.standIn();
@@ -162,6 +165,18 @@ export class Member {
     return turns.open.length === 0 || platform.clock.now() >= this.#shutDownAt + patienceMs;
   }
 
+  /** Call this before turns run. After a suspension, only the wall clock may show the gap. */
+  noticeStall(): void {
+    const { clock } = this.#runtime.platform;
+    const now = clock.now();
+    const wallNow = clock.wallNow();
+    const gapMs = Math.max(now - this.#awakeAt, wallNow - this.#awakeWallAt);
+    this.#awakeAt = now;
+    this.#awakeWallAt = wallNow;
+    // The head had already been unchanged for a while when the stall began.
+    if (gapMs > silenceMs / 2) void this.#checkAfterStall();
+  }
+
   /**
    * Holds calls and timers while it looks whether another cluster has taken over, as it may have
    * while this process was suspended. They would otherwise repeat that cluster's work.
@@ -179,6 +194,9 @@ export class Member {
     // A new coordinator knows nothing until it has read the head.
     const known = news.generation === 0 ? { ...this.#news, problem: news.problem } : news;
     const currentAt = Math.max(news.currentAt, this.#news.currentAt);
+    const { platform, clusterNow } = this.#runtime;
+    if (currentAt > this.#news.currentAt)
+      this.#wallAheadMs = platform.clock.wallNow() - clusterNow();
     this.#news = { ...known, currentAt, isAside: news.isAside === true, end: news.end };
     this.#coordinator.heard(news);
     this.#heardAt = this.#runtime.platform.clock.now();
@@ -234,7 +252,7 @@ export class Member {
   }
 
   get #changes(): string {
-    return `the changes since ${isoTime(this.#news.currentAt)}`;
+    return `the changes since ${isoTime(this.#news.currentAt + this.#wallAheadMs)}`;
   }
 
   /** Waits for the last instant as long as `mayWait` says. Returns false if a node stays after all. */

@@ -3,6 +3,7 @@ import type { PartitionId } from "../../model/ids.ts";
 import { sameTerm } from "../../model/term.ts";
 import type { StreamPosition } from "../../wire/replication-messages.ts";
 import type { FormatStages } from "../../wire/messages.ts";
+import { datingAfter, type Moment } from "./format/dating.ts";
 import {
   livePartitions,
   type Instant,
@@ -112,7 +113,11 @@ export type Parent = StoredInstant;
 export function instantAfter(
   parent: Parent | undefined,
   { number, isCheckpoint }: Plan,
-  { at, generation, stages }: Pick<Instant, "at" | "generation"> & { stages: FormatStages },
+  {
+    generation,
+    stages,
+    ...moment
+  }: Moment & Pick<Instant, "generation"> & { stages: FormatStages },
   uploads: readonly Uploaded[],
 ): Instant {
   const before = parent?.instant;
@@ -136,7 +141,7 @@ export function instantAfter(
     stages,
     number,
     generation,
-    at: Math.max(Math.floor(at), (before?.at ?? 0) + 1),
+    ...datingAfter(before, moment),
     parent: parent?.key,
     checkpoint: isCheckpoint ? number : before!.checkpoint,
     partitions,
@@ -176,14 +181,18 @@ function partitionAfter(
  */
 export function instantOfSuccessor(
   { key, instant }: Parent,
-  { at, generation, mark }: Pick<Instant, "at" | "generation"> & Pick<SavedPartition, "mark">,
+  {
+    generation,
+    mark,
+    ...moment
+  }: Moment & Pick<Instant, "generation"> & Pick<SavedPartition, "mark">,
 ): Instant {
   // The new cluster cannot tell what changed before its start.
   return withChangesKept({
     ...instant,
     number: instant.number + 1,
     generation,
-    at: Math.max(Math.floor(at), instant.at + 1),
+    ...datingAfter(instant, moment),
     parent: key,
     partitions: instant.partitions.map((partition) => ({ ...partition, mark })),
   });

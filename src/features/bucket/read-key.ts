@@ -3,15 +3,23 @@ import type { EntityName, PartitionId } from "../../model/ids.ts";
 import { Entity } from "../../state/entity.ts";
 import type { Archive } from "./archive.ts";
 import type { SavedRecord } from "./format/data-object.ts";
+import { clusterTimeOf } from "./format/dating.ts";
 import { livePartitions, type Instant, type SavedObject } from "./format/instant.ts";
 import { applyPatch } from "./format/patch.ts";
 import { trusted } from "./load.ts";
 
 const objectsAtOnce = 8;
 
+export type Objects = Pick<Archive, "openPartition">;
+
+/** Whether a key of an instant was neither deleted nor expired. */
+export function hasStateAt(entity: Entity, instant: Instant): boolean {
+  return entity.stateBytes > 0 && !entity.hasExpired(clusterTimeOf(instant));
+}
+
 /** Returns `undefined` if the instant lacks the key. @throws DamagedObject */
 export async function readKey(
-  archive: Archive,
+  archive: Objects,
   instant: Instant,
   partition: PartitionId,
   name: EntityName,

@@ -78,12 +78,12 @@ export interface HeldCopy {
   readonly hasChanged: boolean;
 }
 
-/** The state of the bucket, which every node shows. Times are cluster milliseconds, or 0 for none. */
+/** The state of the bucket, which every node shows. Times are milliseconds, or 0 for none. */
 export interface News {
   readonly generation: number;
   readonly oldestAt: number;
   readonly newestAt: number;
-  /** When the bucket was last known to hold all of the cluster's state. */
+  /** The cluster time at which the bucket was last known to hold all of the cluster's state. */
   readonly currentAt: number;
   readonly bytes: number;
   /** Why the last attempt to save has failed; "" if it has not. */

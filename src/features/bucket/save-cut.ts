@@ -9,6 +9,7 @@ import { stagesAt } from "./format/version.ts";
 import { instantAfter, nothingUploaded, planAfter, type Parent } from "./next-instant.ts";
 import { answerMs, unchangedRequest, uploadRequest, type UploadOrder } from "./requests.ts";
 import { cutOfSurvivors, type Survey } from "./survivors.ts";
+import { measureWall } from "./wall-clock.ts";
 
 /** An upload may take any time. It fails when the link to its node breaks. */
 const uploadMs = 86_400_000;
@@ -55,6 +56,7 @@ export async function saveCut(
   } = await (survivors === undefined
     ? backups.takeCut()
     : cutOfSurvivors(runtime, backups, survivors, plan.since));
+  const wallAhead = measureWall(runtime);
   const keep = (): Timer =>
     scheduler.after(keepMs, () => {
       backups.keepCut(cut);
@@ -69,8 +71,14 @@ export async function saveCut(
       return requests.ask(node, uploadRequest, order, { timeoutMs: uploadMs });
     });
     const uploaded = await Promise.all(uploads);
+    const moment = { at, wallAheadMs: await wallAhead };
     // By now, each node has announced the format of everything that it has uploaded.
-    return instantAfter(parent, plan, { ...how, at, stages: runtime.format.stages }, uploaded);
+    return instantAfter(
+      parent,
+      plan,
+      { ...how, ...moment, stages: runtime.format.stages },
+      uploaded,
+    );
   } finally {
     timer.cancel();
     backups.endCut(cut);

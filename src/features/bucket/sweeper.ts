@@ -6,8 +6,9 @@ import type { OwnBucket } from "./open-buckets.ts";
 import { sweepProbes } from "./probe.ts";
 import { keepMsOf } from "./retention.ts";
 import { oldestToKeep, sweepBefore } from "./sweep.ts";
-
-const sweepMsMax = 3_600_000;
+import { sweepIntervalOf, sweepTimeOf } from "./sweep-time.ts";
+import { Timeline } from "./timeline.ts";
+import { wallNowOf } from "./wall-clock.ts";
 
 export class Sweeper {
   readonly #runtime: Runtime;
@@ -37,16 +38,18 @@ export class Sweeper {
     const head = this.#head.current;
     if (head?.instant === undefined) return;
     const keepMs = keepMsOf(this.#own, head);
-    const now = Math.floor(this.#runtime.clusterNow());
-    const isRecent = (at: number): boolean => Math.abs(now - at) < Math.min(sweepMsMax, keepMs / 2);
-    if (isRecent(head.sweptAt) || isRecent(this.#triedAt)) return;
-    this.#triedAt = now;
-    await sweepProbes(this.#own.archive);
-    const time = now - keepMs;
-    if (head.oldestAt! > time) return;
-    await this.#sweepUpTo(time, head.instant, head.oldestAt!);
+    const { archive, everyMs } = this.#own;
+    const { clock } = this.#runtime.platform;
+    if (clock.now() < this.#triedAt + sweepIntervalOf(keepMs)) return;
+    const now = await wallNowOf(this.#runtime);
+    const due = sweepTimeOf(head, { keepMs, everyMs }, now);
+    if (due === undefined) return;
+    this.#triedAt = clock.now();
+    await sweepProbes(archive);
+    const time = await (await Timeline.open(archive, now)).olderThan(due.trustedAt - keepMs);
+    if (time > 0) await this.#sweepUpTo(time, head.instant, head.oldestAt!);
     // This comes last, so that the next start goes on with a sweep that a stop has cut short.
-    await this.#head.change(() => ({ sweptAt: now }));
+    await this.#head.change(() => ({ sweptAt: due.sweptAt }));
   }
 
   async #sweepUpTo(time: number, newest: string, oldestAt: number): Promise<void> {
@@ -54,7 +57,9 @@ export class Sweeper {
     const name = instantNameOf((await oldestToKeep(archive, newest, time)) ?? "");
     if (name === undefined || name.at < oldestAt) return;
     const oldest = await archive.readWithBases(name.key);
-    await this.#head.change((head) => ({ oldestAt: Math.max(head.oldestAt ?? 0, name.at) }));
+    await this.#head.change((head) =>
+      (head.oldestAt ?? 0) < name.at ? { oldestAt: name.at, oldestShiftMs: name.shiftMs } : {},
+    );
     await sweepBefore(archive, oldest);
   }
 }

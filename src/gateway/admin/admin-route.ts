@@ -31,6 +31,7 @@
  *   POST /admin/check-deploy          tries code on all keys, with progress
  *   POST /admin/cut, restore          consistent backups (`backup-route.ts`)
  *   GET  /admin/past/cart/alice?at=TIME      a key as the bucket has it (`bucket-route.ts`)
+ *   GET  /admin/last-change/cart/alice       when the key last changed in the bucket
  *   POST /admin/rewind/cart/alice?to=TIME    gives the key that state again
  *   POST /admin/resume                lets a held copy run its timers, tasks and sends
  */
@@ -68,7 +69,7 @@ import { timelineOf } from "../views/timeline.ts";
 import { topOf } from "../views/top.ts";
 import { usageOf } from "../views/usage.ts";
 import { answerCut, restoreLines } from "./backup-route.ts";
-import { pastOf, rewind } from "./bucket-route.ts";
+import { lastChangeOf, pastOf, rewind } from "./bucket-route.ts";
 import { checkDeploy, deploy, rollBack } from "./deploy-route.ts";
 import { discardPendingTo } from "./discard-pending.ts";
 import { eventLines } from "./event-lines.ts";
@@ -89,6 +90,7 @@ const questions: Readonly<Record<string, Page>> = {
   events: (node) => eventLines(node.events(), node.parts.foundation.platform.timers),
   export: (node, request, [partition = ""]) => exportPartition(node, request, partition),
   past: async (node, request) => json(await pastOf(node, request)),
+  "last-change": async (node, request) => json(await lastChangeOf(node, request)),
   overview: async (node, { principal }) => json(await overviewOf(node, principal)),
   nodes: async (node) => json(await nodesOf(node)),
   ring: async (node) => json(await ringOf(node)),

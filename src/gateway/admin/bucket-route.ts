@@ -4,10 +4,12 @@
  *   GET  /admin/past/cart/alice?at=TIME      the key's state as it was
  *   POST /admin/rewind/cart/alice?to=TIME    gives the key that state again
  *          &as=cart/copy                     writes it to this empty key instead
+ *   GET  /admin/last-change/cart/alice       the instant that saved the key's last change
+ *          ?at=TIME or ?before=TIME          the last up to that time, or before it
  */
 import { valueToJson } from "../../codec/value-json.ts";
 import { checkKnownNames } from "../../definition/checks/known-names.ts";
-import type { KeyAtTime } from "../../features/bucket/commands.ts";
+import type { Key, KeyAtTime } from "../../features/bucket/commands.ts";
 import { LatticeError } from "../../model/error.ts";
 import { entityName } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
@@ -15,7 +17,12 @@ import type { LatticeNode } from "../../node/lattice-node.ts";
 import { parseIsoTime } from "../../platform/iso-time.ts";
 import { Entity } from "../../state/entity.ts";
 import { plainOf } from "../../state/plain.ts";
-import type { PastView, Rewound } from "../../views/bucket-views.ts";
+import {
+  clockHeader,
+  type LastChange,
+  type PastView,
+  type Rewound,
+} from "../../views/bucket-views.ts";
 import { demand, type AdmittedRequest } from "../authorization.ts";
 
 /**
@@ -31,6 +38,15 @@ export async function pastOf(node: LatticeNode, request: AdmittedRequest): Promi
   const empty = Entity.create(entityName(wanted.functionName, wanted.key));
   const initial = plainOf(empty, node.registry.find(wanted.functionName).shape);
   return { ...instant, state: valueToJson({ ...initial, ...entry.state } as Value) };
+}
+
+/** @throws LatticeError as `pastOf` does */
+export function lastChangeOf(node: LatticeNode, request: AdmittedRequest): Promise<LastChange> {
+  demand(request, "operate");
+  const parameters = new URLSearchParams(request.query);
+  if (parameters.size === 0) return node.bucket.lastChange(keyOf(request));
+  const isBefore = parameters.has("before");
+  return node.bucket.lastChange(wantedBy(request, isBefore ? "before" : "at", []), isBefore);
 }
 
 /** Rewinds or forks a key. @throws LatticeError as `BucketCommands.rewind` does */
@@ -53,15 +69,20 @@ export async function rewind(node: LatticeNode, request: AdmittedRequest): Promi
 
 /** Unknown parameters are refused, because a misspelled `as` would overwrite the original. */
 function wantedBy(
-  { path, query }: AdmittedRequest,
+  request: AdmittedRequest,
   timeName: string,
   otherNames: readonly string[],
 ): KeyAtTime {
-  const [functionName = "", ...key] = path.slice(1).join("/").split("/");
-  const parameters = new URLSearchParams(query);
+  const parameters = new URLSearchParams(request.query);
   checkKnownNames("the request", "option", [...parameters.keys()], [timeName, ...otherNames]);
   const time = parseIsoTime(parameters.get(timeName) ?? "");
-  if (time !== undefined) return { functionName, key: key.join("/"), time };
+  const callerNow = parseIsoTime(String(request.http.headers[clockHeader]));
+  if (time !== undefined) return { ...keyOf(request), time, callerNow };
   const example = `?${timeName}=2026-12-28T10:15Z, with %2B for a plus sign`;
   throw new LatticeError("invalid_argument", `add a time with its zone, such as ${example}`);
+}
+
+function keyOf({ path }: AdmittedRequest): Key {
+  const [functionName = "", ...key] = path.slice(1).join("/").split("/");
+  return { functionName, key: key.join("/") };
 }

@@ -8,7 +8,7 @@ import type { BucketView, Finding, Overview, Remark } from "../../views/views.ts
 import { printable } from "../../views/wording.ts";
 import type { Survey } from "./survey.ts";
 
-/** @param now the cluster's time, in milliseconds since the epoch */
+/** @param now the wall clock's time, in milliseconds since the epoch */
 export function bucketFieldsOf(
   health: Survey<"health">,
   now: number,

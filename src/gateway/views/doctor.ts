@@ -40,6 +40,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     conflicts,
     failing,
     savedAside,
+    now,
   ] = await Promise.all([
     survey(node, "health"),
     survey(node, "setup"),
@@ -53,6 +54,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     conflictsOf(node, principal),
     failingKeysOf(node, principal),
     savedAsideOf(node),
+    node.bucket.now(),
   ]);
   const troubles = troublesOf(members, health).map((trouble) => ({ isGood: false, ...trouble }));
   const well = { isGood: true, what: "all nodes answer, and every key has its copies" };
@@ -70,7 +72,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     ...quarantineRemarks(quarantine).map((remark) => ({ isGood: false, ...remark })),
     ...connectors.troubles.map((remark) => ({ isGood: false, ...remark })),
     ...setupFindingsOf(setup),
-    ...bucketFindingsOf(health, node.parts.clusterNow()),
+    ...bucketFindingsOf(health, now),
     upgradeFindingOf(node.parts.format.stages, health),
     ...uncountedNotes(counts.tasksNotReported).map((what) => ({ isGood: true, what })),
     refusedSends(refused),
@@ -159,6 +161,6 @@ function clocks(setup: Survey<"setup">): Finding {
     isGood: false,
     what: wrong.join(", "),
     advice:
-      "correct the clock; if all are off by the same amount, the first node started with the wrong time",
+      "correct the clock; if all are off by the same amount, the first node started with the wrong time, or the machines were suspended",
   };
 }

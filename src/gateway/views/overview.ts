@@ -29,6 +29,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     quarantine,
     failingKeys,
     tasks,
+    now,
     { connectors, troubles: ofConnectors },
     savedAside,
   ] = await Promise.all([
@@ -40,6 +41,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     quarantineOf(node, principal),
     failingKeysOf(node, principal),
     taskFieldsOf(node),
+    node.bucket.now(),
     connectorsOf(node, principal),
     savedAsideOf(node),
   ]);
@@ -51,8 +53,8 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     ...full,
   ];
   const functions = [...load.values()].flatMap((report) => report.functions);
-  const { format, clusterNow } = node.parts;
-  const saved = bucketFieldsOf(health, clusterNow());
+  const { format } = node.parts;
+  const saved = bucketFieldsOf(health, now);
   const { isGood: _, ...upgrade } = upgradeFindingOf(format.stages, health);
   return {
     cluster: node.parts.settings.cluster,

@@ -21,6 +21,7 @@ export class TimeSlice {
   readonly #clock: Clock;
   readonly #timers: Timers;
   readonly #onRenewed: () => void;
+  readonly #onOpened: (() => void) | undefined;
   /** When the slice opened, or `Infinity` while it is closed. */
   #openedAt = Infinity;
   #reservedMs = 0;
@@ -35,10 +36,11 @@ export class TimeSlice {
   #unmeasuredAt = -Infinity;
 
   /** @param onRenewed is called when work that found a slice spent may go on */
-  constructor(clock: Clock, timers: Timers, onRenewed: () => void) {
+  constructor(clock: Clock, timers: Timers, onRenewed: () => void, onOpened?: () => void) {
     this.#clock = clock;
     this.#timers = timers;
     this.#onRenewed = onRenewed;
+    this.#onOpened = onOpened;
   }
 
   /** The time that this slice has reserved for promise jobs. */
@@ -51,6 +53,7 @@ export class TimeSlice {
     if (this.#openedAt === Infinity) {
       this.#openedAt = now;
       this.#timers.afterPoll(this.#polled);
+      this.#onOpened?.();
     }
     return this.#openedAt;
   }

@@ -94,7 +94,10 @@ export class Turns implements TurnWatcher, TurnEnds {
     this.#hooks = hooks;
     const { clock, timers } = services.platform;
     this.#wheel = new DeadlineWheel(clock, timers);
-    this.#slice = new TimeSlice(clock, timers, () => this.#takeUp());
+    const onOpened = (): void => {
+      for (const beforeTurns of hooks.beforeTurns) beforeTurns();
+    };
+    this.#slice = new TimeSlice(clock, timers, () => this.#takeUp(), onOpened);
     this.transactions = new Transactions(services, hooks, {
       turnOf: (request, operation) => this.#turnOf(request, operation),
       holderOf: (name) => this.#queues.get(name)?.running,
@@ -368,7 +371,8 @@ export class Turns implements TurnWatcher, TurnEnds {
     // Calls that arrive together share `arrivedAt`, but the meter has read the clock since.
     const now = Math.max(arrivedAt, this.meter.freeAt);
     const mustWait = this.#isBusy || this.#slice.isSpent(now) || this.#backlog.isHeld(turn);
-    if (mustWait || now >= turn.deadlineAt) {
+    // Opening the slice may have paused turns.
+    if (mustWait || this.#pauseCount > 0 || now >= turn.deadlineAt) {
       this.#postpone(turn, now);
       return;
     }
@@ -428,7 +432,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   #mayGoOn(now: number): boolean {
     if (this.#pauseCount > 0 || this.#backlog.isEmpty) return false;
     // A full backlog is worked off without yielding, which slows down whoever fills it.
-    return !this.#slice.isSpent(now) || this.#isFull();
+    return (!this.#slice.isSpent(now) || this.#isFull()) && this.#pauseCount === 0;
   }
 
   /** Does the next piece of work of the backlog, and returns the time after it. */

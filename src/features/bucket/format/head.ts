@@ -4,6 +4,8 @@ import { isRecord } from "../../../definition/checks/options.ts";
 import { LatticeError } from "../../../model/error.ts";
 import type { ProcessId } from "../../../model/ids.ts";
 import type { Stamp } from "../../../runtime/keeper.ts";
+import { dateOf } from "./dating.ts";
+import { instantNameOf } from "./instant.ts";
 import { newestBucketFormat } from "./version.ts";
 
 export const headKey = "head.json";
@@ -31,11 +33,14 @@ export interface Head {
   readonly copyAt?: number | undefined;
   /** The time at which a held copy stands, or 0. */
   readonly heldAt: number;
+  /** The date of the instant that was copied, which users see in place of `heldAt`. */
+  readonly heldDate?: number | undefined;
   /** The key of the newest instant. Naming an instant here commits it. */
   readonly instant?: string | undefined;
-  /** The cluster time of the oldest instant that is kept. */
+  /** The `at` and `shiftMs` of the oldest instant that is kept. */
   readonly oldestAt?: number | undefined;
-  /** The cluster time at which old instants were last removed. */
+  readonly oldestShiftMs?: number | undefined;
+  /** The time from which the next sweep is counted (`sweep-time.ts`), or 0. */
   readonly sweptAt: number;
   /** How long instants are kept, as a coordinator was last told. */
   readonly keepMs?: number | undefined;
@@ -62,6 +67,15 @@ export interface Owner {
 /** Ignores the owner of an earlier cluster, which version 0.3.0 keeps when it claims a head. */
 export function ownerOf(head: Head | undefined): Owner | undefined {
   return head?.owner?.genesis === head?.genesis ? head?.owner : undefined;
+}
+
+/** The dates of the oldest and the newest instant, or 0 if there is none. */
+export function keptRangeOf(head: Head | undefined): { oldestAt: number; newestAt: number } {
+  const { oldestAt: at = 0, oldestShiftMs: shiftMs, instant = "" } = head ?? {};
+  return {
+    oldestAt: dateOf({ at, shiftMs }),
+    newestAt: dateOf(instantNameOf(instant) ?? { at: 0 }),
+  };
 }
 
 export function encodeHead(head: Head): Uint8Array {

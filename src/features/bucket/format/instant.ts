@@ -4,16 +4,15 @@ import type { PartitionId } from "../../../model/ids.ts";
 import { isoTime } from "../../../platform/iso-time.ts";
 import type { FormatStages } from "../../../wire/messages.ts";
 import type { StreamPosition } from "../../../wire/replication-messages.ts";
+import { dateOf, type Dating } from "./dating.ts";
 
-export interface Instant {
+export interface Instant extends Dating {
   readonly format: number;
   /** How far the cluster was in upgrading its format. Version 0.3.0 does not record it. */
   readonly stages?: Partial<FormatStages>;
   /** Counts the prefix's instants, across generations. */
   readonly number: number;
   readonly generation: number;
-  /** The cluster time in milliseconds, which is later than that of the parent. */
-  readonly at: number;
   /** The key of the instant before this one, which was committed. */
   readonly parent?: string | undefined;
   /** The number of the last checkpoint. */
@@ -84,7 +83,10 @@ export const instantFolder = "instants/";
 export const dataFolder = "data/";
 
 /** What the key of an instant tells. */
-export interface InstantName extends Pick<Instant, "at" | "generation" | "number"> {
+export interface InstantName extends Pick<
+  Instant,
+  "at" | "era" | "shiftMs" | "generation" | "number"
+> {
   readonly key: string;
 }
 
@@ -97,17 +99,20 @@ export function instantKeyBefore(at: number): string {
   return instantFolder + String(left).padStart(13, "0");
 }
 
-export function instantKey({ at, generation, number }: Instant, unique: string): string {
-  const time = isoTime(at).replaceAll(":", "");
+export function instantKey(instant: Instant, unique: string): string {
+  const { at, era, shiftMs = 0, generation, number } = instant;
+  const date = isoTime(dateOf(instant)).replaceAll(":", "");
+  const time = era === undefined ? date : `e${era}-s${shiftMs}-${date}`;
   return `${instantKeyBefore(at)}-g${generation}-n${number}-${time}-${unique}.json.gz`;
 }
 
 /** Returns `undefined` for a key that is not an instant's. */
 export function instantNameOf(key: string): InstantName | undefined {
-  const parts = /^instants\/(\d{13})-g(\d+)-n(\d+)-[^/]+\.json\.gz$/.exec(key);
+  const parts = /^instants\/(\d{13})-g(\d+)-n(\d+)-(?:e(\d+)-s(\d+)-)?[^/]+\.json\.gz$/.exec(key);
   if (parts === null) return undefined;
   const [left, generation, number] = parts.slice(1).map(Number) as [number, number, number];
-  return { key, at: lastTime - left, generation, number };
+  const inEra = parts[4] !== undefined && { era: Number(parts[4]), shiftMs: Number(parts[5]) };
+  return { key, at: lastTime - left, ...inEra, generation, number };
 }
 
 export function dataKey(number: number, generation: number, unique: string): string {
