@@ -117,7 +117,7 @@ export class Member {
 
   /** Logs changes of the bucket's health. Call this every second while there is a cluster. */
   look(): void {
-    const { platform, clusterNow } = this.#runtime;
+    const { clusterNow } = this.#runtime;
     if (this.hasEnded) return;
     if (this.#news.currentAt === 0) this.#news = { ...this.#news, currentAt: clusterNow() };
     this.noticeStall();
@@ -174,7 +174,7 @@ export class Member {
     this.#awakeAt = now;
     this.#awakeWallAt = wallNow;
     // The head had already been unchanged for a while when the stall began.
-    if (gapMs > silenceMs / 2 && !this.#hasEnded) void this.#checkAfterStall();
+    if (gapMs > silenceMs / 2 && this.#news.end === "") void this.#checkAfterStall();
   }
 
   /**
