@@ -42,8 +42,11 @@ export interface FrozenPartition {
   readonly newIncarnation: number;
   /** Deduplication records that expired before this cluster time no longer count. */
   readonly watermark: number;
-  /** Set if the copy includes a fork. Only the `changed` keys may then be read, unless that is `undefined`. */
-  readonly forked?: { readonly changed: readonly EntityName[] | undefined };
+  /**
+   * Set if the copy has changes that may never be committed, and that its history does not describe.
+   * Only the `changed` keys may then be read, unless that is `undefined`.
+   */
+  readonly uncommitted?: { readonly changed: readonly EntityName[] | undefined };
 }
 
 /** A backup's snapshot is dropped if its reader has not renewed it for this long. */
@@ -145,9 +148,9 @@ export class HeldCuts {
       const { salvage } = replica;
       if (salvage === undefined) continue;
       const from = since[partition];
-      const changed = salvage.hasFork && from ? salvage.changedSince(from) : undefined;
+      const changed = salvage.isAhead && from ? salvage.changedSince(from) : undefined;
       const part = this.#partFrom(replica, (grew) => salvage.freeze(grew, changed));
-      if (salvage.hasFork) Object.assign(part, { at: salvage.at, forked: { changed } });
+      if (salvage.isAhead) Object.assign(part, { at: salvage.at, uncommitted: { changed } });
       parts.set(partition, part);
     }
   }

@@ -1,6 +1,7 @@
 /** Adds instants to a prefix, each on top of the one that the head names. */
 import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
+import { areAllLeaving } from "../../runtime/cluster/living.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Backups } from "../backup/feature.ts";
 import { DamagedObject, type Archive } from "./archive.ts";
@@ -89,7 +90,7 @@ export class Chain {
 
   #outdated(head: Head): PartitionId[] {
     // A cluster that stops has no time for uploads that can wait.
-    if (this.parent === undefined || this.#head.isStopping) return [];
+    if (this.parent === undefined || areAllLeaving(this.#runtime.cluster.members)) return [];
     const now = this.#runtime.platform.clock.wallNow();
     const times = { now, keepMs: keepMsOf(this.#own, head), everyMs: this.#own.everyMs };
     return [...partitionsToRewrite(this.parent.instant, times)];

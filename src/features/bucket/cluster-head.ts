@@ -88,7 +88,7 @@ export class ClusterHead {
     if (newest === undefined) return { format: firstBucketFormat, ...head };
     platform.logger.warn(`the head of ${own!.archive.url} has vanished: writing it again`);
     const { key: instant, generation, at } = newest;
-    const oldestAt = head.oldestAt ?? at;
+    const oldestAt = head.oldestAt ?? Math.min(at, fence.generation!.restoredAt);
     return { ...head, format: bucketFormatAt(format.stages), instant, generation, oldestAt };
   }
 

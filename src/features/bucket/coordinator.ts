@@ -66,6 +66,9 @@ export class Coordinator {
   #problem = "";
   /** Whether the last attempt to save has saved aside. */
   #isAside = false;
+  /** Whether a leaving node has acknowledged calls that the prefix may lack. */
+  #isAsideWanted = false;
+  #discarded: Promise<void> | undefined;
 
   constructor(runtime: Runtime, backups: Backups, buckets: Buckets, heads: HeadKeeper) {
     this.#runtime = runtime;
@@ -157,8 +160,9 @@ export class Coordinator {
   }
 
   /** Saves all that has happened so far, if this node is in charge. Returns where, if it has. */
-  async saveNow(): Promise<"prefix" | "aside" | undefined> {
+  async saveNow(mayBeAside: boolean): Promise<"prefix" | "aside" | undefined> {
     if (!(await this.#isInCharge())) return undefined;
+    this.#isAsideWanted ||= mayBeAside;
     // A save that is under way has begun too early, but any later one will do.
     await this.#saving;
     if (this.#head.hasEnded || !(await (this.#saving ?? this.#saveInTurn("asked"))))
@@ -194,7 +198,7 @@ export class Coordinator {
   /** Call this with the news from any coordinator. */
   heard({ currentAt, end }: News): void {
     this.#head.hasEnded ||= end !== "";
-    if (end === "" && !this.isSaving) void this.#discardAside(currentAt);
+    if (end === "" && !this.isSaving) this.#discardAside(currentAt);
   }
 
   /** Writes the head with the cluster's current members and hold. */
@@ -235,7 +239,7 @@ export class Coordinator {
     // A stop cannot wait for partitions that are moving, or for owners that have left.
     if (isStopping && found?.isComplete === true)
       await this.#saveInstant(occasion, found.isSteady ? undefined : found);
-    else if (found?.lacksMajority === true) await this.#saveSurvivors(found);
+    else if (found?.lacksMajority === true) await this.#saveSurvivors(occasion, found);
     else if (this.isLeading) await this.#saveInstant(occasion);
     else
       throw new LatticeError("unavailable", "partition 0 has no primary: run latticework doctor");
@@ -251,13 +255,16 @@ export class Coordinator {
     this.#currentAt = await this.#chain.save(occasion === "last", survivors);
     this.#head.isStopping = wasStopping && this.#isStopping;
     this.#problem = "";
-    this.#isAside = false;
+    this.#isAside = this.#isAsideWanted = false;
     if (occasion === "due") void this.#sweeper.sweepIfDue();
-    const discarded = this.#discardAside(this.#currentAt);
-    if (occasion !== "due") await discarded;
+    this.#discardAside(this.#currentAt);
+    if (occasion === "last") await this.#discarded;
   }
 
-  async #saveSurvivors({ omitsForks }: Survey): Promise<void> {
+  async #saveSurvivors(occasion: Occasion, { omitsForks }: Survey): Promise<void> {
+    // Stopping nodes are often killed one by one, and should then leave no false alarm behind.
+    if (occasion !== "last" && this.#isStopping && !this.#isAsideWanted)
+      throw new LatticeError("unavailable", "the cluster has lost its majority while it stops");
     const url = await this.#saveAside();
     const except = omitsForks ? ", except that of two that serve the same key only one counts" : "";
     this.#isAside = true;
@@ -272,11 +279,11 @@ export class Coordinator {
     return aside.url;
   }
 
-  async #discardAside(currentAt: number): Promise<void> {
+  #discardAside(currentAt: number): void {
     const aside = this.#aside;
     if (aside === undefined || currentAt <= aside.triedAt) return;
     this.#aside = undefined;
-    await aside.discard();
+    this.#discarded = aside.discard();
   }
 
   async #renewInBackground(): Promise<void> {

@@ -65,8 +65,8 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
       ...answering(requests.closingRequest, () => withBucket().isClosing),
       ...answering(requests.sealRequest, ({ input: isForced }) => withBucket().seal(isForced)),
       ...answering(requests.shutDownRequest, () => withBucket().shutDown()),
-      ...answering(requests.saveRequest, async () => {
-        const place = await coordinator?.saveNow();
+      ...answering(requests.saveRequest, async ({ input }) => {
+        const place = await coordinator?.saveNow(input.mayBeAside);
         if (place !== undefined) return place;
         throw new LatticeError("unavailable", `${self} has not saved the cluster`);
       }),

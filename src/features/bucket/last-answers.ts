@@ -78,11 +78,12 @@ export class LastAnswers {
     const turns = [...this.#held.keys()];
     // All nodes are asked, because the coordinator changes as they leave.
     const nodes = [self, ...requests.peers.filter((node) => format.speaks(node, 11))];
+    const mayBeAside = !this.#isPrefixComplete;
     const asked = nodes.map((node) =>
-      requests.ask(node, saveRequest, null, { timeoutMs: saveMsMax }),
+      requests.ask(node, saveRequest, { mayBeAside }, { timeoutMs: saveMsMax }),
     );
     const place = await Promise.any(asked).catch(() => undefined);
-    if (place === undefined || (place === "aside" && this.#isPrefixComplete)) return false;
+    if (place === undefined || (place === "aside" && !mayBeAside)) return false;
     this.#isPrefixComplete = isLast && place === "prefix";
     for (const turn of turns) this.#answer(turn);
     return true;

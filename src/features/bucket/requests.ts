@@ -24,7 +24,8 @@ export const sealRequest: RequestName<boolean, boolean> = "(bucket-seal)";
 export const shutDownRequest: RequestName<null, boolean> = "(bucket-shut-down)";
 
 /** Asks the coordinator to save all that has happened so far, and where it has. Other nodes refuse. */
-export const saveRequest: RequestName<null, "prefix" | "aside"> = "(bucket-save)";
+export const saveRequest: RequestName<{ mayBeAside: boolean }, "prefix" | "aside"> =
+  "(bucket-save)";
 
 /** Asks whether a node leads partition 0, or else stands in for its primary before this process does. */
 export const outranksRequest: RequestName<ProcessId, boolean> = "(bucket-outranks)";

@@ -63,8 +63,9 @@ export class Uploader {
     const frozen = this.#cuts.partOf(cut, partition);
     const { at: mark, watermark, newIncarnation } = frozen;
     const replica = partitions.replica(partition)!;
-    const changes = changesOf(replica.history, mark, this.#order.since[partition]);
-    const names = frozen.forked === undefined ? changes?.names : frozen.forked.changed;
+    const history = frozen.uncommitted ? undefined : replica.history;
+    const changes = changesOf(history, mark, this.#order.since[partition]);
+    const names = changes ? changes.names : frozen.uncommitted?.changed;
     const isWhole = names === undefined;
     const kind = isWhole ? "base" : isCheckpoint ? "checkpoint" : "changes";
     const written = await this.#write(kind, partition, names ?? frozen.copy.names(), changes);

@@ -22,8 +22,9 @@ export class Salvage<E extends ReplicatedEntity<E>> {
     this.#fork = fork?.commits.length === 0 ? undefined : fork;
   }
 
-  get hasFork(): boolean {
-    return this.#fork !== undefined;
+  /** Whether the log or the fork has changes that are not known to be committed. */
+  get isAhead(): boolean {
+    return this.#fork !== undefined || this.#copy.log().length > 0;
   }
 
   /**

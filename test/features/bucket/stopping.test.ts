@@ -75,7 +75,7 @@ for (const [ids, gapMs] of [
     if (gapMs < 1_000) assert.ok(time.now - killedAt < 15_000, `${time.now - killedAt} ms`);
     const extra = (await bank.total()) - money - paid.count;
     assert.ok(extra >= 0 && extra <= 4 * ids.length, `${extra} more than was answered`);
-    assert.equal(bank.head().isStopping, undefined);
+    assert.deepEqual([bank.head().isStopping, bank.keysIn("prod/aside/")], [undefined, []]);
     bank.assertNoDefects();
   });
 }
