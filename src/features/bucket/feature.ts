@@ -110,11 +110,16 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
       },
       onNode: (event) => {
         const { type } = event;
-        if (type === "linked") ownership?.met.add(event.node);
         if (type === "started") look();
-        else if (type === "leaving" || type === "stopped") void founder.stop();
-        if (type === "leaving") member?.leaving();
-        else if (type === "stopped") member?.stopped();
+        else if (type === "linked") ownership?.linked(event.node);
+        else if (type === "leaving") {
+          void founder.stop();
+          void ownership?.leaving();
+          member?.leaving();
+        } else if (type === "stopped") {
+          void founder.stop();
+          member?.stopped();
+        }
       },
       beforeTurns: () => member?.noticeStall(),
       finish: () => {
@@ -124,6 +129,7 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
     }),
     pendingWork: (goal) => {
       if (commands.isRewinding) return "rewinds a key";
+      if (ownership?.isParting === true) return "stamps its data folder";
       const isUnsaved = goal === "sleep" && coordinator?.isSavedAlone === false;
       return isUnsaved ? "saves to its bucket" : undefined;
     },

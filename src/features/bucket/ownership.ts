@@ -25,6 +25,7 @@ type Relation = FolderAge | "running" | "stranger";
 const relationRequest: RequestName<Owner, Relation> = "(bucket-relation)";
 /** Asks for a new stamp. The input says whether the head is about to name a new instant. */
 const stampRequest: RequestName<boolean, Stamp | null> = "(bucket-stamp)";
+const lastStampRequest: RequestName<Stamp, null> = "(bucket-last-stamp)";
 
 /** A node that takes longer to sync a stamp stays listed with its last one. */
 const stampMs = 1_000;
@@ -38,8 +39,10 @@ export class Ownership {
   readonly #buckets: Buckets;
   readonly #process: ProcessId;
   readonly #past: FolderPast;
-  /** The nodes that this process has been linked with. */
-  readonly met = new Set<NodeId>();
+  /** The nodes that this process has been linked with, and the stamp with which each began to leave. */
+  readonly #met = new Map<NodeId, Stamp | undefined>();
+  /** Whether this node is leaving, and has yet to give the others its last stamp. */
+  isParting = false;
   #stampCount = 0;
   /** The stamps, as text, whose cluster has had its time to show that it still runs. */
   #awaited = "";
@@ -47,6 +50,10 @@ export class Ownership {
   readonly operations = {
     ...answering(relationRequest, ({ input }) => this.#relationTo(input)),
     ...answering(stampRequest, ({ input }) => this.#stamp(input)),
+    ...answering(lastStampRequest, ({ input }) => {
+      this.#met.set(input.node, input);
+      return null;
+    }),
   };
 
   constructor(runtime: Runtime, buckets: Buckets) {
@@ -69,6 +76,19 @@ export class Ownership {
     const stamps = await this.#newStamps(owner?.stamps ?? [], next.instant !== found?.instant);
     const { fingerprints } = this.#buckets;
     return { genesis: next.genesis, ...fingerprints.for(next), writer: this.#process, stamps };
+  }
+
+  linked(node: NodeId): void {
+    if (this.#buckets.hasDisk) this.#met.set(node, undefined);
+  }
+
+  /** Leaves a stamp with the other nodes, which may save the last instant after this one has gone. */
+  async leaving(): Promise<void> {
+    const { format, requests } = this.#runtime;
+    this.isParting = this.#buckets.hasDisk && format.current >= 11 && requests.peers.length > 0;
+    const stamp = this.isParting ? await this.#stamp(false) : null;
+    if (stamp !== null) await this.#askAll(lastStampRequest, stamp, stampMs);
+    this.isParting = false;
   }
 
   async #check(head: Head, owner: Owner): Promise<void> {
@@ -106,7 +126,7 @@ export class Ownership {
     if (writer === this.#process || listed?.boot === boot) return "running";
     if (this.#buckets.own!.force === true) return "current";
     if (listed !== undefined) return ageOf(this.#past, listed);
-    const isNew = previousBoot === undefined || stamps.some(({ node }) => this.met.has(node));
+    const isNew = previousBoot === undefined || stamps.some(({ node }) => this.#met.has(node));
     return isNew ? "unknown" : "stranger";
   }
 
@@ -116,7 +136,8 @@ export class Ownership {
     // The folder of an absent node is as good as any until the others go on without it.
     const goOn = isInstant && !areAllLeaving(this.#runtime.cluster.members);
     const kept = listed.filter(({ node }) => (answers.has(node) ? !answers.get(node) : !goOn));
-    return [...kept, ...[...answers.values()].flatMap((stamp) => stamp ?? [])];
+    const last = kept.map((stamp) => this.#met.get(stamp.node) ?? stamp);
+    return [...last, ...[...answers.values()].flatMap((stamp) => stamp ?? [])];
   }
 
   async #stamp(isInstant: boolean): Promise<Stamp | null> {
