@@ -90,7 +90,7 @@ export interface Runtime extends TurnServices {
   readonly compute: Compute;
 
   /** Makes calls to any key, whichever node is its primary. */
-  readonly caller: Pick<NodeCaller, "id" | "change">;
+  readonly caller: Pick<NodeCaller, "id" | "change" | "close">;
   /** Watches any key for changes, whichever node is its primary. */
   readonly follow: HandleCallee["watch"];
   /** Sends requests to a particular node. */

@@ -129,7 +129,7 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
     }),
     pendingWork: (goal) => {
       if (commands.isRewinding) return "rewinds a key";
-      if (ownership?.isParting === true) return "stamps its data folder";
+      if (member?.isLingering === true) return "waits to hear whether the others leave too";
       const isUnsaved = goal === "sleep" && coordinator?.isSavedAlone === false;
       return isUnsaved ? "saves to its bucket" : undefined;
     },

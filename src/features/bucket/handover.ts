@@ -65,9 +65,11 @@ export class Handover {
 
   /** Clients that stayed connected would never find the successor, and would watch old state. */
   #dismissClients(): void {
-    const { clients } = this.#runtime;
+    const { clients, caller } = this.#runtime;
     clients.announceLeaving();
     clients.close();
+    // Calls over HTTP and from this process would otherwise be retried until their deadline.
+    caller.close();
   }
 
   #consider({ successor, serial }: Head): void {

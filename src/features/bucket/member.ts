@@ -22,6 +22,11 @@ import { checkShared, Uploader } from "./uploader.ts";
 const graceMs = 10_000;
 /** A save counts as overdue this long after its interval. */
 const overdueMs = 2_000;
+/**
+ * A node with a data folder could leave at once. It stays this long, to hear whether the others are
+ * leaving too, and need it for the last instant.
+ */
+const lingerMs = 500;
 const closePollMs = 50;
 /** A last attempt to save that has failed is repeated after this pause. */
 const closeRetryMs = 250;
@@ -55,6 +60,7 @@ export class Member {
   #awakeWallAt = Infinity;
   /** How far this node's wall clock was ahead of cluster time when the bucket was last current. */
   #wallAheadMs = 0;
+  #leavingAt = -Infinity;
   #uploadCount = 0;
   #isShared = false;
   #isStopped = false;
@@ -139,9 +145,16 @@ export class Member {
 
   leaving(): void {
     const { platform, hasCluster } = this.#runtime;
+    this.#leavingAt = platform.clock.now();
     // The other nodes may not know of the bucket.
     if (this.#outsiders.problem !== "") platform.logger.warn(this.#lag);
     if (hasCluster() && !this.isShutDown) void this.#answers.run(this.#needsBucket);
+  }
+
+  get isLingering(): boolean {
+    const { self, cluster, platform } = this.#runtime;
+    const isEarly = platform.clock.now() < this.#leavingAt + lingerMs;
+    return this.#hasDisk && isEarly && hasStayingPeer(cluster.members, self);
   }
 
   stopped(): void {

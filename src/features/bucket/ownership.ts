@@ -41,8 +41,6 @@ export class Ownership {
   readonly #past: FolderPast;
   /** The nodes that this process has been linked with, and the stamp with which each began to leave. */
   readonly #met = new Map<NodeId, Stamp | undefined>();
-  /** Whether this node is leaving, and has yet to give the others its last stamp. */
-  isParting = false;
   #stampCount = 0;
   /** The stamps, as text, whose cluster has had its time to show that it still runs. */
   #awaited = "";
@@ -84,11 +82,8 @@ export class Ownership {
 
   /** Leaves a stamp with the other nodes, which may save the last instant after this one has gone. */
   async leaving(): Promise<void> {
-    const { format, requests } = this.#runtime;
-    this.isParting = this.#buckets.hasDisk && format.current >= 11 && requests.peers.length > 0;
-    const stamp = this.isParting ? await this.#stamp(false) : null;
+    const stamp = this.#runtime.format.current >= 11 ? await this.#stamp(false) : null;
     if (stamp !== null) await this.#askAll(lastStampRequest, stamp, stampMs);
-    this.isParting = false;
   }
 
   async #check(head: Head, owner: Owner): Promise<void> {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction, internal } from "../../../src/entry/main.ts";
-import { money, openBank, prod, type account, type Bank } from "./bank.ts";
+import { account, money, openBank, prod, type Bank } from "./bank.ts";
 
 const xyz = ["x", "y", "z"];
 const taking = { bucket: { url: prod, takeOver: true }, join: [] };
@@ -55,7 +55,9 @@ for (const [old, hasDisks] of [
     }
     await time.sleep(90_000);
     assert.deepEqual([await bank.total("x"), chargeCount], [money + answered, 1]);
-    await assert.rejects(time.settled(bank.get("a0", "a").balance()));
+    const askedAt = time.now;
+    await assert.rejects(time.settled(bank.get("a0", "a").balance()), { code: "unavailable" });
+    assert.equal(time.now, askedAt);
     for (const id of old)
       assert.deepEqual([cluster.life(id).state, bank.isReady(id)], ["up", false]);
     await bank.stop(old);
@@ -114,3 +116,22 @@ for (const hasServed of [false, true]) {
     assert.equal(await bank.total(), money);
   });
 }
+
+test("sends that are under way go on in the new cluster", async () => {
+  const relay = defineFunction({
+    state: { count: crdt.counter() },
+    handlers: {
+      async pass(ctx, left: number): Promise<void> {
+        await ctx.sleep(400);
+        ctx.send(account, "a0").deposit(1);
+        if (left > 1) ctx.send(relay, `r${left}`).pass(left - 1);
+      },
+    },
+  });
+  const bank = await walledOff(["a"], {}, { relay });
+  await bank.time.settled(bank.node().get<typeof relay>("relay", "first").pass(100));
+  await bank.start(["x"], taking);
+  await bank.time.sleep(60_000);
+  assert.equal(await bank.total(), money + 100);
+  bank.assertNoDefects();
+});
