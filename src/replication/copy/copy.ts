@@ -450,6 +450,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     if (commit.kind === "reap") {
       this.#noteReaping(slot);
       this.#position++;
+      this.#touch(slot);
       this.#reap(name, slot, this.#position);
       this.#slots.delete(name);
       this.#committed = this.#position + 1;
