@@ -384,6 +384,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
         | "changedSince"
         | "commitsSince"
         | "newIncarnation"
+        | "log"
         | "watcher"
       >
     | undefined {
