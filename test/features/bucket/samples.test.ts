@@ -17,6 +17,7 @@ for (const [sample, format] of [
   ["format-1", 10],
   ["0.3.0", 10],
   ["format-2", 11],
+  ["format-2-patches", 11],
 ] as const) {
   test(`a cluster goes on from a bucket of ${sample}, in cluster format ${format}`, async (t) => {
     const folder = await mkdtemp(path.join(tmpdir(), "bucket-sample-"));

@@ -1,5 +1,5 @@
 /**
- * Writes a sample bucket: `node --import tsx test/features/bucket/samples/write.ts format-2`.
+ * Writes a sample bucket: `node --import tsx test/features/bucket/samples/write.ts format-2-patches`.
  * The sample of a format that was released is never written again.
  */
 import { rmSync } from "node:fs";
@@ -14,13 +14,13 @@ import { partitionCount, type Known } from "../../../node/data-folders/functions
 import { fill as fillTasks } from "../../../node/data-folders/tasks/fill.ts";
 import { functionsThat } from "./functions.ts";
 
-// With these, even a small sample has checkpoints and single commits.
-chainLimits.checkpointEvery = 2;
-Object.assign(recentLimits, { tableBytesMin: 1, shareMax: 1 });
+// With these, even a small sample has checkpoints, deltas and patches.
+chainLimits.checkpointEvery = 3;
+Object.assign(recentLimits, { tableBytesMin: 1, shareMax: 0 });
 
 const releasedFormats = ["format-1", "0.3.0"];
 
-const [format = "format-2"] = process.argv.slice(2);
+const [format = "format-2-patches"] = process.argv.slice(2);
 if (releasedFormats.includes(format)) {
   throw new Error(`${format} is released, so its sample is frozen: name the newest format`);
 }
