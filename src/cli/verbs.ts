@@ -260,7 +260,7 @@ export const verbs: readonly Verb[] = [
       { flags: "--bucket-every <time>", says: "how often to save, from 1s to 1h (default: 10s)" },
       {
         flags: "--bucket-keep <time>",
-        says: "how long to keep earlier instants, at least 1m (default: 7d)",
+        says: "how long to keep earlier instants, at least 1m (default: 7d, or a longer time given before)",
       },
       {
         flags: "--bucket-force",
