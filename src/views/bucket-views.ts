@@ -30,8 +30,11 @@ export interface LastChange {
   readonly found: "change" | "oldest" | "nothing";
 }
 
-/** The request header with the ISO time on the sender's clock, by which a node notices skew. */
-export const clockHeader = "lattice-clock";
+/**
+ * The request header with the ISO time on the sender's clock, by which a node notices skew. Its name
+ * avoids the prefix `lattice-`, because calls refuse such headers unless they know them.
+ */
+export const clockHeader = "sender-clock";
 
 /** The work that a copy holds until it is resumed. */
 export const heldWork = "timers, tasks, sends, expiry and connectors";
