@@ -206,3 +206,21 @@ test("a bucket with the same URL in another store is copied, and only once", asy
     assert.equal(await bank.total(), count * money);
   }
 });
+
+test("an owner as format 11 stores it keeps its meaning", async () => {
+  const bank = await openBank();
+  await bank.start(["a"]);
+  await bank.stop(["a"]);
+  const head = bank.head();
+  const stamps = [{ node: "a", boot: 1, count: 2 }];
+  const owner = {
+    genesis: head.genesis,
+    salt: "first",
+    fingerprints: ["4d5fefe3c2f1"],
+    writer: "a#1",
+    stamps,
+  };
+  bank.bucket.objects.set("prod/head.json", encodeHead({ ...head, owner }));
+  assert.match(await bank.refusal("x", { secret: newSecret }), /secret that this node lacks/);
+  await bank.start(["y"], { secret: oldSecret });
+});
