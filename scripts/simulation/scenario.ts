@@ -42,6 +42,18 @@ export type OperationName = (typeof operations)[number];
 export const slateOperations = ["mark", "post", "wipe", "renew"] as const;
 export type SlateOperationName = (typeof slateOperations)[number];
 
+const endings = ["stop", "stop", "crash", "freeze", "freeze", "freeze", "cut off"] as const;
+
+export interface BucketScenario {
+  readonly options: { readonly url: string; readonly everyMs: number; readonly keepMs: number };
+  /** The share of the requests to the store that fail. */
+  readonly faultShare: number;
+  readonly hasOutage: boolean;
+  /** What happens to all nodes at the end of the run, before the successors take over. */
+  readonly ending: (typeof endings)[number];
+  readonly successors: readonly string[];
+}
+
 export interface Scenario {
   readonly seed: number;
   readonly nodeCount: number;
@@ -86,7 +98,7 @@ export interface Scenario {
   readonly napCount: number;
   /** Calls that ask each other, once everybody is well again. */
   readonly crossingAskCount: number;
-  /** If set, the cluster begins in the last release's format, and finishes its upgrade after this time. */
+  /** If set, the cluster begins in an older format, and finishes its upgrade after this time. */
   readonly upgradeAfterMs: number | undefined;
   readonly durationMs: number;
   readonly callTimeoutMs: number;
@@ -135,6 +147,7 @@ export interface Scenario {
   readonly segmentBytes: number | undefined;
   /** Share of what replicas say that is lost without a link breaking. */
   readonly lostShare: number;
+  readonly bucket?: BucketScenario;
 }
 
 /** Faults that may lose acknowledged calls: rare, and judged by fewer promises. */
@@ -162,6 +175,7 @@ const standingShare = 0.05;
 const movingShare = 0.04;
 const busyShare = 0.08;
 const diskShare = 0.35;
+const bucketShare = 0.2;
 /** The share of the runs with disks in which keys go cold. */
 const coldShare = 0.6;
 /** The share of the other runs in which keys are packed after every commit. */
@@ -188,6 +202,34 @@ const onlyBusy: Partial<Scenario> = {
 };
 
 export function scenarioOf(seed: number): Scenario {
+  const random = seededRandom(seed, "bucket scenario");
+  const scenario = drawCluster(seed);
+  return random() < bucketShare ? withBucket(scenario, random) : scenario;
+}
+
+function withBucket(scenario: Scenario, random: Random): Scenario {
+  const everyMs = 1_000 + randomBelow(random, 4_000);
+  return {
+    ...scenario,
+    // Without disks, the death of all nodes leads to a takeover, which is left to the ending.
+    faults: scenario.faults.filter((kind) => kind !== "wipe" || scenario.hasDisks),
+    bucket: {
+      options: { url: "s3://simulated/prod", everyMs, keepMs: 60_000 },
+      faultShare: random() < 0.3 ? 0 : random() * 0.2,
+      hasOutage: random() < 0.3,
+      ending: endings[randomBelow(random, endings.length)]!,
+      successors: random() < 0.7 ? ["s1"] : ["s1", "s2"],
+    },
+  };
+}
+
+/** The format in which a cluster with an upgrade begins. A bucket needs format 10. */
+export function oldFormatOf({ upgradeAfterMs, bucket }: Scenario): 9 | 10 | undefined {
+  if (upgradeAfterMs === undefined) return undefined;
+  return bucket === undefined ? 9 : 10;
+}
+
+function drawCluster(seed: number): Scenario {
   const hasDisks = seededRandom(seed, "disks")() < diskShare;
   const scenario = drawScenario(seed);
   if (seededRandom(seed, "moving")() < movingShare) return { ...scenario, ...onlyMoves };

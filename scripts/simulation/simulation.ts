@@ -3,7 +3,11 @@
  * everything must settle and be correct. Depends only on its seed.
  *
  *   bootstrap ─▶ safety phase (calls, faults, looks) ─▶ liveness phase (heal, rest, call all) ─▶ judge
+ *
+ * A cluster with a bucket is then replaced by another (`bucket/bucket-run.ts`).
  */
+import type { Functions } from "../../src/definition/function-definition.ts";
+import { chainLimits } from "../../src/features/bucket/next-instant.ts";
 import { entityName, type EntityName } from "../../src/model/ids.ts";
 import { recentLimits } from "../../src/replication/copy/recent-commits.ts";
 import type { Entity } from "../../src/state/entity.ts";
@@ -12,6 +16,8 @@ import { logSizes } from "../../src/storage/disk-log.ts";
 import { jitteryLink } from "../../src/testing/simulated-network.ts";
 import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
 import { timersWaiting, whyBusy, viewsDiffer } from "../../src/testing/why-busy.ts";
+import { BucketRun } from "./bucket/bucket-run.ts";
+import { series } from "./bucket/series.ts";
 import { askAcross } from "./workload/crossing-asks.ts";
 import { Faults } from "./faults/faults.ts";
 import { recordingLogger, type LoggedRecords } from "./judges/logged-records.ts";
@@ -35,7 +41,7 @@ import { LeaseCalls } from "./workload/lease-calls.ts";
 import { Observer } from "./judges/observer.ts";
 import { RelayCalls } from "./workload/relay-calls.ts";
 import { reportOf, virtualMsMin, type RunReport } from "./run-report.ts";
-import { scenarioOf, type FaultKind, type Scenario } from "./scenario.ts";
+import { oldFormatOf, scenarioOf, type FaultKind, type Scenario } from "./scenario.ts";
 import { simulatedFunctions, type Look } from "./workload/simulated-functions.ts";
 import { StormWatch } from "./judges/storm-watch.ts";
 import { TableCalls, tableFunctions } from "./workload/table-calls.ts";
@@ -81,6 +87,8 @@ export async function simulate(
   Object.assign(treeLimits, { pageBytes: 128, children: 3 });
   Object.assign(recentLimits, { tableBytesMin: 1, shareMax: Infinity, bytesMax: 4096 });
   Object.assign(logSizes, { segmentBytes: scenario.segmentBytes ?? usualSegmentBytes });
+  // A bucket gets checkpoints and new bases within a few instants.
+  Object.assign(chainLimits, { checkpointEvery: 4, checkpointsMax: 6, changeBytesMin: 2_000 });
   const run = await Simulation.create(scenario, options.isReadable ?? false);
   return run.perform();
 }
@@ -88,6 +96,7 @@ export async function simulate(
 interface Setting {
   readonly scenario: Scenario;
   readonly cluster: SimulatedCluster;
+  readonly functions: Functions;
   readonly records: LoggedRecords;
   readonly lost: LostBatches;
   readonly tasks: TaskCalls;
@@ -109,8 +118,10 @@ class Simulation {
   readonly #backups: Backups;
   readonly #transactions: TransactionCalls;
   readonly #tables: TableCalls;
+  readonly #bucket: BucketRun | undefined;
 
-  private constructor({ scenario, cluster, records, lost, tasks }: Setting, isReadable: boolean) {
+  private constructor(setting: Setting, isReadable: boolean) {
+    const { scenario, cluster, records, lost, tasks } = setting;
     this.#scenario = scenario;
     this.#cluster = cluster;
     this.#records = records;
@@ -121,6 +132,10 @@ class Simulation {
     this.#transactions = new TransactionCalls(cluster, scenario, this.#violations);
     this.#tables = new TableCalls(cluster, scenario, this.#violations);
     this.#transcript = new Transcript(() => cluster.time.now, isReadable);
+    const note = (text: string): void => this.#transcript.note(text);
+    this.#bucket =
+      scenario.bucket &&
+      new BucketRun({ ...setting, violations: this.#violations, note }, scenario.bucket);
     const storms = new StormWatch(() => cluster.time.now, this.#violations);
     cluster.network.listen((from, to, frame, connection) => {
       storms.frame();
@@ -133,22 +148,24 @@ class Simulation {
     const lost = new LostBatches(seed, scenario.lostShare);
     const records: LoggedRecords = { defects: [], verdicts: [] };
     const tasks = new TaskCalls(scenario);
+    const functions = {
+      ...simulatedFunctions(),
+      ...(scenario.motionCallCount > 0 && motionFunctions),
+      ...(scenario.editCount > 0 && editedFunctions),
+      ...(scenario.backupCount + scenario.transactionBurstCount > 0 && bankFunctions),
+      ...(scenario.flowBurstCount > 0 && flowFunctions),
+      ...(scenario.tableBurstCount > 0 && tableFunctions),
+      ...(scenario.bucket && { series }),
+      ...tasks.functions,
+    };
     const cluster = await SimulatedCluster.create({
-      functions: {
-        ...simulatedFunctions(),
-        ...(scenario.motionCallCount > 0 && motionFunctions),
-        ...(scenario.editCount > 0 && editedFunctions),
-        ...(scenario.backupCount + scenario.transactionBurstCount > 0 && bankFunctions),
-        ...(scenario.flowBurstCount > 0 && flowFunctions),
-        ...(scenario.tableBurstCount > 0 && tableFunctions),
-        ...tasks.functions,
-      },
+      functions,
       seed,
       replicas,
       partitionCount,
       buggify: {
         ...scenario.buggify,
-        format: scenario.upgradeAfterMs === undefined ? undefined : 9,
+        format: oldFormatOf(scenario),
         losesBatch: () => lost.next(),
       },
       logger: (node) => recordingLogger(node, records, () => cluster.time.now),
@@ -157,7 +174,7 @@ class Simulation {
       verifyFrames: seed % 8 === 0,
       link: jitteryLink(latencyMs, 0.3),
     });
-    return new Simulation({ scenario, cluster, records, lost, tasks }, isReadable);
+    return new Simulation({ scenario, cluster, functions, records, lost, tasks }, isReadable);
   }
 
   async perform(): Promise<SimulationResult> {
@@ -208,6 +225,7 @@ class Simulation {
       this.#transactions.start(workload.protectedClient);
       this.#flow.start(workload.protectedClient);
       this.#tables.start();
+      this.#bucket?.start();
       armUpgrade(this.#cluster, this.#scenario);
       this.#lost.begin();
       faults.start();
@@ -216,6 +234,7 @@ class Simulation {
       workload.end();
       this.#transactions.end();
       this.#flow.end();
+      this.#bucket?.end();
       faults.stop();
       this.#lost.end();
       await this.#recover(workload, faults, observer);
@@ -240,7 +259,8 @@ class Simulation {
 
   async #bootstrap(): Promise<void> {
     const ids = Array.from({ length: this.#scenario.nodeCount }, (_, i) => `n${i + 1}`);
-    for (const id of ids) this.#cluster.start(id, { join: id === "n1" ? [] : ["n1"] });
+    const bucket = this.#scenario.bucket?.options;
+    for (const id of ids) this.#cluster.start(id, { join: id === "n1" ? [] : ["n1"], bucket });
     const isAtRest = await this.#rest(bootstrapLimitMs);
     this.#violations.check("P3", isAtRest, () => `at bootstrap: ${this.#whyNotAtRest() ?? ""}`);
   }
@@ -312,6 +332,9 @@ class Simulation {
     this.#judgeFlow(history);
     await this.#judgeWatchers(workload, final);
     await this.#judgeBackups(history);
+    observer.stop();
+    faults.endSupervision();
+    await this.#bucket?.finish(history.lossy.length > 0 && !history.hasDisks);
     const found = this.#records.defects;
     this.#violations.check("B2", found.length === 0, () => found.join("; "));
   }

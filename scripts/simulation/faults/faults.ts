@@ -52,6 +52,7 @@ export class Faults {
   #createWith: number | undefined;
   /** The worst of a storm, or a power cut, is still to come. */
   #isStormy = false;
+  #isSupervising = true;
   readonly #resumed: FaultsOptions["resumed"];
   readonly #cluster: SimulatedCluster;
   readonly #scenario: Scenario;
@@ -117,7 +118,13 @@ export class Faults {
     for (const time of this.lossy) if (time.until === Infinity) time.until = this.#ledger.now;
   }
 
+  /** From now on, a node that stops by itself stays down. */
+  endSupervision(): void {
+    this.#isSupervising = false;
+  }
+
   #watchHealth(): void {
+    if (!this.#isSupervising) return;
     this.#health.update();
     if (this.#health.isRecovered) this.settled();
     for (const life of this.#cluster.lives.values()) this.#supervise(life);
@@ -336,7 +343,10 @@ export class Faults {
   /** With their disks, nodes may go on without anybody who knows the time: then that of their machines is right. */
   #start(id: NodeId, options: StartOptions): void {
     if (this.#scenario.hasDisks) this.#wallOffMs.delete(id);
-    const { platform } = this.#cluster.start(id, options);
+    const { platform } = this.#cluster.start(id, {
+      ...options,
+      bucket: this.#scenario.bucket?.options,
+    });
     const isReborn = options.createWith !== undefined;
     if (!isReborn) platform.jumpWallClock(this.#wallOffMs.get(id) ?? 0);
   }

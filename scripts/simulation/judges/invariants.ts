@@ -1,7 +1,7 @@
 /**
  * What must hold in every simulated run, by name. M: membership, P: the promises of replication and
- * placement, C: state and calls, L: liveness, B: bounds. A failure names one of these; anything else
- * that goes wrong (an exception out of the node's code) is reported as what it is.
+ * placement, C: state and calls, S: saving to a bucket, L: liveness, B: bounds. A failure names one of
+ * these; anything else that goes wrong (an exception out of the node's code) is reported as what it is.
  */
 export const invariants = {
   M1: "a node's own incarnation never falls",
@@ -54,6 +54,15 @@ export const invariants = {
   C36: "every copy of a table holds, in order, what a map holds that got the same changes",
   C37: "a row stays if its call was acknowledged, and is absent if the call was refused",
   C38: "rows are refused until an upgrade is finished, and otherwise only because of a fault",
+  S1: "only the cluster that owns a prefix writes its head, and each instant follows the one before",
+  S2: "a prefix is taken over only when its head is closed, or has been silent for 30 s",
+  S3: "a kept instant is whole, loads, and holds a state that the cluster had",
+  S4: "a sweep leaves all that the instants of the kept range need",
+  S5: "a successor holds a state that the old cluster had, with all that was reported as saved",
+  S6: "an orderly stop closes the head, and saves all that was acknowledged",
+  S7: "nodes that come back after a takeover stop, and never join their successors",
+  S8: "no node is refused or stopped on account of a bucket that is rightly its own",
+  S9: "after the faults stop the bucket catches up",
   L1: "after the faults stop every call succeeds within 30 s",
   L2: "after the faults stop calls that ask each other are answered within 10 s",
   B1: "every queue stays within its bound",

@@ -26,6 +26,8 @@ export function recordingLogger(
       if (message.startsWith("refused a second node")) return;
       // A fault of the run, which the node is right to report.
       if (message.includes("input/output error")) return;
+      // The invariants S7 and S8 judge whether the node was right to stop.
+      if (message.includes("another cluster has taken over")) return;
       defects.push(`${node}: ${message} ${JSON.stringify(fields ?? {})}`.slice(0, 300));
     },
     child: () => logger,

@@ -8,6 +8,7 @@ import { hybridTimeToMs, type HybridTime } from "../../../src/model/time.ts";
 import { limits } from "../../../src/model/limits.ts";
 import { compareTerms, type Term } from "../../../src/model/term.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
+import type { Timer } from "../../../src/platform/platform.ts";
 import type { Replica } from "../../../src/replication/replica.ts";
 import type { Entity } from "../../../src/state/entity.ts";
 import type { Life, SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
@@ -73,6 +74,7 @@ export class Observer {
   /** Processes that were damped after too many restarts. */
   readonly damped = new Set<Life>();
   #ownersSeen: string[] = [];
+  #timer: Timer | undefined;
 
   constructor(
     cluster: SimulatedCluster,
@@ -97,9 +99,13 @@ export class Observer {
 
   start(): void {
     this.look();
-    this.#cluster.time.timers.after(observeEveryMs, () => {
+    this.#timer = this.#cluster.time.timers.after(observeEveryMs, () => {
       this.start();
     });
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
   }
 
   /** One look at everything. */

@@ -17,7 +17,7 @@ import type { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts
 import type { History } from "../history.ts";
 import { committedEntity } from "../judges/committed-entity.ts";
 import type { Violations } from "../judges/invariants.ts";
-import type { Scenario } from "../scenario.ts";
+import { oldFormatOf, type Scenario } from "../scenario.ts";
 
 const shape = {
   /** A row for each edit that took effect, by its id. */
@@ -66,7 +66,8 @@ export class TableCalls {
 
   start(): void {
     const { tableBurstCount, durationMs, upgradeAfterMs = -Infinity } = this.#scenario;
-    this.#upgradeAt = this.#cluster.time.now + upgradeAfterMs;
+    if (oldFormatOf(this.#scenario) === 9)
+      this.#upgradeAt = this.#cluster.time.now + upgradeAfterMs;
     for (let i = 0; i < tableBurstCount; i++) {
       this.#cluster.time.timers.after(this.#random() * durationMs, () => this.#burst());
     }
@@ -121,7 +122,7 @@ export class TableCalls {
 
   /** Whether a fault or an unfinished upgrade explains the error. Otherwise tables that never work would pass. */
   #isExpected({ code }: LatticeError): boolean {
-    if (code === "failed_precondition") return this.#scenario.upgradeAfterMs !== undefined;
+    if (code === "failed_precondition") return oldFormatOf(this.#scenario) === 9;
     return !["handler_error", "invalid_argument", "too_large", "internal"].includes(code);
   }
 

@@ -1,0 +1,262 @@
+/**
+ * What a bucket adds to a run. The cluster saves itself amid all faults, the store's included. Once
+ * everything else has been judged, it loses its prefix to new nodes:
+ *
+ *   catch up ─▶ stop, crash, freeze or cut off ─▶ takeover ─▶ old nodes wake ─▶ sweeps ─▶ audit
+ */
+import { hash53 } from "../../../src/codec/hash53.ts";
+import type { Functions } from "../../../src/definition/function-definition.ts";
+import { bucketFeature } from "../../../src/features/bucket/feature.ts";
+import type { EntityName, NodeId } from "../../../src/model/ids.ts";
+import { randomBelow, type Random } from "../../../src/model/random.ts";
+import type { LatticeNode } from "../../../src/node/lattice-node.ts";
+import { seededRandom } from "../../../src/platform/seeded-random.ts";
+import { canonicalFields } from "../../../src/state/encoding/entity-image.ts";
+import type { Entity } from "../../../src/state/entity.ts";
+import type { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
+import { whyBusy } from "../../../src/testing/why-busy.ts";
+import { clockToleranceMs, type InvariantName, type Violations } from "../judges/invariants.ts";
+import type { BucketScenario, Scenario } from "../scenario.ts";
+import { Audit } from "./audit.ts";
+import { numbersIn, Series } from "./series.ts";
+import { StoreFaults } from "./store-faults.ts";
+import { StoreWatch } from "./store-watch.ts";
+
+const limitMs = 120_000;
+const pollMs = 50;
+/** The pause between two numbers of the series: usually, and around the old cluster's end. */
+const writeEveryMs = { usual: 1_000, busy: 40 };
+const busyMs = 2_000;
+const signalsApartMsMax = 100;
+/** Woken nodes may reach their successors this much earlier than the store. */
+const unawareMsMax = 20_000;
+
+export interface BucketSetting {
+  readonly cluster: SimulatedCluster;
+  readonly scenario: Scenario;
+  readonly functions: Functions;
+  readonly violations: Violations;
+  readonly note: (text: string) => void;
+}
+
+export class BucketRun {
+  readonly #setting: BucketSetting;
+  readonly #cluster: SimulatedCluster;
+  readonly #plan: BucketScenario;
+  readonly #random: Random;
+  readonly #faults: StoreFaults;
+  readonly #watch: StoreWatch;
+  readonly #series: Series;
+  /** The cluster itself may have lost the numbers up to this one. */
+  #excused = 0;
+
+  constructor(setting: BucketSetting, plan: BucketScenario) {
+    const { cluster, scenario, violations } = setting;
+    this.#setting = setting;
+    this.#cluster = cluster;
+    this.#plan = plan;
+    this.#random = seededRandom(scenario.seed, "bucket run");
+    this.#faults = new StoreFaults(cluster);
+    this.#watch = new StoreWatch(cluster, plan.options.keepMs, violations);
+    this.#series = new Series(cluster.time.timers);
+  }
+
+  /** Begins the calls and faults of the safety phase. */
+  start(): void {
+    this.#faults.share = this.#plan.faultShare;
+    if (this.#plan.hasOutage) this.#faults.armOutage(this.#setting.scenario.durationMs);
+    this.#series.write(writeEveryMs.usual, () => this.#pick(this.#cluster.running()));
+  }
+
+  end(): void {
+    this.#faults.share = 0;
+    this.#series.end();
+  }
+
+  /**
+   * Replaces the cluster, which must be at rest, and judges the bucket.
+   * @param isLossy whether the faults may have cost the cluster acknowledged calls
+   */
+  async finish(isLossy: boolean): Promise<void> {
+    const old = this.#cluster.running().map(({ identity }) => identity.id);
+    if (isLossy) this.#excused = this.#series.last;
+    for (const { id, problem } of this.#cluster.allLives) {
+      const isRefused = problem?.message.includes(this.#plan.options.url) === true;
+      this.#check("S8", isRefused ? `${id}: ${problem.message}` : undefined);
+    }
+    if (await this.#catchUp(old)) await this.#replace(old);
+    await this.#audit();
+  }
+
+  async #replace(old: readonly NodeId[]): Promise<void> {
+    const { ending, faultShare, successors, options } = this.#plan;
+    const contents = contentsOf(this.#nodes(old));
+    const saved = this.#series.last;
+    await this.#endOld(old);
+    this.#faults.share = faultShare;
+    if (!(await this.#takeOver(old))) return;
+    const numbers = numbersIn(this.#nodes(successors));
+    const loaded = contentsOf(this.#nodes(successors));
+    const names = [...contents.keys(), ...loaded.keys()];
+    const changed = names.find((name) => contents.get(name) !== loaded.get(name));
+    this.#check("S5", changed ? `${changed} differs` : this.#gapIn(numbers, saved));
+    if (ending === "stop") this.#check("S6", this.#gapIn(numbers, this.#series.last));
+
+    const next = new Series(this.#cluster.time.timers);
+    next.last = Math.max(this.#excused, ...numbers);
+    next.write(writeEveryMs.usual, () => this.#pick(this.#nodes(successors)));
+    if (ending === "freeze" || ending === "cut off") await this.#wake(old);
+    await this.#cluster.time.sleep(this.#random() * 2 * options.keepMs);
+    next.end();
+    this.end();
+    await this.#catchUp(successors);
+  }
+
+  async #endOld(old: readonly NodeId[]): Promise<void> {
+    const { time, network } = this.#cluster;
+    const { ending, successors } = this.#plan;
+    const pick = (): LatticeNode | undefined => this.#pick(this.#nodes(old));
+    this.#series.write(writeEveryMs.usual, pick);
+    await this.#faults.amidRequests();
+    this.#series.write(writeEveryMs.busy, pick);
+    time.timers.after(busyMs, () => this.#series.write(writeEveryMs.usual, pick));
+    await this.#faults.amidRequests();
+    this.#setting.note(`${ending} ${old.join(" ")}`);
+    switch (ending) {
+      case "stop":
+        this.#series.write(writeEveryMs.busy, pick);
+        for (const id of old) {
+          void this.#cluster.leave(id);
+          await time.sleep(this.#random() * signalsApartMsMax);
+        }
+        await this.#expect("S6", () => this.#whoRuns(old));
+        this.#check("S6", this.#watch.head?.isClosed === true ? undefined : "the head is open");
+        break;
+      case "crash":
+        for (const id of old) this.#cluster.powerOff(id);
+        break;
+      case "freeze":
+        for (const id of old) this.#cluster.pause(id);
+        break;
+      case "cut off":
+        network.split(old, successors);
+        // Until then, the successors watch a head that is being renewed.
+        time.timers.after(this.#random() * unawareMsMax, () => (this.#faults.cutOff = old));
+    }
+  }
+
+  #takeOver(old: readonly NodeId[]): Promise<boolean> {
+    const { successors, options: bucket } = this.#plan;
+    const from = this.#setting.scenario.hasDisks ? bucket.url : undefined;
+    // With the old addresses among their seeds, they keep dialing the old nodes.
+    const options = { join: [...successors, ...old], createWith: successors.length, bucket, from };
+    this.#watch.successors = successors;
+    this.#setting.note(`start ${successors.join(" ")}`);
+    const lives = successors.map((id) => this.#cluster.start(id, options));
+    return this.#expect("S8", () => {
+      const late = lives.find(({ node }) => node?.isReady !== true);
+      if (late === undefined) return whyBusy(this.#nodes(successors));
+      return `${late.id} is not ready: ${late.problem?.message ?? "it waits"}`;
+    });
+  }
+
+  async #wake(old: readonly NodeId[]): Promise<void> {
+    const { time, network } = this.#cluster;
+    this.#setting.note(`${old.join(" ")} come back`);
+    network.heal();
+    this.#faults.cutOff = this.#random() < 0.5 ? old : [];
+    time.timers.after(this.#random() * unawareMsMax, () => (this.#faults.cutOff = []));
+    for (const id of old)
+      time.timers.after(this.#random() ** 4 * unawareMsMax, () => this.#cluster.resume(id));
+    await this.#expect("S7", () => this.#whoRuns(old));
+    for (const { identity, parts } of this.#nodes(this.#plan.successors)) {
+      const member = old.find((id) => parts.cluster.members.get(id) !== undefined);
+      this.#check("S7", member && `${identity.id} has admitted ${member}`);
+    }
+  }
+
+  /** Waits until all these nodes report that the bucket has everything up to now. */
+  #catchUp(ids: readonly NodeId[]): Promise<boolean> {
+    const { time } = this.#cluster;
+    const since = time.now + clockToleranceMs;
+    return this.#expect("S9", () => {
+      for (const { id, node, problem } of ids.map((each) => this.#cluster.life(each))) {
+        const status = node!.parts.feature(bucketFeature)!.status().bucket!;
+        const why = problem?.message ?? status.problem;
+        if (why !== undefined || status.lagMs > time.now - since) return `${id}: ${why ?? "lags"}`;
+      }
+      return undefined;
+    });
+  }
+
+  async #audit(): Promise<void> {
+    const { scenario, functions } = this.#setting;
+    const last = this.#watch.copy();
+    for (const store of [...this.#watch.swept.values(), last]) {
+      const audit = await Audit.of(store, scenario, functions);
+      for (const { key } of store.kept)
+        this.#check(store === last ? "S3" : "S4", await audit.damageOf(key));
+      const instant = this.#pick(store.kept);
+      if (instant === undefined) continue;
+      const copy = await audit.load(instant.at);
+      const problem = typeof copy === "string" ? copy : this.#gapIn(numbersIn([copy]), 0);
+      this.#check("S3", problem && `${instant.key}: ${problem}`);
+    }
+  }
+
+  /** Names a missing number of a series that must reach at least `least`. */
+  #gapIn(numbers: readonly number[], least: number): string | undefined {
+    const last = Math.max(least, ...numbers);
+    for (let number = this.#excused + 1; number <= last; number++)
+      if (!numbers.includes(number)) return `number ${number} of ${last} is missing`;
+    return undefined;
+  }
+
+  #whoRuns(ids: readonly NodeId[]): string | undefined {
+    const id = ids.find((each) => ["up", "paused"].includes(this.#cluster.life(each).state));
+    return id && `${id} still runs`;
+  }
+
+  /** Runs the cluster until a problem is gone, and returns whether that happened in time. */
+  async #expect(invariant: InvariantName, problem: () => string | undefined): Promise<boolean> {
+    const { time } = this.#cluster;
+    const untilAt = time.now + limitMs;
+    while (problem() !== undefined && time.now < untilAt) await time.sleep(pollMs);
+    this.#check(invariant, problem());
+    return problem() === undefined;
+  }
+
+  #check(invariant: InvariantName, problem: string | undefined): void {
+    this.#setting.violations.check(invariant, problem === undefined, () => problem ?? "");
+  }
+
+  #nodes(ids: readonly NodeId[]): LatticeNode[] {
+    return this.#cluster.running().filter(({ identity }) => ids.includes(identity.id));
+  }
+
+  #pick<T>(from: readonly T[]): T | undefined {
+    return from[randomBelow(this.#random, Math.max(1, from.length))];
+  }
+}
+
+/** Hashes every key that stays as it is. The series goes on, and a lobby notices that its clients are gone. */
+function contentsOf(nodes: readonly LatticeNode[]): ReadonlyMap<EntityName, string> {
+  const contents = new Map<EntityName, string>();
+  for (const [, replica] of nodes.flatMap(({ parts }) => [...parts.partitions.held()])) {
+    if (replica.role !== "primary") continue;
+    for (const name of replica.entityNames()) {
+      const entity = replica.glance(name);
+      if (entity?.dead === false && !/^(series|lobby)\//.test(name))
+        contents.set(name, hashOf(entity));
+    }
+  }
+  return contents;
+}
+
+/** Covers only fields and documents, because a cluster at rest still tidies up its records of calls. */
+function hashOf({ contents, documentsIfAny }: Entity): string {
+  return [
+    hash53(canonicalFields(contents.entries(true))),
+    documentsIfAny?.contentHash() ?? 0,
+  ].join();
+}

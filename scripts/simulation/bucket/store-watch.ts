@@ -1,0 +1,82 @@
+/** Judges every write of the head as the store sees it, and keeps copies of the store for later audits. */
+import { decodeHead, headKey, type Head } from "../../../src/features/bucket/format/head.ts";
+import { instantNameOf, type InstantName } from "../../../src/features/bucket/format/instant.ts";
+import type { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
+import type { Violations } from "../judges/invariants.ts";
+
+export const prefix = "prod";
+/** The manual promises that an open head is taken over only after this silence. */
+const silenceMs = 30_000;
+
+/** The store at one moment. */
+export interface StoreCopy {
+  readonly objects: ReadonlyMap<string, Uint8Array>;
+  readonly wallNow: number;
+  /** The committed instants that a user may expect to find, oldest first. */
+  readonly kept: readonly InstantName[];
+}
+
+export class StoreWatch {
+  head: Head | undefined;
+  /** The store after each sweep, by the time at which that began. */
+  readonly swept = new Map<number | undefined, StoreCopy>();
+  /** The nodes of the cluster that is to take over. */
+  successors: readonly string[] = [];
+  isTakenOver = false;
+  readonly #cluster: SimulatedCluster;
+  readonly #keepMs: number;
+  readonly #violations: Violations;
+  readonly #commits: { readonly name: InstantName; readonly committedAt: number }[] = [];
+  #writtenAt = -Infinity;
+
+  constructor(cluster: SimulatedCluster, keepMs: number, violations: Violations) {
+    this.#cluster = cluster;
+    this.#keepMs = keepMs;
+    this.#violations = violations;
+    cluster.bucket.onChange = (key, node) => {
+      const bytes = cluster.bucket.objects.get(key);
+      if (key === `${prefix}/${headKey}`) this.#judgeHead(decodeHead(bytes!, prefix), node);
+      else if (bytes === undefined && !key.includes("probe"))
+        this.swept.set(this.head?.sweptAt, this.copy());
+    };
+  }
+
+  copy(): StoreCopy {
+    const { bucket, time } = this.#cluster;
+    const { oldestAt = 0 } = this.head ?? {};
+    const kept = this.#commits.filter(
+      ({ name, committedAt }) => name.at >= oldestAt || committedAt > time.now - this.#keepMs,
+    );
+    const objects = new Map(bucket.objects);
+    return { objects, wallNow: time.wallNow, kept: kept.map(({ name }) => name) };
+  }
+
+  #judgeHead(head: Head, node: string): void {
+    const { now } = this.#cluster.time;
+    const before = this.head ?? head;
+    const isSuccessor = this.successors.includes(node);
+    this.#violations.check("S1", isSuccessor || !this.isTakenOver, () => {
+      return `${node} wrote the head at ${now}, after the takeover`;
+    });
+    if (head.genesis !== before.genesis) {
+      const silentMs = now - this.#writtenAt;
+      this.#violations.check("S2", before.isClosed || silentMs >= silenceMs, () => {
+        return `${node} claimed an open head that had been silent for ${silentMs} ms`;
+      });
+      this.isTakenOver ||= isSuccessor;
+    }
+    if (head.instant !== this.head?.instant) this.#judgeCommit(head, node);
+    this.head = head;
+    this.#writtenAt = now;
+  }
+
+  #judgeCommit({ instant = "", generation }: Head, node: string): void {
+    const name = instantNameOf(instant);
+    const parent = this.#commits.at(-1)?.name;
+    const follows = name?.generation === generation && name.number === (parent?.number ?? 0) + 1;
+    this.#violations.check("S1", follows, () => {
+      return `${node} committed "${instant}" after "${parent?.key ?? ""}" in generation ${generation}`;
+    });
+    if (name !== undefined) this.#commits.push({ name, committedAt: this.#cluster.time.now });
+  }
+}
