@@ -8,6 +8,7 @@
  */
 import type { Functions } from "../../src/definition/function-definition.ts";
 import { chainLimits } from "../../src/features/bucket/next-instant.ts";
+import { rewriteLimits } from "../../src/features/bucket/retention.ts";
 import { entityName, type EntityName } from "../../src/model/ids.ts";
 import { recentLimits } from "../../src/replication/copy/recent-commits.ts";
 import type { Entity } from "../../src/state/entity.ts";
@@ -89,6 +90,7 @@ export async function simulate(
   Object.assign(logSizes, { segmentBytes: scenario.segmentBytes ?? usualSegmentBytes });
   // A bucket gets checkpoints and new bases within a few instants.
   Object.assign(chainLimits, { checkpointEvery: 4, checkpointsMax: 6, changeBytesMin: 2_000 });
+  Object.assign(rewriteLimits, { ageMsMin: 0 });
   const run = await Simulation.create(scenario, options.isReadable ?? false);
   return run.perform();
 }

@@ -2,11 +2,12 @@
  * What a bucket adds to a run. The cluster saves itself amid all faults, the store's included. Once
  * everything else has been judged, it loses its prefix to new nodes:
  *
- *   catch up ─▶ stop, crash, freeze or cut off ─▶ takeover ─▶ old nodes wake ─▶ sweeps ─▶ audit
+ *   catch up ─▶ stop, crash, freeze … ─▶ takeover ─▶ old nodes wake ─▶ sweeps ─▶ audit
  */
 import { hash53 } from "../../../src/codec/hash53.ts";
 import type { Functions } from "../../../src/definition/function-definition.ts";
 import { bucketFeature } from "../../../src/features/bucket/feature.ts";
+import { dateOf } from "../../../src/features/bucket/format/dating.ts";
 import type { EntityName, NodeId } from "../../../src/model/ids.ts";
 import { randomBelow, type Random } from "../../../src/model/random.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
@@ -92,27 +93,30 @@ export class BucketRun {
     const { ending, faultShare, successors, options } = this.#plan;
     const contents = contentsOf(this.#nodes(old));
     const saved = this.#series.last;
-    await this.#endOld(old);
-    this.#faults.share = faultShare;
+    const isOrderly = await this.#endOld(old);
+    // A store that fails for long turns a handover into the takeover of a silent head.
+    if (ending !== "hand over") this.#faults.share = faultShare;
     if (!(await this.#takeOver(old))) return;
     const numbers = numbersIn(this.#nodes(successors));
     const loaded = contentsOf(this.#nodes(successors));
     const names = [...contents.keys(), ...loaded.keys()];
     const changed = names.find((name) => contents.get(name) !== loaded.get(name));
     this.#check("S5", changed ? `${changed} differs` : this.#gapIn(numbers, saved));
-    if (ending === "stop") this.#check("S6", this.#gapIn(numbers, this.#series.last));
+    if (isOrderly) this.#check("S6", this.#gapIn(numbers, this.#series.last));
 
     const next = new Series(this.#cluster.time.timers);
     next.last = Math.max(this.#excused, ...numbers);
     next.write(writeEveryMs.usual, () => this.#pick(this.#nodes(successors)));
     if (ending === "freeze" || ending === "cut off") await this.#wake(old);
+    for (const id of old) this.#cluster.crash(id);
     await this.#cluster.time.sleep(this.#random() * 2 * options.keepMs);
     next.end();
     this.end();
     await this.#catchUp(successors);
   }
 
-  async #endOld(old: readonly NodeId[]): Promise<void> {
+  /** Returns whether the successors must get everything that the old nodes acknowledge. */
+  async #endOld(old: readonly NodeId[]): Promise<boolean> {
     const { time, network } = this.#cluster;
     const { ending, successors } = this.#plan;
     const pick = (): LatticeNode | undefined => this.#pick(this.#nodes(old));
@@ -124,14 +128,12 @@ export class BucketRun {
     this.#setting.note(`${ending} ${old.join(" ")}`);
     switch (ending) {
       case "stop":
+      case "stop and kill":
         this.#series.write(writeEveryMs.busy, pick);
-        for (const id of old) {
-          void this.#cluster.leave(id);
-          await time.sleep(this.#random() * signalsApartMsMax);
-        }
-        await this.#expect("S6", () => this.#whoRuns(old));
-        this.#check("S6", this.#watch.head?.isClosed === true ? undefined : "the head is open");
-        break;
+        return this.#stop(old);
+      case "hand over":
+        network.split(old, successors);
+        return true;
       case "crash":
         for (const id of old) this.#cluster.powerOff(id);
         break;
@@ -143,10 +145,30 @@ export class BucketRun {
         // Until then, the successors watch a head that is being renewed.
         time.timers.after(this.#random() * unawareMsMax, () => (this.#faults.cutOff = old));
     }
+    return false;
+  }
+
+  async #stop(old: readonly NodeId[]): Promise<boolean> {
+    const { time } = this.#cluster;
+    for (const id of old) {
+      void this.#cluster.leave(id);
+      await time.sleep(this.#random() ** 2 * signalsApartMsMax);
+    }
+    if (this.#plan.ending === "stop and kill") {
+      await this.#faults.amidRequests();
+      for (const id of old) this.#cluster.crash(id);
+    }
+    await this.#expect("S6", () => this.#whoRuns(old));
+    const { isClosed, isStopping = false, hasDisks } = this.#watch.head!;
+    // A node with a data folder need not wait for the others, because it loses nothing.
+    if (this.#plan.ending === "stop" && !hasDisks)
+      this.#check("S6", isClosed ? undefined : "the head is still open");
+    return isClosed || isStopping;
   }
 
   #takeOver(old: readonly NodeId[]): Promise<boolean> {
-    const { successors, options: bucket } = this.#plan;
+    const { successors, ending } = this.#plan;
+    const bucket = { ...this.#plan.options, takeOver: ending === "hand over" };
     const from = this.#setting.scenario.hasDisks ? bucket.url : undefined;
     // With the old addresses among their seeds, they keep dialing the old nodes.
     const options = { join: [...successors, ...old], createWith: successors.length, bucket, from };
@@ -198,7 +220,7 @@ export class BucketRun {
         this.#check(store === last ? "S3" : "S4", await audit.damageOf(key));
       const instant = this.#pick(store.kept);
       if (instant === undefined) continue;
-      const copy = await audit.load(instant.at);
+      const copy = await audit.load(dateOf(instant));
       const problem = typeof copy === "string" ? copy : this.#gapIn(numbersIn([copy]), 0);
       this.#check("S3", problem && `${instant.key}: ${problem}`);
     }

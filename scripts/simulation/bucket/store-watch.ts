@@ -5,8 +5,9 @@ import type { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts
 import type { Violations } from "../judges/invariants.ts";
 
 export const prefix = "prod";
+const sweptKey = new RegExp(`^${prefix}/(data|instants)/`);
 /** The manual promises that an open head is taken over only after this silence. */
-const silenceMs = 30_000;
+const silenceMs = { running: 30_000, stopping: 10_000 };
 
 /** The store at one moment. */
 export interface StoreCopy {
@@ -18,7 +19,7 @@ export interface StoreCopy {
 
 export class StoreWatch {
   head: Head | undefined;
-  /** The store after each sweep, by the time at which that began. */
+  /** The store after each sweep, by the oldest instant that it kept. */
   readonly swept = new Map<number | undefined, StoreCopy>();
   /** The nodes of the cluster that is to take over. */
   successors: readonly string[] = [];
@@ -36,8 +37,8 @@ export class StoreWatch {
     cluster.bucket.onChange = (key, node) => {
       const bytes = cluster.bucket.objects.get(key);
       if (key === `${prefix}/${headKey}`) this.#judgeHead(decodeHead(bytes!, prefix), node);
-      else if (bytes === undefined && !key.includes("probe"))
-        this.swept.set(this.head?.sweptAt, this.copy());
+      else if (bytes === undefined && sweptKey.test(key))
+        this.swept.set(this.head?.oldestAt, this.copy());
     };
   }
 
@@ -60,7 +61,8 @@ export class StoreWatch {
     });
     if (head.genesis !== before.genesis) {
       const silentMs = now - this.#writtenAt;
-      this.#violations.check("S2", before.isClosed || silentMs >= silenceMs, () => {
+      const dueMs = before.isStopping === true ? silenceMs.stopping : silenceMs.running;
+      this.#violations.check("S2", before.isClosed || silentMs >= dueMs, () => {
         return `${node} claimed an open head that had been silent for ${silentMs} ms`;
       });
       this.isTakenOver ||= isSuccessor;
