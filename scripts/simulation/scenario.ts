@@ -42,7 +42,16 @@ export type OperationName = (typeof operations)[number];
 export const slateOperations = ["mark", "post", "wipe", "renew"] as const;
 export type SlateOperationName = (typeof slateOperations)[number];
 
-const endings = ["stop", "stop and kill", "hand over", "crash", "freeze", "freeze", "freeze", "cut off"] as const;
+const endings = [
+  "stop",
+  "stop and kill",
+  "hand over",
+  "crash",
+  "freeze",
+  "freeze",
+  "freeze",
+  "cut off",
+] as const;
 
 export interface BucketScenario {
   readonly options: { readonly url: string; readonly everyMs: number; readonly keepMs: number };

@@ -337,6 +337,8 @@ class Simulation {
     observer.stop();
     faults.endSupervision();
     await this.#bucket?.finish(history.lossy.length > 0 && !history.hasDisks);
+    // The nodes that run now have got their rows from the bucket.
+    if (this.#bucket !== undefined) this.#tables.judge(history);
     const found = this.#records.defects;
     this.#violations.check("B2", found.length === 0, () => found.join("; "));
   }

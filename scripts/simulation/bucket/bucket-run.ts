@@ -4,7 +4,7 @@
  *
  *   catch up ─▶ stop, crash, freeze … ─▶ takeover ─▶ old nodes wake ─▶ sweeps ─▶ audit
  */
-import { hash53 } from "../../../src/codec/hash53.ts";
+import { isDeepStrictEqual } from "node:util";
 import type { Functions } from "../../../src/definition/function-definition.ts";
 import { bucketFeature } from "../../../src/features/bucket/feature.ts";
 import { dateOf } from "../../../src/features/bucket/format/dating.ts";
@@ -12,22 +12,26 @@ import type { EntityName, NodeId } from "../../../src/model/ids.ts";
 import { randomBelow, type Random } from "../../../src/model/random.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import { seededRandom } from "../../../src/platform/seeded-random.ts";
-import { canonicalFields } from "../../../src/state/encoding/entity-image.ts";
-import type { Entity } from "../../../src/state/entity.ts";
+import { writtenOf } from "../../../src/state/plain.ts";
 import type { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { whyBusy } from "../../../src/testing/why-busy.ts";
 import { clockToleranceMs, type InvariantName, type Violations } from "../judges/invariants.ts";
 import type { BucketScenario, Scenario } from "../scenario.ts";
+import { shuffled } from "../shuffled.ts";
 import { Audit } from "./audit.ts";
 import { numbersIn, Series } from "./series.ts";
 import { StoreFaults } from "./store-faults.ts";
 import { StoreWatch } from "./store-watch.ts";
 
-const limitMs = 120_000;
+const limitMs = 240_000;
 const pollMs = 50;
 /** The pause between two numbers of the series: usually, and around the old cluster's end. */
 const writeEveryMs = { usual: 1_000, busy: 40 };
 const busyMs = 2_000;
+/** This many instants of each copy of the store are loaded by a node. */
+const loadCount = 3;
+/** The store keeps failing for at most this long after the old nodes have gone. */
+const failingMsMax = 20_000;
 const signalsApartMsMax = 100;
 /** Woken nodes may reach their successors this much earlier than the store. */
 const unawareMsMax = 20_000;
@@ -90,7 +94,7 @@ export class BucketRun {
   }
 
   async #replace(old: readonly NodeId[]): Promise<void> {
-    const { ending, faultShare, successors, options } = this.#plan;
+    const { ending, faultShare, successors } = this.#plan;
     const contents = contentsOf(this.#nodes(old));
     const saved = this.#series.last;
     const isOrderly = await this.#endOld(old);
@@ -100,7 +104,7 @@ export class BucketRun {
     const numbers = numbersIn(this.#nodes(successors));
     const loaded = contentsOf(this.#nodes(successors));
     const names = [...contents.keys(), ...loaded.keys()];
-    const changed = names.find((name) => contents.get(name) !== loaded.get(name));
+    const changed = names.find((name) => !isDeepStrictEqual(contents.get(name), loaded.get(name)));
     this.#check("S5", changed ? `${changed} differs` : this.#gapIn(numbers, saved));
     if (isOrderly) this.#check("S6", this.#gapIn(numbers, this.#series.last));
 
@@ -109,9 +113,12 @@ export class BucketRun {
     next.write(writeEveryMs.usual, () => this.#pick(this.#nodes(successors)));
     if (ending === "freeze" || ending === "cut off") await this.#wake(old);
     for (const id of old) this.#cluster.crash(id);
-    await this.#cluster.time.sleep(this.#random() * 2 * options.keepMs);
-    next.end();
+    await this.#cluster.time.sleep(this.#random() * failingMsMax);
     this.end();
+    await this.#expect("S10", () =>
+      this.#watch.isSweptBySuccessor ? undefined : "nothing is deleted",
+    );
+    next.end();
     await this.#catchUp(successors);
   }
 
@@ -218,11 +225,11 @@ export class BucketRun {
       const audit = await Audit.of(store, scenario, functions);
       for (const { key } of store.kept)
         this.#check(store === last ? "S3" : "S4", await audit.damageOf(key));
-      const instant = this.#pick(store.kept);
-      if (instant === undefined) continue;
-      const copy = await audit.load(dateOf(instant));
-      const problem = typeof copy === "string" ? copy : this.#gapIn(numbersIn([copy]), 0);
-      this.#check("S3", problem && `${instant.key}: ${problem}`);
+      for (const instant of shuffled(store.kept, this.#random).slice(0, loadCount)) {
+        const copy = await audit.load(dateOf(instant));
+        const problem = typeof copy === "string" ? copy : this.#gapIn(numbersIn([copy]), 0);
+        this.#check("S3", problem && `${instant.key}: ${problem}`);
+      }
     }
   }
 
@@ -261,24 +268,16 @@ export class BucketRun {
   }
 }
 
-/** Hashes every key that stays as it is. The series goes on, and a lobby notices that its clients are gone. */
-function contentsOf(nodes: readonly LatticeNode[]): ReadonlyMap<EntityName, string> {
-  const contents = new Map<EntityName, string>();
+/** The state of every key that stays as it is. The series goes on, and a lobby notices that its clients are gone. */
+function contentsOf(nodes: readonly LatticeNode[]): ReadonlyMap<EntityName, unknown> {
+  const contents = new Map<EntityName, unknown>();
   for (const [, replica] of nodes.flatMap(({ parts }) => [...parts.partitions.held()])) {
     if (replica.role !== "primary") continue;
     for (const name of replica.entityNames()) {
       const entity = replica.glance(name);
       if (entity?.dead === false && !/^(series|lobby)\//.test(name))
-        contents.set(name, hashOf(entity));
+        contents.set(name, writtenOf(entity, undefined));
     }
   }
   return contents;
-}
-
-/** Covers only fields and documents, because a cluster at rest still tidies up its records of calls. */
-function hashOf({ contents, documentsIfAny }: Entity): string {
-  return [
-    hash53(canonicalFields(contents.entries(true))),
-    documentsIfAny?.contentHash() ?? 0,
-  ].join();
 }

@@ -23,7 +23,8 @@ export class StoreWatch {
   readonly swept = new Map<number | undefined, StoreCopy>();
   /** The nodes of the cluster that is to take over. */
   successors: readonly string[] = [];
-  isTakenOver = false;
+  isSweptBySuccessor = false;
+  #isTakenOver = false;
   readonly #cluster: SimulatedCluster;
   readonly #keepMs: number;
   readonly #violations: Violations;
@@ -37,8 +38,10 @@ export class StoreWatch {
     cluster.bucket.onChange = (key, node) => {
       const bytes = cluster.bucket.objects.get(key);
       if (key === `${prefix}/${headKey}`) this.#judgeHead(decodeHead(bytes!, prefix), node);
-      else if (bytes === undefined && sweptKey.test(key))
+      else if (bytes === undefined && sweptKey.test(key)) {
         this.swept.set(this.head?.oldestAt, this.copy());
+        this.isSweptBySuccessor ||= this.successors.includes(node);
+      }
     };
   }
 
@@ -56,7 +59,7 @@ export class StoreWatch {
     const { now } = this.#cluster.time;
     const before = this.head ?? head;
     const isSuccessor = this.successors.includes(node);
-    this.#violations.check("S1", isSuccessor || !this.isTakenOver, () => {
+    this.#violations.check("S1", isSuccessor || !this.#isTakenOver, () => {
       return `${node} wrote the head at ${now}, after the takeover`;
     });
     if (head.genesis !== before.genesis) {
@@ -65,7 +68,7 @@ export class StoreWatch {
       this.#violations.check("S2", before.isClosed || silentMs >= dueMs, () => {
         return `${node} claimed an open head that had been silent for ${silentMs} ms`;
       });
-      this.isTakenOver ||= isSuccessor;
+      this.#isTakenOver ||= isSuccessor;
     }
     if (head.instant !== this.head?.instant) this.#judgeCommit(head, node);
     this.head = head;

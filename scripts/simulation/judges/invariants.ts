@@ -63,6 +63,7 @@ export const invariants = {
   S7: "nodes that come back after a takeover stop, and never join their successors",
   S8: "no node is refused or stopped on account of a bucket that is rightly its own",
   S9: "after the faults stop the bucket catches up",
+  S10: "a successor sweeps what its predecessor has left",
   L1: "after the faults stop every call succeeds within 30 s",
   L2: "after the faults stop calls that ask each other are answered within 10 s",
   B1: "every queue stays within its bound",
