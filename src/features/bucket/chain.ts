@@ -77,8 +77,13 @@ export class Chain {
     });
   }
 
-  async #write(instant: Instant, isRepair: boolean): Promise<Parent> {
-    const { format, number, checkpoint } = instant;
+  async #write(saved: Instant, isRepair: boolean): Promise<Parent> {
+    const { format, number, checkpoint } = saved;
+    const writtenAt = Math.floor(this.#runtime.platform.clock.wallNow());
+    const objects = saved.objects.map((one) =>
+      one.number === number ? { ...one, writtenAt } : one,
+    );
+    const instant = { ...saved, objects };
     const isWhole = isRepair || format === firstBucketFormat || number === checkpoint;
     const basis = isWhole ? undefined : basisAfter(this.parent!);
     return { key: await this.#archive.writeInstant(instant, basis), instant, basis };

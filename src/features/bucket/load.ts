@@ -4,7 +4,7 @@ import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import { isoTime } from "../../platform/iso-time.ts";
-import type { NodePlatform } from "../../platform/platform.ts";
+import type { Runtime } from "../../runtime/feature.ts";
 import type { Founding } from "../../runtime/keeper.ts";
 import { outboxCaller } from "../../runtime/outbox/outbox-caller.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -26,7 +26,7 @@ const progressMs = 2_000;
 const receiptMs = 365 * 86_400_000;
 
 export interface Load {
-  readonly platform: NodePlatform;
+  readonly platform: Runtime["platform"];
   readonly archive: Archive;
   readonly instant: Instant;
   readonly founding: Founding;

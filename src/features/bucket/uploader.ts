@@ -156,8 +156,7 @@ export class Uploader {
     const partitions = encodePartitions(writer.partitions);
     const bytes = await writer.finish();
     await this.#archive.put(key, bytes);
-    const writtenAt = Math.floor(this.#runtime.platform.clock.wallNow());
-    return { key, kind, number, bytes: bytes.length, writtenAt, partitions };
+    return { key, kind, number, bytes: bytes.length, partitions };
   }
 }
 
