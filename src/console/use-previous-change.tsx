@@ -16,6 +16,8 @@ export function usePreviousChange(name: string, shownAt: string, show: (at: stri
   const [problem, setProblem] = useState<Problem>();
   useEffect(() => () => running?.abort(), [running, shownAt]);
   useEffect(() => setProblem(undefined), [shownAt]);
+  // A time that is refused is no place to search from.
+  const startsOver = problem?.code === "failed_precondition" || problem?.code === "not_found";
   const search = async (): Promise<void> => {
     const controller = new AbortController();
     const { signal } = controller;
@@ -23,7 +25,7 @@ export function usePreviousChange(name: string, shownAt: string, show: (at: stri
     setLast(undefined);
     setProblem(undefined);
     try {
-      show(instantText(await previousChange(name, shownAt, signal, setLast)));
+      show(instantText(await previousChange(name, startsOver ? "" : shownAt, signal, setLast)));
     } catch (error) {
       if (!signal.aborted) setProblem(problemOf(error));
     }
@@ -38,7 +40,12 @@ export function usePreviousChange(name: string, shownAt: string, show: (at: stri
   const outcome = (
     <>
       {isCurrent && <p role="status">{textOf(last)}</p>}
-      {problem && <Failure problem={problem} />}
+      {problem && (
+        <Failure
+          problem={problem}
+          note={startsOver && "Press again to start from the newest instant."}
+        />
+      )}
     </>
   );
   return { button, outcome };

@@ -187,7 +187,7 @@ export class Member {
     this.#awakeAt = now;
     this.#awakeWallAt = wallNow;
     // The head had already been unchanged for a while when the stall began.
-    if (gapMs > silenceMs / 2 && this.#news.end === "") void this.#checkAfterStall();
+    if (gapMs > silenceMs / 2 && !this.hasEnded) void this.#checkAfterStall();
   }
 
   /**
