@@ -384,7 +384,6 @@ export class Replica<E extends ReplicatedEntity<E>> {
         | "changedSince"
         | "commitsSince"
         | "newIncarnation"
-        | "log"
         | "watcher"
       >
     | undefined {

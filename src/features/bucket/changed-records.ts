@@ -28,14 +28,14 @@ export function changesOf(
 
 /** The records that bring a key from what the bucket holds to the cut. They may be read gradually. */
 export function recordsOf(
-  frozen: FrozenPartition,
+  { copy }: FrozenPartition,
   name: EntityName,
   changes: Changes | undefined,
   mayPatch: boolean,
 ): Iterable<RecordBody> {
   return (
-    (changes && differenceOf(frozen, name, changes, mayPatch)) ??
-    Array.from(frozen.copy.takeImages([name]), ({ image, summary }) => ({
+    (changes && differenceOf(copy, name, changes, mayPatch)) ??
+    Array.from(copy.takeImages([name]), ({ image, summary }) => ({
       image: bytesOf(image),
       summary,
     }))
@@ -44,7 +44,7 @@ export function recordsOf(
 
 /** Commits are shorter if a key holds much beside its tables, and patches if rows change often. */
 function differenceOf(
-  { copy, at }: FrozenPartition,
+  copy: FrozenPartition["copy"],
   name: EntityName,
   { history, since }: Changes,
   mayPatch: boolean,
@@ -52,19 +52,13 @@ function differenceOf(
   const recent = history.commitsSince(name, since);
   const rows = mayPatch ? RowLog.of(history).after(name, since) : undefined;
   const entity = (recent ?? rows) && copy.glance(name);
-  if (entity === undefined || !hasApplied(history, name, at)) return undefined;
+  if (entity === undefined) return undefined;
   const patches = rows && patchesOf(entity.clone(), rows);
   if (recent === undefined) return asRecords(patches!);
   const commits = recent.filter(({ writer, sequence }) => entity.includes(writer, sequence));
   const few = patches && [...patches];
   if (few && lengthOf(few) < lengthOf(commits.map(({ delta }) => delta))) return asRecords(few);
   return commits.map((commit) => ({ commit }));
-}
-
-/** A cut that no majority has confirmed may include commits that are neither kept nor logged yet. */
-function hasApplied(history: History, name: EntityName, at: StreamPosition): boolean {
-  const waiting = history.log().find(({ commit }) => commit.entity === name);
-  return history.includes(at) && (waiting === undefined || waiting.position > at.position);
 }
 
 function* asRecords(patches: Iterable<Uint8Array>): Generator<RecordBody> {

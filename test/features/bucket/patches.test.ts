@@ -2,12 +2,10 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import fc from "fast-check";
-import { changesOf, recordsOf } from "../../../src/features/bucket/changed-records.ts";
 import { applyPatch, patchesOf } from "../../../src/features/bucket/format/patch.ts";
 import { RowLog } from "../../../src/features/bucket/row-log.ts";
 import { Copy } from "../../../src/replication/copy/copy.ts";
 import { recentLimits } from "../../../src/replication/copy/recent-commits.ts";
-import { Salvage } from "../../../src/replication/copy/salvage.ts";
 import { Entity } from "../../../src/state/entity.ts";
 import { loadYjs } from "../../../src/state/yjs.ts";
 import { name, onTheWire, play, shuffled, steps, turn } from "../../state/histories.ts";
@@ -63,20 +61,4 @@ test("a log that outgrows its memory is given up, and patches that lack a row ar
     assert.equal(log.after(name, since) !== undefined, isSameRow);
   }
   assert.throws(() => [...patchesOf(entity, new Map())].reduce(applyPatch, saved), /do not fit/);
-});
-
-test("a key is saved whole if its cut includes a commit that is still in the log", (t) => {
-  lowerLimits(t, recentLimits, { tableBytesMin: 1 });
-  const copy = newCopy();
-  RowLog.of(copy);
-  const entity = Entity.create(name);
-  const set = (key: number) => turn(entity, 2, 1, ({ live }) => live.table.set(key, 1))!;
-  copy.appendCommitted(set(0));
-  const since = copy.at;
-  copy.append(set(1));
-  const frozen = new Salvage<Entity>(Entity, copy, undefined).freeze(() => undefined);
-  const cut = { copy: frozen, at: copy.at, newIncarnation: 0, watermark: 0 };
-  const [record] = recordsOf(cut, name, changesOf(copy, cut.at, since), true);
-  assert.ok(record && "image" in record);
-  assert.equal(Entity.decode(name, record.image).stateHash(), entity.stateHash());
 });
