@@ -42,6 +42,8 @@ const commitWaitMs = 2_000;
 const renewRetryMs = 2_000;
 /** A cluster that has lost its prefix tries for this long to save its state aside. */
 const asideMs = 60_000;
+/** A node waits this long for one that started before it, and then asks all who is in charge. */
+const elderMs = 200;
 
 /** A save is due after its interval, is asked for by a leaving node, or ends the cluster. */
 type Occasion = "due" | "asked" | "last";
@@ -150,13 +152,15 @@ export class Coordinator {
   }
 
   async #isInCharge(): Promise<boolean> {
-    const { self, boot, requests, fence } = this.#runtime;
+    const { self, boot, requests, fence, cluster } = this.#runtime;
     if (this.isLeading) return true;
     if (fence.generation === undefined || !canSurvey(this.#runtime)) return false;
-    const how = { timeoutMs: glanceMs };
-    const ask = (node: NodeId): Promise<boolean> =>
-      requests.ask(node, outranksRequest, processId(self, boot), how).catch(() => false);
-    return !(await Promise.all(requests.peers.map(ask))).includes(true);
+    const ask = (node: NodeId, timeoutMs: number): Promise<boolean> =>
+      requests.ask(node, outranksRequest, processId(self, boot), { timeoutMs }).catch(() => false);
+    // All nodes of a stopping cluster get here often, and for most of them one answer settles it.
+    const elder = requests.peers.find((node) => (cluster.members.get(node)?.boot ?? boot) < boot);
+    if (elder !== undefined && (await ask(elder, elderMs))) return false;
+    return !(await Promise.all(requests.peers.map((node) => ask(node, glanceMs)))).includes(true);
   }
 
   /** Saves all that has happened so far, if this node is in charge. Returns where, if it has. */
