@@ -198,9 +198,10 @@ export class BucketRun {
     for (const id of old)
       time.timers.after(this.#random() ** 4 * unawareMsMax, () => this.#cluster.resume(id));
     await this.#expect("S7", () => this.#whoRuns(old));
-    for (const { identity, parts } of this.#nodes(this.#plan.successors)) {
+    for (const successor of this.#plan.successors) {
+      const { parts } = this.#cluster.life(successor).node!;
       const member = old.find((id) => parts.cluster.members.get(id) !== undefined);
-      this.#check("S7", member && `${identity.id} has admitted ${member}`);
+      this.#check("S7", member && `${successor} has admitted ${member}`);
     }
   }
 
