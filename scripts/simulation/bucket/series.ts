@@ -13,7 +13,7 @@ import { committedEntity } from "../judges/committed-entity.ts";
 export const series = defineFunction({
   whenSplit: "refuse",
   state: { numbers: crdt.set<number>() },
-  handlers: { add: (ctx, number: number) => void ctx.state.numbers.add(number) },
+  handlers: { add: (ctx, number: number) => ctx.state.numbers.add(number) },
 });
 
 const keys = ["a", "b", "c", "d", "e"];

@@ -17,7 +17,7 @@ const person = defineFunction({
       ctx.state.rows.set(0, text);
       for (let key = 1; key < 100; key++) ctx.state.rows.set(key, "x".repeat(1_000));
     },
-    deleteRow: (ctx) => void ctx.state.rows.delete(0),
+    deleteRow: (ctx) => ctx.state.rows.delete(0),
     deleteKey: (ctx) => ctx.delete(),
     expire: (ctx) => ctx.expireIn(1_000),
   },
