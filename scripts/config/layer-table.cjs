@@ -113,13 +113,14 @@ exports.layers = {
       ...["runtime/cluster/format-stage", "runtime/cluster/format-steps"],
       ...["replication/copy/recent-commits", "replication/copy/slot"],
     ],
-    builtins: ["*"],
+    // `crypto` only for hashes.
+    builtins: ["*", "crypto"],
   },
   /** They reach S3 and the file system, and read the `AWS_` variables. */
   "features/bucket/stores": {
     imports: ["platform/node"],
     globals: ["fetch", "process"],
-    builtins: ["*"],
+    builtins: ["*", "crypto"],
     libraries: ["aws4fetch"],
   },
   "features/compute": { imports: ["platform/node"], builtins: ["*"], libraries: ["piscina"] },

@@ -165,11 +165,12 @@ function startOf(settings: NodeSettings, disk: NodeDisk | undefined): NodeStart 
   const { takesStoredCount, partitionCount, signal } = settings;
   const copies = [...(disk?.restored.values() ?? [])];
   const restored = copies.find(({ copy }) => copy !== undefined)?.copy;
+  const folder = disk?.owner;
   return {
-    partitionCount: takesStoredCount ? disk?.owner?.partitionCount : partitionCount,
-    genesis: disk?.owner?.generation?.genesis ?? restored?.genesis,
+    partitionCount: takesStoredCount ? folder?.partitionCount : partitionCount,
+    genesis: folder?.generation?.genesis ?? restored?.genesis,
     hasPeers: settings.join.length > 0,
-    folder: disk?.owner,
+    folder,
     signal,
   };
 }

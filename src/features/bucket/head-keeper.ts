@@ -12,7 +12,7 @@ export type NewHead = Omit<Head, "serial">;
 export type Amend = (found: Head | undefined, next: NewHead) => Promise<NewHead>;
 
 export class HeadKeeper {
-  readonly #amend: Amend | undefined;
+  readonly #amend: Amend;
   readonly #archive: Archive;
   readonly #platform: Pick<Platform, "clock" | "ids">;
   /** The head as last read or written. It is unknown after a write whose outcome is in doubt. */
@@ -22,7 +22,7 @@ export class HeadKeeper {
   writtenAt = -Infinity;
 
   constructor(archive: Archive, platform: Pick<Platform, "clock" | "ids">, amend?: Amend) {
-    this.#amend = amend;
+    this.#amend = amend ?? ((_found, next) => Promise.resolve(next));
     this.#archive = archive;
     this.#platform = platform;
   }
@@ -57,7 +57,7 @@ export class HeadKeeper {
         const old = known === "missing" ? undefined : known;
         const changed = next(old?.head);
         if (changed === undefined) return old?.head;
-        const amended = (await this.#amend?.(old?.head, changed)) ?? changed;
+        const amended = await this.#amend(old?.head, changed);
         const head = { ...amended, serial: ids.unique() };
         const begunAt = clock.now();
         this.#known = "unknown";

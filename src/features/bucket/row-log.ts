@@ -80,7 +80,8 @@ export class RowLog {
 
   /** Returns the log of a copy, which begins now if the copy has none. */
   static of(history: History): RowLog {
-    return (history.watcher ??= new RowLog(history.at)) as RowLog;
+    const { watcher } = history;
+    return watcher instanceof RowLog ? watcher : (history.watcher = new RowLog(history.at));
   }
 
   /**

@@ -8,8 +8,15 @@ import { compareTerms } from "../../model/term.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Backups } from "../backup/feature.ts";
 import type { Cut } from "../backup/take-cut.ts";
-import { answerMs, copiesRequest, goOnRequest, glanceMs } from "./requests.ts";
-import type { CopiesQuery, HeldCopies, HeldCopy } from "./requests.ts";
+import {
+  answerMs,
+  copiesRequest,
+  goOnRequest,
+  glanceMs,
+  type CopiesQuery,
+  type HeldCopies,
+  type HeldCopy,
+} from "./requests.ts";
 
 type FoundCopy = HeldCopy & { readonly node: NodeId };
 

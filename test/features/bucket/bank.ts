@@ -94,7 +94,11 @@ export async function openBank(
     begin,
     isReady,
     /** Starts nodes together, and waits until they are ready. */
-    async start(ids: readonly string[], more: Partial<StartOptions> = {}): Promise<void> {
+    async start(
+      this: void,
+      ids: readonly string[],
+      more: Partial<StartOptions> = {},
+    ): Promise<void> {
       begin(ids, more);
       await until(`${ids.join()} become ready`, () => ids.every(isReady));
     },

@@ -44,7 +44,9 @@ test("the size of a bucket and the requests of a start level off", async (t) => 
 
   const requests = { put: 0, swap: 0, list: 0, get: 0, delete: 0, start: 0 };
   const written = { data: 0, instants: 0 };
-  bucket.onRequest = ({ node, method }) => void requests[node === "copy" ? "start" : method]++;
+  bucket.onRequest = ({ node, method }) => {
+    requests[node === "copy" ? "start" : method]++;
+  };
   bucket.onChange = (key) => {
     for (const folder of ["data", "instants"] as const)
       if (key.startsWith(`prod/${folder}/`))

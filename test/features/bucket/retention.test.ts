@@ -46,10 +46,12 @@ for (const [format, life] of [
     const { time } = bank;
     const get = (key: string) => bank.node().get<typeof person>("person", key);
     const live = async (ms: number): Promise<void> => {
-      for (const end = time.now + ms; time.now < end; await time.sleep(35_000)) {
-        if (life === "is idle") continue;
-        await bank.stop(["a"]);
-        await bank.start(["a"], options);
+      for (const end = time.now + ms; time.now < end;) {
+        if (life !== "is idle") {
+          await bank.stop(["a"]);
+          await bank.start(["a"], options);
+        }
+        await time.sleep(35_000);
       }
     };
     await bank.start(["a"], options);

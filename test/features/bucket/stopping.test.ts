@@ -34,9 +34,11 @@ const deskOf = (bank: Bank, key: string) => bank.node().get<typeof desk>("desk",
 function payers(bank: Bank, ids: readonly string[]) {
   const paid = { count: 0, failedCount: 0 };
   const pay = async (id: string, name: string): Promise<void> => {
-    for (const account = bank.get(name, id); ; await pause(bank.time.timers, 50)) {
+    const account = bank.get(name, id);
+    for (;;) {
       await account.deposit(1);
       paid.count += 1;
+      await pause(bank.time.timers, 50);
     }
   };
   for (const id of ids)
@@ -170,7 +172,9 @@ test("a cluster that is shut down saves, refuses calls, and leaves the bucket al
     await time.settled(requests.ask(id, shutDownRequest, null, { timeoutMs: 1_000 }));
   await bank.until("the head is closed", () => bank.head().isClosed, 3_000);
   const users = new Set<string>();
-  bank.bucket.onRequest = ({ node, method }) => void (method !== "get" && users.add(node));
+  bank.bucket.onRequest = ({ node, method }) => {
+    if (method !== "get") users.add(node);
+  };
   await bank.start(["x"]);
   await time.sleep(60_000);
   assert.deepEqual([await bank.total("x"), paid.failedCount], [money + paid.count, 12]);
