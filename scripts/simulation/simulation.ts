@@ -7,8 +7,8 @@
  * A cluster with a bucket is then replaced by another (`bucket/bucket-run.ts`).
  */
 import type { Functions } from "../../src/definition/function-definition.ts";
-import { chainLimits } from "../../src/features/bucket/next-instant.ts";
-import { rewriteLimits } from "../../src/features/bucket/retention.ts";
+import { chainLimits } from "../../src/features/bucket/saving/next-instant.ts";
+import { rewriteLimits } from "../../src/features/bucket/sweeping/retention.ts";
 import { entityName, type EntityName } from "../../src/model/ids.ts";
 import { recentLimits } from "../../src/replication/copy/recent-commits.ts";
 import type { Entity } from "../../src/state/entity.ts";

@@ -27,7 +27,7 @@ import type { NodeParts } from "./node-parts.ts";
 import { EventFeed } from "../runtime/diagnostics/event-feed.ts";
 import type { EventReader } from "../runtime/diagnostics/event-reader.ts";
 import { backupFeature, type Backups } from "../features/backup/feature.ts";
-import type { BucketCommands } from "../features/bucket/commands.ts";
+import type { BucketCommands } from "../features/bucket/past/commands.ts";
 import { bucketFeature } from "../features/bucket/feature.ts";
 import type { Deploys } from "../features/deploy/deploys.ts";
 import { deployFeature } from "../features/deploy/feature.ts";

@@ -2,7 +2,7 @@
  * Starts a node on a given platform and transport: binds its port, determines its identity, and
  * waits until it is ready. Used by both the real entry point and the simulator.
  */
-import { checkBuckets, type NodeStart } from "../features/bucket/check-start.ts";
+import { checkBuckets, type NodeStart } from "../features/bucket/starting/check-start.ts";
 import { openBuckets, type Buckets, type Stores } from "../features/bucket/open-buckets.ts";
 import { LatticeError } from "../model/error.ts";
 import type { BootId } from "../model/ids.ts";

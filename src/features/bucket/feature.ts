@@ -6,19 +6,19 @@ import { refusal } from "../../runtime/links/handshake.ts";
 import { answering } from "../../runtime/operations.ts";
 import type { StreamPosition } from "../../wire/replication-messages.ts";
 import { backupFeature, type Backups } from "../backup/feature.ts";
-import { AsideList, warnOfAsides } from "./aside-list.ts";
+import { AsideList, warnOfAsides } from "./aside/aside-list.ts";
 import type { BucketStatus } from "./bucket-status.ts";
-import { BucketCommands } from "./commands.ts";
-import { Coordinator } from "./coordinator.ts";
-import { Founder } from "./founder.ts";
-import { Handover } from "./handover.ts";
+import { BucketCommands } from "./past/commands.ts";
+import { Coordinator } from "./saving/coordinator.ts";
+import { Founder } from "./starting/founder.ts";
+import { Handover } from "./ownership/handover.ts";
 import { HeadKeeper, type Amend } from "./head-keeper.ts";
-import { Member } from "./member.ts";
+import { Member } from "./saving/member.ts";
 import type { Buckets } from "./open-buckets.ts";
-import { Ownership } from "./ownership.ts";
+import { Ownership } from "./ownership/ownership.ts";
 import * as requests from "./requests.ts";
-import { RowLog } from "./row-log.ts";
-import { copiesOf } from "./survivors.ts";
+import { RowLog } from "./saving/row-log.ts";
+import { copiesOf } from "./aside/survivors.ts";
 import { wallRequest } from "./wall-clock.ts";
 
 declare module "../../runtime/feature.ts" {

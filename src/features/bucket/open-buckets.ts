@@ -1,7 +1,7 @@
 /** Opens the bucket of a starting node, and the one that its cluster is copied from. */
 import type { Platform } from "../../platform/platform.ts";
 import { Archive } from "./archive.ts";
-import { Fingerprints } from "./fingerprint.ts";
+import { Fingerprints } from "./ownership/fingerprint.ts";
 import type { Gzip } from "./format/gzip.ts";
 import type { Head } from "./format/head.ts";
 import type { ObjectStore } from "./stores/object-store.ts";

@@ -2,7 +2,7 @@
 import type { NodeId, PartitionId, ProcessId } from "../../model/ids.ts";
 import type { RequestName } from "../../runtime/operations.ts";
 import type { StreamPosition } from "../../wire/replication-messages.ts";
-import type { Plan, Uploaded } from "./next-instant.ts";
+import type { Plan, Uploaded } from "./saving/next-instant.ts";
 
 /** Asks how many partitions a node leads that have not changed since these positions. */
 export const unchangedRequest: RequestName<readonly StreamPosition[], number> =

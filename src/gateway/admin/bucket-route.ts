@@ -9,7 +9,7 @@
  */
 import { valueToJson } from "../../codec/value-json.ts";
 import { checkKnownNames } from "../../definition/checks/known-names.ts";
-import type { Key, KeyAtTime } from "../../features/bucket/commands.ts";
+import type { Key, KeyAtTime } from "../../features/bucket/past/commands.ts";
 import { LatticeError } from "../../model/error.ts";
 import { entityName } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";

@@ -6,7 +6,7 @@ import { Archive } from "../../../src/features/bucket/archive.ts";
 import { blockingGzip } from "../../../src/features/bucket/format/gzip.ts";
 import { decodeHead, type Head } from "../../../src/features/bucket/format/head.ts";
 import { instantNameOf } from "../../../src/features/bucket/format/instant.ts";
-import { readKey } from "../../../src/features/bucket/read-key.ts";
+import { readKey } from "../../../src/features/bucket/past/read-key.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import { silentLogger } from "../../../src/platform/silent-logger.ts";
 import { partitionOf } from "../../../src/ring/partition.ts";

@@ -5,7 +5,7 @@ import { gunzipSync } from "node:zlib";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import type { InstantDelta } from "../../../src/features/bucket/format/instant-delta.ts";
 import { instantNameOf } from "../../../src/features/bucket/format/instant.ts";
-import { chainLimits } from "../../../src/features/bucket/next-instant.ts";
+import { chainLimits } from "../../../src/features/bucket/saving/next-instant.ts";
 import { partitionOf } from "../../../src/ring/partition.ts";
 import { money, openBank, prod } from "./bank.ts";
 import { lowerLimits } from "./lower-limits.ts";

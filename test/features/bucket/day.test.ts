@@ -5,8 +5,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
-import { chainLimits } from "../../../src/features/bucket/next-instant.ts";
-import { rewriteLimits } from "../../../src/features/bucket/retention.ts";
+import { chainLimits } from "../../../src/features/bucket/saving/next-instant.ts";
+import { rewriteLimits } from "../../../src/features/bucket/sweeping/retention.ts";
 import { isThorough } from "../../support/is-thorough.ts";
 import { openBank, prod } from "./bank.ts";
 import { lowerLimits } from "./lower-limits.ts";

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { chainLimits } from "../../../src/features/bucket/next-instant.ts";
+import { chainLimits } from "../../../src/features/bucket/saving/next-instant.ts";
 import { randomBelow } from "../../../src/model/random.ts";
 import { seededRandom } from "../../../src/platform/seeded-random.ts";
 import type { BucketFault } from "../../../src/testing/simulated-store.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { searcherOf } from "../../../src/client/searcher.ts";
 import { crdt, defineFunction, event, internal, on } from "../../../src/entry/main.ts";
-import { chainLimits } from "../../../src/features/bucket/next-instant.ts";
+import { chainLimits } from "../../../src/features/bucket/saving/next-instant.ts";
 import { isoTime } from "../../../src/platform/iso-time.ts";
 import { account, money, names, openBank, prod, type Bank } from "./bank.ts";
 import { lowerLimits } from "./lower-limits.ts";

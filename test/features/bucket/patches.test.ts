@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import fc from "fast-check";
 import { applyPatch, patchesOf } from "../../../src/features/bucket/format/patch.ts";
-import { RowLog } from "../../../src/features/bucket/row-log.ts";
+import { RowLog } from "../../../src/features/bucket/saving/row-log.ts";
 import { Copy } from "../../../src/replication/copy/copy.ts";
 import { recentLimits } from "../../../src/replication/copy/recent-commits.ts";
 import { Entity } from "../../../src/state/entity.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
-import { rewriteLimits } from "../../../src/features/bucket/retention.ts";
+import { rewriteLimits } from "../../../src/features/bucket/sweeping/retention.ts";
 import { money, openBank, prod, type Bank } from "./bank.ts";
 import { lowerLimits } from "./lower-limits.ts";
 

@@ -5,7 +5,7 @@ import { test, type TestContext } from "node:test";
 import { Archive } from "../../../src/features/bucket/archive.ts";
 import { blockingGzip } from "../../../src/features/bucket/format/gzip.ts";
 import { HeadKeeper, type NewHead } from "../../../src/features/bucket/head-keeper.ts";
-import { honorsConditions, sweepProbes } from "../../../src/features/bucket/probe.ts";
+import { honorsConditions, sweepProbes } from "../../../src/features/bucket/starting/probe.ts";
 import { ok, refuse, standInNetwork } from "./stand-in-network.ts";
 
 const key = { AWS_ACCESS_KEY_ID: "the-id", AWS_SECRET_ACCESS_KEY: "the-secret" };

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
-import { chainLimits } from "../../../src/features/bucket/next-instant.ts";
+import { chainLimits } from "../../../src/features/bucket/saving/next-instant.ts";
 import { savedAsideOf } from "../../../src/gateway/views/bucket.ts";
 import { money, names, openBank } from "./bank.ts";
 

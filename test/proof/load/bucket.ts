@@ -36,7 +36,11 @@ async function run({ smoke, control, say }: ProofOptions): Promise<Verdict> {
   const peakMbOf = async (of: NodeProcess): Promise<number> =>
     Math.ceil((await of.load()).residentPeakBytes / megabyte);
   try {
-    plant?.change("src/features/bucket/uploader.ts", "names ?? frozen", "names ? [] : frozen");
+    plant?.change(
+      "src/features/bucket/saving/uploader.ts",
+      "names ?? frozen",
+      "names ? [] : frozen",
+    );
     node = await start("old", "--port=0");
     const orders = new Orders([node.address]);
     await orders.placeUpTo(keyCount);

@@ -7,7 +7,7 @@ import path from "node:path";
 import { pathToFileURL } from "node:url";
 import { launchInspectable } from "../../../../scripts/cluster/launch-inspectable.ts";
 import { until } from "../../../../scripts/cluster/until.ts";
-import { chainLimits } from "../../../../src/features/bucket/next-instant.ts";
+import { chainLimits } from "../../../../src/features/bucket/saving/next-instant.ts";
 import { newestFormat } from "../../../../src/model/version.ts";
 import { recentLimits } from "../../../../src/replication/copy/recent-commits.ts";
 import { partitionCount, type Known } from "../../../node/data-folders/functions.ts";

@@ -1,0 +1,93 @@
+/** Finds what was saved aside. Stores list no folders, so a note lies beside each. */
+import { textEncoder } from "../../../codec/utf8.ts";
+import { isoTime } from "../../../platform/iso-time.ts";
+import { pause } from "../../../platform/pause.ts";
+import type { Runtime } from "../../../runtime/feature.ts";
+import type { Archive } from "../archive.ts";
+import { dateOf } from "../format/dating.ts";
+import { headKey } from "../format/head.ts";
+import { dataFolder, instantFolder, instantNameOf } from "../format/instant.ts";
+import { glanceMs } from "../requests.ts";
+
+const folder = "aside/";
+const suffix = ".txt";
+const note = "The folder of this name holds state that was saved aside. Delete both, or neither.\n";
+/** A listing is used again for this long, because the console asks every few seconds. */
+const freshMs = 10_000;
+
+interface SavedAside {
+  readonly url: string;
+  /** The time of its newest instant. */
+  readonly at: number;
+}
+
+export class AsideList {
+  readonly #runtime: Runtime;
+  readonly #archive: Archive;
+  #found: readonly SavedAside[] = [];
+  #reading: Promise<unknown> | undefined;
+  #staleAt = -Infinity;
+
+  constructor(runtime: Runtime, archive: Archive) {
+    this.#runtime = runtime;
+    this.#archive = archive;
+  }
+
+  /** Lists what was saved aside, newest first. If the store is slow or fails, the last listing stands. */
+  async read(): Promise<readonly SavedAside[]> {
+    const { clock, timers } = this.#runtime.platform;
+    if (clock.now() >= this.#staleAt) {
+      this.#staleAt = Infinity;
+      const listed = new AbortController();
+      this.#reading = pause(timers, glanceMs, listed.signal);
+      void listAsides(this.#archive)
+        .catch(() => this.#found)
+        .then((found) => {
+          this.#found = found;
+          this.#staleAt = clock.now() + freshMs;
+          listed.abort();
+        });
+    }
+    await this.#reading;
+    return this.#found;
+  }
+}
+
+/** Says what a cluster that starts from an archive passes over. It never rejects. */
+export async function warnOfAsides({ platform }: Runtime, archive: Archive): Promise<void> {
+  try {
+    for (const { url, at } of await listAsides(archive)) {
+      platform.logger.warn(
+        `this cluster starts without the changes that were saved aside at ${isoTime(at)}; to go on ` +
+          `with those instead, start the nodes with another --bucket and --from ${url}`,
+      );
+    }
+  } catch (error) {
+    platform.logger.warn(`newer state may have been saved aside: ${(error as Error).message}`);
+  }
+}
+
+export function markAside(archive: Archive, name: string): Promise<void> {
+  return archive.put(folder + name + suffix, textEncoder.encode(note));
+}
+
+export async function removeAside(archive: Archive, name: string): Promise<void> {
+  const aside = archive.aside(name);
+  // The head goes last, so that an unfinished removal is still listed.
+  for (const inner of [instantFolder, dataFolder])
+    for await (const keys of aside.list(inner)) for (const key of keys) await aside.delete(key);
+  await aside.delete(headKey);
+  await archive.delete(folder + name + suffix);
+}
+
+async function listAsides(archive: Archive): Promise<readonly SavedAside[]> {
+  const found: SavedAside[] = [];
+  for await (const keys of archive.list(folder)) {
+    for (const key of keys.filter((each) => /^aside\/[\w-][\w.-]*\.txt$/.test(each))) {
+      const aside = archive.aside(key.slice(folder.length, -suffix.length));
+      const newest = instantNameOf((await aside.readHead())?.head.instant ?? "");
+      if (newest !== undefined) found.push({ url: aside.url, at: dateOf(newest) });
+    }
+  }
+  return found.sort((a, b) => b.at - a.at);
+}

@@ -1,0 +1,125 @@
+/**
+ * Saves what the reachable nodes hold to a prefix of its own below `aside/`. They may be one side of
+ * a split, or behind the lost nodes, so their state must not pass for the cluster's.
+ */
+import { bootOf, nodeOf, type PartitionId, type ProcessId } from "../../../model/ids.ts";
+import type { Runtime } from "../../../runtime/feature.ts";
+import type { Backups } from "../../backup/feature.ts";
+import type { Archive } from "../archive.ts";
+import { markAside, removeAside } from "./aside-list.ts";
+import { livePartitions, type Instant } from "../format/instant.ts";
+import { HeadKeeper } from "../head-keeper.ts";
+import { withChangesKept, type Parent } from "../saving/next-instant.ts";
+import type { Buckets } from "../open-buckets.ts";
+import { saveCut } from "../saving/save-cut.ts";
+import { canSurvey, survey, type Survey } from "./survivors.ts";
+import { sweepBefore } from "../sweeping/sweep.ts";
+
+/** Earlier instants stay for at least this long, so that a copy has time to load one. */
+const keepMs = 600_000;
+
+export class Aside {
+  readonly #runtime: Runtime;
+  readonly #backups: Backups;
+  readonly #buckets: Buckets;
+  readonly #name: string;
+  readonly #archive: Archive;
+  readonly #heads: HeadKeeper;
+  /** The processes whose copies have been saved here. */
+  readonly #sources = new Set<ProcessId>();
+  #parent: Parent | undefined;
+  /** The instant up to which the next sweep deletes. */
+  #sweepsTo: Parent | undefined;
+  #oldestAt: number | undefined;
+  /** The cluster time at which the last attempt to save began. */
+  triedAt = Infinity;
+
+  constructor(runtime: Runtime, backups: Backups, buckets: Buckets) {
+    const { fence, platform } = runtime;
+    this.#runtime = runtime;
+    this.#backups = backups;
+    this.#buckets = buckets;
+    // Nodes of version 0.3.0 upload to a folder that is named after the cluster.
+    this.#name = canSurvey(runtime) ? platform.ids.unique() : fence.generation!.genesis;
+    this.#archive = buckets.own!.archive.aside(this.#name);
+    this.#heads = new HeadKeeper(this.#archive, platform);
+  }
+
+  get url(): string {
+    return this.#archive.url;
+  }
+
+  /** Saves what has changed since the last call, which must have ended. */
+  async save(): Promise<void> {
+    const runtime = this.#runtime;
+    this.triedAt = runtime.clusterNow();
+    const marks = this.#parent?.instant.partitions.map(({ mark }) => mark);
+    const survivors = canSurvey(runtime) ? await survey(runtime, marks) : undefined;
+    if (marks === undefined) await markAside(this.#buckets.own!.archive, this.#name);
+    else if (survivors?.hasChanged === false) return;
+    const how = { generation: 1, isAside: true, asideName: this.#name, survivors };
+    const parent = survivors && (await this.#parentFor(survivors));
+    await this.#commit(await saveCut(runtime, this.#backups, parent, how));
+  }
+
+  /**
+   * Call this once the cluster has saved a later instant. It deletes what was saved here, unless a
+   * node has been lost since, whose changes may be nowhere else. It never rejects.
+   */
+  async discard(): Promise<void> {
+    const { cluster, platform } = this.#runtime;
+    const isPresent = (process: ProcessId): boolean => {
+      const member = cluster.members.get(nodeOf(process));
+      return member?.status === "alive" && member.boot === bootOf(process);
+    };
+    if (![...this.#sources].every(isPresent)) return;
+    await removeAside(this.#buckets.own!.archive, this.#name).catch((error: unknown) => {
+      platform.logger.warn(`${this.url} is not needed, but stays: ${(error as Error).message}`);
+    });
+  }
+
+  /** A partition of which no node has a copy stays as it was last saved, here or by the cluster. */
+  async #parentFor({ holders, processes }: Survey): Promise<Parent | undefined> {
+    for (const process of processes)
+      if (holders.includes(nodeOf(process))) this.#sources.add(process);
+    const isMissing = (partition: PartitionId): boolean => holders[partition] === "";
+    if (!holders.includes("")) return this.#parent;
+    const parent = this.#parent ?? (await this.#copyNewest());
+    const hasChanges = parent?.instant.objects.some(
+      (object) =>
+        object.kind === "changes" &&
+        [...livePartitions(object, parent.instant.partitions)].some(isMissing),
+    );
+    return hasChanges === true ? { ...parent!, instant: withChangesKept(parent!.instant) } : parent;
+  }
+
+  /** Copies the cluster's newest instant here, because its objects may be swept where they are. */
+  async #copyNewest(): Promise<Parent | undefined> {
+    const { archive } = this.#buckets.own!;
+    const key = (await archive.readHead())?.head.instant;
+    if (key === undefined) return undefined;
+    const instant = { ...(await archive.readInstant(key)), generation: 1, parent: undefined };
+    for (const object of instant.objects) await archive.copyObject(object, this.#archive);
+    await this.#commit(instant);
+    return this.#parent;
+  }
+
+  async #commit(instant: Instant): Promise<void> {
+    const { fence, routes } = this.#runtime;
+    const { genesis, heldAt } = fence.generation!;
+    const key = await this.#archive.writeInstant(instant);
+    const oldest = (this.#sweepsTo ??= { key, instant });
+    const isSweepDue = instant.at >= oldest.instant.at + keepMs;
+    if (isSweepDue || this.#oldestAt === undefined) this.#oldestAt = oldest.instant.at;
+    const { cluster } = this.#buckets;
+    const owner = { cluster, partitionCount: routes.partitionCount, generation: 1, genesis };
+    const closed = { members: [], isClosed: true, hasDisks: false, heldAt, sweptAt: 0 };
+    const saved = { format: instant.format, instant: key, oldestAt: this.#oldestAt };
+    await this.#heads.change(() => ({ ...owner, ...closed, ...saved }));
+    this.#parent = { key, instant };
+    if (!isSweepDue) return;
+    this.#sweepsTo = this.#parent;
+    // The next sweep deletes what this one leaves.
+    sweepBefore(this.#archive, oldest).catch(() => undefined);
+  }
+}

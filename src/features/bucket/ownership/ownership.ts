@@ -1,0 +1,162 @@
+/**
+ * Checks before each write of the head that the running cluster is the one that wrote it last, and
+ * records who writes now. The cluster's id does not show that, because a clone has the same.
+ */
+import { LatticeError } from "../../../model/error.ts";
+import { processId, type NodeId, type ProcessId } from "../../../model/ids.ts";
+import { pause } from "../../../platform/pause.ts";
+import { areAllLeaving } from "../../../runtime/cluster/living.ts";
+import type { Runtime } from "../../../runtime/feature.ts";
+import type { Stamp } from "../../../runtime/keeper.ts";
+import { answering, type RequestName } from "../../../runtime/operations.ts";
+import { checkSecret } from "../starting/check-start.ts";
+import { ownerOf, type Head, type Owner } from "../format/head.ts";
+import type { NewHead } from "../head-keeper.ts";
+import type { Buckets } from "../open-buckets.ts";
+import { answerMs } from "../requests.ts";
+import { ageOf, Superseded, supersededText, type FolderAge, type FolderPast } from "./stamps.ts";
+
+/**
+ * What a node is to a head. It is `running` if the head names this very process, and a `stranger` if it
+ * has a used folder, but neither it nor any node that it has met is listed.
+ */
+type Relation = FolderAge | "running" | "stranger";
+
+const relationRequest: RequestName<Owner, Relation> = "(bucket-relation)";
+/** Asks for a new stamp. The input says whether the head is about to name a new instant. */
+const stampRequest: RequestName<boolean, Stamp | null> = "(bucket-stamp)";
+const lastStampRequest: RequestName<Stamp, null> = "(bucket-last-stamp)";
+
+/** A node that takes longer to sync a stamp stays listed with its last one. */
+const stampMs = 1_000;
+/** A folder remembers the stamps of this many earlier processes. */
+const stampsMax = 16;
+/** A running cluster renews its head within this time. */
+export const originalMs = 15_000;
+
+export class Ownership {
+  readonly #runtime: Runtime;
+  readonly #buckets: Buckets;
+  readonly #process: ProcessId;
+  readonly #past: FolderPast;
+  /** The nodes that this process has been linked with, and the stamp with which each began to leave. */
+  readonly #met = new Map<NodeId, Stamp | undefined>();
+  #stampCount = 0;
+  /** The stamps, as text, whose cluster has had its time to show that it still runs. */
+  #awaited = "";
+
+  readonly operations = {
+    ...answering(relationRequest, ({ input }) => this.#relationTo(input)),
+    ...answering(stampRequest, ({ input }) => this.#stamp(input)),
+    ...answering(lastStampRequest, ({ input }) => {
+      this.#met.set(input.node, input);
+      return null;
+    }),
+  };
+
+  constructor(runtime: Runtime, buckets: Buckets) {
+    const { self, boot, previousBoot, disk } = runtime;
+    this.#runtime = runtime;
+    this.#buckets = buckets;
+    this.#process = processId(self, boot);
+    this.#past = { stamps: disk?.owner?.stamps ?? [], previousBoot };
+  }
+
+  /**
+   * Returns the owner for the head `next`, which is to replace `found`.
+   * @throws Superseded if the cluster must stop, and any other LatticeError if it must not write now
+   */
+  async confirm(found: Head | undefined, next: NewHead): Promise<Owner | undefined> {
+    const owner = ownerOf(found);
+    if (owner !== undefined && owner.writer !== this.#process) await this.#check(found!, owner);
+    // A coordinator of an earlier release would keep the owner without updating it.
+    if (this.#runtime.format.current < 11) return undefined;
+    const stamps = await this.#newStamps(owner?.stamps ?? [], next.instant !== found?.instant);
+    const { fingerprints } = this.#buckets;
+    return { genesis: next.genesis, ...fingerprints.for(next), writer: this.#process, stamps };
+  }
+
+  linked(node: NodeId): void {
+    if (this.#buckets.hasDisk) this.#met.set(node, undefined);
+  }
+
+  /** Leaves a stamp with the other nodes, which may save the last instant after this one has gone. */
+  async leaving(): Promise<void> {
+    const stamp = this.#runtime.format.current >= 11 ? await this.#stamp(false) : null;
+    if (stamp !== null) await this.#askAll(lastStampRequest, stamp, stampMs);
+  }
+
+  async #check(head: Head, owner: Owner): Promise<void> {
+    checkSecret(this.#buckets, head);
+    if (owner.stamps.length === 0) return;
+    const { url } = this.#buckets.own!.archive;
+    const relations = [...(await this.#askAll(relationRequest, owner, answerMs)).values()];
+    const count = (wanted: Relation): number => relations.filter((one) => one === wanted).length;
+    if (count("running") > 0) return;
+    if (count("older") > owner.stamps.length / 2) throw new Superseded(url);
+    // The nodes with current folders may yet come.
+    if (count("older") + count("stranger") > count("current"))
+      throw new LatticeError("unavailable", supersededText(url));
+    if (!head.isClosed && count("current") > 0) await this.#awaitOriginal(owner);
+  }
+
+  /**
+   * A fresh clone looks like a restart after a crash. If the original still runs, it renews the head
+   * during this wait. This node's swap then fails, and its next attempt finds newer stamps.
+   */
+  async #awaitOriginal({ stamps }: Owner): Promise<void> {
+    const { platform, scheduler } = this.#runtime;
+    const text = JSON.stringify(stamps);
+    if (text === this.#awaited) return;
+    platform.logger.info(
+      `the cluster did not stop in order: saving begins in ${originalMs / 1_000} s, unless it still runs elsewhere`,
+    );
+    await pause(scheduler, originalMs);
+    this.#awaited = text;
+  }
+
+  #relationTo({ writer, stamps }: Owner): Relation {
+    const { self, boot, previousBoot } = this.#runtime;
+    const listed = stamps.find(({ node }) => node === self);
+    if (writer === this.#process || listed?.boot === boot) return "running";
+    if (this.#buckets.own!.force === true) return "current";
+    if (listed !== undefined) return ageOf(this.#past, listed);
+    const isNew = previousBoot === undefined || stamps.some(({ node }) => this.#met.has(node));
+    return isNew ? "unknown" : "stranger";
+  }
+
+  async #newStamps(listed: readonly Stamp[], isInstant: boolean): Promise<Stamp[]> {
+    if (!this.#buckets.hasDisk) return [];
+    const answers = await this.#askAll(stampRequest, isInstant, stampMs);
+    // The folder of an absent node is as good as any until the others go on without it.
+    const goOn = isInstant && !areAllLeaving(this.#runtime.cluster.members);
+    const kept = listed.filter(({ node }) => (answers.has(node) ? !answers.get(node) : !goOn));
+    const last = kept.map((stamp) => this.#met.get(stamp.node) ?? stamp);
+    return [...last, ...[...answers.values()].flatMap((stamp) => stamp ?? [])];
+  }
+
+  async #stamp(isInstant: boolean): Promise<Stamp | null> {
+    const { self: node, boot, disk, platform } = this.#runtime;
+    if (disk === undefined) return null;
+    const stamp = { node, boot, count: ++this.#stampCount };
+    const until = platform.clock.now() + stampMs;
+    disk.note({ stamps: [...this.#past.stamps.slice(-stampsMax), stamp] });
+    if (await disk.ownerSynced(() => platform.clock.now() < until)) return stamp;
+    // A failed disk lacks the instant's changes too, so it really is older until it recovers.
+    return isInstant && disk.failure !== undefined ? stamp : null;
+  }
+
+  /** The answers of all linked nodes, with `undefined` for those that give none. */
+  async #askAll<Input, Output>(
+    request: RequestName<Input, Output>,
+    input: Input,
+    timeoutMs: number,
+  ): Promise<Map<NodeId, Output | undefined>> {
+    const { self, requests, format } = this.#runtime;
+    const nodes = [self, ...requests.peers.filter((node) => format.speaks(node, 11))];
+    const answers = await Promise.all(
+      nodes.map((node) => requests.ask(node, request, input, { timeoutMs }).catch(() => undefined)),
+    );
+    return new Map(nodes.map((node, index) => [node, answers[index]]));
+  }
+}

@@ -1,0 +1,185 @@
+/** Fills the partitions of a new cluster from an instant. */
+import type { Chunked } from "../../../model/chunked.ts";
+import { LatticeError } from "../../../model/error.ts";
+import type { PartitionId } from "../../../model/ids.ts";
+import { hybridTimeToMs } from "../../../model/time.ts";
+import { isoTime } from "../../../platform/iso-time.ts";
+import type { Runtime } from "../../../runtime/feature.ts";
+import type { Founding } from "../../../runtime/keeper.ts";
+import { outboxCaller } from "../../../runtime/outbox/outbox-caller.ts";
+import type { Entity } from "../../../state/entity.ts";
+import type { Commit, ImageEntity } from "../../../wire/replication-messages.ts";
+import { DamagedObject, type Archive } from "../archive.ts";
+import type { SavedRecord } from "../format/data-object.ts";
+import { clusterTimeOf, dateOf } from "../format/dating.ts";
+import { storedBytesOf, type Instant, type SavedObject } from "../format/instant.ts";
+import { patiently, stoppedEarly } from "./patiently.ts";
+import { PendingPatches } from "./pending-patches.ts";
+
+/** Objects are downloaded ahead of their turn, within both of these limits. */
+const aheadCountMax = 16;
+const aheadBytesMax = 32 * 1024 * 1024;
+/** Patches are applied once they take this share of the heap. */
+const patchesShareMax = 0.1;
+const progressMs = 2_000;
+/** The receivers of sends that are pending in a loaded instant remember them for this long. */
+const receiptMs = 365 * 86_400_000;
+
+export interface Load {
+  readonly platform: Runtime["platform"];
+  readonly archive: Archive;
+  readonly instant: Instant;
+  readonly founding: Founding;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Loads an instant, and waits for the store as long as it takes.
+ * @throws LatticeError `failed_precondition` if an object is damaged or the node is too small;
+ *   `cancelled` if the signal is aborted
+ */
+export async function loadInstant(load: Load): Promise<void> {
+  const { platform, archive, instant, founding, signal } = load;
+  const { logger, clock } = platform;
+  const startedAt = clock.now();
+  const allBytes = storedBytesOf(instant);
+  const fields = { from: archive.url, at: isoTime(dateOf(instant)), bytes: allBytes };
+  logger.info("loading the cluster's state", fields);
+  for (const [partition, { watermark, newIncarnation }] of instant.partitions.entries())
+    founding.load(partition, { watermark, newIncarnation });
+  const patches = new PendingPatches();
+  const pause = async (): Promise<void> => {
+    if (signal.aborted) throw stoppedEarly();
+    await founding.room();
+  };
+  let doneBytes = 0;
+  let saidAt = startedAt;
+  for await (const [object, blocks] of downloads(load)) {
+    for await (const records of blocks) {
+      const live = records.filter(
+        (one) => instant.partitions[one.partition]!.base <= object.number,
+      );
+      install(founding, live, patches);
+      await pause();
+    }
+    if (patches.bytes > patchesShareMax * platform.heapBytesMax)
+      await patches.install(founding, pause);
+    doneBytes += object.bytes;
+    if (clock.now() - saidAt < progressMs) continue;
+    saidAt = clock.now();
+    const leftS = Math.ceil(((saidAt - startedAt) * (allBytes - doneBytes)) / doneBytes / 1_000);
+    const percent = Math.floor((100 * doneBytes) / allBytes);
+    logger.info(`loading the cluster's state: ${percent} %, about ${leftS} s left`);
+  }
+  await patches.install(founding, pause);
+  await extendReceipts(
+    founding,
+    Math.ceil(Math.max(clock.wallNow(), clusterTimeOf(instant))) + receiptMs,
+  );
+  const keys = founding.replicas.reduce((sum, { entityCount }) => sum + entityCount, 0);
+  logger.info("loaded the cluster's state", { keys, ms: Math.round(clock.now() - startedAt) });
+}
+
+type Blocks = Awaited<ReturnType<Archive["openObject"]>>;
+
+/** Yields the instant's objects in their order, each with a reader of its blocks. */
+async function* downloads({
+  platform,
+  archive,
+  instant: { objects },
+  signal,
+}: Load): AsyncGenerator<readonly [SavedObject, Blocks]> {
+  const ahead: Promise<Blocks>[] = [];
+  let aheadBytes = 0;
+  for (const [index, object] of objects.entries()) {
+    while (ahead.length === 0 || (ahead.length < aheadCountMax && aheadBytes < aheadBytesMax)) {
+      const next = objects[index + ahead.length];
+      if (next === undefined) break;
+      const download = patiently(platform, signal, () => archive.openObject(next));
+      // The failure is thrown in the object's turn.
+      download.catch(() => undefined);
+      ahead.push(download);
+      aheadBytes += next.bytes;
+    }
+    yield [object, await ahead.shift()!];
+    aheadBytes -= object.bytes;
+  }
+}
+
+function install(
+  founding: Founding,
+  records: readonly SavedRecord[],
+  patches: PendingPatches,
+): void {
+  const parts = new Map<PartitionId, { entities: ImageEntity[]; commits: Commit[] }>();
+  for (const record of records) {
+    if (patches.takes(record)) continue;
+    let part = parts.get(record.partition);
+    if (part === undefined) parts.set(record.partition, (part = { entities: [], commits: [] }));
+    if ("commit" in record) part.commits.push(record.commit);
+    else if ("image" in record) part.entities.push({ ...record, image: trusted(record.image) });
+  }
+  for (const [partition, part] of parts) founding.load(partition, part);
+}
+
+/** Images up to this size stay flat, because only those are packed without an array of their own. */
+const flatBytesMax = 64 * 1024;
+
+/** An image in chunks is decoded without a pass over the rows of its tables. */
+export function trusted(image: Chunked): Chunked {
+  return image instanceof Uint8Array && image.length > flatBytesMax ? [image] : image;
+}
+
+/**
+ * A pending send is delivered again however late the cluster starts, and may have arrived before.
+ * Its receivers would have forgotten that after a day, and so would run it twice.
+ */
+async function extendReceipts(founding: Founding, until: number): Promise<void> {
+  const callers = new Set<string>();
+  let sentAt = Infinity;
+  for (const replica of founding.replicas) {
+    for (const { name, outbox } of possibleSenders(replica)) {
+      for (const { writer, hybridTime } of outbox.entries) {
+        callers.add(outboxCaller(name, writer));
+        sentAt = Math.min(sentAt, hybridTimeToMs(hybridTime));
+      }
+    }
+  }
+  if (callers.size === 0) return;
+  for (const [partition, replica] of founding.replicas.entries()) {
+    for (const name of [...replica.entityNames()]) {
+      // The records of such a key had all ended before the oldest send was made.
+      if ((replica.summary(name)?.hashFrom ?? Infinity) < sentAt) continue;
+      const entity = replica.glance(name)!.clone();
+      if (entity.extendCalls(callers, until))
+        founding.load(partition, { entities: [{ name, image: entity.encodeChunked() }] });
+    }
+    await founding.room();
+  }
+}
+
+function* possibleSenders(replica: Founding["replicas"][number]): Generator<Entity> {
+  yield* replica.awakeEntities();
+  for (const [name, { hasPendingSends }] of replica.summaries())
+    if (hasPendingSends) yield replica.glance(name)!;
+}
+
+/** Adds to the error of a damaged object from which earlier instant a copy can be started. */
+export async function withWayOut(error: unknown, archive: Archive): Promise<unknown> {
+  if (!(error instanceof DamagedObject)) return error;
+  let advice =
+    "no earlier instant is kept that does without it; if this one has just expired, choose a later time";
+  try {
+    for await (const names of archive.instantsUpTo(Infinity)) {
+      const earlier = names.find(({ number }) => number < error.number);
+      if (earlier === undefined) continue;
+      advice =
+        "the newest instant that does without it can be started as a copy, with another --bucket " +
+        `and --from ${archive.url} --at ${isoTime(dateOf(earlier))}`;
+      break;
+    }
+  } catch {
+    return error;
+  }
+  return new LatticeError("failed_precondition", `${error.message}: ${advice}`, { cause: error });
+}
