@@ -62,7 +62,9 @@ export class BucketRun {
     this.#plan = plan;
     this.#random = seededRandom(scenario.seed, "bucket run");
     this.#faults = new StoreFaults(cluster);
-    this.#watch = new StoreWatch(cluster, plan.options.keepMs, violations);
+    // Where clocks jump, only the range that the head names is promised.
+    const keepMs = scenario.faults.includes("clock-jump") ? 0 : plan.options.keepMs;
+    this.#watch = new StoreWatch(cluster, keepMs, violations);
     this.#series = new Series(cluster.time.timers);
   }
 
