@@ -29,6 +29,11 @@ export function bucketFindingsOf(health: Survey<"health">, now: number): readonl
   return remarks.map((remark) => ({ isGood: true, ...remark }));
 }
 
+/** The time on the clock that dates instants. */
+export async function bucketNowOf({ parts }: LatticeNode): Promise<number> {
+  return (await parts.feature(bucketFeature)?.commands.now()) ?? parts.clusterNow();
+}
+
 export async function savedAsideOf({ parts }: LatticeNode): Promise<readonly Remark[]> {
   const asides = (await parts.feature(bucketFeature)?.asides?.read()) ?? [];
   return asides.map(({ url, at }) => ({

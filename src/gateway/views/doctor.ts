@@ -8,7 +8,7 @@ import { quarantineRemarks } from "../../views/quarantine-text.ts";
 import { failedTaskRemarks, uncountedNotes } from "../../views/task-rows.ts";
 import type { DoctorView, Finding, RefusedView, Remark } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
-import { bucketFindingsOf, savedAsideOf } from "./bucket.ts";
+import { bucketFindingsOf, bucketNowOf, savedAsideOf } from "./bucket.ts";
 import { slowReadRemarks } from "./cold-reads.ts";
 import { conflictsOf } from "./conflicts.ts";
 import { connectorsOf } from "./connectors.ts";
@@ -54,7 +54,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     conflictsOf(node, principal),
     failingKeysOf(node, principal),
     savedAsideOf(node),
-    node.bucket.now(),
+    bucketNowOf(node),
   ]);
   const troubles = troublesOf(members, health).map((trouble) => ({ isGood: false, ...trouble }));
   const well = { isGood: true, what: "all nodes answer, and every key has its copies" };

@@ -5,7 +5,7 @@ import { quarantineRemarks } from "../../views/quarantine-text.ts";
 import { sum } from "../../views/sum.ts";
 import type { Overview, UndefinedFunctionView } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
-import { bucketFieldsOf, savedAsideOf } from "./bucket.ts";
+import { bucketFieldsOf, bucketNowOf, savedAsideOf } from "./bucket.ts";
 import { connectorsOf } from "./connectors.ts";
 import { failingKeysOf } from "./failing-keys.ts";
 import { fullOutboxesOf } from "./full-outboxes.ts";
@@ -41,7 +41,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     quarantineOf(node, principal),
     failingKeysOf(node, principal),
     taskFieldsOf(node),
-    node.bucket.now(),
+    bucketNowOf(node),
     connectorsOf(node, principal),
     savedAsideOf(node),
   ]);
