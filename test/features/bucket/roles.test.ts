@@ -144,12 +144,19 @@ test("an issuer's failure says whether to wait, and repeats no secret", async (t
   }
 });
 
-test("a key that the store calls expired is replaced at once", async (t) => {
-  const { open, asked, refusals } = withRole(t, full);
-  refusals.push(refuse(400, "ExpiredToken"));
-  await open().get("a");
-  assert.equal(asked.length, 2);
-});
+for (const code of ["ExpiredToken", "InvalidAccessKeyId", "InvalidToken"]) {
+  test(`after ${code}, a key is replaced at once, but not again and again`, async (t) => {
+    const { open, asked, refusals, time } = withRole(t, full);
+    const store = open();
+    refusals.push(refuse(400, code));
+    await store.get("a");
+    assert.equal(asked.length, 2);
+    time.advance(6_000);
+    refusals.push(...Array.from({ length: 30 }, () => refuse(400, code)));
+    for (const key of "abcde") await assert.rejects(store.get(key), { code: "unauthenticated" });
+    assert.equal(asked.length, 3);
+  });
+}
 
 test("a key is renewed at half of its life, and outlasts failed renewals until it expires", async () => {
   const time = new VirtualTime({ seed: 1 });

@@ -15,7 +15,7 @@ export interface AccessKey {
 
 export interface Credentials {
   get(attempt: Attempt): Promise<AccessKey>;
-  /** Drops a cached key that the store has called expired. */
+  /** Has a cached key replaced, because the store has rejected it. */
   forget?(): void;
   /** Aborts a renewal that is under way. */
   close?(): void;

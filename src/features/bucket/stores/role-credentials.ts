@@ -12,6 +12,8 @@ import type { Role } from "./role.ts";
 /** A key that comes without an expiry is taken to last as long as the shortest that Amazon issues. */
 const defaultLifeMs = 900_000;
 const retryMs = 10_000;
+/** A store that rejects every key causes only one renewal in this time. */
+const rejectionGapMs = 5_000;
 /** A key that expires sooner than this might do so on the way, so requests wait for its renewal. */
 const marginMs = 10_000;
 /** This exceeds the renewal's own limits, whose errors say more. */
@@ -26,6 +28,9 @@ export class RoleCredentials implements Credentials {
   #key: AccessKey | undefined;
   #expiresAt = -Infinity;
   #renewAt = -Infinity;
+  /** When a rejection last caused a renewal, on the monotonic clock. */
+  #rejectedAt = -Infinity;
+  #isRejected = false;
   #renewal: Promise<AccessKey> | undefined;
 
   constructor(role: Role, platform: Services) {
@@ -38,7 +43,7 @@ export class RoleCredentials implements Credentials {
     const now = this.#platform.clock.wallNow();
     if (now < this.#renewAt) return this.#key!;
     this.#renewal ??= this.#renew().finally(() => (this.#renewal = undefined));
-    if (now < this.#expiresAt - marginMs) {
+    if (!this.#isRejected && now < this.#expiresAt - marginMs) {
       this.#renewal.catch(() => undefined);
       return this.#key!;
     }
@@ -47,7 +52,11 @@ export class RoleCredentials implements Credentials {
   }
 
   forget(): void {
-    this.#expiresAt = this.#renewAt = -Infinity;
+    const now = this.#platform.clock.now();
+    if (now < this.#rejectedAt + rejectionGapMs) return;
+    this.#rejectedAt = now;
+    this.#isRejected = true;
+    this.#renewAt = -Infinity;
   }
 
   close(): void {
@@ -69,6 +78,7 @@ export class RoleCredentials implements Credentials {
       this.#renewAt = Math.min(clock.wallNow() + retryMs, this.#expiresAt);
       logger?.warn(`${message}. The old ones are used until they expire`);
     }
+    this.#isRejected = false;
     return this.#key;
   }
 }

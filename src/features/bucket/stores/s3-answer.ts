@@ -49,8 +49,8 @@ export function isThrottled(answer: Answer): boolean {
   return answer.status === 429 || codeOf(answer) === "SlowDown";
 }
 
-export function isExpiredKey(answer: Answer): boolean {
-  return verdictsByCode.get(codeOf(answer)) === expired;
+export function isRejectedKey(answer: Answer): boolean {
+  return verdictsByCode.get(codeOf(answer))?.[0] === "unauthenticated";
 }
 
 /** Whether the store refuses a bucket's name in the path. Each vendor has its own code for that. */

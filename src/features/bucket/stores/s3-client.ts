@@ -12,7 +12,7 @@ import type { Platform } from "../../../platform/platform.ts";
 import type { Attempt } from "./attempts.ts";
 import type { Credentials } from "./credentials.ts";
 import { exchange } from "./exchange.ts";
-import { isExpiredKey, isThrottled, wantsVirtualHost, type Answer } from "./s3-answer.ts";
+import { isRejectedKey, isThrottled, wantsVirtualHost, type Answer } from "./s3-answer.ts";
 
 const sendsMax = 3;
 /** R2 and Google Cloud Storage allow one write a second to an object. */
@@ -70,7 +70,7 @@ export class S3Client {
       if (count === sendsMax) return answer;
       if (isThrottled(answer)) gapMs = writeGapMs;
       else if (wantsVirtualHost(answer) && base !== virtualBase) this.#base = virtualBase;
-      else if (isExpiredKey(answer) && credentials.forget !== undefined) credentials.forget();
+      else if (isRejectedKey(answer) && credentials.forget !== undefined) credentials.forget();
       else return answer;
     }
   }
