@@ -90,3 +90,19 @@ test("a time is refused while it is unclear, because instants were dated by a cl
   await bank.start(["y"], { bucket: trial, from: { url: prod, at: named } });
   assert.equal(await bank.total(), money);
 });
+
+for (const [everyMs, isBusy] of [[3_600_000, false], [1_000, true], [10_000, true]] as const) {
+  test(`an emptied prefix is filled again at once, with a save every ${everyMs} ms`, async () => {
+    const bank = await openBank();
+    await bank.start(["a"], { bucket: { url: prod, everyMs } });
+    await bank.fund();
+    await bank.time.sleep(15_000);
+    bank.bucket.objects.clear();
+    if (isBusy) await bank.time.settled(bank.get("a0").write("later"));
+    await bank.time.sleep(13_000);
+    bank.kill(["a"]);
+    assert.match(bank.logs.join("\n"), /the head of \S+ has vanished/);
+    await bank.start(["x"]);
+    assert.equal(await bank.total(), money);
+  });
+}

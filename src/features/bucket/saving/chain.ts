@@ -47,6 +47,8 @@ export class Chain {
     const head = this.#head.current ?? (await this.#head.change());
     const { format, clusterNow } = this.#runtime;
     if (format.current >= 11) format.require(11, "smaller uploads to a bucket");
+    if (this.#head.wasMissing) this.#checkedAt = -Infinity;
+    this.#head.wasMissing = false;
     let newest = await this.#readParent(head.instant);
     let currentAt = clusterNow();
     const broken = await this.#check(isLast);
@@ -124,6 +126,8 @@ export class Chain {
 
   async #commit(parentKey: string | undefined, newest: Parent, isLast: boolean): Promise<void> {
     await this.#head.change(({ instant, oldestAt = newest.instant.at }) => {
+      if (this.#head.wasMissing)
+        throw new LatticeError("unavailable", "the head has vanished during the save");
       if (instant !== parentKey)
         throw new LatticeError("unavailable", "another node has saved an instant meanwhile");
       return { format: newest.instant.format, instant: newest.key, oldestAt, isClosed: isLast };

@@ -24,6 +24,8 @@ export class ClusterHead {
   hasEnded = false;
   /** Whether all nodes are leaving, and an instant has been saved since they began to. */
   isStopping = false;
+  /** Whether the head was found missing since the last save began. Other objects may be gone too. */
+  wasMissing = false;
   /** What the head was when this node last wrote it. */
   #last: Head | undefined;
 
@@ -67,6 +69,7 @@ export class ClusterHead {
     this.current = undefined;
     let head = await this.#heads.change((found) => found && next(found));
     if (head === undefined) {
+      this.wasMissing = true;
       const first = await this.#first(genesis);
       head = await this.#heads.change((found) => next(found ?? first));
     }
@@ -85,8 +88,9 @@ export class ClusterHead {
     const facts = { members: [], isClosed: false, hasDisks, heldAt: fence.heldAt, sweptAt: 0 };
     const head = { ...owner, copyOf: source?.archive.url, ...known, ...facts };
     const [newest] = (await own!.archive.instantsUpTo(Infinity).next()).value ?? [];
+    if (newest ?? known)
+      platform.logger.warn(`the head of ${own!.archive.url} has vanished: writing it again`);
     if (newest === undefined) return { format: firstBucketFormat, ...head };
-    platform.logger.warn(`the head of ${own!.archive.url} has vanished: writing it again`);
     const { key: instant, generation, at } = newest;
     const oldestAt = head.oldestAt ?? Math.min(at, fence.generation!.restoredAt);
     return { ...head, format: bucketFormatAt(format.stages), instant, generation, oldestAt };

@@ -208,6 +208,7 @@ export class Coordinator {
   /** Writes the head with the cluster's current members and hold. */
   async renew(): Promise<void> {
     await this.#head.change();
+    if (this.#head.wasMissing) this.#saveAt = -Infinity;
   }
 
   #saveInTurn(occasion: Occasion): Promise<boolean> {

@@ -159,7 +159,9 @@ export class FolderStore implements ObjectStore {
       if (this.#landmark !== undefined) await stat(this.#landmark);
     } catch (error) {
       if (codeOf(error) !== "ENOENT") throw fileError(attempt.what, error);
-      const problem = `${this.#root} has vanished or was emptied; mount its volume again`;
+      const problem =
+        `${this.#root} has vanished or was emptied; mount its volume again. If its files are ` +
+        "lost, run latticework state backup before you stop any node";
       throw new LatticeError("failed_precondition", `${attempt.what}: ${problem}`);
     }
   }
