@@ -194,3 +194,14 @@ test("the stored name of an instant in a later era tells its date", () => {
     "instants/8232770799999-g2-n9-e1767229200000-s3600000-2026-01-01T000000.000Z-x.json.gz";
   assert.equal(dateOf(instantNameOf(key)!), Date.UTC(2026, 0, 1));
 });
+
+test("a coordinator's wrong clock makes no object look old", async () => {
+  const ids = ["a", "b", "c"];
+  const { time, node, write, jump, keysIn } = await running(ids);
+  await time.sleep(30_000);
+  for (const note of ["one", "two"]) await write(note);
+  const before = keysIn("prod/data/");
+  jump(ids.find((id) => node(id).parts.partitions.isPrimary(0))!, yearMs);
+  await time.sleep(30_000);
+  assert.deepEqual(keysIn("prod/data/"), before);
+});

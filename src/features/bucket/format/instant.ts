@@ -47,7 +47,7 @@ export interface SavedObject {
   /** The number of the instant that wrote the object. */
   readonly number: number;
   readonly bytes: number;
-  /** When the object was written, by the coordinator's wall clock. Version 0.3.0 does not record it. */
+  /** When the object was written, by the cluster's wall clock. Version 0.3.0 does not record it. */
   readonly writtenAt?: number;
   /** The partitions that have records in the object: one bit each, in base64. */
   readonly partitions: string;

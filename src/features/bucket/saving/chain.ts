@@ -6,7 +6,7 @@ import type { Runtime } from "../../../runtime/feature.ts";
 import type { Backups } from "../../backup/feature.ts";
 import { DamagedObject, type Archive } from "../archive.ts";
 import type { ClusterHead } from "./cluster-head.ts";
-import { clusterTimeOf } from "../format/dating.ts";
+import { clusterTimeOf, dateOf } from "../format/dating.ts";
 import type { Head } from "../format/head.ts";
 import { basisAfter } from "../format/instant-delta.ts";
 import { instantNameOf, livePartitions, type Instant } from "../format/instant.ts";
@@ -16,6 +16,7 @@ import type { OwnBucket } from "../open-buckets.ts";
 import { keepMsOf, partitionsToRewrite } from "../sweeping/retention.ts";
 import { isUnchangedSince, saveCut } from "./save-cut.ts";
 import type { Survey } from "../aside/survivors.ts";
+import { wallNowOf } from "../wall-clock.ts";
 
 /** The coordinator checks this often that the store still has the objects of the newest instant. */
 const checkMs = 3_600_000;
@@ -52,7 +53,7 @@ export class Chain {
     let newest = await this.#readParent(head.instant);
     let currentAt = clusterNow();
     const broken = await this.#check(isLast);
-    const rewritten = broken ?? this.#outdated(head);
+    const rewritten = broken ?? (await this.#outdated(head));
     if (broken !== undefined || rewritten.length > 0 || !(await this.#isUnchanged())) {
       const how = { generation: head.generation, isAside: false, rewritten, survivors };
       const instant = await saveCut(this.#runtime, this.#backups, newest, how);
@@ -81,7 +82,7 @@ export class Chain {
 
   async #write(saved: Instant, isRepair: boolean): Promise<Parent> {
     const { format, number, checkpoint } = saved;
-    const writtenAt = Math.floor(this.#runtime.platform.clock.wallNow());
+    const writtenAt = dateOf(saved);
     const objects = saved.objects.map((one) =>
       one.number === number ? { ...one, writtenAt } : one,
     );
@@ -95,10 +96,10 @@ export class Chain {
     return this.parent !== undefined && isUnchangedSince(this.#runtime, this.parent.instant);
   }
 
-  #outdated(head: Head): PartitionId[] {
+  async #outdated(head: Head): Promise<PartitionId[]> {
     // A cluster that stops has no time for uploads that can wait.
     if (this.parent === undefined || areAllLeaving(this.#runtime.cluster.members)) return [];
-    const now = this.#runtime.platform.clock.wallNow();
+    const now = await wallNowOf(this.#runtime);
     const times = { now, keepMs: keepMsOf(this.#own, head), everyMs: this.#own.everyMs };
     return [...partitionsToRewrite(this.parent.instant, times)];
   }
