@@ -46,11 +46,13 @@ export function instantText(at: number): string {
 
 export function bucketFacts(view: BucketView): Readonly<Record<string, string>> {
   const { kept, requests, uploadedBytes, downloadedBytes } = view;
+  // A node that has just started does not know the size yet.
+  const size = view.bytes === 0 ? "" : `, ${sizeText(view.bytes)}`;
   return {
     bucket: printable(view.url),
     lag: durationText(view.lagMs),
     "newest instant":
-      kept === undefined ? "none yet" : `${durationText(kept.ageMs)} old, ${sizeText(view.bytes)}`,
+      kept === undefined ? "none yet" : `${durationText(kept.ageMs)} old${size}`,
     ...(kept && { kept: `${instantText(kept.oldestAt)} to ${instantText(kept.newestAt)}` }),
     traffic: `${counted(requests, "request")}, ${sizeText(uploadedBytes)} sent, ${sizeText(downloadedBytes)} read`,
   };
