@@ -19,7 +19,7 @@ export interface PastView {
 export interface Rewound extends Pick<PastView, "stranded"> {
   /** The time of the instant that was used. */
   readonly at: number;
-  /** The newest instant before the rewind. Absent for a fork, which replaces nothing. */
+  /** The instant that holds the replaced state. Absent if there was none, or it could not be saved. */
   readonly undoAt?: number | undefined;
 }
 

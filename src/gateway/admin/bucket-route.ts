@@ -54,10 +54,7 @@ export async function rewind(node: LatticeNode, request: AdmittedRequest): Promi
   const wanted = wantedBy(request, "to", ["as"]);
   const { functionName } = wanted;
   const as = new URLSearchParams(request.query).get("as");
-  if (as === null) {
-    const undoAt = node.figures().bucket?.newestAt;
-    return { ...(await node.bucket.rewind(wanted)), undoAt };
-  }
+  if (as === null) return node.bucket.rewind(wanted);
   // A fork shows the state to whoever may read the new key, so it takes all grants of an export.
   demand(request, "observe");
   if (!as.startsWith(`${functionName}/`)) {

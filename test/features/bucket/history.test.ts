@@ -258,3 +258,17 @@ test("a key that is rewound to before a migration is migrated again", async () =
     .reload({ account: defineFunction({ version: 2, state, handlers: { look: () => 0 } }) });
   assert.deepEqual((await rewind(bank, "account/a0", before)).stranded, ["balance"]);
 });
+
+test("a rewind offers an undo only if that brings back what it has replaced", async () => {
+  const bank = await shop();
+  const { time, get } = bank;
+  const good = await bank.saved(get("a0").write("good"));
+  await time.settled(get("a0").write("unsaved"));
+  const { undoAt } = await rewind(bank, "account/a0", good);
+  await rewind(bank, "account/a0", undoAt!);
+  assert.equal(await time.settled(get("a0").note()), "unsaved");
+  await time.settled(get("a0").close("a1"));
+  assert.equal((await rewind(bank, "account/a0", good)).undoAt, undefined);
+  bank.bucket.onRequest = ({ method }) => (method === "put" ? "fail" : undefined);
+  assert.equal((await rewind(bank, "account/a0", good)).undoAt, undefined);
+});

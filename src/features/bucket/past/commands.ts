@@ -15,14 +15,17 @@ import { writeFields } from "../../backup/write-state.ts";
 import type { Archive } from "../archive.ts";
 import { ChangeSearch, type FoundChange } from "./change-search.ts";
 import { clusterTimeOf, dateOf } from "../format/dating.ts";
+import { keptRangeOf } from "../format/head.ts";
 import type { InstantName } from "../format/instant.ts";
 import { hasStateAt, readKey } from "./read-key.ts";
-import { resumeRequest } from "../requests.ts";
+import { resumeRequest, saveRequest } from "../requests.ts";
 import { aheadMsMax, Timeline } from "./timeline.ts";
 import { measureWall, wallNowOf } from "../wall-clock.ts";
 
 /** How long the coordinator may take to note in the bucket that a copy was let go. */
 const resumeMs = 30_000;
+/** A rewind waits this long for the state that it replaces to be saved. */
+const saveMs = 10_000;
 
 export interface Key {
   readonly functionName: string;
@@ -41,6 +44,11 @@ interface Instant {
   readonly at: number;
   /** The fields of an unmigrated key that the running code lacks, and so cannot migrate. */
   readonly stranded?: readonly string[];
+}
+
+interface Undo {
+  /** The time of an instant that holds the state which a rewind has replaced, if there is one. */
+  readonly undoAt?: number;
 }
 
 export class BucketCommands {
@@ -103,7 +111,7 @@ export class BucketCommands {
    * @throws LatticeError as `stateAt` does; `not_found` if the key held nothing then,
    *   `already_exists` if `as` has state
    */
-  async rewind(wanted: KeyAtTime, as?: string): Promise<Instant> {
+  async rewind(wanted: KeyAtTime, as?: string): Promise<Instant & Undo> {
     const { functionName, key } = wanted;
     if (as !== undefined) checkKey(as);
     const { at, entity, name } = await this.#read(wanted);
@@ -116,10 +124,11 @@ export class BucketCommands {
     const target = entityName(functionName, as ?? key);
     const writing = { ...this.#runtime, now: this.#runtime.clusterNow };
     const isOnlyIfEmpty = as !== undefined;
+    const undo = isOnlyIfEmpty ? {} : await this.#saveForUndo(wanted).catch(() => ({}));
     this.#writeCount += 1;
     const written = writeFields(writing, target, entity, { isOnlyIfEmpty });
     if ((await written.finally(() => (this.#writeCount -= 1))) !== "later")
-      return { at, ...this.#strandedIn(entity, wanted) };
+      return { at, ...undo, ...this.#strandedIn(entity, wanted) };
     if (!isOnlyIfEmpty) throw new LatticeError("aborted", `${name} is being imported`);
     throw new LatticeError("already_exists", `${target} has state already: choose another name`);
   }
@@ -137,6 +146,18 @@ export class BucketCommands {
       await requests.ask(coordinator, resumeRequest, null, { timeoutMs: resumeMs });
     }
     return wasHeld;
+  }
+
+  async #saveForUndo(key: Key): Promise<Undo> {
+    const { routes, requests, format, self } = this.#runtime;
+    const coordinator = routes.primaryOf(0) || self;
+    if (coordinator !== self && !format.speaks(coordinator, 11)) return {};
+    const input = { mayBeAside: false };
+    const place = await requests.ask(coordinator, saveRequest, input, { timeoutMs: saveMs });
+    if (place !== "prefix") return {};
+    const { newestAt } = keptRangeOf((await this.#archive!.readHead())?.head);
+    const { at, entity } = await this.#read({ ...key, time: newestAt });
+    return entity === undefined ? {} : { undoAt: at };
   }
 
   #strandedIn(entity: Entity, { functionName }: KeyAtTime): Pick<Instant, "stranded"> {
