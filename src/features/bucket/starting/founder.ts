@@ -6,14 +6,13 @@
 import { hash53 } from "../../../codec/hash53.ts";
 import { LatticeError } from "../../../model/error.ts";
 import { processId } from "../../../model/ids.ts";
-import { partitionOf } from "../../../ring/partition.ts";
 import type { Founding } from "../../../runtime/keeper.ts";
 import { originIn } from "../../../runtime/cluster/generation.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import { refusal } from "../../../runtime/links/handshake.ts";
 import type { RefusedMessage } from "../../../wire/messages.ts";
-import { codeFunction, historyName } from "../../deploy/code-store.ts";
 import { isTransient, type Archive } from "../archive.ts";
+import { checkCode, checkSavedCode } from "./check-code.ts";
 import { checkCount, checkHead, instantToCopy } from "./check-start.ts";
 import { renewMs } from "../saving/coordinator.ts";
 import { clusterTimeOf, dateOf } from "../format/dating.ts";
@@ -182,8 +181,11 @@ export class Founder {
     const old = watched.head!;
     const addresses = requests.peers.map((node) => cluster.members.get(node)?.address);
     if (old.members.some((address) => addresses.includes(address))) return;
-    // A node that could not claim the head must not stop the cluster.
-    if (!this.#hasAsked) await this.#checkPrefix(old);
+    // A node that could not take its place must not stop the cluster.
+    if (!this.#hasAsked) {
+      await this.#checkPrefix(old);
+      await checkSavedCode(this.#runtime, this.#buckets, old);
+    }
     this.#hasAsked = true;
     const successor = processId(self, boot);
     const head = await heads.change((found) =>
@@ -350,24 +352,11 @@ export class Founder {
       checkCount(archive.url, instant.partitions.length, routes.partitionCount);
       format.inherit(stagesAt(instant), archive.url);
       await loadInstant({ platform, archive, instant, founding, signal: this.#stopping.signal });
-      this.#checkCode(founding, archive);
+      await checkCode(this.#runtime, this.#buckets, archive, (partition, name) => founding.replicas[partition]!.stateBytes(name));
       return instant;
     } catch (error) {
       throw await withWayOut(error, archive);
     }
-  }
-
-  /** The state must not meet other code than the release that it was saved with. */
-  #checkCode({ replicas }: Founding, { url }: Archive): void {
-    const { acceptDeploys } = this.#buckets;
-    if (acceptDeploys || this.#runtime.registry.has(codeFunction)) return;
-    const key = historyName.slice(codeFunction.length + 1);
-    const replica = replicas[partitionOf(codeFunction, key, replicas.length)]!;
-    if (replica.stateBytes(historyName) === 0) return;
-    throw new LatticeError(
-      "failed_precondition",
-      `${url} holds deployed code: start this node with acceptDeploys (--accept-deploys)`,
-    );
   }
 
   async #renew(heads: HeadKeeper): Promise<void> {
