@@ -9,7 +9,7 @@ import type { ClusterHead } from "./cluster-head.ts";
 import { clusterTimeOf, dateOf } from "../format/dating.ts";
 import type { Head } from "../format/head.ts";
 import { basisAfter } from "../format/instant-delta.ts";
-import { instantNameOf, livePartitions, type Instant } from "../format/instant.ts";
+import { instantNameOf, livePartitions, type Instant, type InstantName } from "../format/instant.ts";
 import { firstBucketFormat } from "../format/version.ts";
 import type { Parent } from "./next-instant.ts";
 import type { OwnBucket } from "../open-buckets.ts";
@@ -30,6 +30,7 @@ export class Chain {
   /** The newest committed instant that this node knows. */
   parent: Parent | undefined;
   #checkedAt: number | undefined;
+  #hasTriedToClose = false;
 
   constructor(runtime: Runtime, backups: Backups, own: OwnBucket, head: ClusterHead) {
     this.#runtime = runtime;
@@ -62,6 +63,22 @@ export class Chain {
     }
     if (isLast || newest !== this.parent) await this.#commit(head.instant, newest!, isLast);
     return currentAt;
+  }
+
+  /**
+   * Whether the cluster that has taken the prefix began with all of this one's state. That is how a
+   * last commit whose answer was lost turns out to have succeeded.
+   */
+  async isInherited(): Promise<boolean> {
+    if (!this.#hasTriedToClose) return false;
+    const archive = this.#archive;
+    const { at = 0, generation = 1 } = this.parent?.instant ?? {};
+    const found = await archive.readHead();
+    let first: InstantName | undefined;
+    for await (const names of archive.instantsBetween(at, Infinity))
+      first = names.findLast((name) => name.generation > generation) ?? first;
+    const key = first ? (await archive.readAsStored(first.key)).parent : found?.head.instant;
+    return key !== undefined && isUnchangedSince(this.#runtime, await archive.readInstant(key));
   }
 
   /** Of an instant that cannot be read, it returns what the key tells, so that the next can follow it. */
@@ -131,6 +148,7 @@ export class Chain {
         throw new LatticeError("unavailable", "the head has vanished during the save");
       if (instant !== parentKey)
         throw new LatticeError("unavailable", "another node has saved an instant meanwhile");
+      this.#hasTriedToClose ||= isLast;
       return { format: newest.instant.format, instant: newest.key, oldestAt, isClosed: isLast };
     });
     this.parent = newest;

@@ -318,6 +318,10 @@ export class Coordinator {
     for (;;) {
       await this.#all(sealRequest, true);
       await this.#saving;
+      if (await this.#chain.isInherited().catch(() => false)) {
+        this.#problem = "";
+        return this.#tell("closed");
+      }
       try {
         const url = await this.#saveAside();
         this.#problem = `${message}, so this one stops; to see its last state, start a node with --from ${url}`;
