@@ -19,7 +19,7 @@ import type { Routes } from "./cluster/routes.ts";
 import type { Announcer } from "./diagnostics/announcer.ts";
 import type { Defects } from "./diagnostics/defects.ts";
 import type { NodeDisk } from "./disk/node-disk.ts";
-import type { Hooks } from "./hooks.ts";
+import type { HookLists, Hooks } from "./hooks.ts";
 import type { Operations } from "./operations.ts";
 import type { DormantKeys } from "./partitions/dormant-keys.ts";
 import type { MemoryWatch } from "./partitions/memory-watch.ts";
@@ -101,6 +101,7 @@ export interface Runtime extends TurnServices {
    */
   readonly ownToken: string;
   readonly operations: Pick<Operations, "isForClients" | "authorize">;
+  readonly hooks: Pick<HookLists, "tellNode" | "workBefore">;
   readonly routes: Pick<Routes, "primaryOf" | "partitionCount">;
   readonly cluster: Pick<ClusterDriver, "members" | "loopDelaysMs">;
   /** Whether this node has created or found its cluster. */

@@ -218,6 +218,8 @@ export type CommitCause =
 
 type NodeChange =
   | { readonly type: "started" | "leaving" | "stopped" }
+  /** Another cluster takes over once no node has `pendingWork` before "leave", so none should begin. */
+  | { readonly type: "draining" }
   /** A link to `node` is up. Messages sent from the hook arrive before any replication message. */
   | { readonly type: "linked"; readonly node: NodeId }
   /**

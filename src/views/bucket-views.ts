@@ -51,8 +51,7 @@ export function bucketFacts(view: BucketView): Readonly<Record<string, string>> 
   return {
     bucket: printable(view.url),
     lag: durationText(view.lagMs),
-    "newest instant":
-      kept === undefined ? "none yet" : `${durationText(kept.ageMs)} old${size}`,
+    "newest instant": kept === undefined ? "none yet" : `${durationText(kept.ageMs)} old${size}`,
     ...(kept && { kept: `${instantText(kept.oldestAt)} to ${instantText(kept.newestAt)}` }),
     traffic: `${counted(requests, "request")}, ${sizeText(uploadedBytes)} sent, ${sizeText(downloadedBytes)} read`,
   };

@@ -27,11 +27,19 @@ export const backupFeature: Feature<Backups> = (runtime) => {
   const timers = runtime.use(timersFeature).driver;
   const cuts = new HeldCuts(runtime);
   const loads = new Set<string>();
+  const placeholders = placeholderHooks(runtime);
+  let isDraining = false;
   return {
-    ...placeholderHooks(runtime),
+    ...placeholders,
     cuts,
     loads,
-    pendingWork: () => (loads.size > 0 ? "writes the rows of a key" : undefined),
+    onNode: ({ type }) => void (isDraining ||= type === "draining"),
+    pendingWork: () => {
+      if (loads.size > 0) return "writes the rows of a key";
+      if (!isDraining) return undefined;
+      const { count, isProgressing } = placeholders.reports.placeholders();
+      return count > 0 && isProgressing ? "has keys that are being restored" : undefined;
+    },
     takeCut: () => takeCut(runtime),
     keepCut: (id) => keepCut(runtime, id),
     endCut: (id) => endCut(runtime, id),
@@ -41,7 +49,12 @@ export const backupFeature: Feature<Backups> = (runtime) => {
       [loadOperation]: batchOperation(runtime),
       ...answering(cutOperation, ({ input }) => cuts.answer(input)),
     },
-    admit: (turn, entity) => (entity.isReserved ? admitToReserved(turn, runtime) : undefined),
+    admit: (turn, entity) => {
+      if (entity.isReserved) return admitToReserved(turn, runtime);
+      if (!isDraining || turn.operation.name !== adoptOperation) return undefined;
+      const error = turnError(turn, "unavailable", "another cluster takes over: repeat this there");
+      return { type: "refused", error };
+    },
   };
 };
 

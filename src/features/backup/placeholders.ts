@@ -18,7 +18,7 @@ const examplesMax = 3;
 /** Writing counts as interrupted after this long without progress. */
 const stalledMs = 30_000;
 
-export function placeholderHooks({ platform: { clock } }: Runtime): Hooks {
+export function placeholderHooks({ platform: { clock } }: Runtime) {
   const led = new Map<PartitionId, Set<EntityName>>();
   let writtenAt = -Infinity;
   const add = (partition: PartitionId, name: EntityName): void => {
@@ -44,5 +44,5 @@ export function placeholderHooks({ platform: { clock } }: Runtime): Hooks {
         return { count, examples, isProgressing: clock.now() < writtenAt + stalledMs };
       },
     },
-  };
+  } satisfies Hooks;
 }

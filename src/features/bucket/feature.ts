@@ -54,6 +54,7 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
     asides: buckets?.own && new AsideList(runtime, buckets.own.archive),
     operations: {
       ...ownership?.operations,
+      ...handover?.operations,
       ...answering(requests.unchangedRequest, ({ input }) => countUnchanged(runtime, input)),
       ...answering(requests.sameBucketRequest, ({ input: url }) => {
         if (url === buckets?.own?.archive.url) return true;
@@ -93,7 +94,8 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
       keeper: {
         features: [founder.feature],
         refuse: (features) => {
-          if (member?.isClosing === true) return refusal("not_ready", "the cluster is stopping");
+          if (member?.isClosing === true || handover?.isDraining === true)
+            return refusal("not_ready", "the cluster is stopping");
           return hasCluster() ? undefined : founder.refuse(features);
         },
         found: async (founding) => {

@@ -20,6 +20,9 @@ export const closingRequest: RequestName<null, boolean> = "(bucket-closing)";
  */
 export const sealRequest: RequestName<boolean, boolean> = "(bucket-seal)";
 
+/** Makes a node begin no more long work, such as task steps, and returns whether all of it has ended. */
+export const drainRequest: RequestName<null, boolean> = "(bucket-drain)";
+
 /** Makes a node refuse calls for good, and returns whether those that had begun have ended. */
 export const shutDownRequest: RequestName<null, boolean> = "(bucket-shut-down)";
 

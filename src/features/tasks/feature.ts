@@ -82,7 +82,7 @@ export const tasksFeature = (runtime: Runtime) => {
       runs.partitionEnded(partition);
     },
     onNode: ({ type }) => {
-      if (type === "leaving") runs.leave();
+      if (type === "leaving" || type === "draining") runs.leave();
       else if (type === "reloaded") {
         runs.codeReplaced();
         for (const name of driver.codeReplaced()) index.invalidate(name);

@@ -65,6 +65,7 @@ function runtimeOf(parts: NodeParts): Runtime {
     replaceFunctions: (functions, releasedAt) => parts.replaceFunctions(functions, releasedAt),
     fatal: (error) => parts.foundation.fatal(error),
     operations: parts.hooks.operations,
+    hooks: parts.hooks,
     buggify: parts.settings.buggify ?? {},
     use: <T extends Hooks>(feature: Feature<T>): T => {
       const used = parts.feature(feature);

@@ -201,7 +201,10 @@ test("a coordinator's wrong clock makes no object look old", async () => {
   await time.sleep(30_000);
   for (const note of ["one", "two"]) await write(note);
   const before = keysIn("prod/data/");
-  jump(ids.find((id) => node(id).parts.partitions.isPrimary(0))!, yearMs);
+  jump(
+    ids.find((id) => node(id).parts.partitions.isPrimary(0))!,
+    yearMs,
+  );
   await time.sleep(30_000);
   assert.deepEqual(keysIn("prod/data/"), before);
 });

@@ -2,6 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction, internal } from "../../../src/entry/main.ts";
+import { bucketFeature } from "../../../src/features/bucket/feature.ts";
+import { codeFunction } from "../../../src/features/deploy/code-store.ts";
+import { bucketFacts } from "../../../src/views/bucket-views.ts";
 import { account, money, openBank, prod, type Bank } from "./bank.ts";
 
 const xyz = ["x", "y", "z"];
@@ -134,4 +137,127 @@ test("sends that are under way go on in the new cluster", async () => {
   await bank.time.sleep(60_000);
   assert.equal(await bank.total(), money + 100);
   bank.assertNoDefects();
+});
+
+test("a cluster whose uploads fail goes on serving, and hands over once they work", async () => {
+  const bank = await walledOff(["a"]);
+  await bank.time.sleep(15_000);
+  bank.bucket.onRequest = ({ node, method }) =>
+    node === "a" && method === "put" ? "fail" : undefined;
+  bank.begin(["x"], taking);
+  await bank.time.sleep(60_000);
+  await bank.time.settled(bank.get("a0", "a").deposit(1));
+  bank.bucket.onRequest = undefined;
+  await bank.until("x serves", () => bank.isReady("x"));
+  assert.equal(await bank.total("x"), money + 1);
+});
+
+for (const [stepMs, repeatCount] of [
+  [700, 0],
+  [3_600_000, 1],
+] as const) {
+  test(`a handover repeats ${repeatCount} task steps of ${stepMs} ms`, async () => {
+    const begun: number[] = [];
+    const job = defineFunction({
+      state: { unused: crdt.counter() },
+      tasks: {
+        async work(task): Promise<void> {
+          for (let at = 0; at < 50; at++)
+            await task.step(`step ${at}`, async () => {
+              begun.push(at);
+              await new Promise<void>((end) => bank.time.timers.after(stepMs, end));
+            });
+        },
+      },
+      handlers: { begin: (ctx) => void ctx.start("work") },
+    });
+    const bank: Bank = await walledOff(["a", "b", "c"], {}, { job });
+    await bank.time.sleep(20_000);
+    await bank.time.settled(bank.node().get<typeof job>("job", "one").begin());
+    await bank.start(["x"], taking);
+    const oldCount = begun.length;
+    await bank.until("the task goes on", () => begun.length > oldCount);
+    assert.equal(begun.length - new Set(begun).size, repeatCount);
+  });
+}
+
+test("a handover lets the rewind of a large table end", async () => {
+  const room = defineFunction({
+    state: { rows: crdt.table<string, number>() },
+    handlers: {
+      say({ state: { rows } }) {
+        for (let left = 40; left > 0; left--) rows.set(rows.size, "x".repeat(10_000));
+      },
+    },
+    queries: { size: (ctx) => ctx.state.rows.size },
+  });
+  const bank = await walledOff(["a"], {}, { room });
+  const { time, node } = bank;
+  const main = () => node().get<typeof room>("room", "main");
+  for (let count = 0; count < 4; count++) await time.settled(main().say());
+  await time.sleep(12_000);
+  const past = { functionName: "room", key: "main", time: time.wallNow };
+  await time.sleep(1_000);
+  await time.settled(main().say());
+  // The rewind is slowed down from the moment at which it has reserved the key.
+  const { caller } = node().parts;
+  const change = caller.change.bind(caller);
+  caller.change = async (...call) => {
+    const result = await change(...call);
+    if (result === "written") await new Promise<void>((end) => time.timers.after(25_000, end));
+    return result;
+  };
+  node()
+    .bucket.rewind(past)
+    .catch(() => undefined);
+  await bank.start(["x"], taking);
+  assert.equal(await time.settled(main().size()), 160);
+});
+
+for (const [old, isStop] of [
+  [["a"], false],
+  [["a"], true],
+  [["a", "b", "c"], true],
+] as const) {
+  test(`${old.join()}: a ${isStop ? "stop" : "handover"} succeeds although its last answer is lost`, async () => {
+    const bank = await walledOff(old);
+    const { bucket } = bank;
+    await bank.time.sleep(20_000);
+    await bank.fund();
+    // The old nodes lose the store from the write that closes the head until the new one serves.
+    bucket.onChange = (_key, writer) => {
+      if (!bank.head().isClosed) return;
+      bucket.onChange = undefined;
+      bucket.onRequest = ({ node }) => (node === "x" || bank.isReady("x") ? undefined : "fail");
+      void bank.node(writer).parts.feature(bucketFeature)!.finish!();
+    };
+    bank.begin(["x"], isStop ? {} : taking);
+    if (!isStop) await bank.time.sleep(40_000);
+    await bank.stop(old);
+    for (const id of old) assert.equal(bank.node(id).failure, undefined);
+    assert.deepEqual([await bank.total("x"), bank.keysIn("prod/aside/")], [2 * money, []]);
+  });
+}
+
+test("a node that would not run the deployed code gives up before it asks", async () => {
+  const bank = await openBank();
+  const code = defineFunction({
+    state: { releases: crdt.counter() },
+    handlers: { deploy: (ctx) => ctx.state.releases.add(1) },
+  });
+  await bank.start(["a"], { functions: { account, [codeFunction]: code } });
+  await bank.time.settled(bank.node().get<typeof code>(codeFunction, "{code}history").deploy());
+  await bank.time.sleep(12_000);
+  bank.cluster.network.split(["a"], xyz);
+  assert.match(await bank.refusal("x", taking), /--accept-deploys/);
+  await bank.time.sleep(30_000);
+  assert.ok(bank.isReady("a"));
+});
+
+test("the new node never shows its first instant as empty", async () => {
+  const bank = await walledOff(["a"]);
+  await bank.start(["x"], taking);
+  const { oldestAt = 0, newestAt = 0, ...status } = bank.node("x").figures().bucket!;
+  const facts = bucketFacts({ ...status, kept: { oldestAt, newestAt, ageMs: 0 } });
+  assert.doesNotMatch(facts["newest instant"]!, / 0 KiB/);
 });

@@ -91,7 +91,11 @@ test("a time is refused while it is unclear, because instants were dated by a cl
   assert.equal(await bank.total(), money);
 });
 
-for (const [everyMs, isBusy] of [[3_600_000, false], [1_000, true], [10_000, true]] as const) {
+for (const [everyMs, isBusy] of [
+  [3_600_000, false],
+  [1_000, true],
+  [10_000, true],
+] as const) {
   test(`an emptied prefix is filled again at once, with a save every ${everyMs} ms`, async () => {
     const bank = await openBank();
     await bank.start(["a"], { bucket: { url: prod, everyMs } });

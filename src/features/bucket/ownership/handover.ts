@@ -4,18 +4,24 @@
  * cluster down only if it comes back, so the request of a node that has died stops nothing.
  */
 import { LatticeError } from "../../../model/error.ts";
-import { bootOf, nodeOf, type ProcessId } from "../../../model/ids.ts";
+import { bootOf, nodeOf, type NodeId, type ProcessId } from "../../../model/ids.ts";
+import { pause } from "../../../platform/pause.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
+import { answering } from "../../../runtime/operations.ts";
 import type { Coordinator } from "../saving/coordinator.ts";
 import type { Head } from "../format/head.ts";
 import { silenceMs } from "../starting/founder.ts";
 import type { Member } from "../saving/member.ts";
 import type { OwnBucket } from "../open-buckets.ts";
+import { answerMs, drainRequest } from "../requests.ts";
 
 /** A request counts if it comes back within this time. */
 const repeatMs = 8_000;
 /** A closed head that nobody has claimed for this long is abandoned. */
 const claimMs = 10_000;
+/** Task steps, imports, restores and rewinds get this long to end. */
+const drainMs = 30_000;
+const drainPollMs = 100;
 
 export class Handover {
   readonly #runtime: Runtime;
@@ -28,6 +34,12 @@ export class Handover {
   #watched: { readonly serial: string; readonly since: number } | undefined;
   #successor: ProcessId | undefined;
   #isReading = false;
+  #isSaving = false;
+  #savedAt = -Infinity;
+  /** Whether the handover is decided, so that this node begins no more long work. */
+  isDraining = false;
+
+  readonly operations = answering(drainRequest, () => this.#drain());
 
   constructor(runtime: Runtime, own: OwnBucket, coordinator: Coordinator, member: Member) {
     this.#runtime = runtime;
@@ -40,9 +52,10 @@ export class Handover {
   answer(found: Head | undefined): ProcessId | undefined {
     if (found?.successor !== undefined) {
       this.#consider(found);
+      void this.#trySaving(found.successor);
       this.#removed = { serial: found.serial, at: this.#runtime.platform.clock.now() };
     }
-    return this.#successor ?? (this.#member.isShutDown ? found?.successor : undefined);
+    return this.#successor ?? (this.isDraining ? found?.successor : undefined);
   }
 
   /** Call this every second while there is a cluster. */
@@ -60,7 +73,7 @@ export class Handover {
 
   get #awaitsRepeat(): boolean {
     const now = this.#runtime.platform.clock.now();
-    return !this.#member.isShutDown && now < this.#removed.at + repeatMs;
+    return !this.isDraining && now < this.#removed.at + repeatMs;
   }
 
   /** Clients that stayed connected would never find the successor, and would watch old state. */
@@ -72,17 +85,62 @@ export class Handover {
     caller.close();
   }
 
+  #mayHandOverTo(successor: ProcessId): boolean {
+    const { cluster, requests, format } = this.#runtime;
+    const hasJoined = cluster.members.get(nodeOf(successor))?.boot === bootOf(successor);
+    if (hasJoined || this.isDraining || !this.#coordinator.isLeading) return false;
+    return requests.peers.every((node) => format.speaks(node, 11));
+  }
+
+  get #hasJustSaved(): boolean {
+    return this.#runtime.platform.clock.now() < this.#savedAt + repeatMs;
+  }
+
+  /** If the cluster refused calls and then could not save, nobody would serve. */
+  async #trySaving(successor: ProcessId): Promise<void> {
+    if (this.#isSaving || this.#hasJustSaved || !this.#mayHandOverTo(successor)) return;
+    const { clock, logger } = this.#runtime.platform;
+    this.#isSaving = true;
+    if (await this.#coordinator.canSave()) this.#savedAt = clock.now();
+    else logger.warn(`${nodeOf(successor)} cannot take over until this cluster has been saved`);
+    this.#isSaving = false;
+  }
+
   #consider({ successor, serial }: Head): void {
     if (successor === undefined || serial === this.#removed.serial || !this.#awaitsRepeat) return;
-    const { cluster, requests, format, platform } = this.#runtime;
-    const hasJoined = cluster.members.get(nodeOf(successor))?.boot === bootOf(successor);
-    const canSave = this.#coordinator.isLeading && this.#member.status.problem === undefined;
-    if (hasJoined || !canSave || !requests.peers.every((node) => format.speaks(node, 11))) return;
-    platform.logger.warn(
-      `${nodeOf(successor)} takes over ${this.#own.archive.url}: this cluster refuses calls from now on`,
+    const canSave = this.#hasJustSaved && this.#member.status.problem === undefined;
+    if (!canSave || !this.#mayHandOverTo(successor)) return;
+    this.#runtime.platform.logger.warn(
+      `${nodeOf(successor)} takes over ${this.#own.archive.url}: this cluster finishes its work, and then refuses calls`,
     );
     this.#successor = successor;
-    this.#coordinator.shutDown();
+    void this.#drainAll();
+  }
+
+  /** Calls are served meanwhile, because the work may need them. */
+  async #drainAll(): Promise<void> {
+    const { self, requests, scheduler } = this.#runtime;
+    const ask = (node: NodeId): Promise<boolean> =>
+      requests.ask(node, drainRequest, null, { timeoutMs: answerMs }).catch(() => false);
+    while (!this.#member.isShutDown) {
+      const answers = await Promise.all([self, ...requests.peers].map(ask));
+      if (answers.every(Boolean)) {
+        this.#coordinator.shutDown();
+        return;
+      }
+      await pause(scheduler, drainPollMs);
+    }
+  }
+
+  #drain(): boolean {
+    const { hooks, scheduler } = this.#runtime;
+    if (!this.isDraining) {
+      this.isDraining = true;
+      hooks.tellNode({ type: "draining" });
+      // Every node keeps the time, because the coordinator may die.
+      scheduler.after(drainMs, () => this.#coordinator.shutDown());
+    }
+    return hooks.workBefore("leave") === undefined;
   }
 
   /** Stops the node if nobody serves the prefix any more, so that its supervisor starts it anew. */

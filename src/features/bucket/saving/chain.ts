@@ -9,7 +9,12 @@ import type { ClusterHead } from "./cluster-head.ts";
 import { clusterTimeOf, dateOf } from "../format/dating.ts";
 import type { Head } from "../format/head.ts";
 import { basisAfter } from "../format/instant-delta.ts";
-import { instantNameOf, livePartitions, type Instant, type InstantName } from "../format/instant.ts";
+import {
+  instantNameOf,
+  livePartitions,
+  type Instant,
+  type InstantName,
+} from "../format/instant.ts";
 import { firstBucketFormat } from "../format/version.ts";
 import type { Parent } from "./next-instant.ts";
 import type { OwnBucket } from "../open-buckets.ts";
@@ -29,6 +34,8 @@ export class Chain {
   readonly #head: ClusterHead;
   /** The newest committed instant that this node knows. */
   parent: Parent | undefined;
+  /** Whether the next save writes an instant even if nothing has changed. */
+  mustWrite = false;
   #checkedAt: number | undefined;
   #hasTriedToClose = false;
 
@@ -110,7 +117,8 @@ export class Chain {
   }
 
   async #isUnchanged(): Promise<boolean> {
-    return this.parent !== undefined && isUnchangedSince(this.#runtime, this.parent.instant);
+    if (this.mustWrite || this.parent === undefined) return false;
+    return isUnchangedSince(this.#runtime, this.parent.instant);
   }
 
   async #outdated(head: Head): Promise<PartitionId[]> {
@@ -152,6 +160,7 @@ export class Chain {
       return { format: newest.instant.format, instant: newest.key, oldestAt, isClosed: isLast };
     });
     this.parent = newest;
+    this.mustWrite = false;
     this.#head.hasEnded ||= isLast;
   }
 }

@@ -174,6 +174,12 @@ export class Coordinator {
     return this.#isAside ? "aside" : "prefix";
   }
 
+  /** Finds out whether uploads work, by saving an instant even if nothing has changed. */
+  async canSave(): Promise<boolean> {
+    this.#chain.mustWrite = true;
+    return (await this.saveNow(false)) === "prefix";
+  }
+
   /**
    * Saves the last instant and closes the head, if this node is in charge and no node still runs
    * calls. If that succeeds, all nodes are told.

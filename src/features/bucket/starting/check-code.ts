@@ -24,7 +24,11 @@ export async function checkCode(
 }
 
 /** Checks the instant that a head names, without loading it. */
-export async function checkSavedCode(runtime: Runtime, buckets: Buckets, { instant }: Head): Promise<void> {
+export async function checkSavedCode(
+  runtime: Runtime,
+  buckets: Buckets,
+  { instant }: Head,
+): Promise<void> {
   if (instant === undefined) return;
   const { archive } = buckets.own!;
   await checkCode(runtime, buckets, archive, async (partition, name) => {

@@ -352,7 +352,9 @@ export class Founder {
       checkCount(archive.url, instant.partitions.length, routes.partitionCount);
       format.inherit(stagesAt(instant), archive.url);
       await loadInstant({ platform, archive, instant, founding, signal: this.#stopping.signal });
-      await checkCode(this.#runtime, this.#buckets, archive, (partition, name) => founding.replicas[partition]!.stateBytes(name));
+      await checkCode(this.#runtime, this.#buckets, archive, (partition, name) =>
+        founding.replicas[partition]!.stateBytes(name),
+      );
       return instant;
     } catch (error) {
       throw await withWayOut(error, archive);
