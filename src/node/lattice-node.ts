@@ -223,7 +223,7 @@ export class LatticeNode {
   get isReady(): boolean {
     const parts = this.#parts;
     if (!parts.bootstrap.exists || parts.peers.selfLeaving || this.#isStopped) return false;
-    if (this.#isShutDown) return false;
+    if (this.#servesNothing) return false;
     const areEnough = aliveNodes(parts.cluster.members).length >= parts.settings.minNodes;
     const knowsCode = this.deploys?.running.phase !== "starting";
     return areEnough && knowsCode && parts.isOpen && parts.minCopies.hasShare;
@@ -480,6 +480,10 @@ export class LatticeNode {
   /** Whether no other member stays, so that nothing can be handed over. */
   get #isLast(): boolean {
     return this.#isShutDown || !hasStayingPeer(this.#parts.cluster.members, this.identity.id);
+  }
+
+  get #servesNothing(): boolean {
+    return this.#isShutDown || this.#parts.hooks.keeper?.isStranded() === true;
   }
 
   get #isShutDown(): boolean {

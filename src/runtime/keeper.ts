@@ -19,6 +19,8 @@ export interface Keeper {
   found(founding: Founding): Promise<boolean>;
   /** Whether the cluster has ended its work for good, so that a leaving node has nothing to wait for. */
   isShutDown(): boolean;
+  /** Whether no node that this one reaches owns a partition, so that all calls fail. */
+  isStranded(): boolean;
   /**
    * Called when a leaving node has finished its work, and no other node stays. Resolves to "stay" if
    * one has joined meanwhile, and to an error if state is lost. It never rejects.

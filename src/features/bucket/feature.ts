@@ -105,6 +105,7 @@ export const bucketFeature = (runtime: Runtime, { bucket: buckets }: FeatureOpti
           return mayCreate;
         },
         isShutDown: () => member?.isShutDown === true,
+        isStranded: () => member?.isStranded === true,
         close: async (until) => {
           await founder.stop();
           return member !== undefined && hasCluster() ? member.close(until) : "closed";

@@ -70,6 +70,8 @@ export interface HeldCopy {
   readonly partition: PartitionId;
   readonly at: StreamPosition;
   readonly owners: readonly ProcessId[];
+  /** The earlier owner sets that still count. */
+  readonly replaced: readonly (readonly ProcessId[])[];
   readonly isPrimary: boolean;
   /** Whether the node is no owner, so that its copy may be older than the last instant. */
   readonly isLeftover: boolean;
@@ -80,6 +82,8 @@ export interface HeldCopy {
   readonly forkCommits: number;
   /** Whether the copy or its fork has changed since the position in the query. */
   readonly hasChanged: boolean;
+  /** Whether it has changed, and is not merely behind that position. */
+  readonly isBeyond: boolean;
 }
 
 /** The state of the bucket, which every node shows. Times are milliseconds, or 0 for none. */
@@ -94,7 +98,9 @@ export interface News {
   readonly problem: string;
   /** Whether the nodes save aside, for lack of a majority. `problem` then says where. */
   readonly isAside?: boolean;
-  /** Set in the last message: the last state is saved, or saved only aside, or the prefix is lost. */
+  /** Whether none of the nodes owns a partition. */
+  readonly isStranded?: boolean;
+  /** Set in the last message: the last state is saved, or saved only aside, or the nodes must fail. */
   readonly end: "" | "closed" | "aside" | "taken";
 }
 

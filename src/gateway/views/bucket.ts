@@ -36,10 +36,19 @@ export async function bucketNowOf({ parts }: LatticeNode): Promise<number> {
 
 export async function savedAsideOf({ parts }: LatticeNode): Promise<readonly Remark[]> {
   const asides = (await parts.feature(bucketFeature)?.asides?.read()) ?? [];
-  return asides.map(({ url, at }) => ({
-    what: `state of ${instantText(at)} is saved aside, and a plain start does not load it`,
-    advice: `start a copy with --from ${printable(url)} to use it, and delete that folder when you no longer need it`,
-  }));
+  return asides.map(({ archive, head, at }) => {
+    const what = `state of ${instantText(at)} is saved aside`;
+    const url = printable(archive.url);
+    if (head.isLoaded === true)
+      return {
+        what: `${what}, and the cluster went on from it`,
+        advice: `delete ${url} once the bucket has a later instant`,
+      };
+    return {
+      what: head.follows === undefined ? `${what}, and a plain start does not load it` : what,
+      advice: `start a copy with --from ${url} to use it, and delete that folder when you no longer need it`,
+    };
+  });
 }
 
 export function bucketTroublesOf(health: Survey<"health">): readonly Remark[] {
@@ -62,7 +71,7 @@ export function bucketTroublesOf(health: Survey<"health">): readonly Remark[] {
   if (problem === undefined) return others;
   const advice = isAside
     ? "to keep this cluster instead, restart its lost nodes, or run latticework forget for each"
-    : "calls go on and the nodes keep trying; check the store, and the nodes' logs";
+    : "the nodes keep trying; see to any dead nodes first, and otherwise check the store and the logs";
   return [...others, { what: printable(problem), advice }];
 }
 

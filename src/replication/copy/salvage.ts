@@ -29,7 +29,8 @@ export class Salvage<E extends ReplicatedEntity<E>> {
 
   /**
    * Identifies the state. A fork counts as a stream of its own, in a term that no copy's history
-   * includes, and which ends when anything happens but that the fork grows.
+   * includes, and which ends when anything happens but that the fork grows. Its name ends with the
+   * term and position of the copy.
    */
   get at(): StreamPosition {
     if (this.#fork === undefined) return this.#copy.at;
@@ -43,6 +44,15 @@ export class Salvage<E extends ReplicatedEntity<E>> {
     if (this.#fork === undefined) return this.#copy.hasChangedSince(since);
     const { synced, position } = this.at;
     return !sameTerm(synced, since.synced) || position > since.position;
+  }
+
+  /** Whether this process may hold changes that another lacked at its `at`. */
+  isBeyond(other: StreamPosition): boolean {
+    if (!this.hasChangedSince(other)) return false;
+    if (this.#fork !== undefined) return true;
+    const base = other.synced.number === 0 ? other.synced.process.split("-").slice(-2) : [];
+    const [term = other.synced.number, position = other.position] = base.map(Number);
+    return (this.#copy.synced.number - term || this.#copy.position - position) > 0;
   }
 
   /** The entities that may differ from what they were at an earlier `at`; `undefined` if any may. */

@@ -49,7 +49,7 @@ async function funded(ids: readonly string[]) {
 
 for (const ids of [["a", "b"], abc]) {
   for (const survivor of ids) {
-    test(`${survivor} alone of ${ids.join()} saves aside, which a later start points out`, async () => {
+    test(`${survivor} alone of ${ids.join()} saves aside, which a later start loads or points out`, async () => {
       const bank = await funded(ids);
       let count = await bank.add(survivor);
       bank.kill(ids.filter((id) => id !== survivor));
@@ -64,6 +64,17 @@ for (const ids of [["a", "b"], abc]) {
       await bank.start(["x"]);
       await bank.time.sleep(1_000);
       const [listed] = await bank.time.settled(savedAsideOf(bank.node("x")));
+      if (ids.length === 2) {
+        assert.match(listed!.what, /went on from it/);
+        assert.doesNotMatch(bank.logs.join(), /starts without/);
+        count += await bank.add("x", ["a0"]);
+        await bank.stop(["x"]);
+        for (const key of bank.keysIn("prod/aside/"))
+          if (key.includes("/data/")) bank.bucket.objects.delete(key);
+        await bank.start(["y"]);
+        assert.deepEqual([await bank.total(), await bank.count("y")], [money, count]);
+        return;
+      }
       assert.match(listed!.advice!, /--from s3:\/\/simulated\/prod\/aside\//);
       const warning = bank.logs.find((line) => line.includes("starts without the changes"));
       assert.deepEqual(await bank.follow(warning), [money, count]);
@@ -176,4 +187,101 @@ test("a minority whose cluster was taken over saves aside before it stops", asyn
   bucket.onRequest = undefined;
   await bank.until("c stops", () => cluster.life("c").state === "fatal");
   assert.deepEqual(await bank.follow(cluster.life("c").problem!.message), [money, names.length]);
+});
+
+test("a start chooses neither half of an even split", async () => {
+  const bank = await funded(["a", "b"]);
+  bank.cluster.network.split(["a"], ["b"]);
+  await bank.time.sleep(20_000);
+  for (const id of ["a", "b"]) assert.equal(await bank.add(id), names.length);
+  await bank.time.sleep(30_000);
+  bank.kill(["a", "b"]);
+  await bank.start(["x"]);
+  assert.equal(await bank.count("x"), 0);
+});
+
+test("a survivor that was forgotten does not replace what the cluster saved since", async () => {
+  const bank = await funded(["a", "b"]);
+  bank.bucket.onRequest = ({ node }) => (node === "b" ? "fail" : undefined);
+  bank.cluster.network.split(["a"], ["b"]);
+  await bank.time.sleep(40_000);
+  bank.node("a").forget("b");
+  await bank.time.sleep(5_000);
+  await bank.add("b", ["a0"]);
+  const count = await bank.add("a");
+  await bank.stop(["a"]);
+  bank.bucket.onRequest = undefined;
+  await bank.time.sleep(60_000);
+  bank.kill(["b"]);
+  await bank.start(["x"]);
+  assert.equal(await bank.count("x"), count);
+});
+
+/** A cluster of two that has lost the node that joined it. */
+async function halved() {
+  const bank = await funded(["a"]);
+  await bank.start(["b"]);
+  await bank.time.sleep(5_000);
+  await bank.fund();
+  bank.kill(["b"]);
+  return bank;
+}
+
+for (const ids of [["c"], ["c", "d"]]) {
+  test(`replacements (${ids.join()}) that outlive all owners stop, and a restart has everything`, async () => {
+    const bank = await halved();
+    const lostAt = bank.time.now;
+    const count = await bank.add("a");
+    await bank.time.sleep(12_000);
+    for (const id of ids) await bank.start([id]);
+    void bank.cluster.leave("a");
+    await bank.time.sleep(5_000);
+    bank.kill(["a"]);
+    await bank.until("none is ready", () => !ids.some(bank.isReady), 15_000);
+    const { lagMs, problem } = bank.node("c").figures().bucket!;
+    assert.match(problem!, /all calls fail/);
+    assert.ok(lagMs >= bank.time.now - lostAt);
+    await bank.until("all stop", () => ids.every((id) => bank.cluster.life(id).state === "fatal"));
+    assert.match(bank.cluster.life("c").problem!.message, /start it again/);
+    assert.doesNotMatch(bank.logs.join(), /caught up/);
+    await bank.start(["x"]);
+    assert.deepEqual([await bank.total(), await bank.count("x")], [2 * money, count]);
+    bank.assertNoDefects();
+  });
+}
+
+test("a replacement does not stop before it has saved what only it holds", async () => {
+  const bank = await halved();
+  bank.bucket.onRequest = ({ node }) => (node === "a" ? "fail" : undefined);
+  await bank.start(["c"]);
+  await bank.time.sleep(10_000);
+  bank.kill(["a"]);
+  bank.bucket.onRequest = ({ key }) => (key.includes("/data/") ? "fail" : undefined);
+  await bank.time.sleep(200_000);
+  assert.equal(bank.cluster.life("c").state, "up");
+  bank.bucket.onRequest = undefined;
+  await bank.until("c stops", () => bank.cluster.life("c").state === "fatal");
+  assert.deepEqual(await bank.follow(bank.cluster.life("c").problem!.message), [2 * money, 0]);
+});
+
+test("a replacement that is only cut off waits, and is ready again afterwards", async () => {
+  const bank = await halved();
+  await bank.start(["c"]);
+  bank.cluster.network.split(["a"], ["c"]);
+  await bank.time.sleep(150_000);
+  assert.deepEqual([bank.isReady("a"), bank.isReady("c")], [true, false]);
+  bank.cluster.network.heal();
+  await bank.until("c is ready", () => bank.isReady("c"));
+});
+
+test("a start says if it is empty, or follows a crash", async () => {
+  const bank = await funded(["a"]);
+  await bank.stop(["a"]);
+  await bank.start(["b"]);
+  bank.kill(["b"]);
+  await bank.start(["c"]);
+  assert.deepEqual(bank.logs.join().match(/starts empty|may be lost/g), [
+    "starts empty",
+    "may be lost",
+  ]);
 });

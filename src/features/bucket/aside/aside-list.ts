@@ -3,10 +3,11 @@ import { textEncoder } from "../../../codec/utf8.ts";
 import { isoTime } from "../../../platform/iso-time.ts";
 import { pause } from "../../../platform/pause.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
-import type { Archive } from "../archive.ts";
+import { isTransient, type Archive } from "../archive.ts";
 import { dateOf } from "../format/dating.ts";
-import { headKey } from "../format/head.ts";
+import { headKey, type Head } from "../format/head.ts";
 import { dataFolder, instantFolder, instantNameOf } from "../format/instant.ts";
+import { HeadKeeper } from "../head-keeper.ts";
 import { glanceMs } from "../requests.ts";
 
 const folder = "aside/";
@@ -16,8 +17,10 @@ const note = "The folder of this name holds state that was saved aside. Delete b
 const freshMs = 10_000;
 
 interface SavedAside {
-  readonly url: string;
-  /** The time of its newest instant. */
+  readonly archive: Archive;
+  readonly head: Head;
+  /** The key and the time of its newest instant. */
+  readonly key: string;
   readonly at: number;
 }
 
@@ -56,15 +59,41 @@ export class AsideList {
 /** Says what a cluster that starts from an archive passes over. It never rejects. */
 export async function warnOfAsides({ platform }: Runtime, archive: Archive): Promise<void> {
   try {
-    for (const { url, at } of await listAsides(archive)) {
+    for (const { archive: aside, head, at } of await listAsides(archive)) {
+      if (head.isLoaded === true) continue;
       platform.logger.warn(
         `this cluster starts without the changes that were saved aside at ${isoTime(at)}; to go on ` +
-          `with those instead, start the nodes with another --bucket and --from ${url}`,
+          `with those instead, start the nodes with another --bucket and --from ${aside.url}`,
       );
     }
   } catch (error) {
     platform.logger.warn(`newer state may have been saved aside: ${(error as Error).message}`);
   }
+}
+
+/** Finds the state that continues an instant. Of two, as after an even split, the user must choose. */
+export async function findSequel(
+  archive: Archive,
+  instant: string | undefined,
+): Promise<SavedAside | undefined> {
+  if (instant === undefined) return undefined;
+  const asides = await listAsides(archive).catch((error: unknown) => {
+    if (isTransient(error)) throw error;
+    // A damaged folder must not prevent a start. `warnOfAsides` reports it.
+    return [];
+  });
+  const sequels = asides.filter(({ head }) => head.follows === instant);
+  return sequels.length === 1 ? sequels[0] : undefined;
+}
+
+/** The folder stays, because its nodes may only be cut off. If they save more, that removes the mark. */
+export async function markLoaded(
+  { platform }: Runtime,
+  { archive, key }: SavedAside,
+): Promise<void> {
+  await new HeadKeeper(archive, platform).change((head) =>
+    head?.instant === key ? { ...head, isLoaded: true } : undefined,
+  );
 }
 
 export function markAside(archive: Archive, name: string): Promise<void> {
@@ -80,13 +109,14 @@ export async function removeAside(archive: Archive, name: string): Promise<void>
   await archive.delete(folder + name + suffix);
 }
 
-async function listAsides(archive: Archive): Promise<readonly SavedAside[]> {
+export async function listAsides(archive: Archive): Promise<readonly SavedAside[]> {
   const found: SavedAside[] = [];
   for await (const keys of archive.list(folder)) {
     for (const key of keys.filter((each) => /^aside\/[\w-][\w.-]*\.txt$/.test(each))) {
       const aside = archive.aside(key.slice(folder.length, -suffix.length));
-      const newest = instantNameOf((await aside.readHead())?.head.instant ?? "");
-      if (newest !== undefined) found.push({ url: aside.url, at: dateOf(newest) });
+      const head = (await aside.readHead())?.head;
+      const newest = instantNameOf(head?.instant ?? "");
+      if (head && newest) found.push({ archive: aside, head, key: newest.key, at: dateOf(newest) });
     }
   }
   return found.sort((a, b) => b.at - a.at);

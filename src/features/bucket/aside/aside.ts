@@ -1,18 +1,18 @@
 /**
  * Saves what the reachable nodes hold to a prefix of its own below `aside/`. They may be one side of
- * a split, or behind the lost nodes, so their state must not pass for the cluster's.
+ * a split, or behind the lost nodes, so only a later start can tell whether their state is the cluster's.
  */
 import { bootOf, nodeOf, type PartitionId, type ProcessId } from "../../../model/ids.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { Backups } from "../../backup/feature.ts";
-import type { Archive } from "../archive.ts";
+import { isTransient, type Archive } from "../archive.ts";
 import { markAside, removeAside } from "./aside-list.ts";
 import { livePartitions, type Instant } from "../format/instant.ts";
 import { HeadKeeper } from "../head-keeper.ts";
 import { withChangesKept, type Parent } from "../saving/next-instant.ts";
 import type { Buckets } from "../open-buckets.ts";
 import { saveCut } from "../saving/save-cut.ts";
-import { canSurvey, survey, type Survey } from "./survivors.ts";
+import { canSurvey, isWholeAfter, survey, type Survey } from "./survivors.ts";
 import { sweepBefore } from "../sweeping/sweep.ts";
 
 /** Earlier instants stay for at least this long, so that a copy has time to load one. */
@@ -28,6 +28,8 @@ export class Aside {
   /** The processes whose copies have been saved here. */
   readonly #sources = new Set<ProcessId>();
   #parent: Parent | undefined;
+  /** The cluster's newest instant when saving aside began. */
+  #origin: Parent | undefined;
   /** The instant up to which the next sweep deletes. */
   #sweepsTo: Parent | undefined;
   #oldestAt: number | undefined;
@@ -53,13 +55,41 @@ export class Aside {
   async save(): Promise<void> {
     const runtime = this.#runtime;
     this.triedAt = runtime.clusterNow();
-    const marks = this.#parent?.instant.partitions.map(({ mark }) => mark);
+    if (this.#parent === undefined) this.#origin = await this.#readOrigin();
+    const marks = marksOf(this.#parent ?? this.#origin);
     const survivors = canSurvey(runtime) ? await survey(runtime, marks) : undefined;
-    if (marks === undefined) await markAside(this.#buckets.own!.archive, this.#name);
-    else if (survivors?.hasChanged === false) return;
+    if (this.#parent === undefined) await markAside(this.#buckets.own!.archive, this.#name);
+    else if (survivors?.hasChanged === false) return this.#renew();
     const how = { generation: 1, isAside: true, asideName: this.#name, survivors };
     const parent = survivors && (await this.#parentFor(survivors));
-    await this.#commit(await saveCut(runtime, this.#backups, parent, how));
+    await this.#commit(
+      await saveCut(runtime, this.#backups, parent, how),
+      this.#followedBy(survivors),
+    );
+  }
+
+  /** Shows stranded nodes beyond a split that these ones still run. */
+  async #renew(): Promise<void> {
+    await this.#heads.change((head) => head);
+  }
+
+  async #readOrigin(): Promise<Parent | undefined> {
+    const { archive } = this.#buckets.own!;
+    try {
+      const { genesis, instant: key } = (await archive.readHead())?.head ?? {};
+      if (key === undefined || genesis !== this.#runtime.fence.generation!.genesis)
+        return undefined;
+      return { key, instant: await archive.readInstant(key) };
+    } catch (error) {
+      if (isTransient(error)) throw error;
+      // Damage to the prefix is all the more reason to save aside.
+      return undefined;
+    }
+  }
+
+  #followedBy(survivors: Survey | undefined): string | undefined {
+    const origin = this.#origin;
+    return origin && survivors && isWholeAfter(survivors, marksOf(origin)) ? origin.key : undefined;
   }
 
   /**
@@ -104,7 +134,7 @@ export class Aside {
     return this.#parent;
   }
 
-  async #commit(instant: Instant): Promise<void> {
+  async #commit(instant: Instant, follows?: string): Promise<void> {
     const { fence, routes } = this.#runtime;
     const { genesis, heldAt } = fence.generation!;
     const key = await this.#archive.writeInstant(instant);
@@ -114,7 +144,7 @@ export class Aside {
     const { cluster } = this.#buckets;
     const owner = { cluster, partitionCount: routes.partitionCount, generation: 1, genesis };
     const closed = { members: [], isClosed: true, hasDisks: false, heldAt, sweptAt: 0 };
-    const saved = { format: instant.format, instant: key, oldestAt: this.#oldestAt };
+    const saved = { format: instant.format, instant: key, oldestAt: this.#oldestAt, follows };
     await this.#heads.change(() => ({ ...owner, ...closed, ...saved }));
     this.#parent = { key, instant };
     if (!isSweepDue) return;
@@ -122,4 +152,8 @@ export class Aside {
     // The next sweep deletes what this one leaves.
     sweepBefore(this.#archive, oldest).catch(() => undefined);
   }
+}
+
+function marksOf(parent: Parent | undefined) {
+  return parent?.instant.partitions.map(({ mark }) => mark) ?? [];
 }

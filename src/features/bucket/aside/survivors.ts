@@ -34,6 +34,13 @@ export interface Survey {
   /** Whether a node has made changes without a majority that the best copy lacks. */
   readonly omitsForks: boolean;
   readonly hasChanged: boolean;
+  /** Whether none of the nodes owns a partition. Their copies then count if they have later changes. */
+  readonly isStranded: boolean;
+  /**
+   * The positions of the best copies, if half of each partition's owners take part. One of those is
+   * in every majority, so no committed call is missing.
+   */
+  readonly wholeAt: readonly HeldCopy["at"][] | undefined;
 }
 
 /** Describes this node's copies, and freezes them if the query names a cut. */
@@ -51,6 +58,7 @@ export function copiesOf(
       partition,
       at: history!.at,
       owners: owners!.processes,
+      replaced: owners!.previous.map(({ processes }) => processes),
       isPrimary: role === "primary",
       isLeftover: role === "removed",
       isLed: showsAll,
@@ -59,6 +67,7 @@ export function copiesOf(
         serving === "primary" ? !showsAll && progress!.committed > 0 : serving === "degraded",
       forkCommits,
       hasChanged: !mark || salvage.hasChangedSince(mark),
+      isBeyond: !mark || salvage.isBeyond(mark),
     };
   });
   return { process: processId(self, boot), copies };
@@ -74,7 +83,13 @@ export async function survey(runtime: Runtime, since: CopiesQuery["since"] = [])
   const { self, requests } = runtime;
   const ask = (node: NodeId) =>
     requests.ask(node, copiesRequest, { since, cut: "" }, { timeoutMs: glanceMs }).catch(() => []);
-  return judge(runtime, (await Promise.all([self, ...requests.peers].map(ask))).flat());
+  const answers = await Promise.all([self, ...requests.peers].map(ask));
+  return judge(runtime, answers.flat(), ({ isBeyond }) => isBeyond);
+}
+
+/** Whether the best copies lack no committed call, and nothing up to these positions. */
+export function isWholeAfter({ wholeAt }: Survey, marks: readonly HeldCopy["at"][]): boolean {
+  return wholeAt?.every((at, index) => laterFirst({ at }, { at: marks[index]! }) <= 0) === true;
 }
 
 /**
@@ -93,10 +108,11 @@ export async function cutOfSurvivors(
   const how = { timeoutMs: answerMs };
   try {
     const frozen = nodes.map((node) => requests.ask(node, copiesRequest, { since, cut }, how));
-    const { holders, isComplete } = judge(runtime, await Promise.all(frozen));
+    const wasChosen = ({ node, partition }: FoundCopy) => before.holders[partition] === node;
+    const { holders, isComplete, wholeAt } = judge(runtime, await Promise.all(frozen), wasChosen);
     const at = clusterNow();
     const hasLost = holders.some((node, partition) => !node && before.holders[partition] !== "");
-    if (hasLost || (before.isComplete && !isComplete))
+    if (hasLost || (before.isComplete && !isComplete) || (before.wholeAt && !wholeAt))
       throw new LatticeError("unavailable", "the partitions are moving");
     await Promise.all(nodes.map((node) => requests.ask(node, goOnRequest, { cut, holders }, how)));
     return { id: cut, at, holders };
@@ -106,12 +122,23 @@ export async function cutOfSurvivors(
   }
 }
 
-function judge({ routes, cluster }: Runtime, answers: readonly HeldCopies[]): Survey {
+/** @param isWanted chooses among the copies of stranded nodes */
+function judge(
+  { routes, cluster, requests }: Runtime,
+  answers: readonly HeldCopies[],
+  isWanted: (copy: FoundCopy) => boolean,
+): Survey {
   const all = Array.from({ length: routes.partitionCount }, (): FoundCopy[] => []);
   for (const { process, copies } of answers)
     for (const copy of copies) all[copy.partition]!.push({ ...copy, node: nodeOf(process) });
-  const best = all.map((copies) => copies.sort(bestFirst).find((copy) => !copy.isLeftover));
   const processes = answers.map(({ process }) => process);
+  const nodes = new Set(processes.map(nodeOf));
+  const haveAllAnswered =
+    nodes.size > requests.peers.length && requests.peers.every((node) => nodes.has(node));
+  const isStranded = haveAllAnswered && all.flat().every(({ isLeftover }) => isLeftover);
+  const best = all.map((copies) =>
+    copies.sort(bestFirst).find((copy) => (isStranded ? isWanted(copy) : !copy.isLeftover)),
+  );
   // A node hands its partitions over before it leaves, so it has taken no later state with it.
   const hasLeft = (owner: ProcessId) => cluster.members.get(nodeOf(owner))?.status === "left";
   const isNewest = ([copy, ...others]: readonly FoundCopy[]): boolean =>
@@ -121,15 +148,29 @@ function judge({ routes, cluster }: Runtime, answers: readonly HeldCopies[]): Su
     copies[0] === undefined || (!copies[0].isLed && copies.some(({ isCutOff }) => isCutOff));
   const isServing = all.flat().some(({ isLed, isCutOff }) => isLed || isCutOff);
   const omitsForks = all.some(([, ...others]) => others.some(({ forkCommits }) => forkCommits > 0));
+  const isIntact = !isStranded && !omitsForks && !best.includes(undefined);
+  const isWhole = isIntact && all.every((copies) => hasAllCommits(copies, processes));
   return {
     processes,
+    isStranded,
+    wholeAt: isWhole ? best.map((copy) => copy!.at) : undefined,
     holders: best.map((copy) => copy?.node ?? ""),
     isSteady: best.every((copy) => copy?.isLed === true && !copy.owners.some(hasLeft)),
     lacksMajority: isServing && all.some(isLost),
-    isComplete: !omitsForks && !best.includes(undefined) && all.every(isNewest),
+    isComplete: isIntact && all.every(isNewest),
     omitsForks,
     hasChanged: best.some((copy) => copy?.hasChanged === true),
   };
+}
+
+function hasAllCommits(copies: readonly FoundCopy[], present: readonly ProcessId[]): boolean {
+  const best = copies[0]!;
+  const hasHalf = (owners: readonly ProcessId[]): boolean =>
+    2 * owners.filter((owner) => present.includes(owner)).length >= owners.length;
+  return (
+    [best.owners, ...best.replaced].every(hasHalf) &&
+    copies.every((other) => laterFirst(best, other) <= 0)
+  );
 }
 
 function bestFirst(a: HeldCopy, b: HeldCopy): number {
@@ -144,6 +185,6 @@ function bestFirst(a: HeldCopy, b: HeldCopy): number {
   );
 }
 
-function laterFirst({ at: a }: HeldCopy, { at: b }: HeldCopy): number {
+function laterFirst({ at: a }: Pick<HeldCopy, "at">, { at: b }: Pick<HeldCopy, "at">): number {
   return compareTerms(b.synced, a.synced) || b.position - a.position;
 }

@@ -48,6 +48,10 @@ export interface Head {
   readonly owner?: Owner | undefined;
   /** The process that asks the cluster to hand the prefix over, or for which it has closed the head. */
   readonly successor?: ProcessId | undefined;
+  /** In a folder below `aside/`: the key of the prefix's instant that a start may replace with this state. */
+  readonly follows?: string | undefined;
+  /** In such a folder: whether a cluster has started from this state. */
+  readonly isLoaded?: boolean | undefined;
   /** Differs in every version, so that each renewal can be seen. */
   readonly serial: string;
 }

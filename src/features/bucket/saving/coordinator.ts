@@ -12,6 +12,7 @@ import type { Runtime } from "../../../runtime/feature.ts";
 import type { RequestName } from "../../../runtime/operations.ts";
 import type { Backups } from "../../backup/feature.ts";
 import { Aside } from "../aside/aside.ts";
+import { Abandoned, Stranded } from "../aside/stranded.ts";
 import { Chain } from "./chain.ts";
 import { ClusterHead, Taken } from "./cluster-head.ts";
 import { keptRangeOf } from "../format/head.ts";
@@ -57,6 +58,8 @@ export class Coordinator {
   readonly #head: ClusterHead;
   readonly #chain: Chain;
   readonly #sweeper: Sweeper;
+  readonly #stranded: Stranded;
+  #isStranded = false;
   #aside: Aside | undefined;
   #saving: Promise<boolean> | undefined;
   #isRenewing = false;
@@ -80,6 +83,7 @@ export class Coordinator {
     this.#heads = heads;
     this.#head = new ClusterHead(runtime, buckets, heads);
     this.#chain = new Chain(runtime, backups, this.#own, this.#head);
+    this.#stranded = new Stranded(runtime, this.#own, () => this.#saveAside());
     this.#sweeper = new Sweeper(runtime, this.#own, this.#head);
   }
 
@@ -247,6 +251,7 @@ export class Coordinator {
   async #save(occasion: Occasion): Promise<void> {
     const isStopping = occasion === "last" || this.#isStopping;
     const found = await this.#surveyIfInDoubt(occasion);
+    if (this.#isStranded) throw await this.#stranded.judge(occasion === "last");
     // A stop cannot wait for partitions that are moving, or for owners that have left.
     if (isStopping && found?.isComplete === true)
       await this.#saveInstant(occasion, found.isSteady ? undefined : found);
@@ -258,7 +263,9 @@ export class Coordinator {
 
   async #surveyIfInDoubt(occasion: Occasion): Promise<Survey | undefined> {
     const isRoutine = occasion === "due" && this.isLeading && this.#problem === "";
-    return isRoutine || !canSurvey(this.#runtime) ? undefined : survey(this.#runtime);
+    const found = isRoutine || !canSurvey(this.#runtime) ? undefined : await survey(this.#runtime);
+    this.#isStranded = found?.isStranded === true && !this.#buckets.hasDisk;
+    return found;
   }
 
   async #saveInstant(occasion: Occasion, survivors?: Survey): Promise<void> {
@@ -314,6 +321,7 @@ export class Coordinator {
     this.#problem = error instanceof Error ? error.message : String(error);
     // Nothing is saved aside, because the data folders have it, and the prefix is the original's.
     if (error instanceof Superseded) void this.#tell("taken");
+    if (error instanceof Abandoned) void this.#tell("taken");
   }
 
   /** Stops all calls, saves what the cluster holds where it disturbs nobody, and stops all nodes. */
@@ -363,6 +371,7 @@ export class Coordinator {
       currentAt: this.#currentAt,
       problem: this.#problem,
       isAside: this.#isAside,
+      isStranded: this.#isStranded,
       end,
     };
     const tell = (node: string): Promise<unknown> =>

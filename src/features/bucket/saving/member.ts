@@ -60,11 +60,13 @@ export class Member {
   #awakeWallAt = Infinity;
   /** How far this node's wall clock was ahead of cluster time when the bucket was last current. */
   #wallAheadMs = 0;
+  /** The cluster time from which the lag counts until a coordinator has named one. */
+  #assumedAt = 0;
   #leavingAt = -Infinity;
   #uploadCount = 0;
   #isShared = false;
   #isStopped = false;
-  #health: "current" | "behind" | "aside" = "current";
+  #health: "current" | "behind" | "aside" | "stranded" = "current";
   /** When the cluster was shut down for a successor, on the monotonic clock. */
   #shutDownAt: number | undefined;
   /** Lets calls run again. It is set while they are stopped for the last instant. */
@@ -88,12 +90,13 @@ export class Member {
 
   get status(): BucketStatus {
     const { archive, everyMs } = this.#own;
-    const { generation, oldestAt, newestAt, currentAt, bytes, isAside = false } = this.#news;
+    const { generation, oldestAt, newestAt, bytes, isAside = false } = this.#news;
+    const currentAt = this.#currentAt;
     const lagMs =
       currentAt === 0 || this.#news.end === "closed"
         ? 0
         : Math.max(0, this.#runtime.clusterNow() - currentAt);
-    const isBehind = isAside || lagMs > 2 * everyMs + graceMs || this.#outsiders.problem !== "";
+    const isBehind = this.#isBlocked || lagMs > 2 * everyMs + graceMs;
     return {
       url: archive.url,
       generation,
@@ -106,9 +109,25 @@ export class Member {
     };
   }
 
+  /** Whether neither this node nor any that it reaches can serve a key. */
+  get isStranded(): boolean {
+    return this.#news.isStranded === true;
+  }
+
+  /** Whether saving is known not to work. One failure is no proof of that, but it ends no alarm. */
+  get #isBlocked(): boolean {
+    if (this.#news.isAside === true || this.isStranded || this.#outsiders.problem !== "")
+      return true;
+    return this.#health !== "current" && this.#news.problem !== "";
+  }
+
+  get #currentAt(): number {
+    return this.#news.currentAt || this.#assumedAt;
+  }
+
   get #lag(): string {
     const why = this.#obstacle || this.#silence || "an upload is taking long";
-    const since = isoTime(this.#news.currentAt + this.#wallAheadMs);
+    const since = isoTime(this.#currentAt + this.#wallAheadMs);
     return `nothing has been saved to ${this.#own.archive.url} since ${since}: ${why}`;
   }
 
@@ -125,7 +144,7 @@ export class Member {
   look(): void {
     const { clusterNow } = this.#runtime;
     if (this.hasEnded) return;
-    if (this.#news.currentAt === 0) this.#news = { ...this.#news, currentAt: clusterNow() };
+    this.#assumedAt ||= clusterNow();
     this.noticeStall();
     this.#outsiders.look();
     const isOverdue = this.status.lagMs > this.#own.everyMs + overdueMs;
@@ -136,7 +155,8 @@ export class Member {
   #logHealth(): void {
     const { logger } = this.#runtime.platform;
     const { problem, isAside = false } = this.status;
-    const health = problem === undefined ? "current" : isAside ? "aside" : "behind";
+    const trouble = this.isStranded ? "stranded" : isAside ? "aside" : "behind";
+    const health = problem === undefined ? "current" : trouble;
     if (health === this.#health) return;
     this.#health = health;
     if (problem === undefined) logger.info("the bucket has caught up");
@@ -210,11 +230,22 @@ export class Member {
     const { platform, clusterNow } = this.#runtime;
     if (currentAt > this.#news.currentAt)
       this.#wallAheadMs = platform.clock.wallNow() - clusterNow();
-    this.#news = { ...known, currentAt, isAside: news.isAside === true, end: news.end };
+    const { isAside = false, isStranded = false, end } = news;
+    this.#news = { ...known, currentAt, isAside, isStranded, end };
+    if (isAside || isStranded) this.#backdate();
     this.#coordinator.heard(news);
     this.#heardAt = this.#runtime.platform.clock.now();
     if (news.end === "taken")
       this.#runtime.fatal(new LatticeError("failed_precondition", news.problem));
+  }
+
+  /** A node that has joined during an outage counts the lag from the newest instant. */
+  #backdate(): void {
+    const { platform, clusterNow } = this.#runtime;
+    const { currentAt, newestAt } = this.#news;
+    if (currentAt > 0 || newestAt === 0) return;
+    this.#wallAheadMs = platform.clock.wallNow() - clusterNow();
+    this.#assumedAt = newestAt - this.#wallAheadMs;
   }
 
   async upload(order: UploadOrder): Promise<Uploaded> {
@@ -265,7 +296,7 @@ export class Member {
   }
 
   get #changes(): string {
-    return `the changes since ${isoTime(this.#news.currentAt + this.#wallAheadMs)}`;
+    return `the changes since ${isoTime(this.#currentAt + this.#wallAheadMs)}`;
   }
 
   /** Waits for the last instant as long as `mayWait` says. Returns false if a node stays after all. */

@@ -13,6 +13,8 @@ import { refusal } from "../../../runtime/links/handshake.ts";
 import type { RefusedMessage } from "../../../wire/messages.ts";
 import { isTransient, type Archive } from "../archive.ts";
 import { checkCode, checkSavedCode } from "./check-code.ts";
+import { findSequel, markLoaded } from "../aside/aside-list.ts";
+import { announceStart } from "./announce-start.ts";
 import { checkCount, checkHead, instantToCopy } from "./check-start.ts";
 import { renewMs } from "../saving/coordinator.ts";
 import { clusterTimeOf, dateOf } from "../format/dating.ts";
@@ -237,6 +239,7 @@ export class Founder {
       }
       this.#claimed = genesis;
       format.require(10, "a bucket");
+      announceStart(this.#runtime, this.#buckets, old);
       const heldAt = await this.#load(founding, head);
       await founding.finish();
       fence.begin(genesis, heldAt);
@@ -318,6 +321,7 @@ export class Founder {
     const key = head?.instant;
     if (key !== undefined) {
       const { archive } = own!;
+      if (await this.#loadSequel(founding, archive, key)) return head!.heldAt;
       const instant = await this.#fill(founding, archive, () => archive.readInstant(key));
       RowLog.maintain(founding.replicas.entries(), this.#runtime.platform.heapBytesMax);
       const mark = founding.replicas[0]!.history!.at;
@@ -339,6 +343,19 @@ export class Founder {
     this.heldDate = dateOf(copied);
     await this.#changeOwn({ heldAt: clusterTimeOf(copied), heldDate: this.heldDate });
     return clusterTimeOf(copied);
+  }
+
+  /** Loads what was saved aside after an instant, if it may. The first save then uploads everything. */
+  async #loadSequel(founding: Founding, own: Archive, instant: string): Promise<boolean> {
+    const sequel = await this.#patiently(() => findSequel(own, instant));
+    if (sequel === undefined) return false;
+    const { archive, key } = sequel;
+    this.#runtime.platform.logger.warn(
+      `going on from the newer state saved aside in ${archive.url}`,
+    );
+    await this.#fill(founding, archive, () => archive.readInstant(key));
+    await this.#patiently(() => markLoaded(this.#runtime, sequel));
+    return true;
   }
 
   async #fill(
