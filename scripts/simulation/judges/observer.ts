@@ -184,8 +184,10 @@ export class Observer {
     const { wallNow } = this.#cluster.time;
     const offMs = clusterClock.read(foundation.platform.clock.now()) - wallNow;
     const aheadMs = hybridTimeToMs(latest) - wallNow;
-    const isFar = clusterClock.isSynchronized && Math.abs(offMs) > clockToleranceMs;
-    this.#violations.check("C9", !isFar && aheadMs <= clockToleranceMs, () => {
+    // A node may adopt the time of one that has only just adopted it, and then the errors add up.
+    const toleranceMs = 2 * clockToleranceMs;
+    const isFar = clusterClock.isSynchronized && Math.abs(offMs) > toleranceMs;
+    this.#violations.check("C9", !isFar && aheadMs <= toleranceMs, () => {
       const off = `its clock is off by ${offMs.toFixed(0)} ms`;
       return `${node.identity.id}: ${off}, its latest stamp ahead by ${aheadMs.toFixed(0)} ms`;
     });
