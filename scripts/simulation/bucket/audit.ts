@@ -3,6 +3,7 @@ import type { Functions } from "../../../src/definition/function-definition.ts";
 import { Archive } from "../../../src/features/bucket/archive.ts";
 import { blockingGzip } from "../../../src/features/bucket/format/gzip.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
+import { isoTime } from "../../../src/platform/iso-time.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import type { Scenario } from "../scenario.ts";
 import { prefix, type StoreCopy } from "./store-watch.ts";
@@ -41,7 +42,7 @@ export class Audit {
   /** Starts a copy as `--from` and `--at` do. Returns its stopped node, or why it did not start. */
   async load(at: number): Promise<LatticeNode | string> {
     const { time } = this.#cluster;
-    const from = { url: `s3://simulated/${prefix}`, at: new Date(at) };
+    const from = { url: `s3://simulated/${prefix}`, at: isoTime(at) };
     const life = this.#cluster.start("copy", { join: [], from });
     await time.run({
       untilAt: time.now + loadLimitMs,
