@@ -83,6 +83,21 @@ for (const coldKeys of [false, true]) {
   });
 }
 
+test("a table that is filled between two instants is uploaded once", async () => {
+  const bank = await openBank({}, { sheet });
+  const { time } = bank;
+  await bank.start(["a"]);
+  await time.sleep(12_000);
+  const main = bank.node().get<typeof sheet>("sheet", "main");
+  const text = (): string => Array.from({ length: 25 }, () => time.random().toString(36)).join();
+  for (const length of [600, 1, 1]) {
+    await time.settled(main.write(Array.from({ length }, (_, key) => [key, text()])));
+    await time.sleep(12_000);
+  }
+  const { bytes, uploadedBytes } = bank.node().figures().bucket!;
+  assert.ok(uploadedBytes < 1.2 * bytes, `${uploadedBytes} for ${bytes}`);
+});
+
 test("an instant's size follows what changed, and each kept one is read with few requests", async () => {
   const bank = await openBank({ partitionCount: 64 });
   const { time, bucket } = bank;

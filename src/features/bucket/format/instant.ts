@@ -33,6 +33,8 @@ export interface SavedPartition {
   readonly base: number;
   /** The uncompressed size of the base, of the checkpoints since, and of the changes since those. */
   readonly bytes: Readonly<Record<ObjectKind, number>>;
+  /** A size that the partition's state has reached since its base, if a large upload has shown one. */
+  readonly reachedBytes?: number;
 }
 
 /**

@@ -46,7 +46,7 @@ export interface Uploaded {
 
 export interface UploadedPartition extends Pick<
   SavedPartition,
-  "mark" | "watermark" | "newIncarnation"
+  "mark" | "watermark" | "newIncarnation" | "reachedBytes"
 > {
   readonly partition: PartitionId;
   readonly isWhole: boolean;
@@ -74,8 +74,12 @@ export function planAfter(
 
 /** The partitions whose changes outweigh their base, or keep too many old objects alive. */
 function toRebase({ partitions, objects }: Instant): ReadonlySet<PartitionId> {
-  const weightOf = ({ bytes }: SavedPartition): number =>
-    (bytes.checkpoint + bytes.changes) / Math.max(bytes.base, chainLimits.changeBytesMin);
+  const weightOf = ({ bytes, reachedBytes = 0 }: SavedPartition): number => {
+    // Changes that only add to a partition would be just as large in a new base.
+    const size = Math.max(bytes.base, reachedBytes);
+    const outdated = bytes.base + bytes.checkpoint + bytes.changes - size;
+    return outdated / Math.max(size, chainLimits.changeBytesMin);
+  };
   const all = [...partitions.keys()];
   const chosen = new Set(all.filter((partition) => weightOf(partitions[partition]!) > 2));
   const small = objects.filter(({ kind, bytes }) => kind === "checkpoint" && bytes < largeBytes);
@@ -159,7 +163,7 @@ function isAsBefore(before: SavedPartition, { mark, isWhole, bytes }: UploadedPa
 
 function partitionAfter(
   before: SavedPartition | undefined,
-  { mark, watermark, newIncarnation, isWhole, bytes }: UploadedPartition,
+  { mark, watermark, newIncarnation, isWhole, bytes, reachedBytes = 0 }: UploadedPartition,
   number: number,
   isCheckpoint: boolean,
 ): SavedPartition {
@@ -169,10 +173,14 @@ function partitionAfter(
     return { ...now, checkpointMark: mark, base: number, bytes: sizes };
   }
   const { base, checkpoint, changes } = before.bytes;
-  if (!isCheckpoint)
-    return { ...before, ...now, bytes: { base, checkpoint, changes: changes + bytes } };
+  const after = {
+    ...before,
+    ...now,
+    ...(reachedBytes > (before.reachedBytes ?? 0) && { reachedBytes }),
+  };
+  if (!isCheckpoint) return { ...after, bytes: { base, checkpoint, changes: changes + bytes } };
   const sizes = { base, checkpoint: checkpoint + bytes, changes: 0 };
-  return { ...before, ...now, checkpointMark: mark, bytes: sizes };
+  return { ...after, checkpointMark: mark, bytes: sizes };
 }
 
 /**

@@ -9,7 +9,7 @@ import { changesOf, recordsOf, type Changes } from "./changed-records.ts";
 import { ObjectWriter } from "../format/data-object.ts";
 import { dataKey, encodePartitions, type ObjectKind, type SavedObject } from "../format/instant.ts";
 import { bucketFormatAt, firstBucketFormat } from "../format/version.ts";
-import type { Uploaded, UploadedPartition } from "./next-instant.ts";
+import { chainLimits, type Uploaded, type UploadedPartition } from "./next-instant.ts";
 import type { UploadOrder } from "../requests.ts";
 import { RowLog } from "./row-log.ts";
 
@@ -74,13 +74,14 @@ export class Uploader {
       written,
       Number(changes?.history.hasChangedSince(changes.since) === true),
     );
+    const reachedBytes = reachedBytesOf(replica, changes, written);
     this.#cuts.release(cut, partition);
     this.#scanCount += replica.entityCount;
     if (this.#scanCount > scanCountMax) {
       this.#scanCount = 0;
       await letOthersRun(platform);
     }
-    return { partition, mark, watermark, newIncarnation, isWhole, bytes };
+    return { partition, mark, watermark, newIncarnation, isWhole, bytes, reachedBytes };
   }
 
   /** Writes keys of a partition, and returns the size of the records. */
@@ -158,6 +159,16 @@ export class Uploader {
     await this.#archive.put(key, bytes);
     return { key, kind, number, bytes: bytes.length, partitions };
   }
+}
+
+/** The size of the keys of a large upload, which shows how much of it was growth. */
+function reachedBytesOf(
+  replica: { stateBytes(name: EntityName): number },
+  changes: Changes | undefined,
+  written: number,
+): number {
+  if (changes === undefined || written <= chainLimits.changeBytesMin) return 0;
+  return [...changes.names].reduce((sum, name) => sum + replica.stateBytes(name), 0);
 }
 
 /** @throws LatticeError `failed_precondition` unless this node sees the coordinator's bucket */
