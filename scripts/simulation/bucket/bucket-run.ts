@@ -107,7 +107,12 @@ export class BucketRun {
     const loaded = contentsOf(this.#nodes(successors));
     const names = [...contents.keys(), ...loaded.keys()];
     const changed = names.find((name) => !isDeepStrictEqual(contents.get(name), loaded.get(name)));
-    this.#check("S5", changed ? `${changed} differs` : this.#gapIn(numbers, saved));
+    this.#check(
+      "S5",
+      changed
+        ? `${changed} was ${JSON.stringify(contents.get(changed))}, and is ${JSON.stringify(loaded.get(changed))}`
+        : this.#gapIn(numbers, saved),
+    );
     if (isOrderly) this.#check("S6", this.#gapIn(numbers, this.#series.last));
 
     const next = new Series(this.#cluster.time.timers);
@@ -271,14 +276,18 @@ export class BucketRun {
   }
 }
 
-/** The state of every key that stays as it is. The series goes on, and a lobby notices that its clients are gone. */
+/**
+ * The state of every key that stays as it is. The series goes on, a lobby notices that its clients
+ * are gone, and an expired key may be removed at any time.
+ */
 function contentsOf(nodes: readonly LatticeNode[]): ReadonlyMap<EntityName, unknown> {
   const contents = new Map<EntityName, unknown>();
+  const now = nodes[0]!.parts.clusterNow();
   for (const [, replica] of nodes.flatMap(({ parts }) => [...parts.partitions.held()])) {
     if (replica.role !== "primary") continue;
     for (const name of replica.entityNames()) {
       const entity = replica.glance(name);
-      if (entity?.dead === false && !/^(series|lobby)\//.test(name))
+      if (entity?.dead === false && !entity.hasExpired(now) && !/^(series|lobby)\//.test(name))
         contents.set(name, writtenOf(entity, undefined));
     }
   }

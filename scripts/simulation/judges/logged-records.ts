@@ -28,6 +28,8 @@ export function recordingLogger(
       if (message.includes("input/output error")) return;
       // The invariants S7 and S8 judge whether the node was right to stop.
       if (message.includes("another cluster has taken over")) return;
+      // A node that leaves while it is cut off is right to say where its state is.
+      if (message.includes("What its nodes hold is saved aside")) return;
       defects.push(`${node}: ${message} ${JSON.stringify(fields ?? {})}`.slice(0, 300));
     },
     child: () => logger,
