@@ -10,12 +10,13 @@ import type { AskHandle } from "./calling/ask-handle.ts";
 import type { ComputeOptions } from "./compute-options.ts";
 import type { EventOf } from "./events.ts";
 import type { AnyFunction } from "./function-definition.ts";
+import type { FunctionSearcher } from "./function-searcher.ts";
 import type { Live, Shape, View } from "./kinds.ts";
 import type { Sender } from "./calling/sender.ts";
 import type { TaskView } from "./task-view.ts";
 import type { PresenceOptions, ScheduleOptions, TimerView } from "./timers.ts";
 
-export interface QueryContext<S> {
+export interface QueryContext<S> extends FunctionSearcher {
   /** The key of this instance of the function. */
   readonly key: string;
   /** A read-only view of this key's state. */
@@ -317,7 +318,17 @@ export interface Transacted<F extends AnyFunction> {
 /** The `ctx` of queries of a function without state. */
 export type StatelessQueryContext = Pick<
   QueryContext<Shape>,
-  "key" | "caller" | "signal" | "log" | "trace" | "now" | "random" | "get" | "fail" | "compute"
+  | "key"
+  | "caller"
+  | "signal"
+  | "log"
+  | "trace"
+  | "now"
+  | "random"
+  | "get"
+  | "fail"
+  | "compute"
+  | keyof FunctionSearcher
 >;
 
 /**

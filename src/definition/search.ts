@@ -1,5 +1,8 @@
 /** Types for searching across a function's keys: index declarations, search options and results. */
+import type { Result } from "./calling/operation-types.ts";
 import type { View } from "./kinds.ts";
+import type { Omittable } from "./omittable.ts";
+import type { PageInput, PageItem, PageOptions, QueriesOf, QueryManyArguments } from "./pages.ts";
 
 /** A value stored in an index; `null` means no value. Strings can have up to 1,024 characters. */
 export type IndexValue = string | number | boolean | null;
@@ -142,6 +145,47 @@ export interface Matches<V> extends AsyncIterable<Match<V>> {
   watch(): AsyncIterable<readonly Match<V>[] & { readonly leftOut?: LeftOut }>;
 }
 
+export interface Page<T> {
+  readonly items: readonly T[];
+  /** Where the next page begins. Only its absence marks the last page: any page may be short. */
+  readonly cursor?: string;
+  /** The number of all matches, if `count` was set. */
+  readonly count?: number;
+  /** The keys that are left out of the whole search. Absent if there are none. */
+  readonly leftOut?: LeftOut;
+}
+
+/** The lazy result of `page`. No request is sent until it is awaited or watched. */
+export interface PendingPage<T> extends Pick<Promise<Page<T>>, "then" | "catch" | "finally"> {
+  /** Yields the page, and a new one whenever its matches, their results or the count change. */
+  watch(): AsyncIterable<Page<T>>;
+}
+
+/** The pages of a search in a function with the indexed values `V` and the queries `Q`. */
+export type Paged<V, Q> = Omittable<{
+  /**
+   * Reads up to `limit` matches, 100 by default, or the results of a query for them. A page ends
+   * early at 1,024 items or 1 MiB. If the query fails for a match, the page fails with that error.
+   */
+  page<K extends keyof Q = never>(
+    options?: PageOptions<K> & PageInput<Q[K]>,
+  ): PendingPage<PageItem<Match<V>, Q[K]>>;
+}>;
+
+/** Reads many keys of the functions `F`. If `I` is true, internal queries can be used too. */
+export type ManyReader<F, I extends boolean> = Omittable<{
+  /**
+   * Runs a query on each of the keys, with one request for each node, and returns the results in
+   * the order of the keys. Fails with the error of the first key for which the query fails.
+   */
+  queryMany<N extends keyof F & string, K extends keyof QueriesOf<F[N], I>>(
+    name: N,
+    keys: readonly string[],
+    query: K,
+    ...rest: QueryManyArguments<QueriesOf<F[N], I>[K]>
+  ): Promise<Result<QueriesOf<F[N], I>[K]>[]>;
+}>;
+
 /** The lazy result of `total`. No request is sent until it is awaited or watched. */
 export interface PendingTotal<G> extends Pick<Promise<Total<G>>, "then" | "catch" | "finally"> {
   /** Yields the current total, and a new one whenever a key included in it changes. */
@@ -153,7 +197,7 @@ export interface PendingTotal<G> extends Pick<Promise<Total<G>>, "then" | "catch
  * or are still being indexed when a search times out, it fails with an `unavailable` error that
  * names them.
  */
-export interface Searcher<F> {
+export interface Searcher<F, I extends boolean = false> extends ManyReader<F, I> {
   /**
    * Lists the keys that have state, in the order of their UTF-8 bytes. A key that exists throughout
    * is listed exactly once, even if nodes fail. Fails with `unavailable` if a partition does not
@@ -181,7 +225,7 @@ export interface Searcher<F> {
     name: N,
     where: Where<IndexedValues<F[N]>>,
     options?: FindOptions<IndexedValues<F[N]>>,
-  ): Matches<IndexedValues<F[N]>>;
+  ): Matches<IndexedValues<F[N]>> & Paged<IndexedValues<F[N]>, QueriesOf<F[N], I>>;
   /**
    * Counts keys and adds up an indexed value: `total("order", { by: "product", sum: "amount" })`.
    * Fails with `unavailable` if a partition does not answer in time, unless `partial` is set.
@@ -194,11 +238,13 @@ export interface Searcher<F> {
 
 /** A search request as sent to a node, not yet validated. */
 export interface SearchInput {
-  readonly type: "keys" | "find" | "total";
+  readonly type: "keys" | "find" | "total" | "page" | "queryMany";
   readonly where: unknown;
   readonly options: { readonly limit?: number | undefined; readonly after?: unknown };
   /** Whether a watched `find` may yield a `SearchPage` in place of a list, to tell of `leftOut`. */
   readonly takesPage?: boolean;
+  /** The options of `page`, or the `keys`, `query` and `input` of `queryMany`. */
+  readonly read?: unknown;
 }
 
 /** A node's answer to `keys` or `find`. */

@@ -6,6 +6,7 @@ import { checkFieldName } from "./checks/names.ts";
 import { invalid } from "./checks/options.ts";
 import type { Fail, Log } from "./contexts.ts";
 import type { Emitter, EventSchemas } from "./events.ts";
+import type { FunctionSearcher } from "./function-searcher.ts";
 import type { Omittable } from "./omittable.ts";
 import type { FailedTaskView, TaskError } from "./task-view.ts";
 
@@ -121,7 +122,7 @@ export interface Task<E = EventSchemas> {
  * The context passed to one attempt of a task's step. Events that it emits are committed within 50
  * ms, even if the attempt later fails.
  */
-export interface Step<E = EventSchemas> extends Emitter<E> {
+export interface Step<E = EventSchemas> extends Emitter<E>, FunctionSearcher {
   /** The number of this attempt, starting at 1. */
   readonly attempt: number;
   /**

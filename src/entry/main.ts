@@ -134,6 +134,9 @@ export type {
   LeftOutKey,
   Match,
   Matches,
+  Page,
+  Paged,
+  PendingPage,
   PendingTotal,
   Range,
   Searcher,
@@ -142,6 +145,8 @@ export type {
   TotalOptions,
   Where,
 } from "../definition/search.ts";
+export type { FunctionMatches, FunctionSearcher } from "../definition/function-searcher.ts";
+export type { KeyResult, PageOptions, QueryManyOptions } from "../definition/pages.ts";
 export type { Sender } from "../definition/calling/sender.ts";
 export type {
   SchemaIssue,

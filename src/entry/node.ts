@@ -4,7 +4,7 @@
  * @module
  */
 /// <reference lib="esnext.disposable" preserve="true" />
-import { searcherOf } from "../client/searcher.ts";
+import { searcherOf } from "../definition/calling/searcher.ts";
 import { connectToWatch } from "../client/watching-client.ts";
 import type { HandleOf } from "../definition/calling/handle.ts";
 import type { Searcher } from "../definition/search.ts";
@@ -76,7 +76,7 @@ export type { HttpServer } from "../transport/node/shared-server.ts";
 export type { MemberStatus } from "../wire/membership-messages.ts";
 
 /** A running node. */
-export interface Node<F extends Functions> extends Searcher<F>, AsyncDisposable {
+export interface Node<F extends Functions> extends Searcher<F, true>, AsyncDisposable {
   /** The node's name in the cluster. */
   readonly id: string;
   /** Where clients and other nodes reach this node: `ws://host:port`. */
@@ -235,7 +235,7 @@ export async function startNode<F extends Functions>(options: NodeOptions<F>): P
   void node.stopped.then(() => platform.close());
   const leave = (): Promise<void> => node.leave();
   const running: Omit<Node<F>, keyof AsyncDisposable> = {
-    ...searcherOf<F>(node.reader),
+    ...searcherOf<F, true>(node.reader),
     id: node.identity.id,
     address: node.identity.address,
     stopped: node.stopped,

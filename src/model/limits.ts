@@ -133,6 +133,8 @@ export const limits = {
   groupsMax: 100_000,
   /** The maximum number of matches of a watched search. */
   watchedMatchesMax: 10_000,
+  /** The most items of a page, and the most keys in one request of `queryMany`. */
+  pageItemsMax: 1_024,
 
   /** The maximum number of keys in a transaction, including the called key. */
   transactionKeysMax: 64,

@@ -3,7 +3,7 @@
  * cluster runs until the result is there. Between two awaits everything stands still.
  */
 import { loadDocuments, type Client } from "../client/client.ts";
-import { lazily } from "../client/searcher.ts";
+import { lazily } from "../definition/calling/searcher.ts";
 import { createHandle, stageOf, type HandleOf } from "../definition/calling/handle.ts";
 import type { CallOptions } from "../definition/calling/call-options.ts";
 import type { Searcher } from "../definition/search.ts";
@@ -83,7 +83,10 @@ export function drivenClient<F>(driver: Driver, client: Client<F>): Client<F> {
 }
 
 /** Wraps a searcher so that virtual time passes while its results are awaited. */
-export function drivenSearcher<F>(driver: Driver, inner: () => Searcher<F>): Searcher<F> {
+export function drivenSearcher<F, I extends boolean = false>(
+  driver: Driver,
+  inner: () => Searcher<F, I>,
+): Searcher<F, I> {
   return {
     keys: (name, options) => drivenIterable(driver, inner().keys(name, options)),
     find: (name, where, options) => {
@@ -94,16 +97,21 @@ export function drivenSearcher<F>(driver: Driver, inner: () => Searcher<F>): Sea
           return matches.leftOut;
         },
         watch: () => drivenIterable(driver, matches.watch()),
+        page: (read) => drivenPending(driver, matches.page(read)),
       };
     },
-    total: (name, options) => {
-      const total = inner().total(name, options);
-      const watch = (): ReturnType<typeof total.watch> => drivenIterable(driver, total.watch());
-      return Object.assign(
-        lazily(() => driver.time.settled(total.then())),
-        { watch },
-      );
-    },
+    total: (name, options) => drivenPending(driver, inner().total(name, options)),
+    queryMany: (name, keys, query, ...rest) =>
+      driver.time.settled(inner().queryMany(name, keys, query, ...rest)),
+  };
+}
+
+type Pending<T> = ReturnType<typeof lazily<T>> & { watch(): AsyncIterable<T> };
+
+function drivenPending<T>(driver: Driver, inner: Pending<T>): Pending<T> {
+  return {
+    ...lazily<T>(() => driver.time.settled(inner.then())),
+    watch: () => drivenIterable(driver, inner.watch()),
   };
 }
 

@@ -6,7 +6,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Client } from "../client/client.ts";
 import type { ConnectOptions } from "../client/connect-options.ts";
-import { searcherOf } from "../client/searcher.ts";
+import { searcherOf } from "../definition/calling/searcher.ts";
 import { checkOption, checkOptions, integer, milliseconds } from "../definition/checks/options.ts";
 import type { Functions } from "../definition/function-definition.ts";
 import type { HandleOf } from "../definition/calling/handle.ts";
@@ -54,7 +54,7 @@ export interface TestClusterOptions<F extends Functions> {
 }
 
 /** A node of a test cluster. The object stays valid across restarts of the node. */
-export interface TestNode<F extends Functions> extends Searcher<F> {
+export interface TestNode<F extends Functions> extends Searcher<F, true> {
   readonly id: string;
   /** The node's address on the simulated network. */
   readonly address: string;
@@ -318,7 +318,7 @@ class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof 
     const cluster = this.#cluster;
     cluster.life(id);
     return {
-      ...drivenSearcher(this.#driver, () => searcherOf<F>(runningNode(cluster, id).reader)),
+      ...drivenSearcher(this.#driver, () => searcherOf<F, true>(runningNode(cluster, id).reader)),
       id,
       address: cluster.addressOf(id),
       get isRunning() {

@@ -1,25 +1,16 @@
 /**
- * The client's side of `keys`, `find` and `total`. A node validates the search and merges the
- * results; this file pages through them.
+ * The caller's side of `keys`, `find`, `total` and `queryMany`. A node validates the search and
+ * merges the results; this file pages through them.
  */
-import {
-  mergeCallOptions,
-  noCallOptions,
-  type CallOptions,
-} from "../definition/calling/call-options.ts";
-import type { HandleCallee } from "../definition/calling/handle.ts";
-import { invalid, isRecord } from "../definition/checks/options.ts";
-import type {
-  LeftOut,
-  Searcher,
-  SearchInput,
-  SearchOptions,
-  SearchPage,
-} from "../definition/search.ts";
-import { hashText } from "../model/hash-text.ts";
-import { limits } from "../model/limits.ts";
-import { searchOperation } from "../model/readings.ts";
-import { checkValue } from "../model/value-check.ts";
+import { mergeCallOptions, noCallOptions, type CallOptions } from "./call-options.ts";
+import type { HandleCallee } from "./handle.ts";
+import { invalid, isRecord } from "../checks/options.ts";
+import type { KeyResult } from "../pages.ts";
+import type { LeftOut, Page, Searcher, SearchInput, SearchOptions, SearchPage } from "../search.ts";
+import { hashText } from "../../model/hash-text.ts";
+import { limits } from "../../model/limits.ts";
+import { searchOperation } from "../../model/readings.ts";
+import { checkValue } from "../../model/value-check.ts";
 
 type Options = SearchOptions & SearchInput["options"];
 
@@ -29,7 +20,10 @@ interface Search {
   readonly options: CallOptions;
 }
 
-export function searcherOf<F>({ call, watch }: Pick<HandleCallee, "call" | "watch">): Searcher<F> {
+export function searcherOf<F, I extends boolean = false>({
+  call,
+  watch,
+}: Pick<HandleCallee, "call" | "watch">): Searcher<F, I> {
   const ask = (search: Search): Promise<unknown> =>
     call({ ...search, key: "*", operation: searchOperation });
 
@@ -38,6 +32,12 @@ export function searcherOf<F>({ call, watch }: Pick<HandleCallee, "call" | "watc
     const key = `*${hashText(JSON.stringify(search.input)).toString(36)}`;
     return watch({ ...search, key, query: searchOperation });
   };
+
+  const pending = (search: Search) =>
+    Object.assign(
+      lazily(() => ask(search)),
+      { watch: live(search) },
+    );
 
   const all = (
     search: Search,
@@ -67,18 +67,49 @@ export function searcherOf<F>({ call, watch }: Pick<HandleCallee, "call" | "watc
     find(name: string, where: unknown, options?: Options) {
       const search = searchOf("find", name, where, options);
       const pages = live({ ...search, input: { ...search.input, takesPage: true } });
-      const matches = { leftOut: undefined, watch: () => listsOf(pages()) };
+      const page = (read: unknown = {}) => pending(reading(search, "page", read));
+      const matches = { leftOut: undefined, page, watch: () => listsOf(pages()) };
       return Object.assign(matches, all(search, matches));
     },
     total(name: string, { where, ...options }: Options & { readonly where?: unknown } = {}) {
-      const search = searchOf("total", name, where, options);
-      return Object.assign(
-        lazily(() => ask(search)),
-        { watch: live(search) },
-      );
+      return pending(searchOf("total", name, where, options));
     },
+    queryMany: (
+      name: string,
+      keys: unknown,
+      ...[query, input, options]: [string, unknown, Options?]
+    ) =>
+      allResults(keys, (some) =>
+        ask(
+          reading(searchOf("queryMany", name, {}, options), "queryMany", {
+            keys: some,
+            query,
+            input,
+          }),
+        ),
+      ),
   };
-  return searcher as Searcher<F>;
+  return searcher as unknown as Searcher<F, I>;
+}
+
+/** Asks until every key has its result. A node answers for as many keys as fit into a page. */
+async function allResults(
+  given: unknown,
+  ask: (keys: unknown) => Promise<unknown>,
+): Promise<unknown[]> {
+  if (!Array.isArray(given)) throw invalid("queryMany", "keys must be an array");
+  const keys = given.slice();
+  const results: unknown[] = [];
+  do {
+    const page = await ask(keys.slice(results.length, results.length + limits.pageItemsMax));
+    for (const { result } of (page as Page<KeyResult<unknown>>).items) results.push(result);
+  } while (results.length < keys.length);
+  return results;
+}
+
+function reading(search: Search, type: SearchInput["type"], read: unknown): Search {
+  const { where, options } = search.input;
+  return { ...search, input: { type, where, options, read: checkValue(read, type) } };
 }
 
 /**
