@@ -265,7 +265,7 @@ exports.featureUses = {
   expiry: ["timers"],
   jobs: ["migration"],
   search: ["watch", "migration"],
-  tasks: ["timers", "events"],
+  tasks: ["timers", "events", "search"],
   transactions: ["events"],
   watch: ["migration"],
 };

@@ -235,7 +235,7 @@ export async function startNode<F extends Functions>(options: NodeOptions<F>): P
   void node.stopped.then(() => platform.close());
   const leave = (): Promise<void> => node.leave();
   const running: Omit<Node<F>, keyof AsyncDisposable> = {
-    ...searcherOf<F, true>(node.reader),
+    ...searcherOf<F, true>(node.searches),
     id: node.identity.id,
     address: node.identity.address,
     stopped: node.stopped,

@@ -33,6 +33,8 @@ import type { Deploys } from "../features/deploy/deploys.ts";
 import { deployFeature } from "../features/deploy/feature.ts";
 import type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
 import { checkSender, failedSendsOf } from "../features/failed-sends/failed-sends.ts";
+import { searchFeature } from "../features/search/feature.ts";
+import { traced } from "../platform/traced-call.ts";
 import { lacksYjs } from "../state/lacks-yjs.ts";
 import { checkFunctions, type NodeSettings } from "./options.ts";
 import { answerReports, reportOf } from "./reports/reports.ts";
@@ -253,9 +255,17 @@ export class LatticeNode {
     return this.#parts.registry;
   }
 
-  /** The client through which this process runs its own searches and watches. */
+  /** The client through which this process runs its own watches and built-in queries. */
   get reader(): Pick<HandleCallee, "call" | "watch"> {
     return this.#parts.foundation.watches;
+  }
+
+  /** Makes the searches of this process. Only those that are watched need a connection. */
+  get searches(): Pick<HandleCallee, "call" | "watch"> {
+    const { watches, platform } = this.#parts.foundation;
+    const call: HandleCallee["call"] = (search) =>
+      (this.#parts.feature(searchFeature)?.own ?? watches).call(search);
+    return { call: platform.tracer ? traced(platform.tracer, call) : call, watch: watches.watch };
   }
 
   /** A handle to call a function from this process. */

@@ -1,5 +1,5 @@
 /**
- * Runs the watches and searches of a node's own handles. A key may be led by another node, and its
+ * Runs the watches of a node's own handles. A key may be led by another node, and its
  * primary may change. Clients already handle that, so the node uses a client in its own process,
  * which connects on first use.
  */
@@ -29,7 +29,7 @@ export class OwnWatches {
     this.#connect = connect;
   }
 
-  /** Sends a search through the node's own client. */
+  /** Sends a built-in query through the node's own client. */
   readonly call: HandleCallee["call"] = async (request) => {
     const use = {};
     this.#uses.add(use);

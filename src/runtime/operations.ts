@@ -76,7 +76,14 @@ export interface NodeRequest<Input = unknown> {
   readonly timeoutMs: number;
   /** Whether the sender is still waiting for the answer. */
   readonly isWanted: () => boolean;
+  /** The client that has sent the request. It is absent if a node has. */
+  readonly principal?: Principal | undefined;
+  /** On whose behalf the request is made. It is not passed on to another node. */
+  readonly requester?: Requester | undefined;
 }
+
+/** What users' code learns of its caller, if a request makes it run. */
+export type Requester = Pick<CallMessage["metadata"], "principal" | "chain" | "trace">;
 
 /**
  * Builds the entry of `Hooks.operations` that answers the named request. Only nodes may send the

@@ -318,7 +318,7 @@ class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof 
     const cluster = this.#cluster;
     cluster.life(id);
     return {
-      ...drivenSearcher(this.#driver, () => searcherOf<F, true>(runningNode(cluster, id).reader)),
+      ...drivenSearcher(this.#driver, () => searcherOf<F, true>(runningNode(cluster, id).searches)),
       id,
       address: cluster.addressOf(id),
       get isRunning() {

@@ -1,13 +1,17 @@
-/** Search: `keys`, `find` and `total` across the keys of a function. */
+/** Search: `keys`, `find`, `total` and `queryMany` across the keys of a function. */
 import { decodeValue } from "../../codec/value-bytes.ts";
-import { denial, isGranted } from "../../model/principal.ts";
 import { searchOperation } from "../../model/readings.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
 import { answering } from "../../runtime/operations.ts";
 import { watchFeature } from "../watch/feature.ts";
+import { searchContext, stepSearcher, type SearchingStep } from "./context.ts";
 import { Indexes } from "./indexes.ts";
-import { changesOperation, LiveSearches } from "./live-searches.ts";
+import { bindWatcher, changesOperation, LiveSearches } from "./live-searches.ts";
+import { OwnSearches } from "./own-searches.ts";
+import { checkMayList } from "./pages/access.ts";
+import { batchOperation, runBatch, skipUnlessMatching } from "./pages/batch.ts";
+import { findOf, isPaged, Pages } from "./pages/pages.ts";
 import { queryOf } from "./query-of.ts";
 import { scanOperation, Searches } from "./searches.ts";
 
@@ -21,28 +25,47 @@ export const searchFeature = (runtime: Runtime) => {
   const watches = runtime.use(watchFeature).server;
   const indexes = new Indexes(runtime);
   const searches = new Searches(runtime, indexes);
-  const live = new LiveSearches(runtime, indexes, (name) => watches.changed(name));
-  watches.addRunner(searchOperation, (selection) => live.run(selection));
+  const pages = new Pages(runtime, searches);
+  const own = new OwnSearches(runtime);
+  const live = new LiveSearches(runtime, indexes, pages, (name) => watches.changed(name));
+  watches.addRunner(searchOperation, (selection) => live.run(selection), bindWatcher);
   return {
+    own,
+    forStep: (step: SearchingStep) => stepSearcher(runtime, own, step),
+    context: searchContext(runtime, own),
     operations: {
       [searchOperation]: {
         runsOn: "node",
-        respond: (request) => searches.search(request),
+        respond: (request) =>
+          isPaged(request.input)
+            ? pages.answer({ ...request, input: request.input })
+            : searches.search(request),
         authorize: ({ functionName, input }, principal) => {
-          const { prefix } = queryOf(runtime.registry.find(functionName), decodeValue(input));
-          if (isGranted(principal, "list", functionName, prefix)) return;
-          throw denial(principal, "list", functionName, `${prefix}*`);
+          const search: unknown = decodeValue(input);
+          // The grants for single keys are checked when the keys are known.
+          if (isPaged(search) && search.type === "queryMany") return;
+          const { prefix } = queryOf(
+            runtime.registry.find(functionName),
+            isPaged(search) ? findOf(search) : search,
+          );
+          checkMayList(principal, functionName, prefix);
         },
       },
       ...answering(scanOperation, (request) => searches.scan(request)),
       ...answering(changesOperation, (request) => live.changes(request)),
+      ...answering(batchOperation, (request) => runBatch(runtime, request)),
     },
+    beforeHandler: (turn, entity) => skipUnlessMatching(turn, entity, runtime),
+    pendingWork: (goal) => (goal === "sleep" && own.takeUse() ? "is searching" : undefined),
     onCommit: (partition, { name }, cause) => {
-      if (cause === "commit") indexes.changed(partition, name);
+      if (cause !== "commit") return;
+      indexes.changed(partition, name);
+      live.changedKeys.add(name);
     },
     onPartition: (partition) => indexes.reset(partition),
     onNode: ({ type }) => {
       if (type === "reloaded" || type === "clock-set") indexes.rebuild();
+      else if (type === "stopped") own.stop();
     },
     reports: { indexGaps: () => indexes.gaps() },
     stats: (names) =>
@@ -50,5 +73,5 @@ export const searchFeature = (runtime: Runtime) => {
         const index = indexes.statsOf(name);
         return index ? { index } : {};
       }),
-  } satisfies Hooks;
+  } satisfies Hooks & Record<"own" | "forStep", unknown>;
 };

@@ -38,10 +38,15 @@ export function computeValues(entity: Entity, registered: RegisteredFunction): C
   }
 }
 
-function valuesOf(draft: Draft, { definition: { index = {} } }: RegisteredFunction): Computed {
+/** Runs the named functions of the index on a migrated draft. Throws what they throw. */
+export function valuesOf(
+  draft: Draft,
+  { definition: { index = {} } }: RegisteredFunction,
+  names: readonly string[] = Object.keys(index),
+): Omit<Row, "key"> {
   const values: Record<string, IndexValue> = {};
   const unindexed: string[] = [];
-  for (const name of Object.keys(index)) {
+  for (const name of names) {
     const value = index[name]!(draft.view as never) ?? null;
     if (!fits(value)) unindexed.push(name);
     values[name] = checkValue(fits(value) ? value : substituteFor(value), name) as IndexValue;

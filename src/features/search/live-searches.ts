@@ -3,7 +3,7 @@
  * watched queries. A few times per second, this module asks every node which of the searches are
  * affected by changes on that node.
  */
-import { decodeValue } from "../../codec/value-bytes.ts";
+import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { LeftOut, SearchInput, SearchPage } from "../../definition/search.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { NodeRequest, RequestName } from "../../runtime/operations.ts";
@@ -13,9 +13,13 @@ import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName, type NodeId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { searchOperation } from "../../model/readings.ts";
+import type { Principal } from "../../model/principal.ts";
+import { checkValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
 import type { Row } from "./query/query.ts";
 import type { Indexes } from "./indexes.ts";
+import { ChangedKeys } from "./pages/changed-keys.ts";
+import { findOf, isPaged, runsQuery, type Pages } from "./pages/pages.ts";
 import { queryOf } from "./query-of.ts";
 
 export const changesOperation: RequestName<ChangesInput, Changes> = "(changes)";
@@ -25,6 +29,8 @@ const pollTimeoutMs = 1_000;
 /** The watched searches of one function. */
 interface Watched {
   readonly searches: Map<Selection, SearchInput>;
+  /** The keys whose results each live page shows, or `undefined` while it is being computed. */
+  readonly shown: Map<Selection, readonly string[] | undefined>;
   /** The position reached in the change log of each node that answered the last poll. */
   positions: ReadonlyMap<NodeId, number>;
 }
@@ -32,15 +38,33 @@ interface Watched {
 interface ChangesInput {
   readonly since: number;
   readonly searches: readonly SearchInput[];
+  /** The asking node, if it wants to know which keys have changed. */
+  readonly keysFor?: NodeId;
 }
 
 export interface Changes {
   readonly position: number;
   /** Whether each search in the request may have a new result. */
   readonly touched: readonly boolean[];
+  /** The keys that have changed, if they were asked for and are known. */
+  readonly keys?: readonly string[];
+}
+
+/** A watched search, with the client whose grants and identity apply to its query. */
+type BoundSearch = SearchInput & { readonly watcher?: Principal };
+
+/** Adds the watcher to a page that runs a query, in place of any that the client has stated. */
+export function bindWatcher(input: Uint8Array, { id, grants }: Principal): Uint8Array {
+  const search: unknown = decodeValue(input);
+  if (!isPaged(search)) return input;
+  const plainGrants = grants?.map(({ may, functions, keys }) => ({ may, functions, keys }));
+  const watcher = runsQuery(search) ? { id, grants: plainGrants } : undefined;
+  return encodeValue(checkValue({ ...search, watcher }, "watch"));
 }
 
 export class LiveSearches {
+  readonly changedKeys = new ChangedKeys();
+  readonly #pages: Pages;
   readonly #runtime: Runtime;
   readonly #indexes: Indexes;
   readonly #changed: (name: EntityName) => void;
@@ -50,25 +74,22 @@ export class LiveSearches {
    * @param changed is called when a watched search must run again, with the entity name under which
    *   the watch is registered
    */
-  constructor(runtime: Runtime, indexes: Indexes, changed: (name: EntityName) => void) {
+  constructor(
+    runtime: Runtime,
+    indexes: Indexes,
+    pages: Pages,
+    changed: (name: EntityName) => void,
+  ) {
     this.#runtime = runtime;
     this.#indexes = indexes;
+    this.#pages = pages;
     this.#changed = changed;
   }
 
   /** Runs an already validated watched search, and starts polling for changes that affect it. */
   async run(selection: Selection): Promise<QueryOutcome> {
-    const { functionName } = splitEntityName(selection.target.entity);
-    const search = decodeValue(selection.target.input) as unknown as SearchInput;
-    this.#watchedOf(functionName).searches.set(selection, search);
-    const ask = (input: SearchInput): Promise<unknown> =>
-      this.#runtime.requests.ask(this.#runtime.self, searchOperation, input, {
-        functionName,
-        timeoutMs: limits.deadlineMsDefault,
-        isWanted: () => selection.watchers.size > 0,
-      });
     try {
-      const value = search.type === "find" ? await allMatches(search, ask) : await ask(search);
+      const value = await this.#compute(selection);
       return { type: "value", reading: { value: value as Value, degraded: false } };
     } catch (error) {
       const { retryable, code, message } = error as LatticeError;
@@ -76,10 +97,38 @@ export class LiveSearches {
     }
   }
 
+  async #compute(selection: Selection): Promise<unknown> {
+    const { requests, self } = this.#runtime;
+    const { functionName } = splitEntityName(selection.target.entity);
+    const search = decodeValue(selection.target.input) as unknown as BoundSearch;
+    if (search.type === "queryMany")
+      throw new LatticeError("invalid_argument", "queryMany cannot be watched: watch a page");
+    const { searches, shown } = this.#watchedOf(functionName);
+    searches.set(selection, search.type === "page" ? findOf(search) : search);
+    const isWanted = (): boolean => selection.watchers.size > 0;
+    const options = { functionName, timeoutMs: limits.deadlineMsDefault, isWanted };
+    const ask = (input: SearchInput): Promise<unknown> =>
+      requests.ask(self, searchOperation, input, options);
+    if (search.type === "find") return allMatches(search, ask);
+    if (search.type !== "page" || !runsQuery(search)) return ask(search);
+    shown.set(selection, undefined);
+    const request = { operation: searchOperation, input: search, ...options };
+    const page = await this.#pages.answer({ principal: search.watcher, isLive: true, ...request });
+    if (shown.has(selection))
+      shown.set(
+        selection,
+        page.items.map(({ key }) => key),
+      );
+    return page;
+  }
+
   #watchedOf(functionName: string): Watched {
     let watched = this.#watched.get(functionName);
     if (watched === undefined) {
-      this.#watched.set(functionName, (watched = { searches: new Map(), positions: new Map() }));
+      this.#watched.set(
+        functionName,
+        (watched = { searches: new Map(), shown: new Map(), positions: new Map() }),
+      );
       this.#pollLater(functionName, watched);
     }
     return watched;
@@ -94,7 +143,10 @@ export class LiveSearches {
     const untouched = await this.#untouched(functionName, watched);
     for (const selection of searches.keys()) {
       const isOver = selection.watchers.size === 0;
-      if (isOver) searches.delete(selection);
+      if (isOver) {
+        searches.delete(selection);
+        watched.shown.delete(selection);
+      }
       // A result without watchers is kept for a while, and must be recomputed for the next watcher.
       if (isOver || !untouched.has(selection)) this.#changed(selection.target.entity);
     }
@@ -109,26 +161,52 @@ export class LiveSearches {
     const before = watched.positions;
     const positions = new Map<NodeId, number>();
     const options = { functionName, timeoutMs: pollTimeoutMs };
-    const ask = async (node: NodeId): Promise<Changes["touched"]> => {
-      const input: ChangesInput = { since: before.get(node) ?? -1, searches };
+    const ask = async (node: NodeId): Promise<Changes> => {
+      const input: ChangesInput = {
+        since: before.get(node) ?? -1,
+        searches,
+        ...(watched.shown.size > 0 && { keysFor: self }),
+      };
       const changes = await requests.ask(node, changesOperation, input, options);
       positions.set(node, changes.position);
-      return changes.touched;
+      return changes;
     };
     const nodes = [...new Set([self, ...requests.peers, ...before.keys()])];
-    const answers = await Promise.all(nodes.map((node) => ask(node).catch(() => [])));
+    const answers = await Promise.all(
+      nodes.map((node) => ask(node).catch((): Changes => ({ position: -1, touched: [] }))),
+    );
     watched.positions = positions;
-    return new Set(selections.filter((_, at) => answers.every((touched) => touched[at] === false)));
+    const outdated = outdatedPages(watched, answers);
+    return new Set(
+      selections.filter(
+        (selection, at) =>
+          !outdated.has(selection) && answers.every(({ touched }) => touched[at] === false),
+      ),
+    );
   }
 
   /** Tells another node which of its watched searches are affected by this node's changes. */
   changes({ functionName, input }: NodeRequest<ChangesInput>): Changes {
     const { registry } = this.#runtime;
-    const { since, searches } = input;
+    const { since, searches, keysFor } = input;
+    const keys = keysFor === undefined ? undefined : this.changedKeys.take(functionName, keysFor);
     const queries = searches.map((search) => queryOf(registry.find(functionName), search));
     const log = this.#indexes.changesOf(functionName);
-    return { position: log?.position ?? -1, touched: log?.touches(since, queries) ?? [] };
+    return {
+      position: log?.position ?? -1,
+      touched: log?.touches(since, queries) ?? [],
+      ...(keys && { keys }),
+    };
   }
+}
+
+/** Returns the live pages that may show the result of a key that has changed. */
+function outdatedPages({ shown }: Watched, answers: readonly Changes[]): ReadonlySet<Selection> {
+  if (answers.some(({ keys }) => keys === undefined)) return new Set(shown.keys());
+  const changed = new Set(answers.flatMap(({ keys }) => keys!));
+  const isOutdated = (page: Selection): boolean =>
+    shown.get(page)?.some((key) => changed.has(key)) ?? true;
+  return new Set(changed.size === 0 ? [] : [...shown.keys()].filter(isOutdated));
 }
 
 async function allMatches(

@@ -19,6 +19,7 @@ import { checkRefusalCode } from "../../runtime/context/member-checks.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { logThrown, messageOf } from "../../runtime/turns/turn-failures.ts";
+import { searchFeature } from "../search/feature.ts";
 import { encodeEvent } from "../events/context.ts";
 import { callOperation, requestTimeoutMs } from "./messages.ts";
 import { FailureTrace, skipWarning } from "./failure-trace.ts";
@@ -424,9 +425,16 @@ class Execution {
       );
       run.add({ type: "event", name: type, data });
     };
+    const { principal } = this.#replay.start;
+    const { find, total, queryMany } = this.#runtime
+      .use(searchFeature)
+      .forStep({ entity: run.name.entity, principal, abort });
     return {
       attempt,
       emit,
+      find,
+      total,
+      queryMany,
       get signal() {
         return abort.signal;
       },

@@ -7,6 +7,7 @@ import { isoTime } from "../../platform/iso-time.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Charge } from "../../runtime/hooks.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
+import { resultBytesOf } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { StoredBytesScan } from "./stored-bytes.ts";
 import { Tally, type Counters } from "./tally.ts";
@@ -91,7 +92,7 @@ export class UsageWindows {
     row.calls += 1;
     row.bytesIn += turn.request.input.length;
     if (isFailure) row.failures += 1;
-    else if (outcome.type === "ok") row.bytesOut += outcome.value.length;
+    else row.bytesOut += resultBytesOf(turn.request, outcome);
     if (this.#open.rows.length >= rowsMax) this.close();
   }
 

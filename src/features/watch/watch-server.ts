@@ -54,6 +54,9 @@ const arrivalsAtOnce = 64;
  */
 export type QueryRunner = (selection: Selection) => Promise<QueryOutcome>;
 
+/** Returns the input with which a principal's watch runs. Watches with equal inputs are shared. */
+export type InputBinder = (input: Uint8Array, principal: Principal) => Uint8Array;
+
 type WatchNews = SnapshotMessage | ChangeMessage | WatchEndMessage;
 
 export class WatchServer {
@@ -63,6 +66,7 @@ export class WatchServer {
   readonly #failedMigrations: FailedMigrations;
   readonly #expiry: WatchedExpiry;
   readonly #runners = new Map<string, QueryRunner>();
+  readonly #binders = new Map<string, InputBinder>();
   readonly #queries = new Map<Selection, SubmittedTurn>();
   /** Queued requests to start or end watches, in order of arrival. */
   readonly #arrivals: (() => void)[] = [];
@@ -90,7 +94,8 @@ export class WatchServer {
    * Registers `run` to compute the result for watchers of a built-in query. It is called when a
    * watch starts and after each change.
    */
-  addRunner(operation: string, run: QueryRunner): void {
+  addRunner(operation: string, run: QueryRunner, bind?: InputBinder): void {
+    if (bind !== undefined) this.#binders.set(operation, bind);
     this.#runners.set(operation, run);
   }
 
@@ -139,8 +144,7 @@ export class WatchServer {
   };
 
   #begin(link: LinkId, message: WatchMessage, principal: Principal, isStaying: boolean): void {
-    const { addresses, partitions, routes } = this.#runtime;
-    const { id, functionName, key } = message;
+    const { id, key } = message;
     try {
       checkKey(key);
       this.#checkAccess(message, principal);
@@ -153,6 +157,15 @@ export class WatchServer {
     }
     this.#end(link, id);
     const who = (principal === ofNodes ? message.principal : principal.id) ?? "";
+    // A watch that another node forwards was bound there.
+    const bind = principal === ofNodes ? undefined : this.#binders.get(message.field);
+    const bound = bind ? { ...message, input: bind(message.input, principal) } : message;
+    this.#subscribe(link, bound, who, isStaying);
+  }
+
+  #subscribe(link: LinkId, message: WatchMessage, who: string, isStaying: boolean): void {
+    const { addresses, partitions, routes } = this.#runtime;
+    const { id, functionName, key } = message;
     const { partition } = addresses.of(functionName, key);
     if (!partitions.isServing(partition) && isStaying && (message.query || message.field === "")) {
       this.#forwarded.watch(link, message, who);

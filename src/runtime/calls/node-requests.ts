@@ -28,7 +28,7 @@ export interface NodeRequestsOptions {
 }
 
 type AskOptions = Pick<NodeRequest, "timeoutMs"> &
-  Partial<Pick<NodeRequest, "functionName" | "isWanted">>;
+  Partial<Pick<NodeRequest, "functionName" | "isWanted" | "principal" | "requester">>;
 
 /** How often a pending request is checked for a timeout or cancellation. */
 const lookMs = 250;
@@ -53,9 +53,9 @@ export class NodeRequests {
     node: NodeId,
     operation: RequestName<Input, Answer>,
     input: NoInfer<Input>,
-    { timeoutMs, functionName = "", isWanted = () => true }: AskOptions,
+    { timeoutMs, functionName = "", isWanted = () => true, principal, requester }: AskOptions,
   ): Promise<Answer> {
-    const request = { operation, functionName, input, timeoutMs, isWanted };
+    const request = { operation, functionName, input, timeoutMs, isWanted, principal, requester };
     const isOwn = node === this.#options.self;
     const answer = isOwn
       ? this.#respond(() => request)
@@ -82,6 +82,8 @@ export class NodeRequests {
       input: decodeValue(call.input),
       timeoutMs,
       isWanted,
+      principal: origin.node === "" ? origin.principal : undefined,
+      requester: call.metadata,
     }))
       .then(
         (value) => end({ ...reply, value: encodeValue(value as Value) }),

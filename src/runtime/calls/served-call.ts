@@ -6,6 +6,7 @@ import { noBytes } from "../../model/empty.ts";
 import type { CallMetadata } from "../../model/call-metadata.ts";
 import type { NodeId } from "../../model/ids.ts";
 import type { LogPosition } from "../../model/log-position.ts";
+import type { Principal } from "../../model/principal.ts";
 import type { LatticeError } from "../../model/error.ts";
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { Value } from "../../model/value.ts";
@@ -23,6 +24,8 @@ import {
 export interface Origin {
   /** The node that the call came from, or "" for a client. */
   readonly node: NodeId;
+  /** The principal of a client. */
+  readonly principal?: Principal;
   answer(message: ReplyMessage | FailureMessage): void;
   /** Marks a call as finished, so that it no longer counts as in flight. */
   done(id: number): void;

@@ -54,6 +54,7 @@ export const formatSteps = [
     unlocks: [
       "more room for the rejected messages of sinks",
       "migrating once through splits",
+      "pages and queryMany",
       "smaller uploads to a bucket",
     ],
   },

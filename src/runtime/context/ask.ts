@@ -68,7 +68,7 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
  * Prepares the error of a nested call for the handler that made the call. An `aborted` error serves
  * to break a deadlock, so it also rolls back the handler's changes, even if the handler catches it.
  */
-function passOnFailure(turn: Turn, error: LatticeError): LatticeError {
+export function passOnFailure(turn: Turn, error: LatticeError): LatticeError {
   const canCommit = !turn.isStateless && !turn.operation.isQuery;
   if (error.code === "aborted" && canCommit) turn.rollBack(error);
   // A timeout is no bug of the handler, so a send or timer is retried rather than set aside.

@@ -11,6 +11,8 @@ import type { EntityName } from "../../model/ids.ts";
  * with it.
  */
 const holdsNothing = "~";
+/** The prefix that marks an entity which the rest of the chain may enter again. */
+const mayBeRead = "^";
 
 /**
  * The parts of a turn (one run of a handler) that determine the call chain of the nested calls that
@@ -39,5 +41,17 @@ export function isHeld(link: string): boolean {
 
 /** Returns the entity name in an entry of a call chain. */
 export function entityOf(link: string): EntityName {
-  return isHeld(link) ? link : link.slice(holdsNothing.length);
+  return isMarked(link) ? link.slice(1) : link;
+}
+
+/**
+ * Marks an entry for the queries that a search runs. They may meet any key of the chain, which is
+ * harmless, because queries wait for no lock and can call only queries.
+ */
+export function readable(link: string): string {
+  return isMarked(link) ? link : mayBeRead + link;
+}
+
+function isMarked(link: string): boolean {
+  return link.startsWith(holdsNothing) || link.startsWith(mayBeRead);
 }

@@ -3,6 +3,7 @@ import type { Caller } from "../../definition/contexts.ts";
 import { plainMetadata, type CallMetadata } from "../../model/call-metadata.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { LogPosition } from "../../model/log-position.ts";
+import type { Value } from "../../model/value.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import type { TurnOutcome } from "./ports.ts";
 
@@ -51,6 +52,23 @@ export interface TurnRequest {
   readonly isRemote?: boolean;
   /** Identifies the connection of the client that made the call, if it is connected to this node. */
   readonly connection?: object | undefined;
+  /** If present, the input and result of a query pass through it, and are not encoded. */
+  readonly plain?: PlainValues;
+}
+
+/** Exchanges a query's input and result with a caller in this process. */
+export interface PlainValues {
+  /** Returns the input, for the query to keep. Called only if there is one. */
+  copyInput(): Value;
+  /** Receives the result, which still belongs to the query. It counts only if the turn succeeds. */
+  takeResult(result: Value): void;
+  /** The size that the result would have if it were encoded. */
+  readonly resultBytes: number;
+}
+
+/** The size of the result that a turn has answered with. */
+export function resultBytesOf({ plain }: TurnRequest, outcome: TurnOutcome): number {
+  return outcome.type === "ok" ? (plain?.resultBytes ?? outcome.value.length) : 0;
 }
 
 /** Calls that run one after another, each without waiting for the copies of the one before. */

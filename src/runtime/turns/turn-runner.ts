@@ -266,7 +266,10 @@ export class TurnRunner {
   #input(turn: Turn, input: Uint8Array): unknown {
     const { schema } = turn.operation;
     try {
-      const value = input.length === 0 ? undefined : this.#services.values.decode(input);
+      const value =
+        input.length === 0
+          ? undefined
+          : (turn.request.plain?.copyInput() ?? this.#services.values.decode(input));
       return schema === undefined ? value : applySchema(schema, value);
     } catch (error) {
       throw refusalOf(turn, error);
@@ -307,8 +310,10 @@ export class TurnRunner {
     if (result === undefined) return noBytes;
     try {
       const value = checkOptionalValue(result, "result") as Value;
-      const bytes = this.#services.values.encode(value);
-      if (bytes.length <= limits.clientPayloadBytesMax) return bytes;
+      const { plain } = turn.request;
+      plain?.takeResult(value);
+      const bytes = plain === undefined ? this.#services.values.encode(value) : noBytes;
+      if ((plain?.resultBytes ?? bytes.length) <= limits.clientPayloadBytesMax) return bytes;
     } catch (error) {
       throw refusalOf(turn, error);
     }

@@ -44,6 +44,7 @@ import {
   isPartOfCall,
   isUnattended,
   ownTurn,
+  resultBytesOf,
   type OwnTurn,
   type SubmittedTurn,
   type TurnRequest,
@@ -660,7 +661,7 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   settle(turn: Turn, outcome: TurnOutcome): void {
     const { isInternal } = turn.operation;
-    const resultBytes = outcome.type === "ok" ? outcome.value.length : 0;
+    const resultBytes = resultBytesOf(turn.request, outcome);
     if (outcome.type === "ok") {
       if (outcome.fromDedupe) this.#dedupeHitCount += 1;
       if (outcome.degraded) this.#degradedReplyCount += 1;

@@ -1,0 +1,153 @@
+/** Answers `page` and `queryMany`: validates them, finds the keys, checks grants, runs the query. */
+import { encodeValue } from "../../../codec/value-bytes.ts";
+import { boolean, checkOptions, invalid, isRecord } from "../../../definition/checks/options.ts";
+import type { Page, SearchInput, SearchPage } from "../../../definition/search.ts";
+import { plainMetadata } from "../../../model/call-metadata.ts";
+import { noBytes } from "../../../model/empty.ts";
+import { limits } from "../../../model/limits.ts";
+import type { Value } from "../../../model/value.ts";
+import type { Runtime } from "../../../runtime/feature.ts";
+import type { NodeRequest } from "../../../runtime/operations.ts";
+import { queryOf } from "../query-of.ts";
+import type { FindQuery, Row } from "../query/query.ts";
+import type { Searches } from "../searches.ts";
+import { checkMayList, checkMayRead } from "./access.ts";
+import { checkQuery, type Batch } from "./batch.ts";
+import { cursorAfter, positionOf } from "./cursor.ts";
+import { gatherResults, type Results } from "./gather-results.ts";
+
+const limitDefault = 100;
+const pagesFormat = 11;
+const text = {
+  wanted: "a string",
+  accepts: (value: unknown): value is string => typeof value === "string",
+};
+const anyValue = {
+  wanted: "a value",
+  accepts: (value: unknown): value is Value => value !== undefined,
+};
+const pageRules = {
+  cursor: text,
+  count: { ...boolean, default: false },
+  query: text,
+  input: anyValue,
+};
+const manyRules = {
+  keys: {
+    wanted: "an array of strings",
+    accepts: (value: unknown): value is string[] =>
+      Array.isArray(value) && value.every(text.accepts),
+    default: null,
+  },
+  query: { ...text, default: null },
+  input: anyValue,
+};
+const manyOptionRules = { timeoutMs: undefined, signal: undefined };
+
+export interface PageRequest extends NodeRequest<SearchInput> {
+  /** Whether the page is watched, so that its keys need the grant `watch` instead of `query`. */
+  readonly isLive?: boolean;
+}
+
+/** Whether a search is answered by `Pages`. */
+export function isPaged(search: unknown): search is SearchInput {
+  return isRecord(search) && (search["type"] === "page" || search["type"] === "queryMany");
+}
+
+/** Whether a search returns the results of a query. */
+export function runsQuery({ read }: SearchInput): boolean {
+  return isRecord(read) && read["query"] !== undefined;
+}
+
+/** Returns the search for the matches of a page. */
+export function findOf({ where, options }: SearchInput): SearchInput {
+  return { type: "find", where, options };
+}
+
+export class Pages {
+  readonly #runtime: Runtime;
+  readonly #searches: Searches;
+
+  constructor(runtime: Runtime, searches: Searches) {
+    this.#runtime = runtime;
+    this.#searches = searches;
+  }
+
+  answer(request: PageRequest): Promise<Page<{ readonly key: string }>> {
+    const { format } = this.#runtime;
+    const { type } = request.input;
+    // Nothing is stored, so a cluster that has the format need not be bound to it.
+    if (format.current < pagesFormat) format.require(pagesFormat, `${type}()`);
+    return type === "page" ? this.#page(request) : this.#queryMany(request);
+  }
+
+  async #queryMany(request: PageRequest): Promise<Pick<Results, "items">> {
+    const { read, options } = request.input;
+    checkOptions("queryMany", options, manyOptionRules, "name, keys, query, input, { signal }");
+    const { keys, query, input } = checkOptions("queryMany", read, manyRules, "name, keys, query");
+    const batch = this.#batchOf(request, query, input);
+    const { items } = await this.#results(request, {
+      keys: keys.slice(0, limits.pageItemsMax),
+      ...batch,
+    });
+    return { items };
+  }
+
+  async #page(request: PageRequest): Promise<Page<{ readonly key: string }>> {
+    const { functionName, principal } = request;
+    const { where, read } = request.input;
+    const { query, input, ...paging } = checkOptions("page", read, pageRules, "{ query, cursor }");
+    const search = queryOf(
+      this.#runtime.registry.find(functionName),
+      findOf(request.input),
+    ) as FindQuery;
+    if (principal !== undefined) checkMayList(principal, functionName, search.prefix);
+    if (query === undefined && input !== undefined) throw invalid("page", "input needs a query");
+    const batch = query === undefined ? undefined : this.#batchOf(request, query, input);
+    const { items: rows, hasMore, ...totals } = await this.#find(request, search, paging);
+    const { items, keyCount } = batch
+      ? await this.#results(request, { keys: rows.map(({ key }) => key), where, ...batch })
+      : { items: rows, keyCount: rows.length };
+    const last = hasMore || keyCount < rows.length ? rows[keyCount - 1] : undefined;
+    return { items, ...(last && { cursor: cursorAfter(last, search) }), ...totals };
+  }
+
+  #find(
+    request: PageRequest,
+    search: FindQuery,
+    { cursor, count }: { readonly cursor: string | undefined; readonly count: boolean },
+  ): Promise<SearchPage<Row>> {
+    const { where, options: given } = request.input;
+    const options = {
+      ...given,
+      limit: Math.min(given.limit ?? limitDefault, limits.pageItemsMax),
+      ...(cursor !== undefined && { after: positionOf(cursor, search), offset: 0 }),
+      ...(count && { count }),
+    };
+    return this.#searches.search({
+      ...request,
+      input: { type: "find", where, options },
+    }) as Promise<SearchPage<Row>>;
+  }
+
+  #batchOf(request: PageRequest, query: string, input: Value | undefined): Omit<Batch, "keys"> {
+    const { registry } = this.#runtime;
+    const { functionName, principal } = request;
+    if (principal !== undefined) registry.checkForClients(functionName, query);
+    checkQuery(registry, functionName, query);
+    const { chain, trace, principal: id } = request.requester ?? plainMetadata;
+    const requester = { chain, trace, principal: principal?.id ?? id };
+    return { query, input: input === undefined ? noBytes : encodeValue(input), requester };
+  }
+
+  #results(request: PageRequest, batch: Batch): Promise<Results> {
+    const { functionName, principal, isLive } = request;
+    if (principal !== undefined) {
+      const permission = isLive
+        ? "watch"
+        : this.#runtime.registry.permissionFor(functionName, batch.query);
+      checkMayRead(principal, permission, functionName, batch.keys);
+    }
+    return gatherResults(this.#runtime, { ...request, input: batch });
+  }
+}
