@@ -255,7 +255,7 @@ exports.layers = {
 
 /** The features that a feature may import; those without a row import none. Keep it free of cycles. */
 exports.featureUses = {
-  backup: ["timers", "events", "deploy"],
+  backup: ["timers", "events", "deploy", "unique"],
   broadcast: ["watch"],
   bucket: ["backup", "deploy"],
   connectors: ["events"],

@@ -7,7 +7,7 @@ import { operationNotFound } from "../definition/calling/handle.ts";
 import { didYouMean, quote } from "../definition/checks/known-names.ts";
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
-import { isReading, searchOperation } from "../model/readings.ts";
+import { holderOperation, isReading, searchOperation } from "../model/readings.ts";
 import { checkValue } from "../model/value-check.ts";
 import type { RoutingTable } from "../routing/routing-table.ts";
 import type { CatalogueEntry } from "../wire/messages.ts";
@@ -37,7 +37,8 @@ export function catalogueEntry(table: RoutingTable, functionName: string): Catal
  */
 export function entryFor(entry: CatalogueEntry, operation: string): CatalogueEntry {
   if (!isReading(operation)) return entry;
-  return { ...entry, stateless: operation === searchOperation, deadlineMs: limits.deadlineMsMax };
+  const stateless = operation === searchOperation || operation === holderOperation;
+  return { ...entry, stateless, deadlineMs: limits.deadlineMsMax };
 }
 
 /**

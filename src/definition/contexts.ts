@@ -15,8 +15,9 @@ import type { Live, Shape, View } from "./kinds.ts";
 import type { Sender } from "./calling/sender.ts";
 import type { TaskView } from "./task-view.ts";
 import type { PresenceOptions, ScheduleOptions, TimerView } from "./timers.ts";
+import type { Claiming, ContextHolders } from "./unique.ts";
 
-export interface QueryContext<S> extends FunctionSearcher {
+export interface QueryContext<S> extends FunctionSearcher, ContextHolders {
   /** The key of this instance of the function. */
   readonly key: string;
   /** A read-only view of this key's state. */
@@ -103,7 +104,7 @@ export interface QueryContext<S> extends FunctionSearcher {
 }
 
 /** The `ctx` of a handler whose function has the state `S`. */
-export interface HandlerContext<S> extends Omit<QueryContext<S>, "state"> {
+export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claiming {
   /** The state to read and change. All changes of a run take effect together, or none does. */
   readonly state: Live<S>;
   /**
@@ -320,6 +321,7 @@ export type StatelessQueryContext = Pick<
   QueryContext<Shape>,
   | "key"
   | "caller"
+  | "holderOf"
   | "signal"
   | "log"
   | "trace"

@@ -3,6 +3,7 @@ import type { Result } from "./calling/operation-types.ts";
 import type { View } from "./kinds.ts";
 import type { Omittable } from "./omittable.ts";
 import type { PageInput, PageItem, PageOptions, QueriesOf, QueryManyArguments } from "./pages.ts";
+import type { Holders } from "./unique.ts";
 
 /** A value stored in an index; `null` means no value. Strings can have up to 1,024 characters. */
 export type IndexValue = string | number | boolean | null;
@@ -197,7 +198,7 @@ export interface PendingTotal<G> extends Pick<Promise<Total<G>>, "then" | "catch
  * or are still being indexed when a search times out, it fails with an `unavailable` error that
  * names them.
  */
-export interface Searcher<F, I extends boolean = false> extends ManyReader<F, I> {
+export interface Searcher<F, I extends boolean = false> extends ManyReader<F, I>, Holders<F> {
   /**
    * Lists the keys that have state, in the order of their UTF-8 bytes. A key that exists throughout
    * is listed exactly once, even if nodes fail. Fails with `unavailable` if a partition does not

@@ -147,6 +147,13 @@ export type {
 } from "../definition/search.ts";
 export type { FunctionMatches, FunctionSearcher } from "../definition/function-searcher.ts";
 export type { KeyResult, PageOptions, QueryManyOptions } from "../definition/pages.ts";
+export type {
+  Claiming,
+  ContextHolders,
+  HolderOptions,
+  Holders,
+  UniqueValue,
+} from "../definition/unique.ts";
 export type { Sender } from "../definition/calling/sender.ts";
 export type {
   SchemaIssue,

@@ -6,6 +6,8 @@
 export const limits = {
   /** The maximum length of a key, in UTF-8 bytes. */
   keyBytesMax: 512,
+  /** The maximum number of unique values that one key holds. */
+  claimsMax: 256,
   /** The maximum length of a function, handler or query name, in UTF-16 units. */
   nameLengthMax: 128,
   /** The maximum length of a node id, in UTF-16 units. */

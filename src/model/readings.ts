@@ -8,6 +8,8 @@
  * key.
  */
 export const searchOperation = "(search)";
+/** The built-in query behind `holderOf`. Any node answers it too. */
+export const holderOperation = "(holder)";
 /** The built-in query that reads a key's events. */
 export const eventsOperation = "(events)";
 /** The built-in query that reads a page of a table's rows. */
@@ -32,6 +34,7 @@ export function eventsInput(after: string | undefined, task: string | undefined)
 export function isReading(operation: unknown): boolean {
   return (
     operation === searchOperation ||
+    operation === holderOperation ||
     operation === eventsOperation ||
     operation === rowsOperation ||
     operation === documentOperation

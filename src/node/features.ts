@@ -24,6 +24,7 @@ import { slowCallsFeature } from "../features/slow-calls/feature.ts";
 import { tasksFeature } from "../features/tasks/feature.ts";
 import { timersFeature } from "../features/timers/feature.ts";
 import { transactionsFeature } from "../features/transactions/feature.ts";
+import { uniqueFeature } from "../features/unique/feature.ts";
 import { usageFeature } from "../features/usage/feature.ts";
 import { watchFeature } from "../features/watch/feature.ts";
 import type { Feature } from "../runtime/feature.ts";
@@ -57,6 +58,7 @@ export const allFeatures: readonly Feature[] = [
   eventsFeature,
   tasksFeature,
   transactionsFeature,
+  uniqueFeature,
   connectorsFeature,
   failedSendsFeature,
   computeFeature,

@@ -4,6 +4,7 @@
  */
 import { codeFunction } from "../features/deploy/code-store.ts";
 import { relayFunction } from "../features/events/messages.ts";
+import { claimFunction } from "../features/unique/claims.ts";
 import { splitEntityName } from "../model/ids.ts";
 import type { NodeParts } from "./node-parts.ts";
 import type { UndefinedFunction } from "./status.ts";
@@ -30,7 +31,7 @@ export function undefinedFunctionsOf({
         counts.set(functionName, (counts.get(functionName) ?? 0) + 1);
     }
   }
-  for (const name of [relayFunction, codeFunction]) counts.delete(name);
+  for (const name of [relayFunction, codeFunction, claimFunction]) counts.delete(name);
   return [...counts]
     .map(([name, entities]) => ({ name, entities }))
     .sort((a, b) => (a.name < b.name ? -1 : 1));

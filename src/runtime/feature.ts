@@ -90,7 +90,7 @@ export interface Runtime extends TurnServices {
   readonly compute: Compute;
 
   /** Makes calls to any key, whichever node is its primary. */
-  readonly caller: Pick<NodeCaller, "id" | "change" | "close">;
+  readonly caller: Pick<NodeCaller, "id" | "call" | "change" | "close">;
   /** Watches any key for changes, whichever node is its primary. */
   readonly follow: HandleCallee["watch"];
   /** Sends requests to a particular node. */
@@ -100,7 +100,7 @@ export interface Runtime extends TurnServices {
    * accept it, and grant the permissions of a node (the principal `ofNodes`).
    */
   readonly ownToken: string;
-  readonly operations: Pick<Operations, "isForClients" | "authorize">;
+  readonly operations: Pick<Operations, "get" | "isForClients" | "authorize">;
   readonly hooks: Pick<HookLists, "tellNode" | "workBefore">;
   readonly routes: Pick<Routes, "primaryOf" | "partitionCount">;
   readonly cluster: Pick<ClusterDriver, "members" | "loopDelaysMs">;

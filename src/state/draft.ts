@@ -37,6 +37,7 @@ import { expiryTimerId, expiryValue } from "./envelope/expiry.ts";
 import { Feed, type StoredEvent } from "./envelope/feed.ts";
 import {
   authorsField,
+  claimsField,
   documentField,
   expiryField,
   failedTasksField,
@@ -171,6 +172,7 @@ export class Draft<S extends Shape = Shape> {
   #taskRecords: TaskRecords | undefined;
   #failedTaskRecords: TaskRecords | undefined;
   #followed: ElementsDraft | undefined;
+  #claims: ElementsDraft | undefined;
   #authors: ElementsDraft | undefined;
   #whole: WholeState | undefined;
   /** Set if this turn continues a load (`whole-tables.ts`). */
@@ -385,6 +387,14 @@ export class Draft<S extends Shape = Shape> {
     return this.#followed;
   }
 
+  /** The entity's unique values, this turn's changes included. Adding one requires format 11. */
+  get claims(): ElementsDraft {
+    this.#scope.checkReadable();
+    return (this.#claims ??= new ElementsDraft(
+      new Place(this.#scope, crdt.map(), [claimsField], undefined),
+    ));
+  }
+
   /** Whether the turn sees empty state because the entity has expired. */
   get hasExpired(): boolean {
     return this.#scope.isBlank && !this.#scope.isDeleted;
@@ -563,6 +573,7 @@ export class Draft<S extends Shape = Shape> {
     this.#taskRecords?.reset();
     this.#failedTaskRecords?.reset();
     this.#followed?.reset();
+    this.#claims?.reset();
   }
 
   /**
@@ -683,6 +694,7 @@ export class Draft<S extends Shape = Shape> {
     if (beginsAnew) this.#collectRemovals();
     const removalCount = gathered.count;
     this.#fields?.collect(gathered, sequence);
+    this.#claims?.collect(gathered);
     this.#collectWhole(sequence);
     const change = this.#scope.document?.finish(rule);
     if (change !== undefined) this.#collectTexts(change);

@@ -88,6 +88,7 @@ export function drivenSearcher<F, I extends boolean = false>(
   inner: () => Searcher<F, I>,
 ): Searcher<F, I> {
   return {
+    holderOf: (...lookup) => driver.time.settled(inner().holderOf(...lookup)),
     keys: (name, options) => drivenIterable(driver, inner().keys(name, options)),
     find: (name, where, options) => {
       const matches = inner().find(name, where, options);

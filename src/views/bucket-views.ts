@@ -21,6 +21,8 @@ export interface Rewound extends Pick<PastView, "stranded"> {
   readonly at: number;
   /** The instant that holds the replaced state. Absent if there was none, or it could not be saved. */
   readonly undoAt?: number | undefined;
+  /** Says that the key's unique values may not fit the state that it got. */
+  readonly warning?: string;
 }
 
 /** The response of `/admin/last-change/{function}/{key}`. */

@@ -46,7 +46,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     "",
     patienceMs,
   );
-  const { at, undoAt, stranded } = await unlessOlder(operator, answer, "tasks");
+  const { at, undoAt, stranded, warning } = await unlessOlder(operator, answer, "tasks");
   const written = as ?? name;
   const source = as === undefined ? "it" : printable(name);
   terminal.result(
@@ -54,6 +54,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     () => `${printable(written)} now has the state that ${source} had at ${instantText(at)}`,
   );
   if (stranded !== undefined) terminal.caveat({ stranded }, strandedText(stranded));
+  if (warning !== undefined) terminal.caveat({ warning }, warning);
   const node = givenNode(invocation);
   if (undoAt !== undefined) {
     const undo = pasteable(["state", "rewind", name, "--to", instantText(undoAt), ...node]);

@@ -89,8 +89,10 @@ function Comparison({ target: { function: functionName, key, at = "" }, now }: P
     void give({
       path: pathOf("admin", "rewind", name) + queryOf({ to: instantText(to) }),
       warning: rewindWarning(name, to),
-      done: ({ undoAt }: Rewound) =>
-        undoAt === undefined ? "Rewound." : `Rewound. ${undoText(undoAt)}.`,
+      done: ({ undoAt, warning }: Rewound) => {
+        const done = warning === undefined ? "Rewound." : `Rewound, but ${warning}.`;
+        return undoAt === undefined ? done : `${done} ${undoText(undoAt)}.`;
+      },
     });
   return (
     <Shown asked={usePolled<PastView>(path, againMs)}>

@@ -4,6 +4,7 @@
  */
 import { mergeCallOptions, noCallOptions, type CallOptions } from "./call-options.ts";
 import type { HandleCallee } from "./handle.ts";
+import { holdersOf } from "./holders.ts";
 import { invalid, isRecord } from "../checks/options.ts";
 import type { KeyResult } from "../pages.ts";
 import type { LeftOut, Page, Searcher, SearchInput, SearchOptions, SearchPage } from "../search.ts";
@@ -63,6 +64,7 @@ export function searcherOf<F, I extends boolean = false>({
   });
 
   const searcher = {
+    ...holdersOf(call),
     keys: (name: string, options?: Options) => all(searchOf("keys", name, {}, options)),
     find(name: string, where: unknown, options?: Options) {
       const search = searchOf("find", name, where, options);

@@ -12,6 +12,7 @@ import { draftOperation, type TurnOperation } from "../../runtime/operations.ts"
 import type { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
 import {
+  claimsField,
   expiryField,
   followedField,
   isTableField,
@@ -19,11 +20,16 @@ import {
 } from "../../state/crdt/field-tag.ts";
 import type { Adoption, WholeState } from "../../state/whole-state.ts";
 import { followAgain } from "../events/pump.ts";
+import { acquire } from "../unique/acquire.ts";
+import { hasClaims, type Claims } from "../unique/claims.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { stateBounds } from "./key-size.ts";
 import { adoptState, type LoadStep } from "./load-rows.ts";
 
 export const adoptOperation = "(adopt)";
+
+/** `claims kept` is `written`, for a key whose unique values may not fit its new state. */
+export type AdoptResult = Adoption | "claims kept";
 
 /** The input of the operation that writes an imported state into an entity. */
 export interface AdoptInput {
@@ -59,7 +65,7 @@ export function adoptionOperation(
     if (isOneOfMany && (timersField in fields || expiryField in fields)) holdTimers(turn.name);
     followAgain(turn, services, (fields[followedField] ?? {}) as Readonly<Record<string, string>>);
   };
-  const adopt = (draft: Draft, turn: Turn): Adoption => {
+  const adopt = (draft: Draft, turn: Turn): AdoptResult | Promise<AdoptResult> => {
     // As with a handler, a refusal depends on the state that the turn has read.
     turn.hasRun = true;
     // Only nodes send this operation, so its input is trusted.
@@ -68,10 +74,11 @@ export function adoptionOperation(
     const isTaken = entity.stateBytes > 0 && !entity.hasExpired(services.expiryNow());
     if (input.isOnlyIfEmpty === true && isTaken && !entity.isReserved) return "later";
     try {
-      const adoption = adoptState(draft, replacingExpired(input.state, entity, services), input);
-      if (adoption === "written" && !input.isDryRun && input.load?.isLast !== false)
-        finish(turn, input);
-      return adoption;
+      const state = replacingExpired(input.state, entity, services);
+      const adoption = adoptState(draft, state, input);
+      if (adoption !== "written") return adoption;
+      if (!input.isDryRun && input.load?.isLast !== false) finish(turn, input);
+      return secureClaims(turn, services, { ...input, state });
     } catch (error) {
       throw error instanceof LatticeError ? turn.refuse(error) : error;
     }
@@ -87,4 +94,17 @@ function replacingExpired(state: WholeState, entity: Entity, services: Runtime):
   if (state.about === undefined || !entity.hasExpired(services.expiryNow())) return state;
   const held = Array.from(entity.contents.entries(false), ([field]) => field);
   return { ...state, about: [...state.about, ...held] };
+}
+
+/** Acquires the unique values of a state before it is committed. */
+function secureClaims(
+  turn: Turn,
+  services: Runtime,
+  { state: { fields, about }, isDryRun }: AdoptInput,
+): AdoptResult | Promise<AdoptResult> {
+  const claims = fields[claimsField] as Claims | undefined;
+  if (claims !== undefined && !isDryRun)
+    return acquire(turn, services, claims).then(() => "written");
+  const areKept = about?.includes(claimsField) === false && hasClaims(turn.draft!.entity);
+  return areKept ? "claims kept" : "written";
 }

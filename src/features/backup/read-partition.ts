@@ -22,6 +22,7 @@ import { loadedYjs, loadYjs } from "../../state/yjs.ts";
 import type { RegisteredFunction, Registry } from "../../runtime/registry/registry.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { codeFunction } from "../deploy/code-store.ts";
+import { claimKeyOf, hasClaims, plainClaimsOf } from "../unique/claims.ts";
 import { checkWhole, cutEntryOf } from "./cut-entry.ts";
 import type { HeldCuts } from "./held-cuts.ts";
 import { restorableImageOf } from "./key-size.ts";
@@ -72,8 +73,12 @@ export async function* readPartition(
 ): AsyncGenerator<readonly AnyEntry[]> {
   const source =
     cut === undefined ? await present(reading, partition, form) : frozen(reading, partition, cut);
+  // Claim keys are made anew when their holders are written.
+  const claimKeys = claimKeyOf("");
   const isWanted = (name: EntityName): boolean =>
-    name > after && (functions?.includes(splitEntityName(name).functionName) ?? true);
+    name > after &&
+    !name.startsWith(claimKeys) &&
+    (functions?.includes(splitEntityName(name).functionName) ?? true);
   let slice: AnyEntry[] = [];
   let bytes = 0;
   for (const name of [...source.names].filter(isWanted).sort()) {
@@ -186,8 +191,8 @@ export function entryOf(
   const shape = definition?.shape;
   if (shape === undefined && functionName === codeFunction) return undefined;
   const state = writtenOf(entity, shape);
-  const { timers, expireAt } = entity;
-  if (Object.keys(state).length + timers.length === 0 && expireAt === undefined) return undefined;
+  const hidden = hiddenIn(entity);
+  if (Object.keys(state).length + Object.keys(hidden).length === 0) return undefined;
   if (entity.hasExpired(expiryNow())) return undefined;
   return {
     function: functionName,
@@ -195,9 +200,18 @@ export function entryOf(
     ...versionOf(entity, definition),
     state,
     ...tablesIn(entity, shape),
+    ...hidden,
+    changedAt: hybridTimeToMs(entity.hybridTime),
+  };
+}
+
+/** The hidden fields that an export shows. */
+function hiddenIn(entity: Entity): Pick<LazyEntry, "claims" | "timers" | "expiresAt"> {
+  const { timers, expireAt } = entity;
+  return {
+    ...(hasClaims(entity) && { claims: plainClaimsOf(entity) }),
     ...(timers.length === 0 ? {} : { timers: timers.map(timerOf) }),
     ...(expireAt === undefined ? {} : { expiresAt: expireAt }),
-    changedAt: hybridTimeToMs(entity.hybridTime),
   };
 }
 

@@ -17,6 +17,8 @@ import { Entity } from "../../state/entity.ts";
 import type { EndedCall } from "../../state/envelope/call-record.ts";
 import { okOutcome } from "../../state/envelope/outcome.ts";
 import { wholeEnvelopeOf, wholeStateOf, type Adoption } from "../../state/whole-state.ts";
+import { acquire } from "../unique/acquire.ts";
+import { claimsIn, hasClaims } from "../unique/claims.ts";
 import { isActive, isSend } from "./cut-entry.ts";
 import { takeParkedSends } from "./failure-rows.ts";
 import { format9ImageBytesMax, writeTimeoutMs } from "./key-size.ts";
@@ -100,7 +102,7 @@ export async function restoreKey(
 /** Creates the operation that serves `restoreKey` at the primary. */
 export function restorationOperation(runtime: Runtime): TurnOperation {
   const { registry, values, clusterNow } = runtime;
-  const restore = (draft: Draft, turn: Turn): Restoration => {
+  const restore = (draft: Draft, turn: Turn): Restoration | Promise<Restoration> => {
     const { request, operation } = turn;
     // Only nodes send this operation, so its input is trusted.
     const input = values.decode(request.input) as Value & RestoreInput;
@@ -111,7 +113,7 @@ export function restorationOperation(runtime: Runtime): TurnOperation {
       const saved = Entity.decode(draft.entity.name, image);
       if (hasFailedSends(saved.outbox)) runtime.format.require(10, "a key with failed sends");
       if (saved.contents.tableBytes > 0) runtime.format.require(10, "a table");
-      return restoreInto(draft, saved, {
+      const outcome = restoreInto(draft, saved, {
         step,
         backup,
         image,
@@ -120,6 +122,10 @@ export function restorationOperation(runtime: Runtime): TurnOperation {
         fields,
         now: clusterNow(),
       });
+      // A placeholder gets its values too, so that no key which is restored earlier can take them.
+      const isWritten = outcome === "written" || (outcome === "reserved" && step === "reserve");
+      if (!isWritten || !hasClaims(saved)) return outcome;
+      return acquire(turn, runtime, claimsIn(saved)).then(() => outcome);
     } catch (error) {
       throw error instanceof LatticeError ? turn.refuse(error) : error;
     }

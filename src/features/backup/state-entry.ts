@@ -18,6 +18,8 @@ export interface StateEntry {
   readonly state: Readonly<Record<string, Value>>;
   /** The rows of each table, as `[key, value]` pairs. In `state`, a table shows only its size. */
   readonly rows?: Readonly<Record<string, readonly (readonly [RowKey, Value])[]>>;
+  /** The key's unique values, by name. Without this, an import leaves them as they are. */
+  readonly claims?: Readonly<Record<string, readonly (string | number)[]>>;
   readonly timers?: readonly StateTimer[];
   /**
    * When the key expires, in milliseconds since the epoch. `Infinity` means never, regardless of

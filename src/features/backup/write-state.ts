@@ -7,7 +7,7 @@ import { operationNotFound } from "../../definition/calling/handle.ts";
 import { checkKnownNames } from "../../definition/checks/known-names.ts";
 import { isRecord } from "../../definition/checks/options.ts";
 import { checkTimerId, graceOf, timerPeriodMsMin } from "../../definition/timers.ts";
-import { adoptOperation, type AdoptInput } from "./adopt-operation.ts";
+import { adoptOperation, type AdoptInput, type AdoptResult } from "./adopt-operation.ts";
 import type { RegisteredFunction, Registry } from "../../runtime/registry/registry.ts";
 import { noBytes } from "../../model/empty.ts";
 import { DataError } from "../../model/data-error.ts";
@@ -20,6 +20,7 @@ import { checkOptionalValue, checkValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
 import { expiryValue } from "../../state/envelope/expiry.ts";
 import {
+  claimsField,
   expiryField,
   failedTasksField,
   timersField,
@@ -38,6 +39,7 @@ import {
 import { wholeStateOf, type Adoption, type WholeState } from "../../state/whole-state.ts";
 import type { PartRows } from "../../state/whole-tables.ts";
 import { codeFunction } from "../deploy/code-store.ts";
+import { claimsFromPlain, hasClaims } from "../unique/claims.ts";
 import { warningsFor } from "./import-warnings.ts";
 import { bytesOf, importedTables } from "./imported-rows.ts";
 import { stateBounds } from "./key-size.ts";
@@ -89,10 +91,14 @@ const entryNames = [
   "version",
   "state",
   "rows",
+  "claims",
   "timers",
   "expiresAt",
   "changedAt",
 ];
+const claimAdvice = "run a handler that calls ctx.claim, for example with latticework each";
+const claimsKept = `the key keeps its unique values, because the written state has no claims; if they differ, ${claimAdvice}`;
+const claimsNotCopied = `the copy holds none of the original's unique values; to give it some, ${claimAdvice}`;
 const timerNames = ["id", "handler", "at", "every", "input", "principal", "whileConnected"];
 
 /**
@@ -108,7 +114,7 @@ export async function writeState(
   const given: unknown = entry;
   if (!isRecord(given)) throw refusal("an entry", "it must be an object");
   const { replaceBefore = 0, leavesTimers = false } = options;
-  const { isOneOfMany = false, isDryRun = false } = options;
+  const { isOneOfMany = false, isDryRun = false, warn } = options;
   checkTarget(writing.registry, entry, options);
   const name = entityName(entry.function, entry.key);
   const key = await checkedKey(writing, entry, leavesTimers);
@@ -116,30 +122,36 @@ export async function writeState(
   if (leavesTimers && "state" in entry && (entry.expiresAt ?? Infinity) <= writing.now())
     return "same";
   const before = replaceBefore * hybridTicksPerMs;
-  const adoption = await adopt(writing, name, key, { before, isOneOfMany, isDryRun });
-  if (adoption === "written") key.warnings?.forEach((message) => options.warn?.(message));
+  const adoption = await adopt(writing, name, key, { before, isOneOfMany, isDryRun, warn });
+  if (adoption === "written") key.warnings?.forEach((message) => warn?.(message));
   return adoption;
 }
 
 /**
  * Replaces the state fields of the key `name` with those of a saved entity, whenever the key was
  * last changed. Its timers, expiry, tasks and subscriptions stay as they are.
+ * Unique values come with the state, unless it is that of another key.
  * @param isOnlyIfEmpty whether a key that has state is left alone, with the result `later`
  */
 export async function writeFields(
   writing: Writing,
   name: EntityName,
   saved: Entity,
-  { isOnlyIfEmpty }: { readonly isOnlyIfEmpty: boolean },
+  { isOnlyIfEmpty, warn }: { readonly isOnlyIfEmpty: boolean } & Pick<WriteOptions, "warn">,
 ): Promise<Adoption> {
   const { shape } = writing.registry.find(splitEntityName(name).functionName);
   const lean = saved.clone();
   lean.contents.forget(failedTasksField);
   lean.forgetParked();
+  if (name !== saved.name && hasClaims(saved)) {
+    lean.contents.forget(claimsField);
+    warn?.(claimsNotCopied);
+  }
   const { rest, tables } = await splitImage(name, lean.encode(), writing.platform);
   const whole = wholeStateOf(rest, stateShape(shape).fields);
   // The saved code version is kept, so that old state is migrated again.
-  const isState = (field: string): boolean => !field.endsWith("/") || field === versionField;
+  const isState = (field: string): boolean =>
+    !field.endsWith("/") || field === versionField || field === claimsField;
   const fields = Object.fromEntries(
     Object.entries(whole.fields).filter(([field]) => isState(field)),
   );
@@ -150,7 +162,7 @@ export async function writeFields(
     ...tables.map(({ field }) => field),
   ];
   const before = Number.MAX_SAFE_INTEGER;
-  const how = { before, isOnlyIfEmpty, isOneOfMany: false, isDryRun: false };
+  const how = { before, isOnlyIfEmpty, isOneOfMany: false, isDryRun: false, warn };
   return adopt(writing, name, { state: { ...whole, fields, about }, tables }, how);
 }
 
@@ -175,11 +187,23 @@ async function checkedKey(
     return { state: wholeStateOf(rest, fieldsOf(registry, entry.function)), ...parts };
   }
   const definition = registry.find(entry.function);
-  const state = stateOf(definition, entry, { now: now(), leavesTimers });
+  const state = withClaims(stateOf(definition, entry, { now: now(), leavesTimers }), entry);
   const tables = await importedTables(definition.shape, entry, platform);
-  // An empty state deletes its key, which a version would keep alive.
-  if (Object.keys(state.fields).length + tables.length === 0) return { state, tables };
+  // An empty state deletes its key, which a version or its old claims would keep alive.
+  if (Object.keys(state.fields).length + tables.length === 0)
+    return { state: { ...state, about: [...state.about!, claimsField] }, tables };
   return { state: withVersion(state, entry), tables, warnings: warningsFor(definition, entry) };
+}
+
+function withClaims(state: WholeState, entry: LazyEntry): WholeState {
+  const given = entry.claims ?? null;
+  if (given === null) return state;
+  const claims = claimsFromPlain(entry.function, given);
+  const fields = {
+    ...state.fields,
+    ...(Object.keys(claims).length > 0 && { [claimsField]: claims }),
+  };
+  return { ...state, fields, about: [...state.about!, claimsField] };
 }
 
 function withVersion(state: WholeState, { version }: LazyEntry): WholeState {
@@ -194,14 +218,20 @@ function adopt(
   writing: Writing,
   name: EntityName,
   { state, tables, failedTasks = [] }: CheckedKey,
-  how: Omit<AdoptInput, "state">,
+  { warn, ...how }: Omit<AdoptInput, "state"> & { readonly warn: WriteOptions["warn"] },
 ): Promise<Adoption> {
   const { caller, format } = writing;
   const { isDryRun } = how;
-  const send = (input: AdoptInput): Promise<Adoption> =>
-    caller.change(name, adoptOperation, input as unknown as Value, {
+  const send = async (input: AdoptInput): Promise<Adoption> => {
+    const result = (await caller.change(name, adoptOperation, input as unknown as Value, {
       isProtected: false,
-    }) as Promise<Adoption>;
+    })) as AdoptResult;
+    if (result !== "claims kept") return result;
+    if (input.load?.isLast !== true) warn?.(claimsKept);
+    return "written";
+  };
+  // A primary of an older release would store the claims without acquiring them.
+  if (claimsField in state.fields && format.current < 11) format.require(11, "a unique value");
   // A dry run reports an unfinished upgrade, but must not settle the format of a new cluster.
   if (tables.length > 0 && (!isDryRun || format.current < 10)) format.require(10, "a table");
   const key = { name, tables: [...tables, ...failedTasks], isDryRun };

@@ -180,8 +180,9 @@ export class TimerDriver {
   }
 
   #isMissing({ timer, isRefused }: TimerTask, { functionName }: EntityAddress): boolean {
-    const { registry, clusterNow } = this.#runtime;
-    if (isRefused || registry.hasOperation(functionName, timer.operation)) return false;
+    const { registry, operations, clusterNow } = this.#runtime;
+    if (isRefused || operations.get(timer.operation) !== undefined) return false;
+    if (registry.hasOperation(functionName, timer.operation)) return false;
     return clusterNow() < timer.at + missingHandlerMs;
   }
 }

@@ -29,6 +29,7 @@ export function lineOf(entry: AnyEntry): string {
     key: entry.key,
     version: entry.version,
     state: valueToJson(state),
+    claims: entry.claims,
     timers: timers?.map(({ input, ...timer }) => ({
       ...timer,
       at: isoTime(timer.at),

@@ -56,6 +56,7 @@ export const formatSteps = [
       "migrating once through splits",
       "pages and queryMany",
       "smaller uploads to a bucket",
+      "unique values",
     ],
   },
 ] as const satisfies readonly Step[];

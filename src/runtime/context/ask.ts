@@ -165,7 +165,7 @@ export function tooDeep(label: string): LatticeError {
  * Gives an outermost call a timestamp, if it has none yet. Wait–die deadlock prevention uses it to
  * decide which of two calls is older.
  */
-function giveAge(turn: Turn, services: TurnServices): void {
+export function giveAge(turn: Turn, services: TurnServices): void {
   if (turn.ageTime !== 0) return;
   const { caller, number } = turn.request.metadata;
   turn.ageTime = services.store.timeAt(services.platform.clock.now());

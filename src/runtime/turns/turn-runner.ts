@@ -23,7 +23,7 @@ import type { Entity } from "../../state/entity.ts";
 import { callDigest, okOutcome, type Outcome } from "../../state/envelope/outcome.ts";
 import type { HookLists, Prelude } from "../hooks.ts";
 import { isFinal } from "../outbox/redelivery.ts";
-import { markIfDeliberate } from "./deliberate-refusal.ts";
+import { isLocalRefusal, markIfDeliberate } from "./deliberate-refusal.ts";
 import type { OpenEntity } from "./entity-address.ts";
 import type { Confirmation, TurnOutcome } from "./ports.ts";
 import { comesUntil, failsUntil } from "./retention.ts";
@@ -469,6 +469,7 @@ export class TurnRunner {
     if (turn.isRefusal(thrown)) return markIfDeliberate(turn, thrown);
     if (!turn.hasRun && thrown instanceof LatticeError) return thrown;
     if (turn.isPassable(thrown)) {
+      if (isLocalRefusal(thrown)) return markIfDeliberate(turn, thrown);
       const { indeterminate: unknown, retryAfterMs } = thrown;
       return failures.turnError(turn, passedCode(turn, thrown), thrown.message, {
         indeterminate: unknown,
@@ -563,7 +564,7 @@ const nothingSeen: readonly SeenPosition[] = Object.freeze([]);
  */
 function mustBeFresh({ request, operation }: Turn): boolean {
   const { readFrom, inSession, chain } = request.metadata;
-  if (readFrom === "linearizable" && operation.isQuery) return true;
+  if (readFrom === "linearizable" && (operation.isQuery || operation.isInternal)) return true;
   return inSession && chain.length > 0;
 }
 

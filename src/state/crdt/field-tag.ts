@@ -34,6 +34,8 @@ export const versionField = "n/";
  * followed entity to the subscription's unique token.
  */
 export const followedField = "mr/";
+/** The key of the hidden field that holds an entity's unique values (`features/unique`). */
+export const claimsField = "s/";
 /** The key of the field that holds an entity's event feed, which is stored apart from its state. */
 export const feedField = "mv/";
 /**

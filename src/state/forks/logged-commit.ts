@@ -2,7 +2,7 @@
 import { editorIdsEnd } from "../../model/documents.ts";
 import type { CommitLike } from "../commit-like.ts";
 import { StateCommit } from "../commit.ts";
-import { documentField, expiryField, reservedField } from "../crdt/field-tag.ts";
+import { claimsField, documentField, expiryField, reservedField } from "../crdt/field-tag.ts";
 import type { CallName } from "../envelope/call-record.ts";
 import { isStamping } from "../envelope/code-version.ts";
 import type { Operation } from "../operation.ts";
@@ -17,9 +17,15 @@ export interface LoggedCommit {
   readonly isEmpty: boolean;
   /** Whether the commit has no further effect if it was also made on the other side of a split. */
   readonly isIdempotent: boolean;
-  /** Whether a rebase can keep or drop the commit. It cannot if the commit replaces a document. */
+  /**
+   * Whether a rebase can keep or drop the commit. It cannot if the commit replaces a document, or
+   * claims a unique value, which another key may have taken once the commit was left out.
+   */
   readonly isRebasable: boolean;
 }
+
+/** The fields whose changes only a majority can decide. */
+const majorityFields = [documentField, reservedField, claimsField];
 
 export function describe(commit: CommitLike): LoggedCommit {
   const { operations } = StateCommit.decode(commit);
@@ -29,8 +35,8 @@ export function describe(commit: CommitLike): LoggedCommit {
     request: record?.call.outcome.type === "ok" ? record.call.digest : undefined,
     isEmpty: operations.every((operation) => operation === record || isIncidental(operation)),
     isIdempotent: record === undefined && isOfEditor(operations),
-    isRebasable: !operations.some(
-      (operation) => isOn(documentField, operation) || isOn(reservedField, operation),
+    isRebasable: !operations.some((operation) =>
+      majorityFields.some((field) => isOn(field, operation)),
     ),
   };
 }

@@ -22,6 +22,7 @@ import * as tables from "./tables/functions.ts";
 import * as outcomes from "./task-outcomes/functions.ts";
 import * as tasks from "./tasks/functions.ts";
 import * as transactions from "./transactions/functions.ts";
+import * as unique from "./unique/functions.ts";
 
 /** Lists the formats in which a sample is kept. Every sample has at least format 2. */
 async function formatsOf(sample: string): Promise<string[]> {
@@ -64,6 +65,12 @@ test("a sink resends its rejected messages from data folders of format-4", async
   await sinks.sinkOf(nodes).resend();
   await until("both are published", patienceMs, () => new Set(taken).size === 2);
   assert.deepEqual([...new Set(taken)], sinks.messages);
+});
+
+test("keys keep their unique values in data folders of format-4", async (t) => {
+  const bob = unique.userOf(await open(t, "unique/format-4", unique.functionsThat()), "bob");
+  await assert.rejects(bob.take("held@example.com"), { code: "already_exists" });
+  await bob.take("freed@example.com");
 });
 
 test("keys keep their versions in data folders of format-4", async (t) => {

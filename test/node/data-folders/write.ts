@@ -1,7 +1,7 @@
 /**
  * Writes what the disks of a cluster of two hold after a power cut:
  * `node --import tsx test/node/data-folders/write.ts format-4`, and the same with
- * `events-and-texts/format-4`, `tables/format-4`, `tasks/format-4`, `sinks/format-4`,
+ * `events-and-texts/format-4`, `tables/format-4`, `tasks/format-4`, `sinks/format-4`, `unique/format-4`,
  * `migrations/format-4`, `cold-keys/format-4`, `task-outcomes/format-4` and `transactions/format-4`.
  * Every format that was released has its folders, which are never written again. Compress large
  * files with `gzip` afterwards.
@@ -24,6 +24,7 @@ import * as outcomes from "./task-outcomes/functions.ts";
 import { fill as fillTasks } from "./tasks/fill.ts";
 import { functionsThat as taskFunctionsThat } from "./tasks/functions.ts";
 import * as transactions from "./transactions/functions.ts";
+import * as unique from "./unique/functions.ts";
 
 const releasedFormats = ["format-1", "format-2", "format-3", "0.3.0"];
 
@@ -41,6 +42,7 @@ const samples = {
   tables,
   sinks,
   migrations,
+  unique,
 };
 const sample = samples[path.dirname(format) as keyof typeof samples];
 const folder = mkdtempSync(path.join(tmpdir(), "data-folders-"));

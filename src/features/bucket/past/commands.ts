@@ -109,9 +109,9 @@ export class BucketCommands {
    * Gives a key the state fields that it had at an earlier time, and returns that instant's time.
    * @param as the key of the same function to write instead, which must have no state
    * @throws LatticeError as `stateAt` does; `not_found` if the key held nothing then,
-   *   `already_exists` if `as` has state
+   *   `already_exists` if `as` has state, or another key has taken one of its unique values
    */
-  async rewind(wanted: KeyAtTime, as?: string): Promise<Instant & Undo> {
+  async rewind(wanted: KeyAtTime, as?: string): Promise<Instant & Undo & { warning?: string }> {
     const { functionName, key } = wanted;
     if (as !== undefined) checkKey(as);
     const { at, entity, name } = await this.#read(wanted);
@@ -126,9 +126,11 @@ export class BucketCommands {
     const isOnlyIfEmpty = as !== undefined;
     const undo = isOnlyIfEmpty ? {} : await this.#saveForUndo(wanted).catch(() => ({}));
     this.#writeCount += 1;
-    const written = writeFields(writing, target, entity, { isOnlyIfEmpty });
+    const told: { warning?: string } = {};
+    const warn = (warning: string): void => void (told.warning = warning);
+    const written = writeFields(writing, target, entity, { isOnlyIfEmpty, warn });
     if ((await written.finally(() => (this.#writeCount -= 1))) !== "later")
-      return { at, ...undo, ...this.#strandedIn(entity, wanted) };
+      return { at, ...undo, ...told, ...this.#strandedIn(entity, wanted) };
     if (!isOnlyIfEmpty) throw new LatticeError("aborted", `${name} is being imported`);
     throw new LatticeError("already_exists", `${target} has state already: choose another name`);
   }

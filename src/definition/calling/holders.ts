@@ -1,0 +1,24 @@
+/** The client's side of `holderOf`. Any node answers it. */
+import { mergeCallOptions, noCallOptions } from "./call-options.ts";
+import type { HandleCallee } from "./handle.ts";
+import type { Holders } from "../unique.ts";
+import { limits } from "../../model/limits.ts";
+import { holderOperation } from "../../model/readings.ts";
+
+export function holdersOf<F>(call: HandleCallee["call"]): Holders<F> {
+  return {
+    async holderOf(functionName, name, value, given = {}) {
+      const { prefix = "", timeoutMs = limits.deadlineMsDefault, signal } = given;
+      const options = mergeCallOptions(noCallOptions, { timeoutMs, signal });
+      const input = { name, value, prefix };
+      const key = await call({
+        functionName,
+        key: "*",
+        operation: holderOperation,
+        input,
+        options,
+      });
+      return (key as string | null) ?? undefined;
+    },
+  };
+}

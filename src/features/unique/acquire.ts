@@ -1,0 +1,83 @@
+/** Wins the claim keys of values for a running turn, which may then commit those values. */
+import { plainMetadata } from "../../model/call-metadata.ts";
+import type { LatticeError } from "../../model/error.ts";
+import { giveAge } from "../../runtime/context/ask.ts";
+import { chainFrom } from "../../runtime/context/call-chain.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import { deliberate } from "../../runtime/turns/deliberate-refusal.ts";
+import { turnError } from "../../runtime/turns/turn-failures.ts";
+import { isUnattended } from "../../runtime/turns/turn-request.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import { review } from "./claim-key.ts";
+import { claimKeyOf, type Claims } from "./claims.ts";
+import { awaitMajority, contended, request, type Asking } from "./requests.ts";
+import type { Pointer, Standing } from "./rules.ts";
+
+/**
+ * Points the claim keys at the turn's key. They stay so for as long as the turn runs.
+ * @throws LatticeError `already_exists`, or an error that is worth a retry
+ */
+export async function acquire(turn: Turn, runtime: Runtime, claims: Claims): Promise<void> {
+  try {
+    if (runtime.format.current < 11 && isUnattended(turn.request))
+      throw turnError(turn, "unavailable", "a claim waits for `latticework upgrade finish`");
+    runtime.format.require(11, "a unique value");
+    awaitMajority(turn, runtime);
+    await Promise.all(Object.entries(claims).map(([id, [name]]) => win(turn, runtime, id, name)));
+  } catch (error) {
+    // Only the end of the turn breaks a deadlock, so a handler must not get past this error.
+    if ((error as LatticeError).code === "aborted") turn.rollBack(error);
+    throw turn.letPass(error);
+  }
+}
+
+/** Describes the requests of a turn that wait for no handler, and so cannot deadlock. */
+export function askingFor({ name, deadlineAt }: Turn, runtime: Runtime): Asking {
+  const chain = chainFrom({ name, isStateless: true, request: { metadata: plainMetadata } });
+  return { runtime, deadlineAt, metadata: { chain } };
+}
+
+async function win(turn: Turn, runtime: Runtime, id: string, name: string): Promise<void> {
+  const asking = askingFor(turn, runtime);
+  const bid = (replaces: string | null): Promise<Pointer | null> => {
+    turn.checkActive();
+    return request(asking, claimKeyOf(id), "(claim-bid)", { candidate: turn.name, replaces });
+  };
+  for (let rival = await bid(null); rival !== null; rival = await bid(rival.ticket)) {
+    // Most rivals hold the value, which they can say without waiting for their handlers.
+    let standing = await request(asking, rival.candidate, "(claim-peek)", id);
+    if (standing !== "held") standing = await contest(turn, runtime, id, rival);
+    if (standing === "held") throw taken(turn, name);
+    if (standing !== "free") throw contended();
+  }
+}
+
+/** Waits in the rival's queue like a call of `ctx.get`, so wait–die prevents deadlocks. */
+async function contest(
+  turn: Turn,
+  runtime: Runtime,
+  id: string,
+  rival: Pointer,
+): Promise<Standing> {
+  turn.checkActive();
+  const chain = chainFrom(turn);
+  if (chain.includes(rival.candidate)) {
+    // The rival is waiting for this very call. The review gets its turn before the retry does.
+    review(runtime, id, rival);
+    throw contended();
+  }
+  giveAge(turn, runtime);
+  const { deadlineAt, ageTime, ageId } = turn;
+  const asking = { runtime, deadlineAt, metadata: { chain, ageTime, ageId } };
+  const ask = turn.beginAsk();
+  try {
+    return await request(asking, rival.candidate, "(claim-contest)", id);
+  } finally {
+    turn.endAsk(ask);
+  }
+}
+
+function taken(turn: Turn, name: string): LatticeError {
+  const what = `another key holds this ${name}`;
+  return deliberate(turnError(turn, "already_exists", what, { data: { name } }));
+}

@@ -1,0 +1,56 @@
+/** Implements `holderOf`, for functions and for clients. */
+import { isRecord } from "../../definition/checks/options.ts";
+import { DataError } from "../../model/data-error.ts";
+import { splitEntityName } from "../../model/ids.ts";
+import { denial, isGranted } from "../../model/principal.ts";
+import { TurnPromise } from "../../runtime/context/turn-promise.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { InternalOperation } from "../../runtime/operations.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import { askingFor } from "./acquire.ts";
+import { claimIdOf, claimKeyOf } from "./claims.ts";
+import { request, type Asking } from "./requests.ts";
+
+export function lookUpFor(turn: Turn, runtime: Runtime, id: string): Promise<string | undefined> {
+  const origin = { turn, platform: runtime.platform, what: "ctx.holderOf" };
+  return new TurnPromise(origin, (resolve, reject) => {
+    lookUp(askingFor(turn, runtime), id).then(
+      (key) => turn.resume(() => resolve(key)),
+      (error: unknown) => reject(turn.letPass(error)),
+    );
+  });
+}
+
+export function lookupOperation(runtime: Runtime): InternalOperation {
+  const { platform, values } = runtime;
+  return {
+    runsOn: "node",
+    respond: async ({ functionName, input, timeoutMs }) => {
+      const { name, value, prefix } = checked(input);
+      const asking = { runtime, deadlineAt: platform.clock.now() + timeoutMs };
+      const key = await lookUp(asking, claimIdOf(functionName, name, value));
+      return key?.startsWith(prefix) === true ? key : null;
+    },
+    authorize: ({ functionName, input }, principal) => {
+      const { prefix } = checked(values.decode(input));
+      if (isGranted(principal, "list", functionName, prefix)) return;
+      throw denial(principal, "list", functionName, `${prefix}*`);
+    },
+  };
+}
+
+async function lookUp(asking: Asking, id: string): Promise<string | undefined> {
+  const { format } = asking.runtime;
+  // A lookup stores nothing, so it must not settle the format of a new cluster.
+  if (format.current < 11) format.require(11, "holderOf");
+  const pointer = await request(asking, claimKeyOf(id), "(claim-read)", null);
+  if (pointer === null) return undefined;
+  const standing = await request(asking, pointer.candidate, "(claim-peek)", id);
+  return standing === "held" ? splitEntityName(pointer.candidate).key : undefined;
+}
+
+function checked(input: unknown): { name: unknown; value: unknown; prefix: string } {
+  const { name, value, prefix } = isRecord(input) ? input : ({} as Record<string, unknown>);
+  if (typeof prefix === "string") return { name, value, prefix };
+  throw new DataError("invalid_argument", "holderOf", "prefix must be a string");
+}

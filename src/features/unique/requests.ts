@@ -1,0 +1,94 @@
+/** The calls to claim keys and to their candidates. All are safe to repeat, so none is recorded. */
+import { majority, stricterAcks } from "../../model/acks.ts";
+import { plainMetadata, type CallMetadata } from "../../model/call-metadata.ts";
+import { LatticeError } from "../../model/error.ts";
+import { splitEntityName, type EntityName } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
+import type { Value } from "../../model/value.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import type { Bid, Pointer, Standing } from "./rules.ts";
+
+export interface Requests {
+  /** Reads a claim key. */
+  "(claim-read)": (input: null) => Pointer | null;
+  /** Writes a claim key, or returns the pointer that is in the way. */
+  "(claim-bid)": (input: Bid) => Pointer | null;
+  /** Gives a claim key the result of its review. */
+  "(claim-settle)": (input: { readonly ticket: string; readonly isFree: boolean }) => null;
+  /** Asks a candidate about the id of a claim, without waiting for its handlers. */
+  "(claim-peek)": (id: string) => Standing;
+  /** Asks a candidate while none of its handlers runs. */
+  "(claim-check)": (id: string) => Standing;
+  /** Like `(claim-check)`, but frees an expired candidate by deleting it. */
+  "(claim-contest)": (id: string) => Standing;
+}
+
+/** The send with which a key tells a claim key that it may have freed the value. */
+export const freedOperation = "(claim-freed)";
+
+export interface Asking {
+  readonly runtime: Runtime;
+  /** When whoever waits for the answer gives up, on the monotonic clock. */
+  readonly deadlineAt: number;
+  readonly metadata?: Partial<CallMetadata>;
+}
+
+/** Requests end this long before the deadline, so that the caller learns why they failed. */
+const marginMs = 500;
+
+export function request<N extends keyof Requests>(
+  { runtime: { caller, values, platform }, deadlineAt, metadata }: Asking,
+  target: EntityName,
+  operation: N,
+  input: Parameters<Requests[N]>[0],
+): Promise<ReturnType<Requests[N]>> {
+  const remainingMs = Math.min(deadlineAt - platform.clock.now(), limits.deadlineMsMax);
+  // A candidate's answer counts only if a majority then confirms its primary.
+  const readFrom = operation === "(claim-read)" ? "primary" : "linearizable";
+  const call = {
+    operation,
+    isQuery: true,
+    input: values.encode(input as Value),
+    metadata: { ...plainMetadata, ...metadata, readFrom, whenSplit: "refuse" },
+    timeoutMs: Math.max(1, remainingMs - Math.min(marginMs, remainingMs / 4)),
+    numbers: { settled: 0 },
+    isRetry: false,
+    session: undefined,
+    ...splitEntityName(target),
+  } as const;
+  return new Promise((resolve, reject) => {
+    caller.call(call, (end) => {
+      if (end.type === "ok") resolve(values.decode(end.value) as ReturnType<Requests[N]>);
+      else reject(anonymous(end.error));
+    });
+  });
+}
+
+/** Makes a turn's answer wait for a majority, whatever `acks` says. */
+export function awaitMajority(turn: Turn, { settings }: Runtime): void {
+  turn.acks = stricterAcks(turn.acks, majority(settings.replicas));
+}
+
+/** Like `awaitMajority`, on disk where there are disks, because another partition acts on the answer. */
+export function awaitDisks(turn: Turn, { settings, store }: Runtime): void {
+  turn.acks = store.writesDisks(turn.request.address) ? "durable" : majority(settings.replicas);
+}
+
+export function contended(): LatticeError {
+  return new LatticeError("aborted", "another call may be claiming the same value: try again");
+}
+
+/** Replaces the error of a request, which would reveal the candidate. */
+function anonymous({ code, retryAfterMs = marginMs }: LatticeError): LatticeError {
+  if (code === "aborted") return contended();
+  const isOverloaded = code === "overloaded";
+  const why = isOverloaded
+    ? "a node is overloaded or short of memory"
+    : "a key that it depends on has no majority of its owners, or is busy";
+  return new LatticeError(
+    isOverloaded ? code : "unavailable",
+    `a unique value cannot be checked, because ${why}: try again later`,
+    { retryAfterMs: isOverloaded ? retryAfterMs : marginMs },
+  );
+}
