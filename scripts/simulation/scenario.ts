@@ -103,6 +103,8 @@ export interface Scenario {
   readonly flowBurstCount: number;
   /** How often all nodes change one table at the same time. */
   readonly tableBurstCount: number;
+  /** Bursts of calls that compete for unique values. */
+  readonly claimBurstCount: number;
   /** How often a client falls asleep with calls under way. */
   readonly napCount: number;
   /** Calls that ask each other, once everybody is well again. */
@@ -185,6 +187,7 @@ const movingShare = 0.04;
 const busyShare = 0.08;
 const diskShare = 0.35;
 const bucketShare = 0.2;
+const claimShare = 0.2;
 /** The share of the runs with disks in which keys go cold. */
 const coldShare = 0.6;
 /** The share of the other runs in which keys are packed after every commit. */
@@ -294,6 +297,7 @@ function drawScenario(seed: number): Scenario {
     transactionBurstCount: seededRandom(seed, "transaction count")() < 0.6 ? 0 : 12,
     flowBurstCount: drawFlowBursts(seededRandom(seed, "flow bursts")),
     tableBurstCount: drawTableBursts(seededRandom(seed, "table bursts")),
+    claimBurstCount: seededRandom(seed, "claim bursts")() < claimShare ? 16 : 0,
     napCount: drawNaps(seededRandom(seed, "naps")),
     crossingAskCount: drawCrossingAsks(seededRandom(seed, "crossing ask calls")),
     upgradeAfterMs: drawUpgrade(seededRandom(seed, "upgrade")),

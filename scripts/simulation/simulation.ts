@@ -48,6 +48,7 @@ import { StormWatch } from "./judges/storm-watch.ts";
 import { TableCalls, tableFunctions } from "./workload/table-calls.ts";
 import { TaskCalls } from "./workload/task-calls.ts";
 import { TransactionCalls } from "./workload/transaction-calls.ts";
+import { UniqueCalls } from "./workload/unique-calls.ts";
 import { armUpgrade } from "./workload/upgrade.ts";
 import { judgeTasks } from "./judges/task-judge.ts";
 import { Transcript } from "./transcript.ts";
@@ -102,6 +103,7 @@ interface Setting {
   readonly records: LoggedRecords;
   readonly lost: LostBatches;
   readonly tasks: TaskCalls;
+  readonly unique: UniqueCalls;
 }
 
 class Simulation {
@@ -112,6 +114,7 @@ class Simulation {
   readonly #records: LoggedRecords;
   readonly #lost: LostBatches;
   readonly #tasks: TaskCalls;
+  readonly #unique: UniqueCalls;
   #relays: RelayCalls | undefined;
   #leases: LeaseCalls | undefined;
   #motion: MotionCalls | undefined;
@@ -131,6 +134,7 @@ class Simulation {
     this.#flow = new FlowCalls(cluster, scenario);
     this.#backups = new Backups(cluster, scenario, this.#flow);
     this.#tasks = tasks;
+    this.#unique = setting.unique;
     this.#transactions = new TransactionCalls(cluster, scenario, this.#violations);
     this.#tables = new TableCalls(cluster, scenario, this.#violations);
     this.#transcript = new Transcript(() => cluster.time.now, isReadable);
@@ -150,6 +154,7 @@ class Simulation {
     const lost = new LostBatches(seed, scenario.lostShare);
     const records: LoggedRecords = { defects: [], verdicts: [] };
     const tasks = new TaskCalls(scenario);
+    const unique = new UniqueCalls(scenario);
     const functions = {
       ...simulatedFunctions(),
       ...(scenario.motionCallCount > 0 && motionFunctions),
@@ -159,6 +164,7 @@ class Simulation {
       ...(scenario.tableBurstCount > 0 && tableFunctions),
       ...(scenario.bucket && { series }),
       ...tasks.functions,
+      ...unique.functions,
     };
     const cluster = await SimulatedCluster.create({
       functions,
@@ -176,7 +182,10 @@ class Simulation {
       verifyFrames: seed % 8 === 0,
       link: jitteryLink(latencyMs, 0.3),
     });
-    return new Simulation({ scenario, cluster, functions, records, lost, tasks }, isReadable);
+    return new Simulation(
+      { scenario, cluster, functions, records, lost, tasks, unique },
+      isReadable,
+    );
   }
 
   async perform(): Promise<SimulationResult> {
@@ -201,6 +210,7 @@ class Simulation {
         call: (entity, count, withinMs) => {
           workload.burst(entity, count, withinMs);
           this.#transactions.burst(withinMs);
+          this.#unique.burst(withinMs);
           this.#flow.ambush();
         },
         resumed: sessions.readInside,
@@ -227,6 +237,7 @@ class Simulation {
       this.#transactions.start(workload.protectedClient);
       this.#flow.start(workload.protectedClient);
       this.#tables.start();
+      this.#unique.start(this.#cluster);
       this.#bucket?.start();
       armUpgrade(this.#cluster, this.#scenario);
       this.#lost.begin();
@@ -236,6 +247,7 @@ class Simulation {
       workload.end();
       this.#transactions.end();
       this.#flow.end();
+      this.#unique.end();
       this.#bucket?.end();
       faults.stop();
       this.#lost.end();
@@ -321,7 +333,8 @@ class Simulation {
     ]);
     observer.judgeCommitted(
       (name) => this.#committed(name),
-      (name) => deleted.has(name) || MotionCalls.mayGo(name) || Backups.mayGo(name),
+      (name) =>
+        deleted.has(name) || [MotionCalls, Backups, UniqueCalls].some((one) => one.mayGo(name)),
     );
     const history = this.#history(workload, faults, observer);
     judge(history, final, this.#violations);
@@ -332,6 +345,7 @@ class Simulation {
     this.#tables.judge(history);
     this.#editors?.judge(history, this.#violations);
     this.#judgeFlow(history);
+    this.#unique.judge(this.#cluster, history, this.#violations);
     await this.#judgeWatchers(workload, final);
     await this.#judgeBackups(history);
     observer.stop();
