@@ -112,7 +112,7 @@ export class UniqueCalls {
       else if (dice < 0.85) await member.visit();
       else {
         const value = this.#pick(values);
-        const searcher = searcherOf<Functions>(node.reader);
+        const searcher = searcherOf<Functions>(node.searches);
         const holder = await searcher.holderOf("member", "name", value, { timeoutMs });
         if (holder !== undefined) this.#saw([holder], [value], from);
       }

@@ -7,7 +7,6 @@ import type { SearchInput } from "../../definition/search.ts";
 import { plainMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
-import { searchOperation } from "../../model/readings.ts";
 import type { Value } from "../../model/value.ts";
 import { AbortListeners } from "../../platform/abort-listeners.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -84,7 +83,7 @@ export class OwnSearches {
   }
 
   async #search(
-    { functionName, input }: HandleCall,
+    { functionName, operation, input }: HandleCall,
     requester: Requester,
     deadlineAt: number,
     isWanted: () => boolean,
@@ -97,7 +96,7 @@ export class OwnSearches {
       const timeoutMs = deadlineAt - platform.clock.now();
       try {
         const options = { functionName, timeoutMs, isWanted, requester };
-        const answer = await requests.ask<Value, Value>(self, searchOperation, search, options);
+        const answer = await requests.ask<Value, Value>(self, operation, search, options);
         // The results of queries are copies already, whereas matches belong to the index.
         return runsQuery(input as SearchInput) ? answer : copyOf(answer);
       } catch (error) {

@@ -22,13 +22,13 @@ export function lookUpFor(turn: Turn, runtime: Runtime, id: string): Promise<str
 }
 
 export function lookupOperation(runtime: Runtime): InternalOperation {
-  const { platform, values } = runtime;
+  const { platform, registry, values } = runtime;
   return {
     runsOn: "node",
     respond: async ({ functionName, input, timeoutMs }) => {
       const { name, value, prefix } = checked(input);
       const asking = { runtime, deadlineAt: platform.clock.now() + timeoutMs };
-      const key = await lookUp(asking, claimIdOf(functionName, name, value));
+      const key = await lookUp(asking, claimIdOf(registry.find(functionName).name, name, value));
       return key?.startsWith(prefix) === true ? key : null;
     },
     authorize: ({ functionName, input }, principal) => {

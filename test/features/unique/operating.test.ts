@@ -24,7 +24,7 @@ async function started(options: Parameters<typeof openBank>[0] = {}) {
     warnings,
     take: (key: string, email: string) => run(get(key).take(email)),
     holder: (email: string) =>
-      run(searcherOf<{ user: typeof user }>(bank.node().reader).holderOf("user", "email", email)),
+      run(searcherOf<{ user: typeof user }>(bank.node().searches).holderOf("user", "email", email)),
     write: (line: string) => run(bank.node().writeState(entryOf(line), how)),
   };
 }
