@@ -2,10 +2,12 @@
 import type { Arguments, Result } from "./calling/operation-types.ts";
 import type { InternalMark } from "./internal.ts";
 
-/** The queries of the function `F` by name. Internal ones are included only if `I` is true. */
-export type QueriesOf<F, I extends boolean> = F extends { readonly queries: infer Q }
-  ? { [K in keyof Q as Q[K] extends InternalMark ? (I extends true ? K : never) : K]: Q[K] }
-  : never;
+/** The queries of the function `F` by name. */
+export type QueriesOf<F> = F extends { readonly queries: infer Q } ? Q : never;
+
+/** The names of the queries `Q`. Those of internal ones are included only if `I` is true. */
+export type QueryName<Q, I extends boolean> = keyof Q &
+  { [K in keyof Q]: Q[K] extends InternalMark ? (I extends true ? K : never) : K }[keyof Q];
 
 /** The options of a page that runs the query named `K`, if any. */
 export interface PageOptions<K = never> {

@@ -2,7 +2,14 @@
 import type { Result } from "./calling/operation-types.ts";
 import type { View } from "./kinds.ts";
 import type { Omittable } from "./omittable.ts";
-import type { PageInput, PageItem, PageOptions, QueriesOf, QueryManyArguments } from "./pages.ts";
+import type {
+  PageInput,
+  PageItem,
+  PageOptions,
+  QueriesOf,
+  QueryManyArguments,
+  QueryName,
+} from "./pages.ts";
 import type { Holders } from "./unique.ts";
 
 /** A value stored in an index; `null` means no value. Strings can have up to 1,024 characters. */
@@ -163,12 +170,12 @@ export interface PendingPage<T> extends Pick<Promise<Page<T>>, "then" | "catch" 
 }
 
 /** The pages of a search in a function with the indexed values `V` and the queries `Q`. */
-export type Paged<V, Q> = Omittable<{
+export type Paged<V, Q, I extends boolean = false> = Omittable<{
   /**
    * Reads up to `limit` matches, 100 by default, or the results of a query for them. A page ends
    * early at 1,024 items or 1 MiB. If the query fails for a match, the page fails with that error.
    */
-  page<K extends keyof Q = never>(
+  page<K extends QueryName<Q, I> = never>(
     options?: PageOptions<K> & PageInput<Q[K]>,
   ): PendingPage<PageItem<Match<V>, Q[K]>>;
 }>;
@@ -179,12 +186,12 @@ export type ManyReader<F, I extends boolean> = Omittable<{
    * Runs a query on each of the keys, with one request for each node, and returns the results in
    * the order of the keys. Fails with the error of the first key for which the query fails.
    */
-  queryMany<N extends keyof F & string, K extends keyof QueriesOf<F[N], I>>(
+  queryMany<N extends keyof F & string, K extends QueryName<QueriesOf<F[N]>, I>>(
     name: N,
     keys: readonly string[],
     query: K,
-    ...rest: QueryManyArguments<QueriesOf<F[N], I>[K]>
-  ): Promise<Result<QueriesOf<F[N], I>[K]>[]>;
+    ...rest: QueryManyArguments<QueriesOf<F[N]>[K]>
+  ): Promise<Result<QueriesOf<F[N]>[K]>[]>;
 }>;
 
 /** The lazy result of `total`. No request is sent until it is awaited or watched. */
@@ -196,7 +203,7 @@ export interface PendingTotal<G> extends Pick<Promise<Total<G>>, "then" | "catch
 /**
  * Searches committed state across the keys of the functions `F`. If some partitions have no primary
  * or are still being indexed when a search times out, it fails with an `unavailable` error that
- * names them.
+ * names them. If `I` is true, internal queries can be used too, as they can in a node's process.
  */
 export interface Searcher<F, I extends boolean = false> extends ManyReader<F, I>, Holders<F> {
   /**
@@ -226,7 +233,7 @@ export interface Searcher<F, I extends boolean = false> extends ManyReader<F, I>
     name: N,
     where: Where<IndexedValues<F[N]>>,
     options?: FindOptions<IndexedValues<F[N]>>,
-  ): Matches<IndexedValues<F[N]>> & Paged<IndexedValues<F[N]>, QueriesOf<F[N], I>>;
+  ): Matches<IndexedValues<F[N]>> & Paged<IndexedValues<F[N]>, QueriesOf<F[N]>, I>;
   /**
    * Counts keys and adds up an indexed value: `total("order", { by: "product", sum: "amount" })`.
    * Fails with `unavailable` if a partition does not answer in time, unless `partial` is set.

@@ -55,6 +55,7 @@ export interface SimulatedClusterOptions {
   readonly coldKeys?: boolean;
   /** How many copies must acknowledge a write, for functions that do not set their own `acks`. */
   readonly acks?: Acks;
+  readonly auth?: NodeOptions["auth"];
 }
 
 /** Options for starting a simulated node, including how it finds the others. */
@@ -304,6 +305,7 @@ export class SimulatedCluster {
       bucket,
       from,
       secret: options.secret,
+      auth: this.#options.auth,
       listen: { host: id, port },
       join: join.map((other) => this.addressOf(other)),
       // Its logs are silent, and all callers are tests.
