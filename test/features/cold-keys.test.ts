@@ -148,6 +148,8 @@ describe("searches of cold keys", () => {
     await time.sleep(napMs);
     assert.equal(await time.settled(indexedCount(node())), 6);
     assert.deepEqual(await time.settled(collect(search(node()).keys("order"))), keys.slice(0, 6));
+    const page = search(node()).find("order", {}, { limit: 1 }).page({ query: "length" });
+    assert.deepEqual((await time.settled(page.then())).items, [{ key: keys[0], result: 1_000 }]);
   });
 
   it("read each key once for a new index, and none for lists and reports", async () => {

@@ -26,7 +26,7 @@ export function searcherOf<F, I extends boolean = false>({
   watch,
 }: Pick<HandleCallee, "call" | "watch">): Searcher<F, I> {
   const ask = (search: Search): Promise<unknown> =>
-    call({ ...search, key: "*", operation: searchOperation });
+    call({ key: "*", operation: searchOperation, ...search });
 
   // The key only selects a node. Equal searches get the same key, so that they are evaluated once.
   const live = (search: Search) => () => {
@@ -165,5 +165,10 @@ function searchOf(
     );
   }
   const input = checkValue({ type, where, options }, type) as unknown as SearchInput;
-  return { functionName, input, options: mergeCallOptions(noCallOptions, { timeoutMs, signal }) };
+  const isUsual = timeoutMs === limits.deadlineMsDefault && signal === undefined;
+  return {
+    functionName,
+    input,
+    options: isUsual ? { timeoutMs } : mergeCallOptions(noCallOptions, { timeoutMs, signal }),
+  };
 }

@@ -49,9 +49,11 @@ export function checkOptions<const T extends OptionRules>(
   example: string,
 ): Checked<T> {
   if (!isRecord(options)) throw invalid(where, `takes an object: ${where}(${example})`);
-  checkKnownNames(where, "option", Object.keys(options), Object.keys(rules));
+  const names = Object.keys(rules);
+  checkKnownNames(where, "option", Object.keys(options), names);
   const checked: Record<string, unknown> = {};
-  for (const [name, rule] of Object.entries(rules)) {
+  for (const name of names) {
+    const rule = rules[name];
     if (rule !== undefined) checked[name] = checkOption(where, name, options[name], rule);
   }
   return checked as Checked<T>;

@@ -6,7 +6,7 @@ import { z } from "zod";
 import { encodeValue } from "../../../src/codec/value-bytes.ts";
 import { crdt, defineFunction, handler, internal, type Searcher } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
-import { encodedBytes } from "../../../src/features/search/pages/encoded-bytes.ts";
+import { measuredCopy } from "../../../src/features/search/pages/measured-copy.ts";
 import type { Grant } from "../../../src/model/principal.ts";
 import { checkValue } from "../../../src/model/value-check.ts";
 import { drivenClient } from "../../../src/testing/driven-client.ts";
@@ -185,7 +185,9 @@ test("a value is measured as long as its encoding", () => {
     ...fc.sample(fc.jsonValue({ stringUnit: "grapheme" }), { seed: 1, numRuns: 200 }),
   ]) {
     const value = checkValue(given, "value");
-    assert.equal(encodedBytes(value), encodeValue(value).length);
+    const size = { bytes: 0 };
+    assert.deepEqual(measuredCopy(value, size), value);
+    assert.equal(size.bytes, encodeValue(value).length);
   }
 });
 

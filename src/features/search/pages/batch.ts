@@ -21,7 +21,7 @@ import type { Entity } from "../../../state/entity.ts";
 import { valuesOf } from "../indexed-values.ts";
 import { queryOf } from "../query-of.ts";
 import { matches, type Query } from "../query/query.ts";
-import { encodedBytes } from "./encoded-bytes.ts";
+import { measuredCopy } from "./measured-copy.ts";
 
 export const batchOperation: RequestName<Batch, readonly KeyOutcome[]> = "(queries)";
 /** How many queries of a batch run at once. It bounds the work that a full page wastes. */
@@ -202,8 +202,9 @@ class KeyQuery implements TurnRequest, PlainValues {
   }
 
   takeResult(result: Value): void {
-    this.resultBytes = encodedBytes(result);
-    this.outcome = { type: "ok", bytes: this.resultBytes, result: copyOf(result) };
+    const size = { bytes: 0 };
+    this.outcome = { type: "ok", result: measuredCopy(result, size), bytes: size.bytes };
+    this.resultBytes = size.bytes;
   }
 
   settle(outcome: TurnOutcome): void {
