@@ -14,10 +14,11 @@ export type Claiming = Omittable<{
    * @throws LatticeError `already_exists`, with `{ name }` as its `data`, if another key of this
    *   function holds the value; `unavailable` without a majority
    */
-  readonly claim: (
+  claim(
+    this: void,
     name: string,
     value: UniqueValue | readonly UniqueValue[] | null,
-  ) => Promise<void>;
+  ): Promise<void>;
 }>;
 
 /** The part of a context that looks up unique values. */
@@ -26,11 +27,12 @@ export type ContextHolders = Omittable<{
    * Returns the key that has committed a claim of `value` under `name`, if any.
    * @throws LatticeError `unavailable` without a majority
    */
-  readonly holderOf: (
+  holderOf(
+    this: void,
     definition: AnyFunction,
     name: string,
     value: UniqueValue,
-  ) => Promise<string | undefined>;
+  ): Promise<string | undefined>;
 }>;
 
 export interface HolderOptions {
@@ -49,10 +51,11 @@ export type Holders<F> = Omittable<{
    * @throws LatticeError `unavailable` without a majority; `permission_denied` without the `list`
    *   grant for the prefix
    */
-  readonly holderOf: (
+  holderOf(
+    this: void,
     functionName: keyof F & string,
     name: string,
     value: UniqueValue,
     options?: HolderOptions,
-  ) => Promise<string | undefined>;
+  ): Promise<string | undefined>;
 }>;

@@ -63,6 +63,7 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "queued calls": count(limits.entityQueueMax),
   "undelivered sent calls": count(sendsMax),
   "total size of undelivered sent calls": bytes(outboxBytesMax),
+  "unique values": count(limits.claimsMax),
   "pending timers": count(timersMax),
   "total size of timer inputs": bytes(timerInputBytesMax),
   "[tasks](tasks.md) that have not ended": count(limits.tasksMax),

@@ -78,7 +78,7 @@ export function adoptionOperation(
       const adoption = adoptState(draft, state, input);
       if (adoption !== "written") return adoption;
       if (!input.isDryRun && input.load?.isLast !== false) finish(turn, input);
-      return secureClaims(turn, services, { ...input, state });
+      return secureClaims(turn, services, state, input);
     } catch (error) {
       throw error instanceof LatticeError ? turn.refuse(error) : error;
     }
@@ -100,7 +100,8 @@ function replacingExpired(state: WholeState, entity: Entity, services: Runtime):
 function secureClaims(
   turn: Turn,
   services: Runtime,
-  { state: { fields, about }, isDryRun }: AdoptInput,
+  { fields, about }: WholeState,
+  { isDryRun }: AdoptInput,
 ): AdoptResult | Promise<AdoptResult> {
   const claims = fields[claimsField] as Claims | undefined;
   if (claims !== undefined && !isDryRun)

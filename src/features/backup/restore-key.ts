@@ -86,6 +86,9 @@ export async function restoreKey(
   if (!Array.isArray(given)) throw new LatticeError("invalid_argument", "receipts must be a list");
   const name = entityName(functionName, key);
   const send = (part: Pick<RestoreInput, "image" | "load">): Promise<Restoration> => {
+    // A primary of an older release would store the claims without acquiring them.
+    if (loading.format.current < 11 && hasClaims(Entity.decode(name, part.image)))
+      loading.format.require(11, "a unique value");
     const input = { ...options, ...part, receipts } satisfies RestoreInput as unknown as Value;
     const how = { isProtected: false, timeoutMs: writeTimeoutMs(part.image) };
     return loading.caller.change(name, restoreOperation, input, how) as Promise<Restoration>;
