@@ -44,5 +44,5 @@ export interface FunctionMatches<V, Q> extends Omit<Matches<V>, "watch"> {
   /** Reads one page of the matches, or of a query's results for them, as a client's `page` does. */
   page<K extends keyof Q = never>(
     options?: PageOptions<K> & PageInput<Q[K]>,
-  ): Omit<PendingPage<PageItem<Match<V>, Q[K]>>, "watch">;
+  ): Omit<PendingPage<PageItem<Match<V>, Q, K>>, "watch">;
 }

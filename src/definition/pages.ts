@@ -32,8 +32,8 @@ export interface KeyResult<R> {
   readonly result: R;
 }
 
-/** An item of a page: the result of the query `Q`, or without a query the match `M`. */
-export type PageItem<M, Q> = [Q] extends [never] ? M : KeyResult<Result<Q>>;
+/** An item of a page: the result of the query `K` of `Q`, or without a query the match `M`. */
+export type PageItem<M, Q, K extends keyof Q> = [K] extends [never] ? M : KeyResult<Result<Q[K]>>;
 
 /** The arguments of `queryMany` that follow the name of the query `Q`. */
 export type QueryManyArguments<Q> =

@@ -177,7 +177,7 @@ export type Paged<V, Q, I extends boolean = false> = Omittable<{
    */
   page<K extends QueryName<Q, I> = never>(
     options?: PageOptions<K> & PageInput<Q[K]>,
-  ): PendingPage<PageItem<Match<V>, Q[K]>>;
+  ): PendingPage<PageItem<Match<V>, Q, K>>;
 }>;
 
 /** Reads many keys of the functions `F`. If `I` is true, internal queries can be used too. */
