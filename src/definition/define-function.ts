@@ -45,7 +45,7 @@ import type { Shape } from "./kinds.ts";
 import { quote } from "./checks/known-names.ts";
 import { checkMigrate, type Migrate } from "./migration.ts";
 import { checkFieldName, checkMemberName, type reservedNames } from "./checks/names.ts";
-import type { AnyIndex, Index } from "./search.ts";
+import type { AnyIndex, Index, Indexable } from "./search.ts";
 import { checkShape } from "./checks/shape.ts";
 import {
   checkTasks,
@@ -139,7 +139,7 @@ export type FunctionParts<S, H, Q, I = Nothing, E = Nothing> = FunctionOptions &
    * Up to 32 named values computed from each key's state, which `client.find` searches and
    * `client.total` aggregates.
    */
-  readonly index?: (I & Index<NoInfer<S>>) | undefined;
+  readonly index?: (I & Index<NoInfer<S>, Indexable>) | undefined;
   /** The events of other functions that this function subscribes to: a list of `on(…)`. */
   readonly follows?:
     readonly NoInfer<unknown extends H ? Subscription : SubscriptionOf<H>>[] | undefined;
@@ -191,7 +191,7 @@ export function defineFunction<
   E extends EventSchemas = Nothing,
   H = unknown,
   Q extends Queries<S> = Nothing,
-  I extends Index<S> = Nothing,
+  I extends Index<S, Indexable> = Nothing,
   N extends string = never,
   T extends Tasks<E, never> = Tasks<E, never>,
   HandlerName extends string = string,
@@ -233,7 +233,7 @@ export function defineFunction<
   const S extends Shape,
   H extends Handlers<S> = Handlers<S>,
   Q extends Queries<S> = Nothing,
-  I extends Index<S> = Nothing,
+  I extends Index<S, Indexable> = Nothing,
 >(
   parts: FunctionParts<S, H, Q, I>,
 ): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> & PublishedBy<NoInfer<S>, Nothing, NoInfer<I>>;

@@ -15,8 +15,13 @@ import type { Holders } from "./unique.ts";
 /** A value stored in an index; `null` means no value. Strings can have up to 1,024 characters. */
 export type IndexValue = string | number | boolean | null;
 
-/** The `index` of a definition: pure functions of the state, by name. */
-export type Index<S> = Readonly<Record<string, (state: View<S>) => IndexValue | undefined>>;
+/** What a function of an index may return. An array can have up to 10,000 elements. */
+export type Indexable = IndexValue | readonly IndexValue[];
+
+/** The `index` of a definition: pure functions of the state, by name, that return a `V`. */
+export type Index<S, V extends Indexable = IndexValue> = Readonly<
+  Record<string, (state: View<S>) => V | undefined>
+>;
 
 /** An `index` for any shape of state. */
 export type AnyIndex = Readonly<Record<string, (state: never) => unknown>>;
@@ -44,8 +49,22 @@ export interface Range<V> {
   readonly prefix?: (V extends string ? string : never) | undefined;
 }
 
+/** The values under which an indexed value `V` is found. An empty array counts as `null`. */
+type ElementOf<V> = V extends readonly (infer E)[] ? E | null : V;
+
+/** A condition on a value. An array meets it if one of its elements meets all its parts. */
+export interface Condition<V> extends Range<Extract<V, string | number>> {
+  /** Matches any of these values. An empty list matches nothing. */
+  readonly in?: readonly V[];
+  /** Matches every other value, including `null`. */
+  readonly ne?: V;
+}
+
 /** Conditions on indexed values `V`, all of which must hold. */
-export type Where<V> = { readonly [N in keyof V]?: V[N] | Range<Extract<V[N], string | number>> };
+export type Where<V> = {
+  readonly [N in keyof V]?:
+    V[N] | ElementOf<V[N]> | Range<Extract<V[N], string | number>> | Condition<ElementOf<V[N]>>;
+};
 
 /** One result of `find`: a matching key and its indexed values. */
 export interface Match<V> {
@@ -96,12 +115,17 @@ export interface KeysOptions extends SearchOptions {
 }
 
 export interface FindOptions<V> extends SearchOptions {
-  /** The name of the indexed value to sort by. Ties are sorted by key. @default sorted by key */
+  /**
+   * The name of the indexed value to sort by. An array sorts by its least element, and ties by key.
+   * @default sorted by key
+   */
   readonly order?: (keyof V & string) | undefined;
   /** Reverses the order of the matches. @default false */
   readonly descending?: boolean | undefined;
   /** Resumes after this match, which must come from the same search. */
   readonly after?: Match<V> | undefined;
+  /** How many matches to skip, counted from `after` if that is given. @default 0 */
+  readonly offset?: number | undefined;
   /** The maximum number of matches. @default all */
   readonly limit?: number | undefined;
 }
@@ -241,7 +265,7 @@ export interface Searcher<F, I extends boolean = false> extends ManyReader<F, I>
   total<N extends keyof F & string, By extends keyof IndexedValues<F[N]> = never>(
     name: N,
     options?: TotalOptions<IndexedValues<F[N]>, By>,
-  ): PendingTotal<IndexedValues<F[N]>[By]>;
+  ): PendingTotal<ElementOf<IndexedValues<F[N]>[By]>>;
 }
 
 /** A search request as sent to a node, not yet validated. */

@@ -124,9 +124,11 @@ export type { Arguments, Result } from "../definition/calling/operation-types.ts
 export type { Fitting, LastOf, Stage } from "../definition/calling/pipe.ts";
 export type { Reply } from "../definition/calling/reply.ts";
 export type {
+  Condition,
   FindOptions,
   Group,
   Index,
+  Indexable,
   IndexedValues,
   IndexValue,
   KeysOptions,

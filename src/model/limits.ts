@@ -131,6 +131,9 @@ export const limits = {
   /** The maximum number of indexed values per function. */
   indexValuesMax: 32,
   indexTextLengthMax: 1_024,
+  /** The maximum number of elements in an indexed array, and of characters in all of them. */
+  indexElementsMax: 10_000,
+  indexArrayTextMax: 524_288,
   /** The maximum number of groups in the result of `total`. */
   groupsMax: 100_000,
   /** The maximum number of matches of a watched search. */

@@ -72,6 +72,7 @@ export interface Runtime extends TurnServices {
   readonly partitions: Pick<
     Partitions,
     | "replica"
+    | "epoch"
     | "held"
     | "visible"
     | "isPrimary"
@@ -102,7 +103,7 @@ export interface Runtime extends TurnServices {
   readonly ownToken: string;
   readonly operations: Pick<Operations, "get" | "isForClients" | "authorize">;
   readonly hooks: Pick<HookLists, "tellNode" | "workBefore">;
-  readonly routes: Pick<Routes, "primaryOf" | "partitionCount">;
+  readonly routes: Pick<Routes, "primaryOf" | "partitionCount" | "epoch">;
   readonly cluster: Pick<ClusterDriver, "members" | "loopDelaysMs">;
   /** Whether this node has created or found its cluster. */
   readonly hasCluster: () => boolean;

@@ -7,6 +7,7 @@ import { crdt, defineFunction, internal, type Task } from "../../src/entry/main.
 import type { ImageEntry } from "../../src/features/backup/state-entry.ts";
 import type { Cut } from "../../src/features/backup/take-cut.ts";
 import { PartitionIndex } from "../../src/features/search/partition-index.ts";
+import { SortedList } from "../../src/features/search/query/sorted-list.ts";
 import { lineOf } from "../../src/gateway/admin/state-lines.ts";
 import type { LatticeNode } from "../../src/node/lattice-node.ts";
 import { taskCountsOf } from "../../src/node/reports/task-list.ts";
@@ -171,9 +172,13 @@ describe("searches of cold keys", () => {
     await each(keys, (order) => order.write(300_000));
     const { registry, partitions } = node().parts;
     const [, replica] = [...partitions.held()].find(([, { entityCount }]) => entityCount > 1)!;
-    const events = { changed: () => undefined, failed: () => assert.fail() };
+    const target = {
+      partition: 0,
+      expiring: new SortedList<PartitionIndex>(),
+      store: () => undefined,
+    };
     const before = readCount();
-    new PartitionIndex(registry.find("order"), replica, events).update(0, 512);
+    new PartitionIndex(registry.find("order"), replica, target).update(0, 512);
     assert.equal(readCount(), before + 1);
   });
 });

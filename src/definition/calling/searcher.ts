@@ -51,7 +51,7 @@ export function searcherOf<F, I extends boolean = false>({
         const { items, hasMore, leftOut } = (await next) as SearchPage<unknown>;
         told.leftOut ??= leftOut;
         const limit = options.limit === undefined ? undefined : options.limit - items.length;
-        options = { ...options, after: items.at(-1), limit };
+        options = hasMore ? { ...resumed(options, items.at(-1)), limit } : options;
         // The nodes work on the next page while this one is read; a reader who leaves never awaits it.
         next =
           hasMore && limit !== 0
@@ -92,6 +92,16 @@ export function searcherOf<F, I extends boolean = false>({
       ),
   };
   return searcher as unknown as Searcher<F, I>;
+}
+
+/** Returns the options that continue a search behind its last item, which is a key or a match. */
+export function resumed(options: SearchInput["options"], last: unknown): SearchInput["options"] {
+  if (!isRecord(last)) return { ...options, after: last };
+  const { order, offset } = options as { readonly order?: string; readonly offset?: number };
+  // The other values are left out, because arrays could make the request too large.
+  const values = Object.entries(last["values"] as object).filter(([name]) => name === order);
+  const after = { key: last["key"], values: Object.fromEntries(values) };
+  return { ...options, after, ...(offset !== undefined && { offset: 0 }) };
 }
 
 /** Asks until every key has its result. A node answers for as many keys as fit into a page. */
@@ -149,6 +159,16 @@ export function lazily<T>(make: () => Promise<T>): Pick<Promise<T>, "then" | "ca
   };
 }
 
+function blankIn(where: Readonly<Record<string, unknown>>): string | undefined {
+  for (const [name, wanted] of Object.entries(where)) {
+    if (wanted === undefined) return name;
+    if (!isRecord(wanted)) continue;
+    const part = ["in", "ne"].find((each) => each in wanted && wanted[each] === undefined);
+    if (part !== undefined) return `${name}.${part}`;
+  }
+  return undefined;
+}
+
 function searchOf(
   type: SearchInput["type"],
   functionName: string,
@@ -157,7 +177,7 @@ function searchOf(
 ): Search {
   // An `undefined` condition would be dropped, so a missing user name would match every user's
   // keys.
-  const blank = isRecord(where) && Object.keys(where).find((name) => where[name] === undefined);
+  const blank = isRecord(where) && blankIn(where);
   if (typeof blank === "string") {
     throw invalid(
       type,

@@ -6,7 +6,7 @@ import { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
 import { migrate, migrationSite } from "../migration/migration.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
-import type { Row } from "./query/query.ts";
+import type { Cell, Row } from "./query/row.ts";
 
 /** The largest magnitude of an indexed number, chosen so that sums cannot overflow. */
 const numberMax = 1e290;
@@ -44,14 +44,25 @@ export function valuesOf(
   { definition: { index = {} } }: RegisteredFunction,
   names: readonly string[] = Object.keys(index),
 ): Omit<Row, "key"> {
-  const values: Record<string, IndexValue> = {};
+  const values: Record<string, Cell> = {};
   const unindexed: string[] = [];
   for (const name of names) {
     const value = index[name]!(draft.view as never) ?? null;
-    if (!fits(value)) unindexed.push(name);
-    values[name] = checkValue(fits(value) ? value : substituteFor(value), name) as IndexValue;
+    const cell = cellOf(value);
+    if (cell === undefined) unindexed.push(name);
+    values[name] = checkValue(cell ?? substituteFor(value), name) as Cell;
   }
   return unindexed.length === 0 ? { values } : { values, unindexed };
+}
+
+/** Returns a value as the index holds it, or `undefined` if it cannot. An array is copied. */
+function cellOf(value: unknown): Cell | undefined {
+  if (!Array.isArray(value)) return fits(value) ? value : undefined;
+  if (value.length > limits.indexElementsMax) return undefined;
+  const elements = [...(value as unknown[])].map((element) => element ?? null);
+  let textLength = 0;
+  for (const element of elements) if (typeof element === "string") textLength += element.length;
+  return textLength <= limits.indexArrayTextMax && elements.every(fits) ? elements : undefined;
 }
 
 function substituteFor(value: unknown): IndexValue {

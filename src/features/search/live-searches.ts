@@ -4,6 +4,7 @@
  * affected by changes on that node.
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
+import { resumed } from "../../definition/calling/searcher.ts";
 import type { LeftOut, SearchInput, SearchPage } from "../../definition/search.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { NodeRequest, RequestName } from "../../runtime/operations.ts";
@@ -16,7 +17,7 @@ import { searchOperation } from "../../model/readings.ts";
 import type { Principal } from "../../model/principal.ts";
 import { checkValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
-import type { Row } from "./query/query.ts";
+import type { Row } from "./query/row.ts";
 import type { Indexes } from "./indexes.ts";
 import { ChangedKeys } from "./pages/changed-keys.ts";
 import { findOf, isPaged, runsQuery, type Pages } from "./pages/pages.ts";
@@ -224,7 +225,7 @@ async function allMatches(
     leftOut ??= page.leftOut;
     for (const row of page.items) found.set(row.key, row);
     if (!page.hasMore) break;
-    options = { ...options, after: page.items.at(-1) };
+    options = resumed(options, page.items.at(-1));
   }
   const items = [...found.values()];
   if (items.length <= most)

@@ -1,28 +1,27 @@
-/** Keeps the index of one function in one partition in step with the committed state there. */
-import { computeValues, indexNamesOf, type Computed } from "./indexed-values.ts";
+/** Feeds the index of a function with the committed state of its keys in one partition. */
+import { computeValues, type Computed } from "./indexed-values.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
-import type { EntityName } from "../../model/ids.ts";
+import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { Replica } from "../../replication/replica.ts";
-import { FailedKeys } from "./query/failed-keys.ts";
-import { IndexTable } from "./query/index-table.ts";
-import type { Row } from "./query/query.ts";
+import type { SortedList } from "./query/sorted-list.ts";
 import type { Entity } from "../../state/entity.ts";
 
 /** Decoding this many bytes of a packed key takes about as long as indexing a key. */
 const bytesPerKey = 512;
 
-export interface IndexEvents {
-  changed(rows: readonly Row[]): void;
-  /** Reports a key that is left out of the index because computing its values failed. */
-  failed(name: EntityName, error: unknown): void;
+interface IndexTarget {
+  readonly partition: PartitionId;
+  /** The list in which the partition keeps itself under the time at which its next key expires. */
+  readonly expiring: SortedList<PartitionIndex>;
+  store(key: string, computed: Computed): void;
 }
 
 export class PartitionIndex {
-  readonly table: IndexTable;
-  readonly failed = new FailedKeys();
+  /** Tells partitions apart in `IndexTarget.expiring`. */
+  readonly key: string;
   readonly #function: RegisteredFunction;
   readonly #replica: Replica<Entity>;
-  readonly #events: IndexEvents;
+  readonly #target: IndexTarget;
   /** The prefix of the function's entity names: `function/`. */
   readonly #start: string;
   /**
@@ -34,11 +33,11 @@ export class PartitionIndex {
   readonly #expiring = new Map<EntityName, number>();
   #nextExpiryAt = Infinity;
 
-  constructor(registered: RegisteredFunction, replica: Replica<Entity>, events: IndexEvents) {
-    this.table = new IndexTable(indexNamesOf(registered));
+  constructor(registered: RegisteredFunction, replica: Replica<Entity>, target: IndexTarget) {
+    this.key = String(target.partition);
     this.#function = registered;
     this.#replica = replica;
-    this.#events = events;
+    this.#target = target;
     this.#start = `${registered.name}/`;
     this.#unseen = replica.entityNames()[Symbol.iterator]();
   }
@@ -55,9 +54,19 @@ export class PartitionIndex {
     this.#stale.add(name);
   }
 
-  /** Makes the next update retry the keys that could not be indexed. */
-  retryFailed(): void {
-    for (const key of this.failed.all) this.#stale.add(this.#start + key);
+  /** Gives up all remaining work. */
+  close(): void {
+    this.#unseen = undefined;
+    this.#stale.clear();
+    this.#expireAt(Infinity);
+  }
+
+  /** Indexes the keys that have changed so far, and yields after each. */
+  *catchUp(now: number): Generator<void> {
+    for (const name of [...this.#stale]) {
+      if (this.#stale.has(name)) this.#compute(name, now);
+      yield;
+    }
   }
 
   /**
@@ -65,9 +74,7 @@ export class PartitionIndex {
    * as several, by its size, and stays packed or cold.
    * @param now the cluster's time
    */
-  update(now: number, most = Infinity): number {
-    if (now >= this.#nextExpiryAt) this.#noteExpired(now);
-    if (this.isCurrent) return 0;
+  update(now: number, most: number): number {
     let count = 0;
     for (; this.#unseen !== undefined && count < most; count++) {
       const next = this.#unseen.next();
@@ -89,13 +96,7 @@ export class PartitionIndex {
     const entity = hasExpired ? undefined : replica.glance(name);
     this.#stale.delete(name);
     const key = name.slice(this.#start.length);
-    const { values, unindexed, reason, error } = entity ? this.#valuesOf(entity, now) : {};
-    this.#events.changed(this.table.set(key, values, unindexed));
-    if (this.failed.set(key, reason)) {
-      // None of the key's values is known, so it concerns every watched search of its prefix.
-      this.#events.changed([{ key, values: {}, unindexed: indexNamesOf(this.#function) }]);
-      if (error !== undefined) this.#events.failed(name, error);
-    }
+    this.#target.store(key, entity ? this.#valuesOf(entity, now) : {});
     return hasExpired ? 0 : Math.floor(replica.storedBytes(name) / bytesPerKey);
   }
 
@@ -103,16 +104,25 @@ export class PartitionIndex {
     if (entity.hasExpired(now)) return {};
     const { name, expireAt = Infinity } = entity;
     if (expireAt < Infinity) this.#expiring.set(name, expireAt);
-    this.#nextExpiryAt = Math.min(this.#nextExpiryAt, expireAt);
+    if (expireAt < this.#nextExpiryAt) this.#expireAt(expireAt);
     return computeValues(entity, this.#function);
   }
 
-  #noteExpired(now: number): void {
-    this.#nextExpiryAt = Infinity;
+  /** Marks the expired keys for reindexing, because no commit announces them. */
+  noteExpired(now: number): void {
+    let next = Infinity;
     for (const [name, at] of this.#expiring) {
       if (at <= now) this.#stale.add(name);
-      else this.#nextExpiryAt = Math.min(this.#nextExpiryAt, at);
+      else next = Math.min(next, at);
     }
+    this.#expireAt(next);
+  }
+
+  #expireAt(time: number): void {
+    const { expiring } = this.#target;
+    if (this.#nextExpiryAt < Infinity) expiring.delete(this.#nextExpiryAt, this);
+    if (time < Infinity) expiring.add(time, this);
+    this.#nextExpiryAt = time;
   }
 }
 

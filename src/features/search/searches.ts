@@ -3,19 +3,26 @@
  * moved or are not ready, and merges the results. Each partition is counted once, whichever node
  * answers for it.
  */
-import type { IndexValue, LeftOut, Total } from "../../definition/search.ts";
+import { isRecord } from "../../definition/checks/options.ts";
+import type { IndexValue, LeftOut, SearchInput, Total } from "../../definition/search.ts";
 import { LatticeError } from "../../model/error.ts";
-import type { NodeId, PartitionId } from "../../model/ids.ts";
+import type { PartitionId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { NodeRequest, RequestName } from "../../runtime/operations.ts";
-import { answerTo, TotalMerger, type Answer, type Part } from "./query/answer.ts";
-import { checkTypes, heldType, type ValueType } from "./query/expected-types.ts";
+import { answerTo, TotalMerger, type Part } from "./query/answer.ts";
+import { typeMismatch } from "./query/expected-types.ts";
 import { addLeftOut } from "./query/left-out.ts";
-import { expectedTypesOf, type Query } from "./query/query.ts";
+import type { Page } from "./query/page.ts";
+import { expectedTypesOf, type FindQuery, type Query, type TotalQuery } from "./query/query.ts";
+import type { Row } from "./query/row.ts";
+import type { Subtotal } from "./query/sums.ts";
 import type { Indexes } from "./indexes.ts";
 import { queryOf } from "./query-of.ts";
+import { listsSince, Scanner, type Scanned } from "./scan.ts";
+import { hasTag, Shares, type Share } from "./shares.ts";
 
-export const scanOperation: RequestName<Scan, Scanned> = "(scan)";
+/** The answer is `null` if the node does not know the digest. */
+export const scanOperation: RequestName<Scan, Scanned | null> = "(scan)";
 const againMs = 100;
 /**
  * How long a search retries unanswered partitions before it fails, so that the caller can try
@@ -29,76 +36,118 @@ const patienceMs = 2_000;
 const timeShare = 0.5;
 const retryAfterMs = 500;
 const partitionsNamedMax = 8;
+const finalCodes = ["too_large", "failed_precondition"];
 
 interface Scan {
   readonly search: unknown;
-  readonly partitions: readonly PartitionId[];
-}
-
-export interface Scanned {
-  readonly part: Part;
-  /** The requested partitions that this result does not cover. */
-  readonly left: readonly PartitionId[];
-  readonly isBuilding: boolean;
-  readonly version: number;
-  /**
-   * For each value type that the search expects, the type that the node's index actually holds (see
-   * `heldType`). Older nodes omit it.
-   */
-  readonly types?: readonly (ValueType | null)[];
-  /** The keys that the result leaves out. Older nodes do not report them. */
-  readonly leftOut?: LeftOut;
+  /** The partitions to search, or their digest (see `Share`). */
+  readonly partitions: readonly PartitionId[] | string;
 }
 
 interface Gathering {
   readonly request: NodeRequest;
-  readonly answer: Answer;
-  readonly versions: Set<number>;
-  readonly types: Scanned["types"][];
+  readonly query: Query;
+  /** The answers so far. No partition is in two of them. */
+  readonly answers: Scanned[];
   missing: readonly PartitionId[];
-  leftOut?: LeftOut | undefined;
   /** The last known reason why partitions are missing from the result. */
   problem: string;
 }
 
 export class Searches {
   readonly #runtime: Runtime;
-  readonly #indexes: Indexes;
+  readonly #scanner: Scanner;
+  readonly #shares: Shares;
 
   constructor(runtime: Runtime, indexes: Indexes) {
     this.#runtime = runtime;
-    this.#indexes = indexes;
+    this.#scanner = new Scanner(runtime, indexes);
+    this.#shares = new Shares(runtime.routes);
   }
 
   async search(request: NodeRequest): Promise<Part | Total<IndexValue>> {
-    const { registry, clusterNow } = this.#runtime;
+    const { registry, format } = this.#runtime;
     const query = queryOf(registry.find(request.functionName), request.input);
-    if (query.type !== "total") {
-      const gathering = await this.#gather(request, answerTo(query), false);
-      checkFit(query, gathering);
-      const { answer, leftOut } = gathering;
-      return Object.assign(answer.result(), leftOut && { leftOut });
-    }
-    const at = Math.floor(clusterNow());
-    const answer = new TotalMerger();
-    const gathering = await this.#gather(request, answer, query.partial);
-    checkFit(query, gathering);
-    const { missing, leftOut } = gathering;
-    const versions = [...gathering.versions].sort(rising);
-    const groups = query.by === undefined ? [] : answer.sums.groups();
-    return { ...answer.sums.overall(), groups, at, missing, versions, ...(leftOut && { leftOut }) };
+    const form = format.current < listsSince ? newFormIn(query, request.input) : undefined;
+    if (form !== undefined) format.require(listsSince, `a search with \`${form}\``);
+    if (query.type === "total") return this.#total(request, query);
+    if (query.type === "find" && query.offset > 0) return this.#skip(request, query);
+    return pageOf(await this.#gather(request, query));
   }
 
-  async #gather(request: NodeRequest, answer: Answer, isPartial: boolean): Promise<Gathering> {
-    const { platform, routes } = this.#runtime;
-    const { clock } = platform;
-    const waitMs = Math.min(patienceMs, request.timeoutMs * timeShare);
-    const until = clock.now() + waitMs;
-    const missing = Array.from({ length: routes.partitionCount }, (_, partition) => partition);
-    const versions = new Set<number>();
-    const gathering: Gathering = { request, answer, versions, types: [], missing, problem: "" };
-    for (;;) {
-      await this.#round(gathering, isPartial ? until - clock.now() : request.timeoutMs * timeShare);
+  /** Answers another node's request for this node's part of a search. */
+  async scan(request: NodeRequest<Scan>): Promise<Scanned | null> {
+    const { search, partitions: asked } = request.input;
+    const query = queryOf(this.#runtime.registry.find(request.functionName), search);
+    const partitions =
+      typeof asked === "string"
+        ? this.#shares.all.find(({ digest }) => digest === asked)?.partitions
+        : asked;
+    if (partitions === undefined) return null;
+    const scanned = await this.#scanner.scan(request, query, partitions);
+    // Merging cuts the page to a size that can be sent.
+    return query.type === "find" ? { ...scanned, part: merged(query, [scanned]) } : scanned;
+  }
+
+  async #total(request: NodeRequest, query: TotalQuery): Promise<Total<IndexValue>> {
+    const at = Math.floor(this.#runtime.clusterNow());
+    const { answers, missing } = await this.#gather(request, query);
+    const [all, grouped] = [new TotalMerger(), new TotalMerger()];
+    for (const { part, overall } of answers) {
+      all.add(overall ?? (part as Subtotal[]));
+      if (query.by !== undefined) grouped.add(part as Subtotal[]);
+    }
+    const versions = [...new Set(answers.map(({ version }) => version))].sort(rising);
+    const groups = grouped.sums.groups();
+    return { ...all.sums.overall(), groups, at, missing, versions, ...leftOutOf(answers) };
+  }
+
+  /** A node that has all matches skips an offset by itself. Otherwise they are merged and dropped. */
+  async #skip(request: NodeRequest, query: FindQuery): Promise<Part> {
+    const shares = this.#sharesOf(request, query);
+    if (shares.length === 1) {
+      const gathering: Gathering = { request, query, answers: [], missing: [], problem: "" };
+      await this.#round(gathering, shares, request.timeoutMs * timeShare);
+      if (gathering.missing.length === 0 && !mismatchIn(gathering)) return pageOf(gathering);
+    }
+    const input = request.input as SearchInput;
+    let { after, offset } = query;
+    const next = (changes?: object): Promise<Page<Row>> => {
+      const options = { ...input.options, ...(after && { after }), offset: 0, ...changes };
+      return this.search({ ...request, input: { ...input, options } }) as Promise<Page<Row>>;
+    };
+    while (offset > 0) {
+      const { items, hasMore } = await next({ limit: offset, count: false, brief: true });
+      after = items.at(-1) ?? after;
+      offset -= items.length;
+      if (!hasMore) return { ...(await next({ limit: 1 })), items: [], hasMore };
+    }
+    return next();
+  }
+
+  #sharesOf({ functionName }: NodeRequest, { prefix }: Query): readonly Share[] {
+    if (!hasTag(prefix)) return this.#shares.all;
+    return this.#shares.of([this.#runtime.partitions.partitionOf(`${functionName}/${prefix}`)]);
+  }
+
+  async #gather(request: NodeRequest, query: Query): Promise<Gathering> {
+    let gathering = await this.#rounds(request, query, this.#sharesOf(request, query));
+    // Only all nodes together can tell that the index lacks a type.
+    if (hasTag(query.prefix) && mismatchIn(gathering))
+      gathering = await this.#rounds(request, query, this.#shares.all);
+    const mismatch = mismatchIn(gathering);
+    if (mismatch !== undefined) throw mismatch;
+    return gathering;
+  }
+
+  async #rounds(request: NodeRequest, query: Query, first: readonly Share[]): Promise<Gathering> {
+    const { clock } = this.#runtime.platform;
+    const isPartial = query.type === "total" && query.partial;
+    const waitMs = request.timeoutMs * timeShare;
+    const until = clock.now() + Math.min(patienceMs, waitMs);
+    const gathering: Gathering = { request, query, answers: [], missing: [], problem: "" };
+    for (let shares = first; ; shares = this.#shares.of(gathering.missing)) {
+      await this.#round(gathering, shares, isPartial ? until - clock.now() : waitMs);
       if (gathering.missing.length === 0) return gathering;
       if (clock.now() + againMs >= until || !request.isWanted()) break;
       await this.#pause(againMs);
@@ -107,82 +156,51 @@ export class Searches {
     throw unanswered(gathering);
   }
 
-  async #round(gathering: Gathering, timeoutMs: number): Promise<void> {
-    const byNode = new Map<NodeId, PartitionId[]>();
-    for (const partition of gathering.missing) {
-      const node = this.#runtime.routes.primaryOf(partition);
-      const partitions = byNode.get(node);
-      if (partitions === undefined) byNode.set(node, [partition]);
-      else partitions.push(partition);
-    }
+  async #round(gathering: Gathering, shares: readonly Share[], timeoutMs: number): Promise<void> {
     gathering.problem = "no majority of the owners is reachable";
-    const asked = [...byNode].map(([node, own]) => this.#ask(gathering, node, own, timeoutMs));
-    gathering.missing = (await Promise.all(asked)).flat().sort(rising);
+    const left = await Promise.all(shares.map((share) => this.#ask(gathering, share, timeoutMs)));
+    gathering.missing = left.flat().sort(rising);
   }
 
-  /**
-   * Asks a node to scan partitions, merges its result, and returns the partitions that are still
-   * missing.
-   */
+  /** Gets a node's answer for its share, and returns the partitions that are still missing. */
   async #ask(
     gathering: Gathering,
-    node: NodeId,
-    partitions: readonly PartitionId[],
+    share: Share,
     timeoutMs: number,
   ): Promise<readonly PartitionId[]> {
-    const { requests, routes } = this.#runtime;
-    const { request, answer, versions } = gathering;
+    const { node, partitions } = share;
     if (node === "") return partitions;
-    const input: Scan = { search: request.input, partitions };
-    const isWanted = (): boolean =>
-      request.isWanted() && partitions.some((partition) => routes.primaryOf(partition) === node);
-    const options = { functionName: request.functionName, timeoutMs, isWanted };
     try {
-      const scanned = await requests.ask(node, scanOperation, input, options);
-      const { part, left, isBuilding, version, types } = scanned;
-      answer.add(part);
-      gathering.leftOut = addLeftOut(gathering.leftOut, scanned.leftOut);
-      gathering.types.push(types);
-      if (left.length < partitions.length) versions.add(version);
+      const scanned = await (node === this.#runtime.self
+        ? this.#scanner.scan(gathering.request, gathering.query, partitions)
+        : this.#send(gathering.request, share, timeoutMs));
+      const { left, isBuilding } = scanned;
+      if (left.length < partitions.length) gathering.answers.push(scanned);
       if (isBuilding) gathering.problem = `${node} is building the index`;
       return left;
     } catch (error) {
       // Other errors are retried: during a deploy, a node may lack the function or an indexed
       // value.
-      if (!(error instanceof LatticeError) || error.code === "too_large") throw error;
+      if (!(error instanceof LatticeError) || finalCodes.includes(error.code)) throw error;
       gathering.problem = error.message;
       return partitions;
     }
   }
 
-  /** Runs a search on the requested partitions of this node, and returns the partial result. */
-  async scan({ functionName, input, isWanted }: NodeRequest<Scan>): Promise<Scanned> {
-    const { registry, platform, pacer, expiryNow } = this.#runtime;
-    const { search, partitions } = input;
-    const registered = registry.find(functionName);
-    const query = queryOf(registered, search);
-    const answer = answerTo(query);
-    const left: PartitionId[] = [];
-    let isBuilding = false;
-    let leftOut: LeftOut | undefined;
-    const now = expiryNow();
-    // The scan yields first, so that requests to other nodes go out and all nodes work in parallel.
-    await new Promise<void>((resolve) => platform.timers.afterPoll(resolve));
-    for (const partition of partitions) {
-      if (pacer.mustWait()) await pacer.wait(functionName);
-      if (!isWanted()) throw new LatticeError("cancelled", "nobody waits for this search");
-      const found = this.#indexes.read(registered, partition, query, now);
-      if (typeof found === "object") {
-        answer.add(found.part);
-        leftOut = addLeftOut(leftOut, found.leftOut);
-      } else left.push(partition);
-      isBuilding ||= found === "building";
-    }
-    const types = expectedTypesOf(query).map((expected) =>
-      heldType(expected, (name, type) => this.#indexes.holds(registered, name, type)),
-    );
-    const { version } = registered.settings;
-    return { part: answer.result(), left, isBuilding, version, types, ...(leftOut && { leftOut }) };
+  async #send(
+    request: NodeRequest,
+    { node, partitions, digest }: Share,
+    timeoutMs: number,
+  ): Promise<Scanned> {
+    const { requests, routes, format } = this.#runtime;
+    const isWanted = (): boolean =>
+      request.isWanted() && partitions.some((partition) => routes.primaryOf(partition) === node);
+    const options = { functionName: request.functionName, timeoutMs, isWanted };
+    const ask = (asked: Scan["partitions"]): Promise<Scanned | null> =>
+      requests.ask(node, scanOperation, { search: request.input, partitions: asked }, options);
+    const scanned =
+      digest !== undefined && format.speaks(node, listsSince) ? await ask(digest) : null;
+    return scanned ?? (await ask(partitions))!;
   }
 
   #pause(delayMs: number): Promise<void> {
@@ -190,13 +208,42 @@ export class Searches {
   }
 }
 
+/** Names a part of a valid search that nodes of 0.3.0 do not know, if there is one. */
+function newFormIn({ where }: Query, input: unknown): string | undefined {
+  const parts = [
+    (input as SearchInput).options,
+    ...Object.values(where as Record<string, unknown>),
+  ];
+  return ["in", "ne", "offset", "count", "brief"].find((name) =>
+    parts.some((part) => isRecord(part) && part[name] !== undefined),
+  );
+}
+
+function merged(query: Query, answers: readonly Scanned[]): Part {
+  const answer = answerTo(query);
+  for (const { part } of answers) answer.add(part);
+  return answer.result();
+}
+
+function pageOf({ query, answers }: Gathering): Part {
+  const count = answers.reduce((sum, answer) => sum + (answer.count ?? 0), 0);
+  const counted = query.type === "find" && query.count ? { count } : undefined;
+  return Object.assign(merged(query, answers), counted, leftOutOf(answers));
+}
+
+function leftOutOf(answers: readonly Scanned[]): { readonly leftOut: LeftOut } | undefined {
+  const leftOut = answers.map((answer) => answer.leftOut).reduce(addLeftOut, undefined);
+  return leftOut && { leftOut };
+}
+
 /**
- * Checks that the value types that a query expects match those in the index. The check is skipped
- * unless every partition has reported its types.
+ * Returns the refusal for a query that expects other value types than the index holds. There is
+ * none unless every partition has reported its types.
  */
-function checkFit(query: Query, { types, missing }: Gathering): void {
-  if (missing.length > 0 || !types.every((told) => told !== undefined)) return;
-  checkTypes(query.type, expectedTypesOf(query), types);
+function mismatchIn({ query, answers, missing }: Gathering): LatticeError | undefined {
+  const types = answers.map((answer) => answer.types);
+  if (missing.length > 0 || !types.every((told) => told !== undefined)) return undefined;
+  return typeMismatch(query.type, expectedTypesOf(query), types);
 }
 
 function unanswered({ request: { functionName }, missing, problem }: Gathering): LatticeError {

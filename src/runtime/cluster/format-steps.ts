@@ -55,6 +55,7 @@ export const formatSteps = [
       "more room for the rejected messages of sinks",
       "migrating once through splits",
       "pages and queryMany",
+      "searches with in, ne, offset or arrays",
       "smaller uploads to a bucket",
       "unique values",
     ],

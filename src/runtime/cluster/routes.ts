@@ -45,6 +45,7 @@ export class Routes {
   #placement: Placement | undefined;
   #version = 0;
   #ledCount = 0;
+  #epoch = 0;
   /** The full routing table, cached until it changes. */
   #whole: TableMessage | undefined;
 
@@ -100,6 +101,7 @@ export class Routes {
       return;
     if (this.#leads[partition] === undefined) this.#ledCount += 1;
     this.#leads[partition] = { node, term };
+    this.#epoch += 1;
     this.#changed.add(partition);
     this.#whole = undefined;
   }
@@ -114,6 +116,7 @@ export class Routes {
       if (lead?.node !== node) continue;
       this.#leads[partition] = undefined;
       this.#ledCount -= 1;
+      this.#epoch += 1;
       this.#changed.add(partition);
       this.#whole = undefined;
     }
@@ -122,6 +125,11 @@ export class Routes {
   /** How many partitions have a primary, as far as this node knows. */
   get ledCount(): number {
     return this.#ledCount;
+  }
+
+  /** A number that rises whenever a result of `primaryOf` may have changed. */
+  get epoch(): number {
+    return this.#epoch;
   }
 
   /** The primary as far as this node knows, or "". */

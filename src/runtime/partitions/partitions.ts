@@ -129,6 +129,7 @@ export class Partitions implements Serving {
   /** Whether the replicas are being filled for a new cluster, and so take no events yet. */
   #isUnopened = false;
   #stopped = false;
+  #epoch = 0;
 
   constructor(options: PartitionsOptions) {
     this.#options = options;
@@ -268,6 +269,14 @@ export class Partitions implements Serving {
     return this.#replicas[partition];
   }
 
+  /**
+   * A number that rises whenever peers or owners change. Only then, or with `onPartition`, can a
+   * replica's `showsAll` turn false.
+   */
+  get epoch(): number {
+    return this.#epoch;
+  }
+
   /** Every partition of which this process has a replica. */
   *held(): IterableIterator<readonly [PartitionId, Replica<Entity>]> {
     if (this.#isUnopened) return;
@@ -402,6 +411,7 @@ export class Partitions implements Serving {
    * @param about a process that may be lost; the partitions that it led go first
    */
   peersChanged(about?: ProcessId): void {
+    this.#epoch += 1;
     this.#sweep.start(about === undefined ? [] : this.#ledBy(about));
   }
 
@@ -519,6 +529,7 @@ export class Partitions implements Serving {
         events.roleChanged(partition, effect);
         return;
       case "owners-changed":
+        this.#epoch += 1;
         events.ownersChanged(partition);
         return;
       case "diverged":

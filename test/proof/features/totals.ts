@@ -81,11 +81,7 @@ async function countPlainly({ client }: Shipping, count: number): Promise<Group<
 
 export const proof = shippingProof({
   control: "the old amount of a key is not taken out of a sum",
-  fault: [
-    "src/features/search/query/index-table.ts",
-    "? sign * amount",
-    "? Math.max(0, sign) * amount",
-  ],
+  fault: ["src/features/search/query/view.ts", "? sign * amount", "? Math.max(0, sign) * amount"],
   proxied: true,
   run,
 });

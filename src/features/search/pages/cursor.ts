@@ -4,10 +4,13 @@
  */
 import { invalid } from "../../../definition/checks/options.ts";
 import { checkValue } from "../../../model/value-check.ts";
-import type { FindQuery, Row } from "../query/query.ts";
+import type { FindQuery } from "../query/query.ts";
+import { sortValue, type Row } from "../query/row.ts";
 
-export function cursorAfter({ key, values }: Row, { order = "", descending }: FindQuery): string {
-  return Buffer.from(JSON.stringify([order, descending, key, values[order]])).toString("base64url");
+export function cursorAfter(row: Row, { order = "", descending }: FindQuery): string {
+  return Buffer.from(JSON.stringify([order, descending, row.key, sortValue(row, order)])).toString(
+    "base64url",
+  );
 }
 
 /** Returns the `after` option that a cursor stands for. The search validates its value. */

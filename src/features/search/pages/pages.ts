@@ -9,7 +9,8 @@ import type { Value } from "../../../model/value.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { NodeRequest } from "../../../runtime/operations.ts";
 import { queryOf } from "../query-of.ts";
-import type { FindQuery, Row } from "../query/query.ts";
+import type { FindQuery } from "../query/query.ts";
+import type { Row } from "../query/row.ts";
 import type { Searches } from "../searches.ts";
 import { checkMayList, checkMayRead } from "./access.ts";
 import { checkQuery, type Batch } from "./batch.ts";
@@ -123,6 +124,7 @@ export class Pages {
       limit: Math.min(given.limit ?? limitDefault, limits.pageItemsMax),
       ...(cursor !== undefined && { after: positionOf(cursor, search), offset: 0 }),
       ...(count && { count }),
+      brief: runsQuery(request.input),
     };
     return this.#searches.search({
       ...request,

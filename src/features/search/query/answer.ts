@@ -1,19 +1,28 @@
-/**
- * Merges partial search results. Each primary merges the results of its partitions, and the node
- * that received the search then merges the results of all primaries.
- */
+/** Merges the partial results of a search, which come from several nodes or partitions. */
+import type { LeftOut } from "../../../definition/search.ts";
 import { LatticeError } from "../../../model/error.ts";
 import { limits } from "../../../model/limits.ts";
-import { rowBytes } from "./index-table.ts";
 import { compareTexts, sortTexts } from "./order.ts";
 import { PageMerger, type Page } from "./page.ts";
-import type { FindQuery, KeysQuery, Query, Row } from "./query.ts";
+import type { FindQuery, KeysQuery, Query } from "./query.ts";
+import { rowBytes, type Row } from "./row.ts";
 import { Sums, type Subtotal } from "./sums.ts";
 
 /** A partial search result: keys, matches or subtotals, depending on the query's type. */
 export type Part = Page<string> | Page<Row> | Iterable<Subtotal>;
 
-export interface Answer {
+/** What one node has found. */
+export interface Found {
+  readonly part: Part;
+  /** The number of all matches, if a `find` asks for it. */
+  readonly count?: number;
+  /** A total's count and sum with each key taken once. If absent, the groups add up to them. */
+  readonly overall?: readonly Subtotal[];
+  /** The keys that the result leaves out. Older nodes do not report them. */
+  readonly leftOut?: LeftOut;
+}
+
+interface Answer {
   /** Merges in a partial result. @throws LatticeError `too_large` if a total has too many groups */
   add(part: Part): void;
   /** Returns the merged result as plain data. */
@@ -43,12 +52,16 @@ export class TotalMerger implements Answer {
 
   add(part: Iterable<Subtotal>): void {
     for (const [value, count, sum, rest] of part) this.sums.add(value, count, sum, rest);
-    if (this.sums.size <= limits.groupsMax) return;
-    const what = `there are more than ${limits.groupsMax} groups`;
-    throw new LatticeError("too_large", `total: ${what}: ask for a range of them with \`where\``);
+    checkGroupCount(this.sums);
   }
 
   result(): Part {
-    return [...this.sums.subtotals()];
+    return this.sums.subtotals();
   }
+}
+
+export function checkGroupCount({ size }: Sums): void {
+  if (size <= limits.groupsMax) return;
+  const what = `there are more than ${limits.groupsMax} groups`;
+  throw new LatticeError("too_large", `total: ${what}: ask for a range of them with \`where\``);
 }

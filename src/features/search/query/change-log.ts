@@ -4,12 +4,15 @@
  */
 import type { IndexValue } from "../../../definition/search.ts";
 import { unusableValue } from "./left-out.ts";
-import { matches, valueIn, type Query, type Row } from "./query.ts";
+import { matches, type Query } from "./query.ts";
+import { elementsOf, rowBytes, type Row } from "./row.ts";
 
 const rowsMax = 16_384;
+const bytesMax = 16 * 1024 * 1024;
 
 export class ChangeLog {
   #rows: Row[] = [];
+  #bytes = 0;
   /** The log position of the oldest retained row. */
   #start: number;
 
@@ -27,14 +30,18 @@ export class ChangeLog {
 
   add(rows: readonly Row[]): void {
     this.#rows.push(...rows);
-    if (this.#rows.length <= rowsMax) return;
-    this.#start += this.#rows.splice(0, rowsMax / 2).length;
+    for (const row of rows) this.#bytes += rowBytes(row);
+    if (this.#rows.length <= rowsMax && this.#bytes <= bytesMax) return;
+    const forgotten = this.#rows.splice(0, Math.ceil(this.#rows.length / 2));
+    for (const row of forgotten) this.#bytes -= rowBytes(row);
+    this.#start += forgotten.length;
   }
 
   /** Invalidates all earlier positions, so that every watched search counts as changed. */
   reset(): void {
     this.#start = this.position + 1;
     this.#rows = [];
+    this.#bytes = 0;
   }
 
   /** Returns, for each search, whether its result may have changed since a position. */
@@ -45,14 +52,15 @@ export class ChangeLog {
     // cheaply.
     const present = new Map<string, ReadonlySet<IndexValue>>();
     const occurs = (name: string, value: IndexValue): boolean => {
-      const values = present.get(name) ?? new Set(rows.map((row) => valueIn(row.values, name)));
+      const values =
+        present.get(name) ?? new Set(rows.flatMap((row) => elementsOf(row.values[name])));
       present.set(name, values);
       return values.has(value);
     };
     const flawed = rows.filter(({ unindexed }) => unindexed !== undefined);
     return queries.map((query) => {
       const mayMatch = query.conditions.every(
-        ({ name, equals }) => equals === undefined || occurs(name, equals),
+        ({ name, values }) => values?.some((value) => occurs(name, value)) ?? true,
       );
       return (mayMatch ? rows : flawed).some(
         (row) => matches(query, row) || unusableValue(query, row) !== undefined,

@@ -5,6 +5,7 @@
  * both types, the search runs as usual.
  */
 import { invalid } from "../../../definition/checks/options.ts";
+import type { LatticeError } from "../../../model/error.ts";
 
 export type ValueType = "boolean" | "number" | "string";
 
@@ -49,19 +50,19 @@ export function heldType(
 }
 
 /**
- * Refuses a search if the index holds only another type than the expected one.
+ * Returns the refusal of a search if the index holds only another type than the expected one.
  * @param reports each node's `heldType` for each expectation
- * @throws LatticeError `invalid_argument`
  */
-export function checkTypes(
+export function typeMismatch(
   verb: string,
   expected: readonly ExpectedType[],
   reports: readonly (readonly (ValueType | null)[])[],
-): void {
+): LatticeError | undefined {
   for (const [index, expectation] of expected.entries()) {
     const { name, type } = expectation;
     const held = heldType(expectation, (_, one) => reports.some((types) => types[index] === one));
     if (held === null || held === type) continue;
-    throw invalid(verb, `this search needs ${name} to be a ${type}, but the index holds ${held}s`);
+    return invalid(verb, `this search needs ${name} to be a ${type}, but the index holds ${held}s`);
   }
+  return undefined;
 }

@@ -1,7 +1,9 @@
 /** Tells which keys a search has to leave out although they may belong in its result. */
 import type { LeftOut, LeftOutKey } from "../../../definition/search.ts";
 import { compareTexts } from "./order.ts";
-import { valueIn, type Condition, type Query, type Row } from "./query.ts";
+import type { Condition } from "./conditions.ts";
+import type { Query } from "./query.ts";
+import { someElement, type Row } from "./row.ts";
 
 export const examplesMax = 5;
 
@@ -36,7 +38,7 @@ export function unusableValue(query: Query, row: Row): LeftOutKey | undefined {
   const { key, values, unindexed = [] } = row;
   if (!key.startsWith(query.prefix)) return undefined;
   const unmet = query.conditions.filter(
-    ({ name, place }) => !unindexed.includes(name) && place(valueIn(values, name)) !== 0,
+    ({ name, meets }) => !unindexed.includes(name) && !someElement(values[name], meets),
   );
   if (!unmet.every((condition) => isMetAsNumber(condition, row))) return undefined;
   const name = unindexed.find((each) => query.needs.includes(each));
@@ -48,8 +50,10 @@ export function unusableValue(query: Query, row: Row): LeftOutKey | undefined {
 }
 
 /** A word such as "none" is outside a range of numbers, but "7" is probably meant to be inside. */
-function isMetAsNumber({ name, equals, place }: Condition, { values }: Row): boolean {
-  const value = values[name];
-  if (equals !== undefined || typeof value !== "string") return false;
-  return /^-?\d+(?:\.\d+)?$/.test(value) && place(Number(value)) === 0;
+function isMetAsNumber({ name, values, meets, expected }: Condition, row: Row): boolean {
+  if (values !== undefined || expected[0]?.type !== "number") return false;
+  return someElement(
+    row.values[name],
+    (value) => typeof value === "string" && /^-?\d+(?:\.\d+)?$/.test(value) && meets(Number(value)),
+  );
 }

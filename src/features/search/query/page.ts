@@ -58,8 +58,8 @@ export class PageMerger<T> {
     this.#bound === undefined || this.#rules.compare(item, this.#bound) <= 0;
 }
 
-/** How many items to take from each partition so that the merged page usually reaches its limit. */
-export function shareOf(limit: number, partitionCount: number): number {
-  const mean = limit / partitionCount;
+/** How many items to take from each of several parts so that the merged page usually reaches its limit. */
+export function shareOf(limit: number, partCount: number): number {
+  const mean = limit / partCount;
   return Math.min(limit, Math.ceil(mean + 3 * Math.sqrt(mean) + 2));
 }

@@ -7,38 +7,15 @@ import {
   invalid,
   isRecord,
 } from "../../../definition/checks/options.ts";
-import type { IndexValue, Match } from "../../../definition/search.ts";
 import { shown } from "../../../model/shown.ts";
-import {
-  expectedOfRange,
-  expectedOfSum,
-  expectedOfValue,
-  type ExpectedType,
-} from "./expected-types.ts";
-import {
-  compareTexts,
-  compareToPrefix,
-  compareTypes,
-  compareValues,
-  type Compare,
-} from "./order.ts";
+import { conditionsOf, isIndexValue, text, type Condition } from "./conditions.ts";
+import { expectedOfSum, type ExpectedType } from "./expected-types.ts";
+import { compareTexts, compareValues, type Compare } from "./order.ts";
+import { someElement, sortValue, type Row } from "./row.ts";
 
-/** A key with its indexed values. */
-export type Row = Match<Readonly<Record<string, IndexValue>>>;
-
-export interface Condition {
-  readonly name: string;
-  /** The value that the condition requires, or `undefined` for a range. */
-  readonly equals: IndexValue | undefined;
-  /**
-   * Returns 0 if a value meets the condition, a negative number if it sorts before all matches, and
-   * otherwise a positive one.
-   */
-  readonly place: (value: IndexValue) => number;
-  readonly expected: readonly ExpectedType[];
-}
-
-export interface Filter {
+interface Filter {
+  /** The conditions as they were given. */
+  readonly where: unknown;
   /** Only keys that start with this prefix match. */
   readonly prefix: string;
   readonly conditions: readonly Condition[];
@@ -58,13 +35,17 @@ export interface FindQuery extends Filter {
   readonly descending: boolean;
   readonly compare: Compare<Row>;
   readonly after: Row | undefined;
+  /** How many matches to skip behind `after`. */
+  readonly offset: number;
+  /** Whether to count all matches, whatever `after`, `offset` and `limit` are. */
+  readonly count: boolean;
+  /** Whether a match needs only the value that it is sorted by. */
+  readonly brief: boolean;
   readonly limit: number;
 }
 
 export interface TotalQuery extends Filter {
   readonly type: "total";
-  /** The query's cache key, which is equal for equal queries. */
-  readonly id: string;
   readonly by: string | undefined;
   readonly sum: string | undefined;
   readonly partial: boolean;
@@ -72,15 +53,20 @@ export interface TotalQuery extends Filter {
 
 export type Query = KeysQuery | FindQuery | TotalQuery;
 
-const text = {
-  wanted: "a string",
-  accepts: (value: unknown): value is string => typeof value === "string",
-};
 const shared = { prefix: { ...text, default: "" }, timeoutMs: undefined, signal: undefined };
 const limit = { ...integer(1), default: Number.MAX_SAFE_INTEGER };
 const flag = { ...boolean, default: false };
 const keysRules = { ...shared, after: { ...text, default: "" }, limit };
-const findRules = { ...shared, order: text, descending: flag, after: undefined, limit };
+const findRules = {
+  ...shared,
+  order: text,
+  descending: flag,
+  after: undefined,
+  limit,
+  offset: { ...integer(0), default: 0 },
+  count: flag,
+  brief: flag,
+};
 const totalRules = { ...shared, where: undefined, by: text, sum: text, partial: flag };
 
 /**
@@ -94,6 +80,7 @@ export function parseQuery(input: unknown, functionName: string, names: readonly
   if (type === "keys") {
     return {
       type,
+      where: {},
       conditions: [],
       needs: [],
       ...checkOptions(type, options, keysRules, "name, { prefix }"),
@@ -118,24 +105,15 @@ export function expectedTypesOf(query: Query): readonly ExpectedType[] {
 export function matches({ prefix, conditions, needs }: Filter, row: Row): boolean {
   const { key, values, unindexed } = row;
   if (unindexed?.some((name) => needs.includes(name))) return false;
-  for (const { name, place } of conditions) if (place(valueIn(values, name)) !== 0) return false;
+  for (const { name, meets } of conditions) if (!someElement(values[name], meets)) return false;
   return key.startsWith(prefix);
 }
 
-export function valueIn(values: Row["values"], name: string): IndexValue {
-  return values[name] ?? null;
-}
-
 /** Returns a comparator that sorts rows by the named value, if any, and then by key. */
-export function rowOrder(name: string | undefined): Compare<Row> {
+function rowOrder(name: string | undefined): Compare<Row> {
   if (name === undefined) return (a, b) => compareTexts(a.key, b.key);
   return (a, b) =>
-    compareValues(valueIn(a.values, name), valueIn(b.values, name)) || compareTexts(a.key, b.key);
-}
-
-function isIndexValue(value: unknown): value is IndexValue {
-  const type = typeof value;
-  return value === null || type === "string" || type === "boolean" || Number.isFinite(value);
+    compareValues(sortValue(a, name), sortValue(b, name)) || compareTexts(a.key, b.key);
 }
 
 function findOf(where: unknown, options: unknown): FindQuery {
@@ -148,61 +126,21 @@ function findOf(where: unknown, options: unknown): FindQuery {
   const compare: Compare<Row> = checked.descending ? (a, b) => rising(b, a) : rising;
   const conditions = conditionsOf("find", where);
   const needs = conditions.map(({ name }) => name);
-  return { type: "find", conditions, needs, ...checked, compare, after };
+  return { type: "find", where, conditions, needs, ...checked, compare, after };
 }
 
 function isRow(value: unknown, order: string | undefined): value is Row {
   if (!isRecord(value) || typeof value["key"] !== "string") return false;
-  return order === undefined || (isRecord(value["values"]) && isIndexValue(value["values"][order]));
+  return (
+    order === undefined ||
+    (isRecord(value["values"]) && [value["values"][order]].flat().every(isIndexValue))
+  );
 }
 
 function totalOf(where: unknown, options: unknown): TotalQuery {
   const checked = checkOptions("total", options, totalRules, "name, { by, sum }");
-  const id = JSON.stringify([where, checked.prefix, checked.by, checked.sum]);
   const conditions = conditionsOf("total", where);
   const used = [checked.by, checked.sum, ...conditions.map(({ name }) => name)];
   const needs = used.filter((name) => name !== undefined);
-  return { type: "total", id, conditions, needs, ...checked };
-}
-
-function conditionsOf(verb: string, where: unknown): readonly Condition[] {
-  if (!isRecord(where)) throw invalid(verb, `conditions must be an object, got ${shown(where)}`);
-  return Object.entries(where).map(([name, wanted]) => {
-    if (isIndexValue(wanted)) {
-      const expected = expectedOfValue(name, wanted);
-      return { name, equals: wanted, place: (value) => compareValues(value, wanted), expected };
-    }
-    if (isRecord(wanted)) {
-      const place = rangeOf(`${verb}: ${name}`, wanted);
-      const expected = expectedOfRange(name, Object.values(wanted)[0]);
-      return { name, equals: undefined, place, expected };
-    }
-    throw invalid(verb, `${name} must be a value or a range like { gte: 1 }, got ${shown(wanted)}`);
-  });
-}
-
-const end = {
-  wanted: "a number or a string",
-  accepts: (value: unknown): value is number | string =>
-    typeof value === "number" || typeof value === "string",
-};
-const rangeRules = { gt: end, gte: end, lt: end, lte: end, prefix: text };
-
-/** Parses a range condition. A range matches only values of the same type as its bounds. */
-function rangeOf(where: string, range: object): Condition["place"] {
-  const { gt, gte, lt, lte, prefix } = checkOptions(where, range, rangeRules, "{ gte }");
-  const [one, ...others] = [gt, gte, lt, lte, prefix].filter((given) => given !== undefined);
-  if (one === undefined) return () => 0;
-  if (others.some((other) => typeof other !== typeof one)) {
-    throw invalid(where, "the ends of a range must be all numbers, or all strings");
-  }
-  const isBefore = (value: IndexValue): boolean =>
-    (gt !== undefined && compareValues(value, gt) <= 0) ||
-    (gte !== undefined && compareValues(value, gte) < 0) ||
-    (prefix !== undefined && compareValues(value, prefix) < 0);
-  const isBehind = (value: IndexValue): boolean =>
-    (lt !== undefined && compareValues(value, lt) >= 0) ||
-    (lte !== undefined && compareValues(value, lte) > 0) ||
-    (prefix !== undefined && compareToPrefix(value as string, prefix) > 0);
-  return (value) => compareTypes(value, one) || (isBefore(value) ? -1 : Number(isBehind(value)));
+  return { type: "total", where, conditions, needs, ...checked };
 }

@@ -30,13 +30,14 @@ export class Sums {
     }
   }
 
-  subtotals(): Iterable<Subtotal> {
-    return this.#groups.values();
+  /** Returns a copy of the groups, which later additions do not change. */
+  subtotals(): Subtotal[] {
+    return Array.from(this.#groups.values(), (group) => [...group]);
   }
 
   /** Returns the groups, sorted by value. */
   groups(): Group<IndexValue>[] {
-    return [...this.subtotals()]
+    return [...this.#groups.values()]
       .map(([value, count, sum, rest]) => ({ value, count, sum: sum + rest }))
       .sort((a, b) => compareValues(a.value, b.value));
   }
@@ -44,7 +45,7 @@ export class Sums {
   /** Returns the count and sum over all groups. */
   overall(): { readonly count: number; readonly sum: number } {
     const all = new Sums();
-    for (const [, count, sum, rest] of this.subtotals()) all.add(null, count, sum, rest);
+    for (const [, count, sum, rest] of this.#groups.values()) all.add(null, count, sum, rest);
     const { count = 0, sum = 0 } = all.groups()[0] ?? {};
     return { count, sum };
   }

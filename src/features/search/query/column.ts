@@ -1,0 +1,63 @@
+/** The rows of a table, sorted by one indexed value. A row with an array is there once per element. */
+import type { IndexValue } from "../../../definition/search.ts";
+import type { ValueType } from "./expected-types.ts";
+import { compareTypes } from "./order.ts";
+import { elementsOf, isArray, type Cell, type Entry } from "./row.ts";
+import { SortedList } from "./sorted-list.ts";
+
+const sampleOf = { boolean: false, number: 0, string: "" };
+
+/** The values that a write takes out of a column, and those that it puts in. */
+export interface Difference {
+  readonly removed: readonly IndexValue[];
+  readonly added: readonly IndexValue[];
+}
+
+export class Column {
+  readonly name: string;
+  readonly list = new SortedList<Entry>();
+  /** The rows that are in `list` under a substitute, because it cannot hold their true value. */
+  readonly unindexed = new SortedList<Entry>();
+  #arrayCount = 0;
+
+  constructor(name: string) {
+    this.name = name;
+  }
+
+  get hasArrays(): boolean {
+    return this.#arrayCount > 0;
+  }
+
+  holds(type: ValueType): boolean {
+    const first = this.list.seek((value) => compareTypes(value, sampleOf[type]) >= 0);
+    return first < this.list.size && typeof this.list.valueAt(first) === type;
+  }
+
+  /** Moves an entry, unless its cell is unchanged. The cell of an absent row is `undefined`. */
+  move(entry: Entry, before: Cell | undefined, after: Cell | undefined): Difference | undefined {
+    if (isSame(before, after)) return undefined;
+    const difference = differenceOf(before, after);
+    apply(this.list, entry, difference);
+    if (entry.unindexed?.includes(this.name)) apply(this.unindexed, entry, difference);
+    this.#arrayCount += Number(isArray(after)) - Number(isArray(before));
+    return difference;
+  }
+}
+
+function apply(list: SortedList<Entry>, entry: Entry, { removed, added }: Difference): void {
+  for (const value of removed) list.delete(value, entry);
+  for (const value of added) list.add(value, entry);
+}
+
+function isSame(a: Cell | undefined, b: Cell | undefined): boolean {
+  if (!isArray(a) || !isArray(b)) return a === b;
+  return a.length === b.length && a.every((value, at) => value === b[at]);
+}
+
+function differenceOf(before: Cell | undefined, after: Cell | undefined): Difference {
+  const removed = before === undefined ? [] : elementsOf(before);
+  const added = after === undefined ? [] : elementsOf(after);
+  if (!isArray(before) || !isArray(after)) return { removed, added };
+  const old = new Set(removed);
+  return { added: added.filter((value) => !old.delete(value)), removed: [...old] };
+}
