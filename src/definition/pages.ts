@@ -2,8 +2,12 @@
 import type { Arguments, Result } from "./calling/operation-types.ts";
 import type { InternalMark } from "./internal.ts";
 
-/** The queries of the function `F` by name. */
-export type QueriesOf<F> = F extends { readonly queries: infer Q } ? Q : never;
+/** The queries of the function `F` by name, or `any` if `F` is. */
+export type QueriesOf<F> = F extends { readonly queries: infer Q }
+  ? unknown extends Q
+    ? F
+    : Q
+  : never;
 
 /** The names of the queries `Q`. Those of internal ones are included only if `I` is true. */
 export type QueryName<Q, I extends boolean> = keyof Q &
