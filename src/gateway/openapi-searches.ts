@@ -10,10 +10,15 @@ const number = { type: "number" };
 const integer = { type: "integer" };
 const scalar = { type: ["string", "number", "boolean", "null"] };
 const end = { type: ["string", "number"] };
-const range = objectOf({}, { gt: end, gte: end, lt: end, lte: end, prefix: text });
+const range = objectOf(
+  {},
+  { gt: end, gte: end, lt: end, lte: end, prefix: text, in: listOf(scalar), ne: scalar },
+);
 const prefix = { ...text, description: "Only keys that begin so" };
 const limit = { ...integer, minimum: 1, description: "At most so many; 100 by default" };
 const after = { ...text, description: "The `next` of the page before" };
+const offset = { ...integer, minimum: 0, description: "Matches to skip before the first page" };
+const cursor = { ...text, description: "The `cursor` of the page before" };
 const leftOut = {
   ...objectOf({
     count: integer,
@@ -23,7 +28,29 @@ const leftOut = {
 };
 const timeout = { $ref: "#/components/parameters/timeout" };
 
-export function searchPaths({ name, definition }: RegisteredFunction, problem: Json): Json {
+/** The parameters that a `GET` request gives as JSON text. */
+const jsonTexts: Readonly<Record<string, Json>> = {
+  where: { ...text, description: "The conditions as JSON text" },
+  keys: { ...text, description: "The array of keys as JSON text" },
+  input: { ...text, description: "The query's input as JSON text" },
+};
+
+/** A search at `/fn/{function}:{id}`. */
+interface Search {
+  readonly id: string;
+  readonly summary: string;
+  readonly options: Readonly<Record<string, Json>>;
+  /** The names of the options that must be given. */
+  readonly required?: readonly string[];
+  readonly result: Json;
+}
+
+export function searchPaths(registered: RegisteredFunction, problem: Json): Json {
+  const {
+    name,
+    definition,
+    forClients: { queries },
+  } = registered;
   const operation = (id: string, summary: string, result: Json): Json => ({
     operationId: `${name}:${id}`,
     tags: [name],
@@ -38,18 +65,18 @@ export function searchPaths({ name, definition }: RegisteredFunction, problem: J
     parameters: parametersOf({ prefix, after: { ...text, description: "The last key" }, limit }),
   };
   const paths: Record<string, Json> = { [`/fn/${name}`]: { get: keys } };
-  const names = Object.keys(definition.index ?? {});
-  if (names.length === 0) return paths;
-  const each = (schema: Json): Json => Object.fromEntries(names.map((one) => [one, schema]));
-  const indexed = { ...text, enum: names };
-  const add = (id: string, summary: string, options: Record<string, Json>, result: Json): void => {
-    const where = objectOf({}, each({ anyOf: [scalar, range] }));
-    const schema = objectOf({}, { where, ...options });
-    const whereText = { ...text, description: "The conditions as JSON text" };
+  const read = queries.length > 0 ? { query: { ...text, enum: queries }, input: {} } : undefined;
+  const searches = indexSearches(Object.keys(definition.index ?? {}), read);
+  if (read) searches.push(queryMany(read));
+  for (const { id, summary, options, required = [], result } of searches) {
+    const schema = { ...objectOf({}, options), required };
+    const texts = Object.entries(options).map(
+      ([one, typed]) => [one, jsonTexts[one] ?? typed] as const,
+    );
     paths[`/fn/${name}:${id}`] = {
       get: {
         ...operation(`${id}.get`, summary, result),
-        parameters: parametersOf({ where: whereText, ...options }),
+        parameters: parametersOf(Object.fromEntries(texts), required),
       },
       post: {
         ...operation(id, summary, result),
@@ -57,34 +84,61 @@ export function searchPaths({ name, definition }: RegisteredFunction, problem: J
         requestBody: { content: { "application/json": { schema } } },
       },
     };
-  };
-  const match = objectOf(
-    { key: text, values: objectOf({}, each(scalar)) },
-    { unindexed: listOf(text) },
-  );
-  add(
-    "find",
-    "A page of the keys that meet all conditions",
-    { order: indexed, descending: flag, prefix, after, limit },
-    objectOf({ matches: listOf(match) }, { next: text, leftOut }),
-  );
-  const sums = { count: integer, sum: number };
-  add(
-    "total",
-    "Their number and a sum, also by groups",
-    { by: indexed, sum: indexed, prefix, partial: flag },
-    objectOf(
-      {
-        ...sums,
-        groups: listOf(objectOf({ value: scalar, ...sums })),
-        at: integer,
-        missing: listOf(integer),
-        versions: listOf(integer),
-      },
-      { leftOut },
-    ),
-  );
+  }
   return paths;
+}
+
+/** @param read the options that choose a query, if the function has any */
+function indexSearches(names: readonly string[], read: Search["options"] = {}): Search[] {
+  if (names.length === 0) return [];
+  const each = (schema: Json): Json =>
+    objectOf({}, Object.fromEntries(names.map((one) => [one, schema])));
+  const indexed = { ...text, enum: names };
+  const where = each({ anyOf: [scalar, range] });
+  const values = each({ anyOf: [scalar, listOf(scalar)] });
+  const unindexed = listOf(text);
+  const ordered = { where, order: indexed, descending: flag, prefix };
+  const match = objectOf({ key: text, values }, { unindexed });
+  const item = objectOf({ key: text }, { values, unindexed, result: {} });
+  const sums = { count: integer, sum: number };
+  const groups = listOf(objectOf({ value: scalar, ...sums }));
+  return [
+    {
+      id: "find",
+      summary: "A page of the keys that meet all conditions",
+      options: { ...ordered, after, limit, offset },
+      result: objectOf({ matches: listOf(match) }, { next: text, leftOut }),
+    },
+    {
+      id: "total",
+      summary: "Their number and a sum, also by groups",
+      options: { where, by: indexed, sum: indexed, prefix, partial: flag },
+      result: objectOf(
+        { ...sums, groups, at: integer, missing: listOf(integer), versions: listOf(integer) },
+        { leftOut },
+      ),
+    },
+    {
+      id: "page",
+      summary: "A page of matches with their count, or with a query's result for each",
+      options: { ...ordered, limit, offset, cursor, count: flag, ...read },
+      result: objectOf({ items: listOf(item) }, { cursor: text, count: integer, leftOut }),
+    },
+  ];
+}
+
+function queryMany(read: Search["options"]): Search {
+  const remaining = {
+    ...listOf(text),
+    description: "The keys that did not fit; ask again for them",
+  };
+  return {
+    id: "queryMany",
+    summary: "A query's result for each of the keys",
+    options: { keys: listOf(text), ...read },
+    required: ["keys", "query"],
+    result: objectOf({ items: listOf(objectOf({ key: text }, { result: {} })) }, { remaining }),
+  };
 }
 
 export function eventPaths(registered: RegisteredFunction, problem: Json): Json {
@@ -146,10 +200,14 @@ export function rowPaths(registered: RegisteredFunction, problem: Json): Json {
   return paths;
 }
 
-function parametersOf(schemas: Readonly<Record<string, Json>>): readonly Json[] {
+function parametersOf(
+  schemas: Readonly<Record<string, Json>>,
+  required: readonly string[] = [],
+): readonly Json[] {
   const all = Object.entries(schemas).map(([name, { description, ...schema }]) => ({
     name,
     in: "query",
+    ...(required.includes(name) && { required: true }),
     schema,
     description,
   }));

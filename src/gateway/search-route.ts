@@ -1,15 +1,17 @@
 /**
- * Searches, as `client.keys`, `find` and `total` make them:
+ * Searches, as `client.keys`, `find`, `page`, `total` and `queryMany` make them:
  *
  *   GET /fn/{function}?prefix=&after=&limit=
- *   GET /fn/{function}:find?where=&order=&descending=&prefix=&after=&limit=
+ *   GET /fn/{function}:find?where=&order=&descending=&prefix=&limit=&offset=&after=
+ *   GET /fn/{function}:page?where=&order=&descending=&prefix=&limit=&offset=&cursor=&count=&query=&input=
  *   GET /fn/{function}:total?where=&by=&sum=&partial=&prefix=
+ *   GET /fn/{function}:queryMany?keys=&query=&input=
  *
- * The last two also take their parameters as a JSON body, by `POST`.
+ * All but the first also take their parameters as a JSON body, by `POST`.
  */
 import { mergeCallOptions, noCallOptions } from "../definition/calling/call-options.ts";
 import { invalid, isRecord } from "../definition/checks/options.ts";
-import type { IndexValue, Match, SearchPage } from "../definition/search.ts";
+import type { IndexValue, Match, Page, SearchPage } from "../definition/search.ts";
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
 import { searchOperation } from "../model/readings.ts";
@@ -23,6 +25,7 @@ import { inputOf, jsonAnswer } from "./json.ts";
 import { checkMethod } from "./router.ts";
 
 type Parameters = Readonly<Record<string, unknown>>;
+type Search = <T>(options: Parameters, read?: Parameters) => Promise<T>;
 type Row = Match<Readonly<Record<string, IndexValue>>>;
 
 const limitDefault = 100;
@@ -31,10 +34,23 @@ const limitDefault = 100;
  * and flags.
  */
 const readers: Readonly<Record<string, (text: string) => unknown>> = {
-  where: (text) => inputOf(text),
+  where: inputOf,
+  input: inputOf,
+  keys: inputOf,
+  offset: numberOr,
+  count: flagOf,
   limit: numberOr,
   descending: flagOf,
   partial: flagOf,
+};
+
+const answers: Readonly<Record<string, (search: Search, given: Parameters) => Promise<unknown>>> = {
+  keys: listKeys,
+  find,
+  page: (search, { cursor, count, query, input, ...options }) =>
+    search(options, { cursor: cursor === "" ? undefined : cursor, count, query, input }),
+  total: (search, options) => search(options),
+  queryMany,
 };
 
 /** Whether a request under `/fn` lists or searches a function's keys. */
@@ -44,44 +60,73 @@ export function isSearch({ path, http }: AdmittedRequest): boolean {
 }
 
 /**
- * Answers a `keys`, `find` or `total` request.
- * @throws LatticeError `permission_denied` without the `list` grant, or the search's own error
+ * Answers a request for which `isSearch` holds.
+ * @throws LatticeError `permission_denied` if a grant is missing, or the search's own error
  */
 export async function answerSearch(
   node: LatticeNode,
   request: AdmittedRequest,
 ): Promise<HttpAnswer> {
   const [functionName = "", type = "keys", ...rest] = request.path[0]!.split(":");
-  if (!["keys", "find", "total"].includes(type) || rest.length > 0) {
-    throw new LatticeError("not_found", "after a function there can be :find or :total");
+  if (!Object.hasOwn(answers, type) || rest.length > 0) {
+    throw new LatticeError(
+      "not_found",
+      "after a function there can be :page, :queryMany, :find or :total",
+    );
   }
   checkMethod(request, "GET", ...(type === "keys" ? [] : ["POST"]));
-  const { where = {}, ...given } = await parametersOf(request, type);
-  const { prefix = "" } = given;
-  demand(request, "list", functionName, typeof prefix === "string" ? prefix : "");
+  const parameters = await parametersOf(request, type);
+  checkSearch(request, { functionName, type }, parameters);
+  const { where = {}, ...given } = parameters;
   const { timeoutMs } = mergeCallOptions(noCallOptions, callOptionsOf(request.http.headers) ?? {});
-  const search = <T>(options: Parameters): Promise<T> =>
-    node.parts.requests.ask<unknown, T>(
+  const { principal } = request;
+  const asking = { functionName, principal, timeoutMs: timeoutMs ?? limits.deadlineMsDefault };
+  const search: Search = (options, read) =>
+    node.parts.requests.ask(
       node.identity.id,
       searchOperation,
-      { type, where, options },
-      {
-        functionName,
-        timeoutMs: timeoutMs ?? limits.deadlineMsDefault,
-      },
+      { type, where, options, ...(read && { read }) },
+      asking,
     );
-  if (type === "total") return jsonAnswer(await search(given));
-  if (type === "find") return jsonAnswer(await find(search, given));
+  return jsonAnswer(await answers[type]!(search, given));
+}
+
+function checkSearch(
+  request: AdmittedRequest,
+  { functionName, type }: { readonly functionName: string; readonly type: string },
+  { where, prefix }: Parameters,
+): void {
+  if (where !== undefined && (type === "keys" || type === "queryMany")) {
+    throw invalid(type, "there is no parameter where: use /fn/{function}:find");
+  }
+  // The search itself checks the grant for each key on which it runs a query.
+  if (type === "queryMany") return;
+  demand(request, "list", functionName, typeof prefix === "string" ? prefix : "");
+}
+
+async function listKeys(search: Search, given: Parameters): Promise<KeysView> {
   const { items, hasMore } = await search<SearchPage<string>>({ limit: limitDefault, ...given });
-  return jsonAnswer({ keys: items, hasMore } satisfies KeysView);
+  return { keys: items, hasMore };
+}
+
+/** Answers for as many keys as fit into a page, so that a small request cannot fill the memory. */
+async function queryMany(search: Search, { keys, ...read }: Parameters): Promise<unknown> {
+  if (!Array.isArray(keys)) throw invalid("queryMany", 'keys must be an array, such as ["a","b"]');
+  const some = keys.slice(0, limits.pageItemsMax);
+  const { items } = await search<Page<unknown>>({}, { ...read, keys: some });
+  return items.length < keys.length ? { items, remaining: keys.slice(items.length) } : { items };
 }
 
 async function find(
-  search: (options: Parameters) => Promise<SearchPage<Row>>,
-  { after = "", ...given }: Parameters,
+  search: Search,
+  { after = "", offset, ...given }: Parameters,
 ): Promise<MatchesView> {
-  const options = { limit: limitDefault, ...given, ...(after !== "" && { after: rowOf(after) }) };
-  const { items: matches, hasMore, leftOut } = await search(options);
+  const misplaced = ["cursor", "count", "query"].find((name) => name in given);
+  if (misplaced !== undefined) throw invalid("find", `for ${misplaced}, use /fn/{function}:page`);
+  // A caller repeats its first request with `after`, and that position is already past the offset.
+  const start = after === "" ? offset !== undefined && { offset } : { after: rowOf(after) };
+  const options = { limit: limitDefault, ...given, ...start };
+  const { items: matches, hasMore, leftOut } = await search<SearchPage<Row>>(options);
   const last = matches.at(-1);
   const page = { matches, ...(leftOut && { leftOut }) };
   return hasMore && last ? { ...page, next: cursorOf(last, given["order"]) } : page;
@@ -89,9 +134,6 @@ async function find(
 
 async function parametersOf({ http, query }: AdmittedRequest, type: string): Promise<Parameters> {
   const texts = [...new URLSearchParams(query)];
-  if (type === "keys" && texts.some(([name]) => name === "where")) {
-    throw invalid(type, "there is no parameter where: use /fn/{function}:find");
-  }
   const ofQuery = Object.fromEntries(
     texts.map(([name, text]) => [name, Object.hasOwn(readers, name) ? readers[name]!(text) : text]),
   );

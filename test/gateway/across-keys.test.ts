@@ -7,7 +7,7 @@ import { Validator } from "@seriousme/openapi-schema-validator";
 import { EventSource } from "eventsource";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
-import { crdt, defineFunction, event } from "../../src/entry/main.ts";
+import { crdt, defineFunction, event, internal } from "../../src/entry/main.ts";
 import { startNode, type Authenticate } from "../../src/entry/node.ts";
 
 const partsOf = (watchState: boolean) =>
@@ -24,6 +24,12 @@ const partsOf = (watchState: boolean) =>
         ctx.emit("placed", amount);
       },
       note: (ctx, text: string) => ctx.emit("noted", text),
+    },
+    queries: {
+      times: (ctx, factor: number) => ctx.state.amount.value * factor,
+      long: () => "x".repeat(400_000),
+      refuse: (ctx) => ctx.fail("not_found", "it is gone"),
+      margin: internal(() => 1),
     },
   });
 const diary = defineFunction({ state: {}, handlers: {}, queries: { events: () => "its own" } });
@@ -76,6 +82,50 @@ test("find and total take parameters or a body, and find turns its pages", async
   ]);
 });
 
+test("an offset counts once, and a page has the count and a query's results", async () => {
+  await using shop = await open();
+  const search =
+    'where={"amount":{"in":[1,2,3]},"customer":{"ne":"änn"}}&order=amount&offset=1&limit=2';
+  const { next } = await shop.ask<{ next: string }>(`fn/order:find?${search}`);
+  assert.deepEqual(await shop.ask(`fn/order:find?${search}&after=${next}`), {
+    status: 200,
+    matches: [{ key: "o/7", values: { customer: "bob", amount: 3 } }],
+  });
+  const path = `fn/order:page?${search}&query=times&input=10`;
+  const { cursor, ...first } = await shop.ask<{ cursor: string }>(`${path}&count&cursor=`);
+  const items = [
+    { key: "o/5", result: 10 },
+    { key: "o/2", result: 20 },
+  ];
+  assert.deepEqual(first, { status: 200, items, count: 4 });
+  assert.deepEqual(await shop.ask(path, { method: "POST", body: JSON.stringify({ cursor }) }), {
+    status: 200,
+    items: [{ key: "o/7", result: 30 }],
+  });
+});
+
+test("a query runs on a list of keys, and the keys that do not fit are handed back", async () => {
+  await using shop = await open();
+  assert.deepEqual(await shop.ask('fn/order:queryMany?keys=["o/3","none"]&query=times&input=2'), {
+    status: 200,
+    items: [
+      { key: "o/3", result: 6 },
+      { key: "none", result: 0 },
+    ],
+  });
+  for (const [query, length] of [
+    ["long", 5],
+    ["times", 1_030],
+  ] as const) {
+    const keys = Array.from({ length }, (_, at) => `o/${at}`);
+    const { items, remaining } = await shop.ask<{ items: { key: string }[]; remaining: string[] }>(
+      "fn/order:queryMany",
+      { method: "POST", body: JSON.stringify({ keys, query, input: 1 }) },
+    );
+    assert.deepEqual([...items.map(({ key }) => key), ...remaining], keys);
+  }
+});
+
 test("mistakes are named", async () => {
   await using shop = await open();
   const mistakes = [
@@ -84,6 +134,16 @@ test("mistakes are named", async () => {
     ['fn/order:find?where={"amont":3}', 400, /did you mean .amount/],
     ["fn/order:find?after=o1", 400, /`next` of an earlier page/],
     ["fn/order:find?limit=ten", 400, /limit must be an integer/],
+    ["fn/order:find?count", 400, /:page/],
+    ["fn/order:find?offset=-1", 400, /offset must be/],
+    ["fn/order:page?cursor=o1", 400, /cursor/],
+    ["fn/order:page?query=place", 400, /place/],
+    ["fn/order:page?query=margin", 404, /margin/],
+    ["fn/order:page?query=refuse", 404, /o\/0.*it is gone/],
+    ["fn/order:queryMany?query=times", 400, /keys must be an array/],
+    ['fn/order:queryMany?keys=["a"]', 400, /query/],
+    ['fn/order:queryMany?keys=["a"]&query=long&limit=1', 400, /limit/],
+    ['fn/order:queryMany?keys=["a"]&query=long&where={}', 400, /where/],
     ["fn/order?where={}", 400, /:find/],
     ["fn/order:sum", 404, /:find or :total/],
     ["fn/diary:find", 400, /has no index/],
@@ -107,6 +167,11 @@ test("they need the grants that a client needs", async () => {
     ["list", "order:find?prefix=o/", 200],
     ["list", "order:find", 403],
     ["list", "order:total?prefix=o/&prefix=", 403],
+    ["list", "order:page?prefix=o/&count", 200],
+    ["list", "order:page?prefix=o/&query=times&input=1", 403],
+    ["query", "order:page?prefix=o/&query=times&input=1", 403],
+    ["query", 'order:queryMany?keys=["o/1"]&query=times&input=1', 200],
+    ["query", 'order:queryMany?keys=["o/1","p"]&query=times&input=1', 403],
     ["call", "order:total?prefix=o/", 403],
     ["watch", "order/o%2F1/events", 200],
     ["watch", "order/p/events", 403],
@@ -183,7 +248,10 @@ test("the OpenAPI document has them", async () => {
     Object.keys(document.paths).filter((path) => /:|events$/.test(path)),
     [
       ...["/fn/order/{key}/events", "/fn/order:find", "/fn/order:total"],
-      ...["/fn/secret:find", "/fn/secret:total", "/fn/diary/{key}/events"],
+      ...["/fn/order:page", "/fn/order:queryMany"],
+      ...["/fn/secret:find", "/fn/secret:total", "/fn/secret:page", "/fn/secret:queryMany"],
+      ...["/fn/diary/{key}/events", "/fn/diary:queryMany"],
     ],
   );
+  assert.doesNotMatch(JSON.stringify(document), /margin/);
 });
