@@ -84,7 +84,7 @@ export class Terminal {
     if (!this.isJson) process.stderr.write(`${text}\n`);
   }
 
-  /** Says on standard error what is wrong with a result: `data` with `--json`, otherwise `text`. */
+  /** Says on standard error what a result does not show: `data` with `--json`, otherwise `text`. */
   caveat(data: unknown, text: string): void {
     if (this.isJson) process.stderr.write(`${JSON.stringify(data)}\n`);
     else this.comment(`${this.paint("yellow", "●")} ${text}`);

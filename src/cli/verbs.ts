@@ -39,7 +39,8 @@ function settings(options: readonly VerbOption[]): readonly VerbOption[] {
 const keyPrefix: VerbOption = { flags: "--prefix <text>", says: "only keys that start with this" };
 const countOnly: VerbOption = { flags: "--dry-run", says: "count the keys, and change nothing" };
 const keyRate: VerbOption = { flags: "--rate <keys>", says: "maximum number of keys per second" };
-const conditionsHelp = `CONDITIONS is a JSON object with a value or a range for each name, such as '{"customer":"ann","amount":{"gte":100}}'.`;
+const conditionsHelp = `CONDITIONS is a JSON object with a value or a range for each name, such as '{"customer":"ann","amount":{"gte":100}}'. A condition can also be {"in":["ann","bob"]} or {"ne":"ann"}.`;
+const queryInput = { flags: "--input <json>", says: "input for the query" };
 
 export const verbs: readonly Verb[] = [
   {
@@ -150,13 +151,26 @@ export const verbs: readonly Verb[] = [
       { flags: "--order <name>", says: "indexed value to sort by (default: the key)" },
       { flags: "--descending", says: "sort from largest to smallest" },
       { flags: "--limit <count>", says: "maximum number of keys (default: all)" },
+      { flags: "--offset <count>", says: "number of matches to skip" },
+      { flags: "--count", says: "also print the number of all matches, on standard error" },
+      { flags: "--query <name>", says: "print this query's result for each match" },
+      queryInput,
       { flags: "--csv", says: "print CSV for a spreadsheet" },
     ],
     examples: [
       [`find order '{"customer":"ann"}'`, "all of Ann's orders"],
       ["find order --order amount --descending --limit 10", "the ten largest"],
+      ["find order --query receipt --csv", "every order's receipt"],
     ],
     load: () => import("./verbs/find.ts"),
+  },
+  {
+    usage: "query <function> <query> <keys...>",
+    group: "Use",
+    summary: "Run one query on several keys",
+    options: [anyNode, queryInput, { flags: "--csv", says: "print CSV for a spreadsheet" }],
+    examples: [["query cart items alice bob", "the items in two carts"]],
+    load: () => import("./verbs/query.ts"),
   },
   {
     usage: "total <function> [conditions]",

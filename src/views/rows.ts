@@ -71,7 +71,7 @@ export function connectorRow({ name, lastError, ...view }: ConnectorView): Row {
 export function matchRow({ key, values }: MatchView): Row {
   const cells = Object.entries(values).map(([name, value]) => [
     name === "key" ? "key (indexed)" : name,
-    indexedCell(value),
+    valueCell(value),
   ]);
   return { key: printable(key), ...(Object.fromEntries(cells) as Row) };
 }
@@ -83,11 +83,23 @@ export function totalRows({ groups, ...all }: TotalView, hasSum: boolean): reado
     count,
     ...(hasSum && { sum }),
   });
-  return [...groups.map((each) => rowOf(indexedCell(each.value), each)), rowOf("(all)", all)];
+  return [...groups.map((each) => rowOf(valueCell(each.value), each)), rowOf("(all)", all)];
 }
 
-function indexedCell(value: IndexedValue): string | number {
-  return typeof value === "number" ? value : printable(String(value ?? ""));
+/** Turns a JSON value into one that fits a cell: arrays and objects become JSON text. */
+export function flatValue(value: unknown = null): IndexedValue {
+  return typeof value === "object" && value !== null
+    ? JSON.stringify(value)
+    : (value as IndexedValue);
+}
+
+/** The most characters of a value in a table. Every key and every indexed string fits. */
+const cellLengthMax = 1_024;
+
+export function valueCell(value: unknown): string | number {
+  if (typeof value === "number") return value;
+  const text = String(flatValue(value) ?? "");
+  return printable(text.length > cellLengthMax ? `${text.slice(0, cellLengthMax)}…` : text);
 }
 
 export function usageRow(row: UsageRow): Row {

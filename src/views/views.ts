@@ -309,6 +309,19 @@ export interface MatchesView {
   readonly leftOut?: LeftOutView;
 }
 
+/** A page of a query's results, as returned by `/fn/{function}:page?query=`. */
+export interface ResultsView {
+  readonly items: readonly KeyResultView[];
+  /** Where the next page begins. Absent on the last page. */
+  readonly cursor?: string;
+  readonly leftOut?: LeftOutView;
+}
+
+export interface KeyResultView {
+  readonly key: string;
+  readonly result?: unknown;
+}
+
 /** A page of a table, as returned by `/fn/{function}/{key}/{table}:rows`. */
 export interface RowsView {
   readonly rows: readonly (readonly [key: unknown, value: unknown])[];
@@ -324,7 +337,7 @@ export interface RowsView {
 
 export interface MatchView {
   readonly key: string;
-  readonly values: Readonly<Record<string, IndexedValue>>;
+  readonly values: Readonly<Record<string, IndexedValue | readonly IndexedValue[]>>;
   /** The names of the values that are cut short or `null`, because the index cannot hold them. */
   readonly unindexed?: readonly string[];
 }

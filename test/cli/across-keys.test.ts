@@ -24,6 +24,12 @@ const functions = `
         ctx.emit("placed", amount);
       },
     },
+  });
+  export const post = defineFunction({
+    state: { head: crdt.register({}) },
+    index: { tag: (state) => state.head.value.tags },
+    handlers: { write: (ctx, head) => ctx.state.head.set(head) },
+    queries: { read: ({ state }, field) => (field ? state.head.value[field] : state.head.value) },
   });`;
 
 async function open(t: TestContext) {
@@ -89,6 +95,41 @@ test("find and total print CSV in which text stays text, and say what they leave
   const json = await run("find", "order", '{"customer":"bob"}', "--json");
   assert.equal(json.stdout, "");
   assert.match(json.stderr, /^{"leftOut":{"count":1,/);
+});
+
+test("arrays and a query's results are printed as tables, JSON and CSV", async (t) => {
+  const { project, node } = await open(t);
+  const get = await project.connect([node]);
+  const write = (key: string, head: object) => get("post", key)["write"]!(head);
+  await write("a", { tags: ["js", "a,b"], title: "=1" });
+  await Promise.all(
+    Array.from({ length: 1_100 }, (_, at) => write(`p${at + 1_000}`, { tags: ["go"] })),
+  );
+  await write("z", { tags: ["c"], "\u001b": "\u001b" });
+  const run = (line: string) => project.run([...line.split(" "), "--node", node.address]);
+  const lines = async (line: string) =>
+    (await run(line)).stdout
+      .trim()
+      .replaceAll(/ +/g, " ")
+      .split(/\r?\n ?/);
+  const find = 'find post {"tag":{"in":["js","c"]}}';
+  assert.deepEqual(await lines(find), ["key tag", 'a ["js","a,b"]', 'z ["c"]']);
+  assert.deepEqual(await lines(`${find} --offset 1 --csv`), ["key,tag", `"z","'[""c""]"`]);
+  const page = await run(`${find} --limit 1 --count --query read --input title --json`);
+  assert.deepEqual([page.stdout, page.stderr], ['{"key":"a","result":"=1"}\n', '{"count":2}\n']);
+  const all = await lines("find post --query read --offset 1 --csv");
+  assert.deepEqual([all.length, all[0]], [1_102, 'key,"result.tags","result.\u001b"']);
+  assert.deepEqual(await lines("query post read z none"), [
+    "key result.tags result.\\u001b",
+    'z ["c"] \\u001b',
+    "none",
+  ]);
+  assert.deepEqual(await lines("query post read a z --input title --csv"), [
+    "key,result",
+    `"a","'=1"`,
+    '"z",',
+  ]);
+  assert.match((await run("find post --input 1")).stderr, /--input needs --query/);
 });
 
 test(

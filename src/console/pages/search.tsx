@@ -1,7 +1,8 @@
-/** The page that searches a function's index and totals the matches. */
+/** The page that searches a function's index, and totals the matches or runs a query on them. */
 import { leftOutText, unindexedText } from "../../views/left-out-text.ts";
+import { resultRows } from "../../views/result-rows.ts";
 import { matchRow, totalRows } from "../../views/rows.ts";
-import type { MatchesView, TotalView } from "../../views/views.ts";
+import type { MatchesView, ResultsView, TotalView } from "../../views/views.ts";
 import type { PageProps } from "../page.ts";
 import { Card } from "../parts/card.tsx";
 import { Choice, ChoiceForm } from "../parts/choice.tsx";
@@ -36,12 +37,20 @@ export function SearchPage({ choices, functions }: PageProps) {
           {field("Keys that start with", "prefix")}
           {field("Order by", "order")}
           <Choice label="Direction" name="direction" value={direction} options={directions} />
+          {field("Skip", "offset")}
+          {field("Query", "query")}
+          {field("Input", "input")}
           {field("Group by", "by")}
           {field("Sum of", "sum")}
         </ChoiceForm>
         <p class="quiet">
           Searches the function's index. Write conditions as JSON:{" "}
-          <code>{'{"amount": {"gte": 100}}'}</code>
+          <code>
+            {
+              '{"amount": {"gte": 100}, "customer": {"in": ["ann", "bob"]}, "status": {"ne": "paid"}}'
+            }
+          </code>
+          . Name a query to see its result for each match; its input is JSON too.
         </p>
       </div>
       {name !== undefined && <Matches name={name} choices={choices} />}
@@ -50,42 +59,59 @@ export function SearchPage({ choices, functions }: PageProps) {
 }
 
 function Matches({ name, choices }: SearchProps) {
-  const { prefix, order, after, direction } = choices;
+  const { prefix, order, offset, query, input, after, direction } = choices;
   const descending = direction === "descending" ? "true" : undefined;
-  const { path, words } = searchOf("find", { name, choices }, { prefix, order, descending }, after);
-  const link = (cursor: string): string => linkTo("search", { ...choices, after: cursor });
+  const options = {
+    prefix,
+    order,
+    descending,
+    offset,
+    ...(query !== undefined && { query, input }),
+  };
+  const { path, words } = searchOf("find", { name, choices }, options, after);
   return (
-    <Shown asked={usePolled<MatchesView>(path, seldomMs)}>
-      {({ matches, next, leftOut }) => (
+    <Shown asked={usePolled<MatchesView | ResultsView>(path, seldomMs)}>
+      {(view) => (
         <>
           <Total name={name} choices={choices} />
-          <Card title="Matches">
-            {leftOut && <p class="notice warning">{leftOutText(leftOut)}</p>}
-            <p class="links">
-              {after !== undefined && <a href={link("")}>First matches</a>}
-              {next !== undefined && <a href={link(next)}>Next matches</a>}
-            </p>
-            <Table
-              label="Matches"
-              rows={matches.map(matchRow)}
-              empty="No key meets these conditions."
-              cells={{
-                key: (text, at) => (
-                  <a href={linkTo("state", { function: name, key: matches[at]!.key })}>{text}</a>
-                ),
-              }}
-            />
-            <Notes
-              notes={matches
-                .filter(({ unindexed }) => unindexed)
-                .slice(0, 1)
-                .map(unindexedText)}
-            />
-          </Card>
+          <MatchesCard name={name} choices={choices} view={view} />
           <Elsewhere words={words} path={path} />
         </>
       )}
     </Shown>
+  );
+}
+
+function MatchesCard({
+  name,
+  choices,
+  view,
+}: SearchProps & { readonly view: MatchesView | ResultsView }) {
+  const link = (cursor: string): string => linkTo("search", { ...choices, after: cursor });
+  const [items, rows, next] =
+    "items" in view
+      ? [view.items, resultRows(view.items), view.cursor]
+      : [view.matches, view.matches.map(matchRow), view.next];
+  const flawed = "items" in view ? undefined : view.matches.find(({ unindexed }) => unindexed);
+  return (
+    <Card title="Matches">
+      {view.leftOut && <p class="notice warning">{leftOutText(view.leftOut)}</p>}
+      <p class="links">
+        {choices.after !== undefined && <a href={link("")}>First matches</a>}
+        {next !== undefined && <a href={link(next)}>Next matches</a>}
+      </p>
+      <Table
+        label="Matches"
+        rows={rows}
+        empty={`No ${choices.offset === undefined ? "" : "further "}key meets these conditions.`}
+        cells={{
+          key: (text, at) => (
+            <a href={linkTo("state", { function: name, key: items[at]!.key })}>{text}</a>
+          ),
+        }}
+      />
+      <Notes notes={flawed ? [unindexedText(flawed)] : []} />
+    </Card>
   );
 }
 
@@ -130,9 +156,10 @@ function searchOf(
   const flags = given(options).flatMap(([option = "", text = ""]) =>
     option === "descending" ? [`--${option}`] : [`--${option}`, text],
   );
-  const query = String(new URLSearchParams(given({ where, ...options, after })));
+  const [route, start] = "query" in options ? ["page", "cursor"] : [verb, "after"];
+  const query = String(new URLSearchParams(given({ where, ...options, [start]: after })));
   return {
-    path: `${pathOf("fn", name)}:${verb}${query === "" ? "" : `?${query}`}`,
+    path: `${pathOf("fn", name)}:${route}${query === "" ? "" : `?${query}`}`,
     words: [verb, name, ...(where === undefined ? [] : [where]), ...flags],
   };
 }
