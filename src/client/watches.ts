@@ -17,6 +17,7 @@ import type {
   SnapshotMessage,
   WatchEndMessage,
 } from "../wire/messages.ts";
+import { searchAdvice } from "./call-errors.ts";
 import { catalogueEntry, encodeInput, isQuery } from "./call-preparation.ts";
 import { LatestValue } from "./latest-value.ts";
 import type { NodeLink } from "./node-link.ts";
@@ -268,7 +269,8 @@ function refusal(target: WatchTarget, end: WatchEndMessage, link: NodeLink): Lat
     const message = `${what}: ${link.node} runs a release without broadcasts; upgrade it`;
     return new LatticeError("incompatible", message, details);
   }
-  return new LatticeError(end.code, `${what}: ${end.message}`, details);
+  const advice = searchAdvice(field, end.code, link.protocol);
+  return new LatticeError(end.code, `${what}: ${end.message}${advice}`, details);
 }
 
 /**

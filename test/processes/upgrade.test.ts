@@ -168,6 +168,48 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     checkAttempts(site, roundCount);
   });
 
+  test("old searches work through every node, and new forms wait for the finish", async (t) => {
+    const site = await Site.open(t, { hasDisks: false, partitionCount });
+    await site.add("old", 0);
+    await site.add("new", 1);
+    await site.deploy("new", 1, "first");
+    const client = await site.connect("new");
+    const book = (key: string, result: number) =>
+      client.get("account", key).book({ result } as never);
+    await Promise.all(keys.map((key, at) => book(key, at + 1)));
+    const where = '{"booked":{"gt":10}}';
+    const keysIn = (text: string) => text.match(/{k\d+}/g);
+    for (const [command, at] of [
+      ["new", 0],
+      ["old", 1],
+    ] as const) {
+      const found = await site.succeed(command, at, "find", "account", where, "--order", "booked");
+      assert.deepEqual(keysIn(found), keys.slice(10));
+      assert.match(
+        await site.succeed(command, at, "total", "account", where, "--sum", "booked"),
+        /30 +765/,
+      );
+    }
+    const forms = [
+      ['find account {"booked":{"in":[4,5]}}', keys.slice(3, 5)],
+      ['find account {"booked":{"ne":1}} --order booked', keys.slice(1)],
+      ["find account --order booked --offset 38", keys.slice(38)],
+      ["find account --order booked --query booked", keys],
+      ["query account booked {k2} {k1}", ["{k2}", "{k1}"]],
+    ] as const;
+    for (const [line] of forms) {
+      for (const at of [0, 1]) {
+        const { stdout, stderr } = await site.run("new", at, ...line.split(" "));
+        assert.equal(stdout, "");
+        assert.match(stderr, /upgrade finish/, `${line} through n${at}: ${stderr}`);
+      }
+    }
+    await site.replace("new", 0);
+    await finish(site);
+    for (const [line, expected] of forms)
+      assert.deepEqual(keysIn(await site.succeed("new", 0, ...line.split(" "))), expected);
+  });
+
   test("an empty new node at a member's address ends no old node, and may be the first to use format 9", async (t) => {
     const site = await Site.open(t, { hasDisks: false, partitionCount });
     await site.add("old", 0, 1);

@@ -10,6 +10,7 @@ export function functionsOf(edition: string) {
   const account = defineFunction({
     whenSplit: "refuse",
     state: { balance: crdt.counter(), booked: crdt.counter() },
+    index: { booked: (state) => state.booked.value },
     tasks: {
       async settle(task, waits: boolean) {
         const amount = await task.step("price", () => 1);
