@@ -14,7 +14,7 @@ const rows: readonly (readonly [readonly Tier[], readonly string[]])[] = [
       // The one failover of real processes.
       "proof/failover/flights.",
       ...["simulation/seeds.", "storage/power-cuts.", "features/migration/versions."],
-      ...["features/migration/once.", "features/bucket/day."],
+      ...["features/migration/once.", "features/bucket/day.", "features/search/random."],
     ],
   ],
   [["quick"], ["simulation/judges/", "simulation/regressions."]],
