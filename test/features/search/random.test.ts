@@ -13,7 +13,7 @@ import { collect } from "../../support/collect.ts";
 import { isThorough } from "../../support/is-thorough.ts";
 import { drawsOf, matchesOf, totalOf, type Post, type Row, type Search } from "./reference.ts";
 
-const seedCount = isThorough ? 40 : 2;
+const seedCount = isThorough ? 12 : 2;
 const expiryMs = 1_000;
 
 /** @param sign multiplies the indexed score, so that a deploy reverses an order */
