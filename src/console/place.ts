@@ -11,7 +11,8 @@ export type Choices = Readonly<
     >
   >
 >;
-type OfSearch = "where" | "order" | "direction" | "offset" | "query" | "input" | "by" | "sum";
+type OfSearch =
+  "where" | "order" | "direction" | "offset" | "query" | "input" | "keys" | "by" | "sum";
 type OfTasks = "name" | "status" | "age" | "id";
 
 export function usePlace(): { readonly page: string; readonly choices: Choices } {

@@ -40,6 +40,9 @@ test(
     const keys = page.getByRole("link", { name: /^p\d+$/ });
     assert.deepEqual(await keys.allTextContents(), ["p202", "p203", "p204"]);
     await judge("search-results");
+    await page.getByLabel("List of keys").fill('["p100","none"]');
+    await press("button", "Search");
+    await see("<img src=x> none");
     assert.deepEqual(faults(), []);
   },
 );

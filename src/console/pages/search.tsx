@@ -10,7 +10,7 @@ import { Elsewhere } from "../parts/elsewhere.tsx";
 import { Notes } from "../parts/notes.tsx";
 import { Shown } from "../parts/shown.tsx";
 import { Table } from "../parts/table.tsx";
-import { linkTo, type Choices } from "../place.ts";
+import { linkTo, queryOf, type Choices } from "../place.ts";
 import { pathOf } from "../requests.ts";
 import { seldomMs, usePolled } from "../use-polled.ts";
 
@@ -28,6 +28,7 @@ export function SearchPage({ choices, functions }: PageProps) {
     <Choice label={label} name={name} value={choices[name] ?? ""} />
   );
   const { function: name, direction = "ascending" } = choices;
+  const Results = choices.keys === undefined ? Matches : KeyResults;
   return (
     <>
       <div class="card">
@@ -40,6 +41,7 @@ export function SearchPage({ choices, functions }: PageProps) {
           {field("Skip", "offset")}
           {field("Query", "query")}
           {field("Input", "input")}
+          {field("List of keys", "keys")}
           {field("Group by", "by")}
           {field("Sum of", "sum")}
         </ChoiceForm>
@@ -50,10 +52,11 @@ export function SearchPage({ choices, functions }: PageProps) {
               '{"amount": {"gte": 100}, "customer": {"in": ["ann", "bob"]}, "status": {"ne": "paid"}}'
             }
           </code>
-          . Name a query to see its result for each match; its input is JSON too.
+          . Name a query to see its result for each match; its input is JSON too. A list of keys,
+          such as <code>["a", "b"]</code>, takes the place of the search.
         </p>
       </div>
-      {name !== undefined && <Matches name={name} choices={choices} />}
+      {name !== undefined && <Results name={name} choices={choices} />}
     </>
   );
 }
@@ -112,6 +115,31 @@ function MatchesCard({
       />
       <Notes notes={flawed ? [unindexedText(flawed)] : []} />
     </Card>
+  );
+}
+
+function KeyResults({ name, choices: { keys = "", query = "", input = "" } }: SearchProps) {
+  const path = `${pathOf("fn", name)}:queryMany${queryOf({ keys, query, input })}`;
+  const flags = input === "" ? [] : ["--input", input];
+  return (
+    <Shown asked={usePolled<ResultsView & { remaining?: string[] }>(path, seldomMs)}>
+      {({ items, remaining = [] }) => (
+        <>
+          <Card title="Results">
+            <Table label="Results" rows={resultRows(items)} empty="The list is empty." />
+            <Notes
+              notes={
+                remaining.length > 0 ? ["Not all results fit; the command prints them all."] : []
+              }
+            />
+          </Card>
+          <Elsewhere
+            words={["query", name, query, ...items.map(({ key }) => key), ...remaining, ...flags]}
+            path={path}
+          />
+        </>
+      )}
+    </Shown>
   );
 }
 
