@@ -47,7 +47,7 @@ async function perform(
   turn.checkActive();
   const abort = new AbortController();
   const forget = turn.onRevoke((reason) => {
-    abort.abort(reason);
+    abort.abort(reason());
   });
   let timer: { cancel(): void } | undefined;
   try {

@@ -21,7 +21,7 @@ export function sleep(turn: Turn, platform: TurnServices["platform"], ms: number
   return new TurnPromise<undefined>({ turn, platform, what: "ctx.sleep" }, (resolve, reject) => {
     const forget = turn.onRevoke((reason) => {
       timer.cancel();
-      reject(reason);
+      reject(reason());
     });
     const timer = platform.timers.after(ms, () => {
       turn.resume(() => {

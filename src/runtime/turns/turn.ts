@@ -342,12 +342,15 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     if (extras.onRevoke === undefined) return;
     const listeners = extras.onRevoke;
     extras.onRevoke = undefined;
-    const ended = reason ?? new LatticeError("cancelled", `${this.label}: its run is over`);
+    const ended = () => reason ?? new LatticeError("cancelled", `${this.label}: its run is over`);
     for (const listener of listeners) listener(ended);
   }
 
-  /** Calls `listener` when the context is revoked; returns a function that removes it. */
-  onRevoke(listener: (reason: LatticeError) => void): () => void {
+  /**
+   * Calls `listener` when the context is revoked; returns a function that removes it. The reason is
+   * made on demand, because its stack trace is a large part of the cost of a transaction.
+   */
+  onRevoke(listener: (reason: () => LatticeError) => void): () => void {
     const extras = this.#open();
     extras.onRevoke ??= new Set();
     extras.onRevoke.add(listener);
@@ -514,7 +517,7 @@ class TurnExtras {
   /** The errors that the system threw into the handler and that may reach the caller unchanged. */
   passable: Set<unknown> | undefined = undefined;
   abort: AbortController | undefined = undefined;
-  onRevoke: Set<(reason: LatticeError) => void> | undefined = undefined;
+  onRevoke: Set<(reason: () => LatticeError) => void> | undefined = undefined;
   afterCommit: (() => void | Promise<void>)[] | undefined = undefined;
   endedBecause: LatticeError | undefined = undefined;
   rollback: Rollback | undefined = undefined;
