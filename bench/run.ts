@@ -8,6 +8,7 @@ import { benchesAgainst, clusterBenches, profiledWorks, w1 } from "./cluster/ben
 import { bucketBench } from "./cluster/bucket/bench.ts";
 import { coldKeysBench } from "./cluster/cold-keys/bench.ts";
 import { copiesBench, copiesName } from "./cluster/copies-bench.ts";
+import { realworldBench } from "./cluster/realworld/bench.ts";
 import { tablesBench } from "./cluster/tables-bench.ts";
 import { taskStepsAgainst } from "./cluster/task-benches.ts";
 import { parseBenchArguments, usage, type BenchArguments } from "./lib/arguments.ts";
@@ -171,7 +172,7 @@ async function runCluster(bench: ClusterBench, options: BenchArguments): Promise
   return { ...report, invalid: failures.concat(report.invalid ?? []).join("; ") };
 }
 
-/** Measures the targets of a bench that need nodes of their own. They have no smoke size. */
+/** Measures the targets of a bench that its loads cannot show. They have no smoke size. */
 async function moreTargets(bench: ClusterBench, { smoke }: BenchArguments) {
   if (smoke) return [];
   switch (bench.name) {
@@ -184,6 +185,8 @@ async function moreTargets(bench: ClusterBench, { smoke }: BenchArguments) {
       ];
     case bucketBench.name:
       return (await import("./cluster/bucket/pause-and-load.ts")).measurePauseAndLoad();
+    case realworldBench.name:
+      return (await import("./cluster/realworld/store-lines.ts")).countStoreLines();
     default:
       return [];
   }

@@ -11,6 +11,7 @@ import { copiesBench } from "./copies-bench.ts";
 import { flowBench } from "./flow-bench.ts";
 import { overloadBench } from "./overload-bench.ts";
 import { durableSteps, inMemory, onDisk } from "./peer-benches.ts";
+import { realworldBench } from "./realworld/bench.ts";
 import { tablesBench } from "./tables-bench.ts";
 import { taskListBench, taskStepsName } from "./task-benches.ts";
 import type { Work } from "../lib/parts.ts";
@@ -486,6 +487,7 @@ export const clusterBenches: readonly ClusterBench[] = [
   tablesBench,
   coldKeysBench,
   bucketBench,
+  realworldBench,
   {
     name: "processes",
     title: "Handlers that compute for 50 µs, on 2 nodes instead of 1",

@@ -64,6 +64,10 @@ export class Fleet {
     await this.#caller.ask(connect, "done", answerTimeoutMs);
   }
 
+  async sample(): Promise<readonly unknown[]> {
+    return (await this.#caller.ask({ type: "sample" }, "sample", runSlackMs)).answers;
+  }
+
   async prepare(load: Load): Promise<void> {
     await this.#caller.ask(
       { type: "prepare", load },

@@ -12,6 +12,7 @@ export interface HostArguments {
 }
 
 export type HostRequest =
+  | { readonly type: "sample" }
   | { readonly type: "processor-time" }
   /** Of a server: what it holds in memory once garbage is gone. */
   | { readonly type: "memory" }
@@ -30,6 +31,7 @@ export type HostRequest =
   | { readonly type: "end" };
 
 export type HostReport =
+  | { readonly type: "sample"; readonly answers: readonly unknown[] }
   /** `address` is "" for a client. */
   | { readonly type: "ready"; readonly address: string }
   /** Used by this process so far, microseconds. */

@@ -7,7 +7,8 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { bundle } from "../../scripts/programs/bundle.ts";
 import type { HostArguments, HostReport, HostRequest } from "./host-messages.ts";
 
-const startTimeoutMs = 60_000;
+/** Some servers load their data before they are ready. */
+const startTimeoutMs = 300_000;
 
 export interface HostProcessOptions extends HostArguments {
   /** The processor that it may use; `undefined` for any. */

@@ -66,6 +66,8 @@ async function answer(request: HostRequest): Promise<HostReport> {
     case "check":
       await lastUsed?.check?.();
       return { type: "done" };
+    case "sample":
+      return { type: "sample", answers: (await connected().sample?.()) ?? [] };
     case "memory":
       // Finalizers run after a collection, and free more for the next.
       liveBytes();

@@ -3,6 +3,7 @@
  * every repetition. So whatever else the machine does hits all of them, and a ratio within one
  * repetition means something where a rate alone does not.
  */
+import assert from "node:assert/strict";
 import type { ClusterBench, Place } from "./cluster-bench.ts";
 import { Fleet, type FleetOptions } from "./fleet.ts";
 import { loadName, type Load, type Timing } from "./load.ts";
@@ -59,7 +60,8 @@ export interface Outcome {
 
 /**
  * A cell that fails is left out. Its subject may be in any state then, so it is started anew for
- * its other cells. A subject that fails to start or to warm up is left out altogether.
+ * its other cells. A subject that fails to start or to warm up is left out altogether, and so is
+ * one whose sample of answers differs from the first.
  */
 export async function measure(bench: ClusterBench, options: MeasureOptions): Promise<Outcome> {
   const { places, repetitions, measureMs, progress } = options;
@@ -68,6 +70,7 @@ export async function measure(bench: ClusterBench, options: MeasureOptions): Pro
   const timing = { warmUpMs: measureMs * warmUpShare, measureMs };
   const fleets = new Map<SubjectName, Fleet>();
   const failures: string[] = [];
+  const firstAnswers: unknown[] = [];
   const cells = new Set(
     places.map(([subject, load]) => ({ subject, load, measurements: [] as Measurement[] })),
   );
@@ -77,6 +80,8 @@ export async function measure(bench: ClusterBench, options: MeasureOptions): Pro
     try {
       const fleet = await Fleet.start(subject, { ...options, sharesCores, ...timeout });
       fleets.set(subject, fleet);
+      for (const [index, answer] of (await fleet.sample()).entries())
+        assert.deepEqual(answer, (firstAnswers[index] ??= answer));
       await warmUp(fleet, measureMs, bench.warmUpLoad);
     } catch (error) {
       failures.push(`${subject} did not start (${String(error)})`);

@@ -26,6 +26,8 @@ export interface Caller {
   call(key: string): Promise<unknown>;
   /** In a load with a `callCount`, a call counts as so many: the steps of a task. @default 1 */
   readonly weight?: number;
+  /** Called before any load. All subjects of a bench that have it must return equal answers. */
+  sample?(): Promise<unknown[]>;
   /** Called before every measurement, which does not count it. */
   prepare?(): Promise<void>;
   /** Called after a closed load, outside its time. Rejects if the calls have left a wrong state. */

@@ -9,6 +9,7 @@ const stream = () => import("../cluster/stream.ts");
 const transfers = () => import("../cluster/transfers.ts");
 const flow = () => import("../cluster/flow.ts");
 const busy = async () => (await import("../cluster/busy.ts")).busy;
+const sites = () => import("../cluster/realworld/sites.ts");
 const restate = () => import("../peers/restate.ts");
 const redis = () => import("../peers/redis.ts");
 
@@ -49,6 +50,9 @@ const subjects = {
   "one-busy": [1, busy],
   "three-busy": [3, busy],
   tables: [3, async () => (await import("../cluster/tables.ts")).tables],
+  realworld: [1, async () => (await sites()).onLatticework],
+  "realworld-postgres": [1, async () => (await sites()).onPostgres],
+  orders: [1, async () => (await import("../cluster/realworld/orders.ts")).orders],
   "one-node": [1, () => copies({ nodeCount: 1 })],
   "three-nodes": [3, () => copies({ nodeCount: 3 })],
   "three-nodes-128": [3, () => copies({ nodeCount: 3, partitions: 128 })],

@@ -16,6 +16,7 @@ export function installPeers(): void {
   run("npm", ["install", "--save-exact", ...quiet, ...packages]);
   if (!installedNeeds().has("redis-server")) installRedis();
   const installed = installedNeeds();
+  if (!installed.has("postgresql")) console.log("For PostgreSQL: sudo apt-get install postgresql");
   const missing = allNeeds.filter((need) => !installed.has(need));
   if (missing.length > 0) throw new Error(`still missing: ${missing.join(", ")}`);
 }

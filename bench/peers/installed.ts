@@ -26,8 +26,9 @@ export const npmPackages = {
 } as const;
 
 export type NpmPackage = keyof typeof npmPackages;
-export type Need = NpmPackage | "redis-server";
+export type Need = NpmPackage | "redis-server" | "postgresql";
 
+/** What `--install` fetches. PostgreSQL comes from the system. */
 export const allNeeds: readonly Need[] = [
   "redis-server",
   ...(Object.keys(npmPackages) as NpmPackage[]),
@@ -38,6 +39,8 @@ export function installedNeeds(): ReadonlyMap<Need, string> {
   const installed = new Map<Need, string>();
   const redis = findRedisServer();
   if (redis !== undefined) installed.set("redis-server", redis.version);
+  const postgres = findPostgres();
+  if (postgres !== undefined) installed.set("postgresql", postgres.version);
   for (const [name, version] of Object.entries(npmPackages)) {
     const folder = path.join(peersFolder, "node_modules", name);
     if (existsSync(folder)) installed.set(name as NpmPackage, version);
@@ -76,4 +79,13 @@ export function findRedisServer(): RedisServer | undefined {
     if (status === 0) return { command, env, version };
   }
   return undefined;
+}
+
+/** Finds the programs of the newest PostgreSQL that Debian or Ubuntu has installed. */
+export function findPostgres(): { readonly folder: string; readonly version: string } | undefined {
+  const root = "/usr/lib/postgresql";
+  return (existsSync(root) ? readdirSync(root) : [])
+    .sort((a, b) => Number(b) - Number(a))
+    .map((version) => ({ folder: path.join(root, version, "bin"), version }))
+    .find(({ folder }) => existsSync(path.join(folder, "initdb")));
 }

@@ -26,6 +26,7 @@ const needs: Partial<Record<SubjectName, readonly Need[]>> = {
   restate,
   "restate-stepping": restate,
   "durable-objects": ["workerd", "undici"],
+  "realworld-postgres": ["postgresql"],
   moleculer: ["moleculer"],
 };
 

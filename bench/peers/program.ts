@@ -19,7 +19,7 @@ export function startProgram(command: string, args: string[], options: SpawnOpti
   const child = spawn(command, args, { ...options, stdio: ["ignore", 2, 2] });
   pid = child.pid ?? 0;
   // The program has to stop writing before its folder is removed.
-  process.prependOnceListener("exit", () => child.kill("SIGKILL"));
+  process.prependOnceListener("exit", () => child.kill(options.killSignal ?? "SIGKILL"));
   child.once("exit", (code, signal) => {
     throw new Error(`${command} ended with ${String(signal ?? code)}`);
   });

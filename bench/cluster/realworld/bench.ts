@@ -1,0 +1,51 @@
+/**
+ * Compares `examples/realworld` with the same HTTP layer on PostgreSQL, and a search with a plain
+ * query. Loads have a number of calls rather than a time, so both sites always hold the same data.
+ */
+import { atPlaces, type ClusterBench, type Target } from "../../lib/cluster-bench.ts";
+import { closed } from "../../lib/load.ts";
+import { endpoints } from "./data.ts";
+
+export const orderCounts = { few: 20_000, many: 200_000 };
+export const searchName = (count: number) => `ten of ${count.toLocaleString("en-US")} keys`;
+
+const name = "realworld";
+const concurrency = 16;
+const query = closed(concurrency, { operation: "query", callCount: 5_000 });
+
+function besidePostgres(operation: string, callCount: number, atMost: number): Target {
+  const load = closed(concurrency, { operation, callCount });
+  return {
+    name,
+    says: `processor time of "${operation}", beside Node.js with PostgreSQL`,
+    measured: "serverUsPerCall",
+    of: ["realworld", load],
+    to: ["realworld-postgres", load],
+    atMost,
+  };
+}
+
+const targets = [
+  besidePostgres("mix", 600, 0.5),
+  ...Object.keys(endpoints).map((operation) => besidePostgres(operation, 200, 1)),
+  ...Object.values(orderCounts)
+    .map(searchName)
+    .map((operation): Target => ({
+      name,
+      says: `processor time of finding ${operation}, beside a plain query`,
+      measured: "serverUsPerCall",
+      of: ["orders", closed(concurrency, { operation, callCount: 1_000 })],
+      to: ["orders", query],
+      atMost: 30,
+    })),
+];
+
+export const realworldBench: ClusterBench = {
+  name,
+  title: "A blogging site on 1 embedded node and on PostgreSQL, both durable",
+  ...atPlaces(targets.flatMap(({ of, to = of }) => [of, to])),
+  references: ["realworld-postgres"],
+  warmUpLoad: closed(concurrency, { callCount: 400 }),
+  sharesCores: true,
+  targets,
+};

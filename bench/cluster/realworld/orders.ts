@@ -1,0 +1,53 @@
+/** A client asks for a customer's ten newest orders, among few and among many. */
+import assert from "node:assert/strict";
+import { crdt, defineFunction } from "latticework";
+import { connect } from "latticework/client";
+import { startNode } from "latticework/node";
+import type { Caller, Subject } from "../../lib/subject.ts";
+import { orderCounts, searchName } from "./bench.ts";
+import { each, times } from "./data.ts";
+
+const limit = 10;
+const queriedKeyCount = 1_000;
+
+const defineOrder = () =>
+  defineFunction({
+    state: { customer: crdt.register(""), at: crdt.register(0) },
+    index: { customer: (state) => state.customer.value, at: (state) => state.at.value },
+    handlers: {
+      place(ctx, customer: string) {
+        ctx.state.customer.set(customer);
+        ctx.state.at.set(ctx.now());
+      },
+    },
+    queries: { at: (ctx) => ctx.state.at.value },
+  });
+const functions = { few: defineOrder(), many: defineOrder() };
+const names = ["few", "many"] as const;
+const customerOf = (order: number) => `customer-${Math.ceil(order / limit)}`;
+const anyUpTo = (count: number) => 1 + Math.floor(Math.random() * count);
+
+export const orders: Subject = {
+  async serve() {
+    const node = await startNode({ functions, listen: { port: 0 }, logger: "error" });
+    for (const name of names)
+      await each(times(orderCounts[name], Number), (n) =>
+        node.get(name, `order-${n}`).place(customerOf(n)),
+      );
+    return node.address;
+  },
+  async connect(nodes) {
+    const client = await connect<typeof functions>({ nodes });
+    const query = () => client.get("few", `order-${anyUpTo(queriedKeyCount)}`).at();
+    const search = async (name: keyof typeof functions) => {
+      const where = { customer: customerOf(anyUpTo(orderCounts[name])) };
+      const newest = client.find(name, where, { order: "at", descending: true, limit });
+      assert.equal((await newest.page()).items.length, limit);
+    };
+    const of = (operation: string): Caller => {
+      const name = names.find((one) => searchName(orderCounts[one]) === operation);
+      return { call: name === undefined ? query : () => search(name) };
+    };
+    return { call: () => search("few"), of };
+  },
+};

@@ -1,0 +1,74 @@
+/** The HTTP layer of `examples/realworld` on each store, filled with the same data. */
+import { createServer } from "node:http";
+import { getRequestListener } from "@hono/node-server";
+import { startNode } from "latticework/node";
+import type { Pool } from "pg";
+import { createApi } from "../../../examples/realworld/api.ts";
+import { functions } from "../../../examples/realworld/functions.ts";
+import type { Store } from "../../../examples/realworld/model.ts";
+import { createStore } from "../../../examples/realworld/store.ts";
+import { ownFolder } from "../../lib/own-folder.ts";
+import type { Subject } from "../../lib/subject.ts";
+import { postgresTimeUs, startPostgres } from "../../peers/postgres-server.ts";
+import { host, listen } from "../../peers/program.ts";
+import { each, makeSite, tokenSecret } from "./data.ts";
+import { createSqlStore, schema } from "./sql-store.ts";
+import { visitors } from "./visitors.ts";
+
+export const onLatticework: Subject = {
+  async serve() {
+    const durable = { dataDir: ownFolder(), acks: "durable" } as const;
+    const node = await startNode({ functions, ...durable, listen: { port: 0 }, logger: "error" });
+    const article = (slug: string) => node.get("article", `{${slug}}`);
+    const { users, articles, follows, favorites, comments } = makeSite();
+    // Writes to one article are cheaper together. The sort keeps its comments in order.
+    for (const list of [favorites, comments]) list.sort((a, b) => a.slug.localeCompare(b.slug));
+    await each(users, (user) => node.get("user", user.id).save(user));
+    await each(articles, (it) => article(it.slug).publish(it));
+    await each(follows, ({ fan, author }) => node.get("user", fan).follow(author));
+    await each(favorites, ({ fan, slug }) => article(slug).setFavorite({ me: fan, on: true }));
+    await each(comments, ({ slug, ...comment }) => article(slug).comment(comment));
+    return serveApi(createStore(node));
+  },
+  connect: visitors,
+};
+
+/** How each list of `makeSite` is loaded in bulk, from JSON objects named `it`. */
+const inserts = {
+  users: `(username, email, hash) select it->>'username', it->>'email', it->>'passwordHash' from list`,
+  articles: `(slug, author, created, updated, title, description, body, tags)
+    select it->>'slug', (it->>'author')::int, (it->>'createdAt')::timestamptz,
+      (it->>'updatedAt')::timestamptz, it->>'title', it->>'description', it->>'body',
+      array(select jsonb_array_elements_text(it->'tagList')) from list`,
+  follows: "select (it->>'fan')::int, (it->>'author')::int from list",
+  favorites: "select id, (it->>'fan')::int from list join articles on slug = it->>'slug'",
+  comments: `(article, author, created, body)
+    select id, (it->>'author')::int, (it->>'createdAt')::timestamptz as at, it->>'body'
+    from list join articles on slug = it->>'slug' order by at`,
+};
+
+let pool: Pool;
+
+export const onPostgres: Subject = {
+  async serve() {
+    pool = await startPostgres();
+    await pool.query(schema);
+    for (const [table, rows] of Object.entries(makeSite())) {
+      const sql = `with list as (select jsonb_array_elements($1) as it)
+        insert into ${table} ${inserts[table as keyof typeof inserts]} on conflict do nothing`;
+      await pool.query(sql, [JSON.stringify(rows)]);
+    }
+    await pool.query("insert into taggings select id, unnest(tags), created from articles");
+    await pool.query("vacuum analyze");
+    return serveApi(createSqlStore(pool));
+  },
+  connect: visitors,
+  programTimeUs: () => postgresTimeUs(pool),
+};
+
+async function serveApi(store: Store): Promise<string> {
+  const answer = getRequestListener(createApi(store, tokenSecret).fetch);
+  // Connections stay open while the other subjects take their turns.
+  const server = createServer({ keepAliveTimeout: 0 }, (...both) => void answer(...both));
+  return `http://${host}:${await listen(server)}`;
+}
