@@ -15,8 +15,11 @@ export type QueryName<Q, I extends boolean> = keyof Q &
 
 /** The options of a page that runs the query named `K`, if any. */
 export interface PageOptions<K = never> {
-  /** The `cursor` of the previous page. It takes the place of the search's `offset` and `after`. */
-  readonly cursor?: string | undefined;
+  /**
+   * The `cursor` of the previous page. It takes the place of the search's `offset` and `after`.
+   * `null` and `""` mean the first page.
+   */
+  readonly cursor?: string | null | undefined;
   /** Also counts all matches, on whichever page they are. @default false */
   readonly count?: boolean | undefined;
   /** The name of the query to run on each match, with `input`. @default none: items are matches */

@@ -48,7 +48,7 @@ const answers: Readonly<Record<string, (search: Search, given: Parameters) => Pr
   keys: listKeys,
   find,
   page: (search, { cursor, count, query, input, ...options }) =>
-    search(options, { cursor: cursor === "" ? undefined : cursor, count, query, input }),
+    search(options, { cursor, count, query, input }),
   total: (search, options) => search(options),
   queryMany,
 };

@@ -13,6 +13,7 @@ import { TurnPromise } from "../../runtime/context/turn-promise.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { OwnSearches } from "./own-searches.ts";
+import { isBadCursor } from "./pages/cursor.ts";
 
 type Verb = keyof FunctionSearcher;
 type Method = (target: unknown, ...rest: unknown[]) => unknown;
@@ -31,7 +32,7 @@ export function searchContext(runtime: Runtime, own: OwnSearches): Record<Verb, 
       (resolve, reject) => {
         Promise.resolve(run()).then(
           (value) => turn.resume(() => resolve(value)),
-          (error: unknown) => reject(passOnFailure(turn, error as LatticeError)),
+          (error: unknown) => reject(failureIn(turn, error as LatticeError)),
         );
       },
     );
@@ -55,6 +56,10 @@ export function searchContext(runtime: Runtime, own: OwnSearches): Record<Verb, 
       (...given) =>
         promised(turn, "queryMany", () => methodOf(runtime, "queryMany", callOf(turn))(...given)),
   };
+}
+
+function failureIn(turn: Turn, error: LatticeError): LatticeError {
+  return isBadCursor(error) ? turn.letPass(error) : passOnFailure(turn, error);
 }
 
 export function stepSearcher(

@@ -62,6 +62,7 @@ const site = defineFunction({
     forget: (ctx) => void ctx.queryMany(post, ["p2"], "picky"),
   },
   queries: {
+    list: async (ctx, cursor: string | null) => (await ctx.find(post, {}).page({ cursor })).items,
     async summary({ find, total }) {
       const keys: string[] = [];
       for await (const { key } of find(post, { rank: { gte: 1 } })) keys.push(key);
@@ -132,7 +133,7 @@ test("a cursor leads through all pages, and the offset applies only to the first
     assert.deepEqual([resultsOf<number>(first), first.count], [[60, 50, 40, 30], 7]);
     const items = [2, 1].map((rank) => ({ key: `p${rank}`, values: { rank } }));
     assert.deepEqual(await found.page({ cursor: first.cursor, count: true }), { items, count: 7 });
-    for (const cursor of [first.cursor, "", "%", "bnVsbA"])
+    for (const cursor of [first.cursor, "%", "bnVsbA"])
       await assert.rejects(searcher.find("post", {}).page({ cursor }).then(), /cursor must come/);
   }
 });
@@ -349,4 +350,11 @@ test("conditions and queries see migrated state", async () => {
     resultsOf(await cluster.client.find("post", { rank: 11 }).page({ query: "rank" })),
     [11],
   );
+});
+
+test("a function passes a bad cursor back as its caller's mistake, and takes a blank one", async () => {
+  await using cluster = await createTestCluster({ functions, nodes: 1 });
+  const home = cluster.client.get("site", "home");
+  await assert.rejects(home.list("junk"), { code: "invalid_argument" });
+  for (const cursor of ["", null]) assert.deepEqual(await home.list(cursor), []);
 });

@@ -3,6 +3,7 @@
  * conditions and grants apply whatever the position is.
  */
 import { invalid } from "../../../definition/checks/options.ts";
+import type { LatticeError } from "../../../model/error.ts";
 import { checkValue } from "../../../model/value-check.ts";
 import type { FindQuery } from "../query/query.ts";
 import { sortValue, type Row } from "../query/row.ts";
@@ -19,6 +20,11 @@ export function positionOf(cursor: string, { order = "", descending }: FindQuery
   if (name === order && isDescending === descending && typeof key === "string")
     return { key, values: { [order]: value ?? null } };
   throw invalid("page", "cursor must come from an earlier page of a search in the same order");
+}
+
+/** Whether a search was refused for its cursor, which usually comes from a function's caller. */
+export function isBadCursor({ code, message }: LatticeError): boolean {
+  return code === "invalid_argument" && message.startsWith("page: cursor must");
 }
 
 function partsOf(cursor: string): readonly unknown[] {

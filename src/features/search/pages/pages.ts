@@ -28,7 +28,10 @@ const anyValue = {
   accepts: (value: unknown): value is Value => value !== undefined,
 };
 const pageRules = {
-  cursor: text,
+  cursor: {
+    wanted: "a string",
+    accepts: (value: unknown): value is string | null => value === null || text.accepts(value),
+  },
   count: { ...boolean, default: false },
   query: text,
   input: anyValue,
@@ -65,6 +68,12 @@ export function findOf({ where, options }: SearchInput): SearchInput {
   return { type: "find", where, options };
 }
 
+function pageOptionsOf(read: unknown) {
+  const misplaced = ["limit", "offset", "order"].find((name) => isRecord(read) && name in read);
+  if (misplaced !== undefined) throw invalid("page", `${misplaced} is an option of find`);
+  return checkOptions("page", read, pageRules, "{ query, cursor }");
+}
+
 export class Pages {
   readonly #runtime: Runtime;
   readonly #searches: Searches;
@@ -97,7 +106,7 @@ export class Pages {
   async #page(request: PageRequest): Promise<Page<{ readonly key: string }>> {
     const { functionName, principal } = request;
     const { where, read } = request.input;
-    const { query, input, ...paging } = checkOptions("page", read, pageRules, "{ query, cursor }");
+    const { query, input, ...paging } = pageOptionsOf(read);
     const search = queryOf(
       this.#runtime.registry.find(functionName),
       findOf(request.input),
@@ -116,13 +125,13 @@ export class Pages {
   #find(
     request: PageRequest,
     search: FindQuery,
-    { cursor, count }: { readonly cursor: string | undefined; readonly count: boolean },
+    { cursor, count }: { readonly cursor: string | null | undefined; readonly count: boolean },
   ): Promise<SearchPage<Row>> {
     const { where, options: given } = request.input;
     const options = {
       ...given,
       limit: Math.min(given.limit ?? limitDefault, limits.pageItemsMax),
-      ...(cursor !== undefined && { after: positionOf(cursor, search), offset: 0 }),
+      ...(cursor ? { after: positionOf(cursor, search), offset: 0 } : {}),
       ...(count && { count }),
       brief: runsQuery(request.input),
     };
