@@ -44,7 +44,7 @@ export function valuesOf(
   { definition: { index = {} } }: RegisteredFunction,
   names: readonly string[] = Object.keys(index),
 ): Omit<Row, "key"> {
-  const values: Record<string, Cell> = {};
+  const values = { ...blankOf(index) };
   const unindexed: string[] = [];
   for (const name of names) {
     const value = index[name]!(draft.view as never) ?? null;
@@ -53,6 +53,17 @@ export function valuesOf(
     values[name] = checkValue(cell ?? substituteFor(value), name) as Cell;
   }
   return unindexed.length === 0 ? { values } : { values, unindexed };
+}
+
+const blanks = new WeakMap<object, Row["values"]>();
+
+/** Returns `null` for each value. V8 gives copies of a parsed object no spare fields, unlike `{}`. */
+function blankOf(index: object): Row["values"] {
+  if (!blanks.has(index)) {
+    const nulls = Object.fromEntries(Object.keys(index).map((name) => [name, null]));
+    blanks.set(index, JSON.parse(JSON.stringify(nulls)) as Row["values"]);
+  }
+  return blanks.get(index)!;
 }
 
 /** Returns a value as the index holds it, or `undefined` if it cannot. An array is copied. */

@@ -119,8 +119,9 @@ function insert<T extends Keyed>(node: TreeNode<T>, value: IndexValue, item: T):
   const child = node.children?.[at];
   node.size += 1;
   if (child === undefined) {
-    node.values.splice(at, 0, value);
-    node.items.splice(at, 0, item);
+    // A copy has no spare capacity, whereas an array that grows in place reserves a half more.
+    node.values = node.values.toSpliced(at, 0, value);
+    node.items = node.items.toSpliced(at, 0, item);
     return;
   }
   insert(child, value, item);
