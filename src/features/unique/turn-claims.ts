@@ -11,8 +11,10 @@ import { checkClaimCount, claimsFor, type Claim, type Claims } from "./claims.ts
 export class TurnClaims {
   readonly #turn: Turn;
   readonly #runtime: Runtime;
-  /** The names whose claims are under way. */
-  readonly #open = new Set<string>();
+  /** The claims that are under way, by name. */
+  readonly #open = new Map<string, TurnPromise<void>>();
+  /** The claims that were being awaited when another failed. `Promise.all` leaves those behind. */
+  readonly #leftBehind = new Set<TurnPromise<void>>();
   readonly #failed: TurnPromise<void>[] = [];
 
   constructor(turn: Turn, runtime: Runtime) {
@@ -35,9 +37,8 @@ export class TurnClaims {
 
   /** Fails a turn that would commit without knowing that its claims have succeeded. */
   checkAwaited(): void {
-    const failed = this.#failed;
-    // After a failure, `Promise.all` leaves the other claims behind.
-    if (failed.length > 0 ? failed.every((one) => one.isAwaited) : this.#open.size === 0) return;
+    const isPending = [...this.#open.values()].some((one) => !this.#leftBehind.has(one));
+    if (!isPending && this.#failed.every((one) => one.isAwaited)) return;
     const what = `the handler did not wait for ctx.claim; ${nothing}: write await ctx.claim(…)`;
     throw turnError(this.#turn, "invalid_argument", what);
   }
@@ -45,7 +46,6 @@ export class TurnClaims {
   #acquire(name: string, claims: Claims): Promise<void> {
     const turn = this.#turn;
     const origin = { turn, platform: this.#runtime.platform, what: "ctx.claim" };
-    this.#open.add(name);
     const promise = new TurnPromise<void>(origin, (resolve, reject) => {
       acquire(turn, this.#runtime, claims)
         .then(() => new Promise<void>((goOn) => turn.resume(goOn)))
@@ -56,11 +56,18 @@ export class TurnClaims {
         })
         .catch((error: unknown) => {
           this.#open.delete(name);
-          this.#failed.push(promise);
+          this.#noteFailure(promise);
           reject(error, { isHarmless: turn.isRevoked });
         });
     });
+    this.#open.set(name, promise);
     return promise;
+  }
+
+  #noteFailure(failed: TurnPromise<void>): void {
+    this.#failed.push(failed);
+    if (this.#leftBehind.has(failed)) return;
+    for (const one of this.#open.values()) if (one.isAwaited) this.#leftBehind.add(one);
   }
 
   #write(name: string, claims: Claims): void {

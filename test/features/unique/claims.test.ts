@@ -81,6 +81,16 @@ test("a handler that does not await its claim commits nothing", async () => {
   assert.equal(await get("bob").email(), null);
 });
 
+test("a caught failure excuses only the claims that were awaited with it", async () => {
+  const { cluster, get } = await openSite();
+  await get("ann").take("x");
+  void outcomeOf(get("slow").slowly({ claims: [["name", "x"]], ms: 5_000 }));
+  await cluster.advance(500);
+  for (const when of ["before", "after"] as const)
+    await assert.rejects(get(when).fallBack(when), /write await ctx.claim/);
+  await get("bob").fallBack("together");
+});
+
 test("a key holds several values, however odd, and other types are refused", async () => {
   const { get, holder } = await openSite();
   const odd = ["", "{tag}/\n\0", "__proto__", "😀", "x".repeat(100_000), 7];
