@@ -8,6 +8,9 @@ import { Causes, Refusals } from "./refusals.ts";
 import { RepeatedKeys } from "./repeated-keys.ts";
 import type { Line, LineWriter, Problem } from "./write-lines.ts";
 
+const takenAdvice =
+  "If unique values have moved between keys, free them with a handler that calls ctx.claim(name, null), then import again with --replace.";
+
 export class ImportReport {
   sentCount = 0;
   readonly #flags: ImportFlags;
@@ -71,6 +74,8 @@ export class ImportReport {
   tellLines(terminal: Terminal): void {
     this.#warnings.tell(terminal, terminal.paint("yellow", "●"));
     this.#refusals.tell(terminal, "--replace");
+    if (this.#refusals.causes.some(({ code }) => code === "already_exists"))
+      terminal.comment(takenAdvice);
   }
 
   /** Skips a repeated key. In CSV that is an error, because the key column is probably the wrong one. */

@@ -33,7 +33,8 @@ export const run: RunVerb = async (invocation, terminal) => {
   if (!dryRun && (await cluster.isEmpty())) await beginGeneration(cluster);
   const { admits, refused, warned } = report;
   const copying = { path, terminal, cluster, page, batches: csv?.batches, admits, refused, warned };
-  const counts = await unlessInterrupted(copyIn(copying), () => {
+  const retriesTaken = flags.strict !== true;
+  const counts = await unlessInterrupted(copyIn({ ...copying, retriesTaken }), () => {
     if (dryRun || report.sentCount === 0) return;
     report.tellLines(terminal);
     terminal.comment(

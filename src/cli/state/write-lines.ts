@@ -38,8 +38,20 @@ export interface LineWriterOptions {
   readonly refused: (line: Line, problem: Problem | undefined) => void;
   /** Called for each warning about a line that was written. */
   readonly warned?: (line: Line, message: string) => void;
+  /** Whether lines whose unique values are taken are retried at the end, when those may be free. */
+  readonly retriesTaken?: boolean;
 }
 
+/** A line with a unique value that another key holds. */
+interface Blocked {
+  readonly line: Line;
+  readonly problem: Problem;
+}
+
+/** The most characters of blocked lines that are kept for a retry. */
+const blockedLengthMax = 64 * 1024 * 1024;
+/** A round may unblock only one line, so without a limit the work could be quadratic. */
+const retryRoundsMax = 100;
 const batchesAtOnce = 4;
 /**
  * A batch with a line of more characters than this waits until all earlier batches have finished.
@@ -56,6 +68,9 @@ export class LineWriter {
   readonly #options: LineWriterOptions;
   readonly #underWay = new Set<Promise<void>>();
   #failure: Error | undefined;
+  /** The blocked lines of each batch. */
+  readonly #blocked: Blocked[][] = [];
+  #blockedLength = 0;
 
   constructor(options: LineWriterOptions) {
     this.#options = options;
@@ -80,6 +95,19 @@ export class LineWriter {
 
   /** Resolves when everything is written. */
   async end(): Promise<void> {
+    await this.#drain();
+    let writtenBefore = 0;
+    for (let round = 0; round < retryRoundsMax && this.written > writtenBefore; round += 1) {
+      writtenBefore = this.written;
+      this.#blockedLength = 0;
+      for (const batch of this.#blocked.splice(0)) await this.write(batch.map(({ line }) => line));
+      await this.#drain();
+    }
+    for (const { line, problem } of this.#blocked.splice(0).flat())
+      this.#options.refused(line, problem);
+  }
+
+  async #drain(): Promise<void> {
     await Promise.all(this.#underWay);
     this.#check();
   }
@@ -123,7 +151,19 @@ export class LineWriter {
     for (const { message, lines } of answer.warnings ?? [])
       for (const place of lines) warned?.(lineAt(place), message);
     for (const place of answer.later) refused(lineAt(place), undefined);
-    for (const problem of answer.failed)
-      if (!problem.retryable) refused(lineAt(problem.line), problem);
+    const blocked: Blocked[] = [];
+    for (const problem of answer.failed) {
+      const line = lineAt(problem.line);
+      if (this.#mayWait(problem)) {
+        blocked.push({ line, problem });
+        this.#blockedLength += line.text.length;
+      } else if (!problem.retryable) refused(line, problem);
+    }
+    if (blocked.length > 0) this.#blocked.push(blocked);
+  }
+
+  #mayWait({ code }: Problem): boolean {
+    const { retriesTaken = false } = this.#options;
+    return retriesTaken && code === "already_exists" && this.#blockedLength < blockedLengthMax;
   }
 }

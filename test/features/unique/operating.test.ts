@@ -1,6 +1,7 @@
 /** Unique values as their keys are exported, restored, rewound and erased. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { LineWriter } from "../../../src/cli/state/write-lines.ts";
 import { encodeValue } from "../../../src/codec/value-bytes.ts";
 import { searcherOf } from "../../../src/definition/calling/searcher.ts";
 import type { ImageEntry } from "../../../src/features/backup/state-entry.ts";
@@ -59,6 +60,33 @@ test("an import claims the values of an export, and refuses those that are held"
   assert.equal(await target.holder("x"), "ann");
   await target.write('{"function":"user","key":"ann","state":{"visits":1},"claims":{}}');
   await target.take("bob", "x");
+});
+
+test("an import retries lines while others free their values, and reports a swap", async () => {
+  const { take, write, holder } = await started();
+  for (const key of "abcxy") await take(key, key);
+  const send = async (_page: string, body: string) => {
+    const outcomes: string[] = [];
+    for (const text of body.split("\n")) outcomes.push(await outcomeOf(write(text)));
+    const failed = outcomes.flatMap((code, at) => (code === "ok" ? [] : { code, line: at + 1 }));
+    return { written: outcomes.length - failed.length, same: 0, later: [], failed };
+  };
+  const refused: number[] = [];
+  const writer = new LineWriter({
+    cluster: { nextOfNewest: () => ({ send }) } as never,
+    page: "import",
+    retriesTaken: true,
+    refused: ({ number }) => void refused.push(number),
+  });
+  const moves = Object.entries({ a: "b", b: "c", c: "d", x: "y", y: "x" });
+  await writer.write(
+    moves.map(([key, email], at) => ({
+      number: at + 1,
+      text: JSON.stringify({ function: "user", key, state: { email }, claims: { email } }),
+    })),
+  );
+  await writer.end();
+  assert.deepEqual([writer.written, refused, await holder("b")], [3, [4, 5], "a"]);
 });
 
 test("a restore claims the values of its keys, from their placeholders on", async () => {
