@@ -97,7 +97,7 @@ const entryNames = [
   "changedAt",
 ];
 const claimAdvice = "run a handler that calls ctx.claim, for example with latticework each";
-const claimsKept = `the key keeps its unique values, because the written state has no claims; if they differ, ${claimAdvice}`;
+const claimsKept = `the key keeps its unique values, because the written state has no claims; if they differ, ${claimAdvice}; claiming null frees them`;
 const claimsNotCopied = `the copy holds none of the original's unique values; to give it some, ${claimAdvice}`;
 const timerNames = ["id", "handler", "at", "every", "input", "principal", "whileConnected"];
 
