@@ -8,6 +8,7 @@ import { holdersOf } from "./holders.ts";
 import { invalid, isRecord } from "../checks/options.ts";
 import type { KeyResult } from "../pages.ts";
 import type { LeftOut, Page, Searcher, SearchInput, SearchOptions, SearchPage } from "../search.ts";
+import type { LatticeError } from "../../model/error.ts";
 import { hashText } from "../../model/hash-text.ts";
 import { limits } from "../../model/limits.ts";
 import { searchOperation } from "../../model/readings.ts";
@@ -112,9 +113,16 @@ async function allResults(
   if (!Array.isArray(given)) throw invalid("queryMany", "keys must be an array");
   const keys = given.slice();
   const results: unknown[] = [];
+  let count = Math.min(keys.length, limits.pageItemsMax);
   do {
-    const page = await ask(keys.slice(results.length, results.length + limits.pageItemsMax));
-    for (const { result } of (page as Page<KeyResult<unknown>>).items) results.push(result);
+    try {
+      const page = await ask(keys.slice(results.length, results.length + count));
+      for (const { result } of (page as Page<KeyResult<unknown>>).items) results.push(result);
+    } catch (error) {
+      // The keys share a request with the input, so half as many may fit.
+      count >>= 1;
+      if (count === 0 || (error as LatticeError).code !== "too_large") throw error;
+    }
   } while (results.length < keys.length);
   return results;
 }
