@@ -37,6 +37,8 @@ export type PageInput<Q> = [Q] extends [never]
 export interface KeyResult<R> {
   readonly key: string;
   readonly result: R;
+  /** In a page, the names of the key's values that the index cannot hold, if there are any. */
+  readonly unindexed?: readonly string[];
 }
 
 /** An item of a page: the result of the query `K` of `Q`, or without a query the match `M`. */

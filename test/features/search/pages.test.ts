@@ -46,6 +46,7 @@ const post = defineFunction({
       ctx.state.rank.value + (await ctx.queryMany(post, [key], "rank"))[0]!,
     caller: (ctx) => ctx.caller,
     secret: internal((ctx) => ctx.key),
+    sizeOf: (_, text: string) => text.length,
     nothing: () => undefined,
     constant: () => constant,
     push: (_, list: number[]) => list.push(0),
@@ -120,6 +121,29 @@ async function clusterWith(count: number, nodes = 3) {
   await Promise.all(upTo(count).map((at) => cluster.client.get("post", `p${at}`).set(at)));
   return cluster;
 }
+
+test("the results of a page name the values that the index cannot hold", async () => {
+  await using cluster = await clusterWith(2);
+  await cluster.client.get("post", "p1").set(Number.MAX_VALUE);
+  const { items } = await cluster.client
+    .find("post", {}, { order: "rank" })
+    .page({ query: "likes" });
+  assert.deepEqual(items, [
+    { key: "p1", result: 0, unindexed: ["rank"] },
+    { key: "p0", result: 0 },
+  ]);
+});
+
+test("queryMany sends fewer keys at a time if they do not fit beside the input", async () => {
+  await using cluster = await clusterWith(0, 1);
+  const keys = keysTo(5).map((key) => key.padEnd(512, "k"));
+  const ask = (size: number) => cluster.client.queryMany("post", keys, "sizeOf", "x".repeat(size));
+  assert.deepEqual(
+    await ask(1_047_000),
+    keys.map(() => 1_047_000),
+  );
+  await assert.rejects(ask(2 ** 20), { code: "too_large" });
+});
 
 test("a cursor leads through all pages, and the offset applies only to the first", async () => {
   await using cluster = await clusterWith(8);

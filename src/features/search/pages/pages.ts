@@ -74,6 +74,18 @@ function pageOptionsOf(read: unknown) {
   return checkOptions("page", read, pageRules, "{ query, cursor }");
 }
 
+/** Gives each item the `unindexed` of its key's row. */
+function withUnindexed(
+  items: readonly Pick<Row, "key">[],
+  rows: readonly Row[],
+): Pick<Row, "key" | "unindexed">[] {
+  const flawed = new Map(rows.filter((row) => row.unindexed).map((row) => [row.key, row]));
+  return items.map((item) => {
+    const unindexed = flawed.get(item.key)?.unindexed;
+    return unindexed ? { ...item, unindexed } : item;
+  });
+}
+
 export class Pages {
   readonly #runtime: Runtime;
   readonly #searches: Searches;
@@ -119,7 +131,11 @@ export class Pages {
       ? await this.#results(request, { keys: rows.map(({ key }) => key), where, ...batch })
       : { items: rows, keyCount: rows.length };
     const last = hasMore || keyCount < rows.length ? rows[keyCount - 1] : undefined;
-    return { items, ...(last && { cursor: cursorAfter(last, search) }), ...totals };
+    return {
+      items: withUnindexed(items, rows),
+      ...(last && { cursor: cursorAfter(last, search) }),
+      ...totals,
+    };
   }
 
   #find(

@@ -264,5 +264,6 @@ function matchOf(entry: Entry, { brief, order }: FindQuery): Row {
   return {
     key: entry.key,
     values: order === undefined ? {} : { [order]: sortValue(entry, order) },
+    ...(entry.unindexed && { unindexed: entry.unindexed }),
   };
 }
