@@ -483,7 +483,9 @@ export class Replica<E extends ReplicatedEntity<E>> {
     }
     assert(s.leadership !== undefined, `partition ${s.options.partition}: read without leadership`);
     s.leadership.wait(waiter, s.outlet, now);
-    if (s.isSteady) return s.outlet.take();
+    // A lone owner that has confirmed the read at once has nothing further to do.
+    if (s.isSteady || (s.leadership.canCommitLocally && s.leadership.isQuiet))
+      return s.outlet.take();
     leading.lead(s, now);
     return this.#effects();
   }
