@@ -103,6 +103,8 @@ exports.layers = {
       ...["runtime/clients/access", "runtime/clients/connected-client"],
       ...["runtime/outbox/record-failures", "runtime/partitions/memory-watch"],
       ...["runtime/diagnostics/log-throttle", "features/tasks/step-names"],
+      // Functions search with the client's code, which needs no connection.
+      "client/searcher",
     ],
     globals: ["Buffer"],
   },
@@ -112,6 +114,7 @@ exports.layers = {
       ...["runtime/cluster/generation", "runtime/cluster/living"],
       ...["runtime/cluster/format-stage", "runtime/cluster/format-steps"],
       ...["replication/copy/recent-commits", "replication/copy/slot"],
+      "membership/clock/cluster-clock",
     ],
     // `crypto` only for hashes.
     builtins: ["*", "crypto"],

@@ -40,7 +40,7 @@ import {
 } from "./connect-options.ts";
 import type { LinkEnd, NodeLink } from "./node-link.ts";
 import { NodeLinks, type NodeLinksEvents } from "./node-links.ts";
-import { searcherOf } from "../definition/calling/searcher.ts";
+import { searcherOf } from "./searcher.ts";
 import { Watches } from "./watches.ts";
 
 /** How long `close` waits for nodes to answer the closing handshake. */

@@ -4,7 +4,7 @@
  * @module
  */
 /// <reference lib="esnext.disposable" preserve="true" />
-import { searcherOf } from "../definition/calling/searcher.ts";
+import { searcherOf } from "../client/searcher.ts";
 import { connectToWatch } from "../client/watching-client.ts";
 import type { HandleOf } from "../definition/calling/handle.ts";
 import type { Searcher } from "../definition/search.ts";

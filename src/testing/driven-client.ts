@@ -3,7 +3,7 @@
  * cluster runs until the result is there. Between two awaits everything stands still.
  */
 import { loadDocuments, type Client } from "../client/client.ts";
-import { lazily } from "../definition/calling/searcher.ts";
+import { lazily } from "../client/searcher.ts";
 import { createHandle, stageOf, type HandleOf } from "../definition/calling/handle.ts";
 import type { CallOptions } from "../definition/calling/call-options.ts";
 import type { Searcher } from "../definition/search.ts";
@@ -110,10 +110,8 @@ export function drivenSearcher<F, I extends boolean = false>(
 type Pending<T> = ReturnType<typeof lazily<T>> & { watch(): AsyncIterable<T> };
 
 function drivenPending<T>(driver: Driver, inner: Pending<T>): Pending<T> {
-  return {
-    ...lazily<T>(() => driver.time.settled(inner.then())),
-    watch: () => drivenIterable(driver, inner.watch()),
-  };
+  const result = lazily<T>(() => driver.time.settled(inner.then()));
+  return Object.assign(result, { watch: () => drivenIterable(driver, inner.watch()) });
 }
 
 function drivenIterable<T>(driver: Driver, inner: AsyncIterable<T>): AsyncIterable<T> {

@@ -6,7 +6,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Client } from "../client/client.ts";
 import type { ConnectOptions } from "../client/connect-options.ts";
-import { searcherOf } from "../definition/calling/searcher.ts";
+import { searcherOf } from "../client/searcher.ts";
 import { checkOption, checkOptions, integer, milliseconds } from "../definition/checks/options.ts";
 import type { Functions } from "../definition/function-definition.ts";
 import type { HandleOf } from "../definition/calling/handle.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { isActive } from "../../src/cli/state/restore-plan.ts";
-import { searcherOf } from "../../src/definition/calling/searcher.ts";
+import { searcherOf } from "../../src/client/searcher.ts";
 import { crdt, defineFunction, internal, type Task } from "../../src/entry/main.ts";
 import type { ImageEntry } from "../../src/features/backup/state-entry.ts";
 import type { Cut } from "../../src/features/backup/take-cut.ts";

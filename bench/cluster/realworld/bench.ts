@@ -4,10 +4,7 @@
  */
 import { atPlaces, type ClusterBench, type Target } from "../../lib/cluster-bench.ts";
 import { closed } from "../../lib/load.ts";
-import { endpoints } from "./data.ts";
-
-export const orderCounts = { few: 20_000, many: 200_000 };
-export const searchName = (count: number) => `ten of ${count.toLocaleString("en-US")} keys`;
+import { endpoints, orderCounts, searchName } from "./data.ts";
 
 const name = "realworld";
 const concurrency = 16;
@@ -45,7 +42,7 @@ export const realworldBench: ClusterBench = {
   title: "A blogging site on 1 embedded node and on PostgreSQL, both durable",
   ...atPlaces(targets.flatMap(({ of, to = of }) => [of, to])),
   references: ["realworld-postgres"],
-  warmUpLoad: closed(concurrency, { callCount: 400 }),
+  warmUpLoad: closed(concurrency, { callCount: 1_000 }),
   sharesCores: true,
   targets,
 };

@@ -99,3 +99,7 @@ export async function each<T>(items: T[], write: (item: T) => Promise<unknown>):
   };
   await Promise.all(times(writesAtOnce, work));
 }
+
+/** The numbers of keys among which a search is compared with a plain query. */
+export const orderCounts = { few: 20_000, many: 200_000 };
+export const searchName = (count: number) => `ten of ${count.toLocaleString("en-US")} keys`;

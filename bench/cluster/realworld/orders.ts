@@ -4,8 +4,7 @@ import { crdt, defineFunction } from "latticework";
 import { connect } from "latticework/client";
 import { startNode } from "latticework/node";
 import type { Caller, Subject } from "../../lib/subject.ts";
-import { orderCounts, searchName } from "./bench.ts";
-import { each, times } from "./data.ts";
+import { each, orderCounts, searchName, times } from "./data.ts";
 
 const limit = 10;
 const queriedKeyCount = 1_000;

@@ -1,6 +1,6 @@
 /** A few members compete for fewer unique values, while others look them up. */
 import { defineFunction } from "../../../src/definition/define-function.ts";
-import { searcherOf } from "../../../src/definition/calling/searcher.ts";
+import { searcherOf } from "../../../src/client/searcher.ts";
 import type { Functions } from "../../../src/definition/function-definition.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { claimIdOf, claimKeyOf } from "../../../src/features/unique/claims.ts";
@@ -102,9 +102,9 @@ export class UniqueCalls {
     if (up.length === 0) return;
     const node = this.#pick(up).node!;
     const [key, from, dice] = [this.#pick(keys), ++this.#tick, this.#random()];
-    const definition = this.#member;
+    const _member = this.#member;
     const timeoutMs = this.#scenario.callTimeoutMs;
-    const member = node.get<typeof definition>("member", key).with({ timeoutMs });
+    const member = node.get<typeof _member>("member", key).with({ timeoutMs });
     const wanted = values.filter(() => this.#random() < 0.25);
     const sleepMs = Math.ceil(this.#random() * 8 * this.#scenario.latencyMs);
     try {

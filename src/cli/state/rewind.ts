@@ -46,15 +46,15 @@ export const run: RunVerb = async (invocation, terminal) => {
     "",
     patienceMs,
   );
-  const { at, undoAt, stranded, warning } = await unlessOlder(operator, answer, "tasks");
+  const rewound = await unlessOlder(operator, answer, "tasks");
+  const { at, undoAt } = rewound;
   const written = as ?? name;
   const source = as === undefined ? "it" : printable(name);
   terminal.result(
     { key: written, at, undoAt },
     () => `${printable(written)} now has the state that ${source} had at ${instantText(at)}`,
   );
-  if (stranded !== undefined) terminal.caveat({ stranded }, strandedText(stranded));
-  if (warning !== undefined) terminal.caveat({ warning }, warning);
+  tellCaveats(terminal, rewound);
   const node = givenNode(invocation);
   if (undoAt !== undefined) {
     const undo = pasteable(["state", "rewind", name, "--to", instantText(undoAt), ...node]);
@@ -62,6 +62,11 @@ export const run: RunVerb = async (invocation, terminal) => {
   }
   terminal.next(["state", "get", written, ...node]);
 };
+
+function tellCaveats(terminal: Terminal, { stranded, warning }: Rewound): void {
+  if (stranded !== undefined) terminal.caveat({ stranded }, strandedText(stranded));
+  if (warning !== undefined) terminal.caveat({ warning }, warning);
+}
 
 /**
  * Asks before a key is replaced. Returns the time of the instant that was confirmed, because

@@ -1,6 +1,6 @@
 /** `find`, `total` and `queryMany` as members of `ctx`, and of a task's `step`. */
 import type { HandleCallee } from "../../definition/calling/handle.ts";
-import { searcherOf } from "../../definition/calling/searcher.ts";
+import { searcherOf } from "../../client/searcher.ts";
 import { invalid } from "../../definition/checks/options.ts";
 import { isFunctionDefinition } from "../../definition/function-definition.ts";
 import type { FunctionSearcher } from "../../definition/function-searcher.ts";

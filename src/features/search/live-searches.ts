@@ -4,7 +4,7 @@
  * affected by changes on that node.
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
-import { resumed } from "../../definition/calling/searcher.ts";
+import { resumed } from "../../client/searcher.ts";
 import type { LeftOut, SearchInput, SearchPage } from "../../definition/search.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { NodeRequest, RequestName } from "../../runtime/operations.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { UnfinishedKeys } from "../../../src/cli/state/unfinished-keys.ts";
-import { searcherOf } from "../../../src/definition/calling/searcher.ts";
+import { searcherOf } from "../../../src/client/searcher.ts";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { importedTables } from "../../../src/features/backup/imported-rows.ts";

@@ -1,7 +1,7 @@
 /** Earlier instants: copies that start from them, rewinds, and what is kept of them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { searcherOf } from "../../../src/definition/calling/searcher.ts";
+import { searcherOf } from "../../../src/client/searcher.ts";
 import { crdt, defineFunction, event, internal, on } from "../../../src/entry/main.ts";
 import { chainLimits } from "../../../src/features/bucket/saving/next-instant.ts";
 import { isoTime } from "../../../src/platform/iso-time.ts";

@@ -1,7 +1,7 @@
 /** User code other than handlers is blamed by name, held back on the next node, and runs after a release. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { searcherOf } from "../../../src/definition/calling/searcher.ts";
+import { searcherOf } from "../../../src/client/searcher.ts";
 import { crdt, defineFunction, event, on } from "../../../src/entry/main.ts";
 import { quarantineFeature } from "../../../src/features/quarantine/feature.ts";
 import { anybody } from "../../../src/runtime/clients/access.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LineWriter } from "../../../src/cli/state/write-lines.ts";
 import { encodeValue } from "../../../src/codec/value-bytes.ts";
-import { searcherOf } from "../../../src/definition/calling/searcher.ts";
+import { searcherOf } from "../../../src/client/searcher.ts";
 import type { ImageEntry } from "../../../src/features/backup/state-entry.ts";
 import { entryOf, lineOf } from "../../../src/gateway/admin/state-lines.ts";
 import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";

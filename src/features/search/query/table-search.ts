@@ -3,6 +3,7 @@
  * table at one moment. A search that needs more work builds views in steps, and then tries again.
  */
 import type { LeftOut } from "../../../definition/search.ts";
+import { assert } from "../../../model/assert.ts";
 import type { PartitionId } from "../../../model/ids.ts";
 import { checkGroupCount, type Found } from "./answer.ts";
 import { everything } from "./conditions.ts";
@@ -98,8 +99,9 @@ class Attempt {
     if (part === "too far") {
       path = this.#sortAll(query.order);
       if (path === undefined) return undefined;
-      part = this.#walk(path, query) as Page<Row>;
+      part = this.#walk(path, query);
     }
+    assert(part !== "too far", "a sorted list of the matches needs no long walk");
     if (!query.count) return { part };
     const count = path.isExact && !path.mayRepeat ? lengthOf(path.spans) : this.#count();
     return count === undefined ? undefined : { part, count };

@@ -1,9 +1,9 @@
 /** The client's side of `holderOf`. Any node answers it. */
-import { mergeCallOptions, noCallOptions } from "./call-options.ts";
-import type { HandleCallee } from "./handle.ts";
-import type { Holders } from "../unique.ts";
-import { limits } from "../../model/limits.ts";
-import { holderOperation } from "../../model/readings.ts";
+import { mergeCallOptions, noCallOptions } from "../definition/calling/call-options.ts";
+import type { HandleCallee } from "../definition/calling/handle.ts";
+import type { Holders } from "../definition/unique.ts";
+import { limits } from "../model/limits.ts";
+import { holderOperation } from "../model/readings.ts";
 
 export function holdersOf<F>(call: HandleCallee["call"]): Holders<F> {
   return {

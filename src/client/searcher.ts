@@ -2,17 +2,28 @@
  * The caller's side of `keys`, `find`, `total` and `queryMany`. A node validates the search and
  * merges the results; this file pages through them.
  */
-import { mergeCallOptions, noCallOptions, type CallOptions } from "./call-options.ts";
-import type { HandleCallee } from "./handle.ts";
+import {
+  mergeCallOptions,
+  noCallOptions,
+  type CallOptions,
+} from "../definition/calling/call-options.ts";
+import type { HandleCallee } from "../definition/calling/handle.ts";
 import { holdersOf } from "./holders.ts";
-import { invalid, isRecord } from "../checks/options.ts";
-import type { KeyResult } from "../pages.ts";
-import type { LeftOut, Page, Searcher, SearchInput, SearchOptions, SearchPage } from "../search.ts";
-import type { LatticeError } from "../../model/error.ts";
-import { hashText } from "../../model/hash-text.ts";
-import { limits } from "../../model/limits.ts";
-import { searchOperation } from "../../model/readings.ts";
-import { checkValue } from "../../model/value-check.ts";
+import { invalid, isRecord } from "../definition/checks/options.ts";
+import type { KeyResult } from "../definition/pages.ts";
+import type {
+  LeftOut,
+  Page,
+  Searcher,
+  SearchInput,
+  SearchOptions,
+  SearchPage,
+} from "../definition/search.ts";
+import type { LatticeError } from "../model/error.ts";
+import { hashText } from "../model/hash-text.ts";
+import { limits } from "../model/limits.ts";
+import { searchOperation } from "../model/readings.ts";
+import { checkValue } from "../model/value-check.ts";
 
 type Options = SearchOptions & SearchInput["options"];
 
