@@ -1,7 +1,8 @@
 /**
  * Tracks which user code is executing. Up to its first `await`, that is the code that was started
  * last. After that, tracking needs `AsyncLocalStorage`, which before Node.js 24 slows down every
- * promise in the process. It is therefore used only for code that is known to be asynchronous.
+ * promise in the process. It is therefore used only for code that is known to be asynchronous, and
+ * switched off again while none runs.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { unwrapped } from "../../definition/handler.ts";
@@ -13,6 +14,9 @@ import type { CodeSite } from "../../runtime/registry/user-code.ts";
 import { Turn } from "../../runtime/turns/turn.ts";
 import { isWebhook, mayBeRunning, type CodeRun } from "./code-run.ts";
 
+/** Tracking is switched off once no asynchronous code has begun for this long. */
+const restMs = 1_000;
+
 export class RunningCode {
   readonly #runtime: Runtime;
   readonly #context = new AsyncLocalStorage<CodeRun>();
@@ -23,6 +27,8 @@ export class RunningCode {
    * handler is asynchronous.
    */
   #untracked: Turn[] = [];
+  /** `used` means on, and needed since the last look. It is `kept` on for code whose end is not seen. */
+  #tracking: "off" | "on" | "used" | "kept" = "off";
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -63,7 +69,9 @@ export class RunningCode {
     const outer = this.#synchronous;
     this.#synchronous = turn;
     try {
-      if (this.#asynchronous.has(turn.operation.run) || isWebhook(turn)) {
+      if (this.#tracks(turn)) {
+        if (this.#tracking === "off") this.#runtime.scheduler.after(restMs, this.#rest);
+        if (this.#tracking !== "kept") this.#tracking = "used";
         return this.#context.run(turn, code, turn, argument);
       }
       const result = code(turn, argument);
@@ -80,15 +88,37 @@ export class RunningCode {
     if (outer instanceof Turn && this.#runtime.format.current < 10) return code();
     this.#synchronous = site;
     try {
-      return site.lifetime === undefined ? code() : this.#context.run(site, code);
+      if (site.lifetime === undefined) return code();
+      this.#tracking = "kept";
+      return this.#context.run(site, code);
     } finally {
       this.#synchronous = outer;
     }
   };
 
+  /** Call this for every turn that is answered. */
+  settled(turn: Turn): void {
+    if (turn.wasAborted && this.#tracks(turn)) this.#tracking = "kept";
+  }
+
   stop(): void {
     this.#context.disable();
   }
+
+  #tracks(turn: Turn): boolean {
+    return this.#asynchronous.has(turn.operation.run) || isWebhook(turn);
+  }
+
+  readonly #rest = (): void => {
+    if (this.#tracking === "kept") return;
+    const { turns, scheduler } = this.#runtime;
+    const isNeeded =
+      this.#tracking === "used" ||
+      turns.open.some((turn) => turn instanceof Turn && this.#tracks(turn));
+    this.#tracking = isNeeded ? "on" : "off";
+    if (isNeeded) scheduler.after(restMs, this.#rest);
+    else this.#context.disable();
+  };
 
   #noteAsynchronous(turn: Turn): void {
     this.#asynchronous.add(turn.operation.run);

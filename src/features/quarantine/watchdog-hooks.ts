@@ -35,6 +35,7 @@ export function watchdogHooks(
   return {
     aroundHandler: running.runTurn,
     onSettled: (turn) => {
+      running.settled(turn);
       watchdog.turnEnded(turn);
     },
     onNode: ({ type }) => {
