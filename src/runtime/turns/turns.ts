@@ -121,6 +121,11 @@ export class Turns implements TurnWatcher, TurnEnds {
     return this.#backlog.turnCount;
   }
 
+  /** Whether a call that is submitted now would wait for the event loop. */
+  get mustWait(): boolean {
+    return this.#slice.isSpent(this.#now());
+  }
+
   /** The number of unanswered calls outside the backlog, which `callsPerNodeMax` limits. */
   get placedCount(): number {
     return this.#inFlightCount - this.#backlog.turnCount;

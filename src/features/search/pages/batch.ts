@@ -65,9 +65,11 @@ export async function runBatch(
   const shared = sharedOf(runtime, request);
   const outcomes: KeyOutcome[] = [];
   let bytes = 0;
-  while (outcomes.length < keys.length) {
+  for (let count = queriesAtOnce; outcomes.length < keys.length;) {
     if (!request.isWanted()) throw new LatticeError("cancelled", "nobody waits for these queries");
-    const some = keys.slice(outcomes.length, outcomes.length + queriesAtOnce);
+    // Waiting costs a turn more than a short query does, so one key waits for the next slice alone.
+    count = count > 1 && runtime.turns.mustWait ? 1 : queriesAtOnce;
+    const some = keys.slice(outcomes.length, outcomes.length + count);
     for (const outcome of await runTogether(runtime, request, some, shared)) {
       outcomes.push(outcome);
       if (outcome.type === "ok") bytes += outcome.bytes;

@@ -39,7 +39,8 @@ function scalarBytes(value: string | number | boolean | null): number {
     const length = Buffer.byteLength(value);
     return length + (length < inline.text ? 1 : headerBytes(length));
   }
-  return typeof value === "number" && value >= 2 ** 32 ? floatBytes : encodeValue(value).length;
+  if (typeof value !== "number") return 1;
+  return value >= 2 ** 32 ? floatBytes : encodeValue(value).length;
 }
 
 function countBytes(count: number): number {

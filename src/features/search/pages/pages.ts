@@ -78,7 +78,8 @@ function pageOptionsOf(read: unknown) {
 function withUnindexed(
   items: readonly Pick<Row, "key">[],
   rows: readonly Row[],
-): Pick<Row, "key" | "unindexed">[] {
+): readonly Pick<Row, "key" | "unindexed">[] {
+  if (!rows.some((row) => row.unindexed)) return items;
   const flawed = new Map(rows.filter((row) => row.unindexed).map((row) => [row.key, row]));
   return items.map((item) => {
     const unindexed = flawed.get(item.key)?.unindexed;
