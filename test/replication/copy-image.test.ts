@@ -51,6 +51,21 @@ test("commits that a takeover did inherit are not sent again, and stay", () => {
   }
 });
 
+for (const isNewerTerm of [false, true]) {
+  const source = isNewerTerm ? "a newer term" : "its own term";
+  test(`a copy that learns from an image of ${source} what is committed passes that on`, () => {
+    const [a, b, c] = followers([3, 3, 3]) as [Copy<CommitSet>, Copy<CommitSet>, Copy<CommitSet>];
+    a.inherit({ number: 2, process: "a#2" }, owners);
+    b.install(a.image(b.at));
+    b.advance(1, []);
+    if (isNewerTerm) b.inherit({ number: 3, process: "b#1" }, owners);
+    a.install(b.image(a.at));
+    c.install(a.image(c.at));
+    assert.equal(c.entity("vault/k")?.includes(7, 3), true);
+    assert.equal(c.digest(), b.digest());
+  });
+}
+
 test("commits that a follower knows to be committed before its primary does are not applied again", () => {
   const shape = { count: crdt.counter() };
   const entities = {
