@@ -762,9 +762,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
       this.#lineage.restart(image.synced, image.position);
     } else {
       this.#applyLog(from.committed, touched);
-      if (from.committed > 0) this.#lineage.inheritedIsCommitted();
-      if (!goesOn) this.#lineage.begin(image.synced, from.position, from.committed);
-      if (!goesOn && image.committed > 0) this.#lineage.inheritedIsCommitted();
+      this.#lineage.continueWith(from, image);
     }
     this.#genesis = image.genesis;
     this.#synced = image.synced;

@@ -3,7 +3,7 @@
  * earlier term can be sent only the difference.
  */
 import { sameTerm, type Term } from "../../model/term.ts";
-import type { ImageBasis, StreamPosition } from "../../wire/replication-messages.ts";
+import type { CopyImage, ImageBasis, StreamPosition } from "../../wire/replication-messages.ts";
 import { limits } from "../timing.ts";
 
 interface Stretch {
@@ -53,6 +53,14 @@ export class Lineage {
     newest.committed = committed;
     this.#stretches.push({ synced, since: 0, sharedSince: 0, end: 0, committed: 0 });
     if (this.#stretches.length > limits.lineage) this.#stretches.shift();
+  }
+
+  /** Records what a partial image, which builds on `from`, says of the history. */
+  continueWith(from: ImageBasis, { synced, committed }: CopyImage): void {
+    if (from.committed > 0) this.inheritedIsCommitted();
+    if (sameTerm(from.synced, synced)) return;
+    this.begin(synced, from.position, from.committed);
+    if (committed > 0) this.inheritedIsCommitted();
   }
 
   /**
