@@ -28,7 +28,7 @@ export const explanations: Readonly<Record<ErrorCode, Explanation>> = {
   already_exists: {
     effect: "no",
     retried: "no",
-    advice: "A handler refused the call.",
+    advice: "A handler refused the call, or another key holds the value.",
   },
   failed_precondition: {
     effect: "no",
