@@ -100,8 +100,8 @@ test("the doctor names a refused send, and the cluster stays healthy", async () 
     "2 refused sends, such as account/ann → account/bob deposit was refused: closed",
   );
   assert.equal((await finding("observer"))?.what, "2 refused sends");
-  const { healthy, refusedSendCount } = await view("overview");
-  assert.deepEqual([healthy, refusedSendCount], [true, 2]);
+  const { healthy, troubles, refusedSendCount } = await view("overview");
+  assert.deepEqual([healthy, troubles, refusedSendCount], [true, [], 2]);
 });
 
 test("a key shows its expiry, timers and sends", async () => {

@@ -33,6 +33,8 @@ const account = defineFunction({
 
 /** Its state is not for clients. */
 const vault = defineFunction({
+  // Three missed deadlines of `wait` would make the cluster unhealthy while slow tests run.
+  deadlineMs: 300_000,
   state: { pin: crdt.register("") },
   handlers: {
     lock(ctx): void {

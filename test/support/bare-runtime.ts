@@ -27,6 +27,7 @@ export function bareRuntime(
     routes: { partitionCount: 0 },
     scheduler: new Scheduler(timers, clusterNow),
     turns: new Turns(services, hooks),
+    operations: hooks.operations,
     addresses: new Addresses(64),
     defects: new Defects(clock, logger),
     partitions: {
