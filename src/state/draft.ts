@@ -306,12 +306,12 @@ export class Draft<S extends Shape = Shape> {
   }
 
   /** Lets `migrate` run on this draft itself, where `buildOn` is not allowed. */
-  broughtUp(migrate?: () => void): void {
+  broughtUp(migrate: () => void): void {
     const { entity, writer } = this.#scope;
     // Stamp now, not at the end of the turn: a fork merged in between would bring unmigrated state.
     this.#broughtUpTo = olderStamp(this.#code?.version ?? 1, entity.context, writer);
     this.#scope.tableBudget.allowMigration();
-    migrate?.();
+    migrate();
     this.#broughtUpBytes = this.tableGrowth();
   }
 

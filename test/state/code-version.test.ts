@@ -29,7 +29,7 @@ function outdated(entity: Entity, code: Code, writer = term): number | undefined
 /** One turn that adds; code that migrates does so first. */
 function add(entity: Entity, code: Code | undefined, writer = term): StateCommit {
   const draft = draftOf(entity, code, writer);
-  if (draft.outdatedSince !== undefined) draft.broughtUp();
+  if (draft.outdatedSince !== undefined) draft.broughtUp(() => undefined);
   draft.live.total.add(1);
   const commit = draft.finish()!;
   entity.apply(commit);
@@ -67,7 +67,7 @@ test("bringing state up is noted even if the turn changes nothing else", () => {
   const entity = Entity.create(name);
   add(entity, plain);
   const draft = draftOf(entity, migrating(2), term);
-  draft.broughtUp();
+  draft.broughtUp(() => undefined);
   entity.apply(draft.finish()!);
   assert.equal(outdated(entity, migrating(2)), undefined);
 });
@@ -141,7 +141,7 @@ test("what a fork brings while a turn runs is not taken for brought up by it", (
   const commits = [add(cutOff, plain, fork), add(cutOff, plain, fork)];
   for (const commit of commits) {
     const draft = draftOf(entity, migrating(2), term);
-    if (draft.outdatedSince !== undefined) draft.broughtUp();
+    if (draft.outdatedSince !== undefined) draft.broughtUp(() => undefined);
     entity.apply(commit);
     draft.live.total.add(1);
     entity.apply(draft.finish()!);

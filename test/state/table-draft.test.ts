@@ -147,7 +147,7 @@ test("a turn writes 1 MiB of rows, in real bytes, and 8 MiB if it migrates", () 
   rows.set(0, large);
   assert.throws(() => more.set(0, "語".repeat(20_000)), { code: "too_large", problem: /1 MiB/ });
   assert.equal(more.size, 0);
-  draft.broughtUp();
+  draft.broughtUp(() => undefined);
   assert.throws(() => rows.set(1, large + large), /a row may take 1 MiB/);
   for (let n = 1; n < 8; n++) rows.set(n, large);
   assert.throws(() => rows.set(8, large), /8 MiB/);
