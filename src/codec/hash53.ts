@@ -1,7 +1,9 @@
-import { murmur3 } from "./murmur3.ts";
+import { murmur3, murmur3Twice } from "./murmur3.ts";
 
 const highSeed = 0x9747b28c;
 const lowSeed = 0;
+/** From this many bytes on, one pass for both seeds is worth its set-up. */
+const onePassBytesMin = 128;
 
 /**
  * A 53-bit hash for digests and table ids, the widest that fits in a number, made of two runs of
@@ -9,5 +11,11 @@ const lowSeed = 0;
  * 10^15. Not safe against deliberate collisions.
  */
 export function hash53(input: string | Uint8Array): number {
-  return (murmur3(input, highSeed) & 0x1fffff) * 2 ** 32 + murmur3(input, lowSeed);
+  if (typeof input === "string" || input.length < onePassBytesMin)
+    return joined(murmur3(input, highSeed), murmur3(input, lowSeed));
+  return joined(...murmur3Twice(input, highSeed, lowSeed));
+}
+
+function joined(high: number, low: number): number {
+  return (high & 0x1fffff) * 2 ** 32 + low;
 }

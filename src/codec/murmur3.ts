@@ -77,6 +77,23 @@ function hashBytes(bytes: Uint8Array, seed: number): number {
   return finish(hash, length);
 }
 
+/** `murmur3` of the same bytes with two seeds, in one pass. */
+export function murmur3Twice(bytes: Uint8Array, seedA: number, seedB: number): [number, number] {
+  const { length } = bytes;
+  const view = new DataView(bytes.buffer, bytes.byteOffset, length);
+  const blocks = length & ~3;
+  let a = seedA | 0;
+  let b = seedB | 0;
+  for (let at = 0; at < blocks; at += 4) {
+    const block = view.getInt32(at, true);
+    a = mix(a, block);
+    b = mix(b, block);
+  }
+  let tail = 0;
+  for (let at = length - 1; at >= blocks; at -= 1) tail = (tail << 8) | bytes[at]!;
+  return [finish(a ^ scramble(tail), length), finish(b ^ scramble(tail), length)];
+}
+
 function scramble(block: number): number {
   const product = Math.imul(block, 0xcc9e2d51);
   return Math.imul((product << 15) | (product >>> 17), 0x1b873593);
