@@ -62,6 +62,8 @@ export interface ReplicatedEntity<Self> {
   readonly isPlain: boolean;
   /** Describes the entity for the time that it is kept as bytes. */
   summary(): EntitySummary;
+  /** The results of `encodeChunked` and `summary`, which are cheaper to get together. */
+  pack(): { readonly bytes: Chunked; readonly summary: EntitySummary };
   /**
    * Whether the entity was deleted before `time` and has no pending work, so that it may be removed
    * permanently.
@@ -92,7 +94,12 @@ export interface EntityFactory<E> {
    * applied to it.
    */
   create(name: EntityName, incarnation?: number): E;
-  decode(name: EntityName, image: Chunked): E;
+  /** With the `stateBytes` of the image's summary, the image is trusted and decoded as it is used. */
+  decode(
+    name: EntityName,
+    image: Chunked,
+    options?: { readonly stateBytes?: number | undefined },
+  ): E;
 }
 
 /** What degraded service needs to know about the contents of commits (`state/forks`). */

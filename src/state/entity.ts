@@ -26,7 +26,8 @@ import { DedupeTable } from "./envelope/dedupe.ts";
 import { asCell } from "./crdt/dict-node.ts";
 import { entityDigest } from "./encoding/digest.ts";
 import { DocumentSection } from "./documents/document-section.ts";
-import { readImage, writeChunks, writeImage } from "./encoding/entity-image.ts";
+import { readImage, writeChunks, writeImage, type ImageOptions } from "./encoding/entity-image.ts";
+import { preEncoded } from "./encoding/node-bytes.ts";
 import { mergeParts, applyPostponed } from "./entity-merge.ts";
 import type { EntityParts, StoredParts } from "./entity-parts.ts";
 import { expireAtIn, expiryTimerIn, lapsedAtIn } from "./envelope/expiry.ts";
@@ -56,6 +57,8 @@ const noDedupe = new DedupeTable();
 const envelopeBytes = 64;
 /** The largest state that counts as cheap to clone: a few fields, or a map with a few keys. */
 const cheapBytesMax = 256;
+/** Fields of up to this size in all are cheaper to encode twice than to keep encoded. */
+const encodedTwiceBytesMax = 1024;
 
 /** Controls whether an entity's Yjs document stays parsed in memory or is kept only as bytes. */
 export type Parsed = Pick<DocumentSection, "keep" | "passivate">;
@@ -108,8 +111,8 @@ export class Entity implements EntityParts {
   }
 
   /** Decodes an entity. @throws LatticeError `incompatible` if `image` was not made by `encode` */
-  static decode(name: EntityName, image: Chunked, rawField?: string): Entity {
-    return new Entity(name, readImage(name, image, rawField));
+  static decode(name: EntityName, image: Chunked, options?: ImageOptions): Entity {
+    return new Entity(name, readImage(name, image, options));
   }
 
   /**
@@ -133,6 +136,24 @@ export class Entity implements EntityParts {
   /** The same bytes as `encode`, without copying the pages of tables. */
   encodeChunked(): Chunked {
     return writeChunks(this);
+  }
+
+  /** The results of `encodeChunked` and `summary`, for which it encodes each value only once. */
+  pack(): { readonly bytes: Chunked; readonly summary: EntitySummary } {
+    const isSmall = this.contents.bytes - this.tableBytes <= encodedTwiceBytesMax;
+    const entity = isSmall ? this : this.#preEncoded();
+    return { bytes: entity.encodeChunked(), summary: entity.summary() };
+  }
+
+  /** An equal entity with encoded values. It shares its other parts, so it must not be kept. */
+  #preEncoded(): Entity {
+    const { pairs } = this.context;
+    const fields = this.contents
+      .entries(false)
+      .map(([field, node]) => [field, preEncoded(field, node, pairs)] as const);
+    const entity = new Entity(this.name, this);
+    (entity as EntityParts).contents = Contents.of(fields, this.contents.bytes);
+    return entity;
   }
 
   /** Loads the parts that a call usually needs into the CPU cache. The result has no meaning. */

@@ -60,7 +60,7 @@ export async function splitImage(
   splitsFailures = false,
 ): Promise<SplitImage> {
   // An image in chunks is decoded without a pass over its rows.
-  const rest = Entity.decode(name, [image], splitsFailures ? failedTasksField : undefined);
+  const rest = Entity.decode(name, [image], splitsFailures ? { rawField: failedTasksField } : {});
   const tables: TableRows[] = [];
   for (const [field, table] of tablesOf(rest.contents)) {
     const pages = table.pages();

@@ -40,6 +40,17 @@ export class Contents {
   #token: CopyOnWriteToken = noToken;
   #bytes = 0;
 
+  /** @param bytes the fields' `bytes` if known. Counting them decodes every value. */
+  static of(fields: readonly (readonly [string, StateNode])[], bytes?: number): Contents {
+    const contents = new Contents();
+    contents.#bytes = bytes ?? 0;
+    for (const [field, node] of fields) {
+      if (bytes === undefined) contents.put(field, node);
+      else contents.#set(field, node);
+    }
+    return contents;
+  }
+
   /** The estimated encoded size of all fields. */
   get bytes(): number {
     return this.#bytes;

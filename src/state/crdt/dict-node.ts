@@ -24,14 +24,35 @@ import { TableNode } from "../tables/table-node.ts";
 
 export type StateNode = CounterRun | CellEntry | DictNode | TableNode;
 
+/** A dict's children as an image holds them (`../encoding/node-bytes.ts`). */
+interface EncodedChildren {
+  readonly bytes: Uint8Array;
+  /** The vector whose writers `bytes` refers to by index. */
+  readonly pairs: readonly number[];
+  decode(): LayeredMap<StateNode>;
+}
+
 export class DictNode {
   readonly type = "dict";
   readonly token: CopyOnWriteToken;
-  readonly children: LayeredMap<StateNode>;
+  #children: LayeredMap<StateNode> | EncodedChildren;
 
-  constructor(token: CopyOnWriteToken, children = new LayeredMap<StateNode>()) {
+  constructor(
+    token: CopyOnWriteToken,
+    children: LayeredMap<StateNode> | EncodedChildren = new LayeredMap(),
+  ) {
     this.token = token;
-    this.children = children;
+    this.#children = children;
+  }
+
+  get children(): LayeredMap<StateNode> {
+    if (!(this.#children instanceof LayeredMap)) this.#children = this.#children.decode();
+    return this.#children;
+  }
+
+  /** The encoded children, if they have not been used yet. */
+  get encoded(): EncodedChildren | undefined {
+    return this.#children instanceof LayeredMap ? undefined : this.#children;
   }
 
   /** Returns a dict that the holder of `token` may modify: this one if it owns it, else a copy. */

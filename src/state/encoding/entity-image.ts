@@ -4,9 +4,8 @@
  *     version u8 · incarnation · hybrid time · vector · past · fields ·
  *       dedupe · outbox · failed · dropped · updates · postponed · parked (if any)
  *
- * Nodes carry no type: the field's tag determines what is at each depth. Writers are indexes into
- * the vector. The canonical form, for hashes only, is sorted, and omits the document and everything
- * obsolete.
+ * The fields are in `node-bytes.ts` and `table-bytes.ts`. The canonical form, for hashes only, is
+ * sorted, and omits the document and everything obsolete.
  *
  * An entity with tables wraps these bytes, so that its pages can travel without being copied:
  *
@@ -19,20 +18,22 @@ import { concatBytes } from "../../codec/concat-bytes.ts";
 import { chunksOf, type Chunked } from "../../model/chunked.ts";
 import { isTermWriter } from "../../model/writer.ts";
 import { CausalVector } from "../crdt/causal-vector.ts";
-import { entriesOf, linkedCell, type EntryFields } from "../crdt/cell-entry.ts";
 import { Contents } from "../crdt/contents.ts";
-import { linked, runsOf, type RunFields } from "../crdt/counter-run.ts";
 import { decoding, malformed } from "./damage.ts";
-import { DictNode, type StateNode } from "../crdt/dict-node.ts";
+import type { StateNode } from "../crdt/dict-node.ts";
 import { readEnvelope, writeEnvelope } from "./envelope-bytes.ts";
 import type { StoredParts } from "../entity-parts.ts";
-import { feedField, isTableField, leafOf, pathLengthOf, type LeafType } from "../crdt/field-tag.ts";
-import { LayeredMap } from "../crdt/layered-map.ts";
-import { noToken } from "../crdt/copy-on-write.ts";
+import { feedField, isHiddenField, isTableField, leafOf, pathLengthOf } from "../crdt/field-tag.ts";
+import {
+  readNode,
+  readNodeLazily,
+  writeNode,
+  type NodeReading,
+  type NodeWriting,
+} from "./node-bytes.ts";
 import { noPast, type PastWriters } from "../crdt/past-writers.ts";
 import * as scalars from "./scalar-bytes.ts";
 import { readTable, writeTable, writeTableHash } from "./table-bytes.ts";
-import { valueBytes } from "../crdt/stored-value.ts";
 
 const imageVersion = 5;
 const pagedVersion = 6;
@@ -90,16 +91,27 @@ function writeFields(writing: Writing, fields: Fields): void {
   writing.writer.varint(fields.length);
   for (const [field, node] of fields) {
     writing.writer.string(field);
-    writeNode(writing, node);
+    if (node.type !== "table") writeNode(writing, node);
+    else if (writing.canonical) writeTableHash(writing.writer, node);
+    else writeTable(writing.writer, node, writing.rows);
   }
+}
+
+export interface ImageOptions {
+  /**
+   * The `stateBytes` of this image's summary. With it, large fields are neither decoded nor
+   * validated until they are used, so pass it only for bytes that are known to be intact.
+   */
+  readonly stateBytes?: number | undefined;
+  /** A field whose values stay encoded, for a caller that decodes them in slices. */
+  readonly rawField?: string | undefined;
 }
 
 /**
  * Decodes a whole entity.
- * @param rawField a field whose values stay encoded, for a caller that decodes them in slices
  * @throws LatticeError `incompatible` if the image is malformed
  */
-export function readImage(name: string, image: Chunked, rawField?: string): StoredParts {
+export function readImage(name: string, image: Chunked, options: ImageOptions = {}): StoredParts {
   return decoding(`a copy of ${name}`, () => {
     const { head, rows } = unwrap(image);
     const reader = new ByteReader(head);
@@ -109,14 +121,21 @@ export function readImage(name: string, image: Chunked, rawField?: string): Stor
     const context = readVector(reader);
     const reading: Reading = {
       reader,
+      source: head,
       pairs: context.pairs,
       rows,
       checksRows: image instanceof Uint8Array,
     };
-    const { contents, feedIfAny } = readFields(reading, rawField);
+    const { fields, feedIfAny } = readFields(reading, options);
     const envelope = readEnvelope(reader, name);
     reader.finish();
     if (rows.remaining > 0) malformed("has bytes left over");
+    const { stateBytes } = options;
+    const documentBytes = envelope.documentsIfAny?.bytes ?? 0;
+    const contents = Contents.of(
+      fields,
+      stateBytes === undefined ? undefined : stateBytes - documentBytes,
+    );
     return { incarnation, hybridTime, context, contents, feedIfAny, ...envelope };
   });
 }
@@ -134,24 +153,18 @@ function flatten(bytes: Chunked): Uint8Array {
   return bytes instanceof Uint8Array ? bytes : concatBytes(bytes);
 }
 
-interface Writing {
-  readonly writer: ByteWriter;
-  readonly pairs: readonly number[];
-  readonly canonical: boolean;
+interface Writing extends NodeWriting {
   /** The rows of the pages that have been written so far. */
   readonly rows: Uint8Array[];
 }
 
-interface Reading {
+interface Reading extends NodeReading {
   readonly rows: ChunkReader;
   /**
    * Whether to verify every row. That is too slow for an image in chunks, which comes from
    * another node, from the log, which has checksums, or from a restore, which verifies it in slices.
    */
   readonly checksRows: boolean;
-  readonly isRaw?: true;
-  readonly reader: ByteReader;
-  readonly pairs: readonly number[];
 }
 
 function readVector(reader: ByteReader): CausalVector {
@@ -183,140 +196,25 @@ function readPast(reader: ByteReader): PastWriters | undefined {
 
 function readFields(
   reading: Reading,
-  rawField?: string,
-): Pick<StoredParts, "contents" | "feedIfAny"> {
-  const { reader } = reading;
-  const contents = new Contents();
-  let feedIfAny: Contents | undefined;
-  const count = reader.count(scalars.lengthMax, 3);
-  for (let index = 0; index < count; index += 1) {
-    const field = scalars.readName(reader);
-    const steps = pathLengthOf(field);
-    const part = field === feedField ? (feedIfAny ??= new Contents()) : contents;
-    if (steps === 0 || part.get(field) !== undefined) malformed("has a field of no kind");
-    if (isTableField(field)) part.put(field, readTable(reader, reading.rows, reading.checksRows));
-    else
-      part.put(
-        field,
-        readNode(
-          field === rawField ? { ...reading, isRaw: true } : reading,
-          steps - 1,
-          leafOf(field),
-        ),
-      );
+  options: ImageOptions,
+): { readonly fields: Fields; readonly feedIfAny: Contents | undefined } {
+  const fields: [string, StateNode][] = [];
+  for (let left = reading.reader.count(scalars.lengthMax, 3); left > 0; left -= 1) {
+    const field = scalars.readName(reading.reader);
+    if (fields.some(([other]) => other === field)) malformed("has a field twice");
+    fields.push([field, readField(reading, field, options)]);
   }
-  return { contents, feedIfAny };
+  const feedAt = fields.findIndex(([field]) => field === feedField);
+  const feedIfAny = feedAt < 0 ? undefined : Contents.of(fields.splice(feedAt, 1));
+  return { fields, feedIfAny };
 }
 
-function writeNode(writing: Writing, node: StateNode): void {
-  const { writer } = writing;
-  switch (node.type) {
-    case "counter": {
-      const runs = runsOf(node);
-      writer.varint(runs.length);
-      for (const run of runs) writeRun(writing, run);
-      return;
-    }
-    case "cell": {
-      const entries = entriesOf(node);
-      writer.varint(entries.length);
-      for (const entry of entries) {
-        writeWriter(writing, entry.writer);
-        writer.varint(entry.sequence);
-        writer.varint(entry.hybridTime);
-        scalars.writeValue(writer, entry.value);
-      }
-      return;
-    }
-    case "table":
-      if (writing.canonical) writeTableHash(writer, node);
-      else writeTable(writer, node, writing.rows);
-      return;
-    case "dict": {
-      writer.varint(node.children.size);
-      const children = [...node.children];
-      if (writing.canonical) children.sort(([a], [b]) => (a < b ? -1 : 1));
-      for (const [key, child] of children) {
-        writer.string(key);
-        writeNode(writing, child);
-      }
-    }
-  }
-}
-
-/** Decodes a state node that has `depth` levels of dicts above its leaves. */
-function readNode(reading: Reading, depth: number, leaf: LeafType): StateNode {
-  const { reader } = reading;
-  const count = reader.count(scalars.lengthMax, 2);
-  if (count === 0) malformed("has a place that holds nothing");
-  if (depth > 0) return readDict(reading, count, depth, leaf);
-  if (leaf === "counter") {
-    const runs: RunFields[] = [];
-    for (let index = 0; index < count; index += 1) runs.push(readRun(reading));
-    return linked(runs) ?? malformed("has an empty counter");
-  }
-  const entries: EntryFields[] = [];
-  for (let index = 0; index < count; index += 1) entries.push(readEntry(reading));
-  return linkedCell(entries) ?? malformed("has an empty cell");
-}
-
-function readDict(reading: Reading, count: number, depth: number, leaf: LeafType): DictNode {
-  const children = new Map<string, StateNode>();
-  for (let index = 0; index < count; index += 1) {
-    const key = scalars.readString(reading.reader);
-    children.set(key, readNode(reading, depth - 1, leaf));
-  }
-  if (children.size !== count) malformed("has a key twice");
-  return new DictNode(noToken, new LayeredMap(children));
-}
-
-function writeRun(writing: Writing, run: RunFields): void {
-  const { writer } = writing;
-  writeWriter(writing, run.writer);
-  writer.varint(run.first);
-  writer.varint(run.last - run.first);
-  scalars.writeNumber(writer, run.total);
-  writer.varint(run.floor);
-  if (run.floor > 0) scalars.writeNumber(writer, run.floorTotal);
-}
-
-function readRun(reading: Reading): RunFields {
-  const { reader } = reading;
-  const writer = readWriter(reading);
-  const first = scalars.readPositive(reader);
-  const last = first + reader.varint();
-  const total = scalars.readNumber(reader);
-  const floor = reader.varint();
-  const floorTotal = floor > 0 ? scalars.readNumber(reader) : 0;
-  return { writer, first, last, total, floor, floorTotal };
-}
-
-function readEntry(reading: Reading): EntryFields {
-  const { reader } = reading;
-  const writer = readWriter(reading);
-  const sequence = scalars.readPositive(reader);
-  const hybridTime = reader.varint();
-  const value = reading.isRaw ? reader.bytes() : scalars.readValue(reader);
-  return { writer, sequence, hybridTime, value, bytes: valueBytes(value) };
-}
-
-function writeWriter(writing: Writing, id: number): void {
-  const index = writing.pairs.indexOf(id);
-  // Writers are at even indexes; a sequence number may equal a writer id.
-  const at = index % 2 === 0 ? index / 2 : findWriter(writing.pairs, id);
-  writing.writer.varint(at + 1);
-  if (at < 0) writing.writer.varint(id);
-}
-
-function readWriter(reading: Reading): number {
-  const at = reading.reader.varint();
-  if (at === 0) return scalars.readPositive(reading.reader);
-  return reading.pairs[(at - 1) * 2] ?? malformed("names a writer that it does not list");
-}
-
-function findWriter(pairs: readonly number[], id: number): number {
-  for (let index = 0; index < pairs.length; index += 2) {
-    if (pairs[index] === id) return index / 2;
-  }
-  return -1;
+function readField(reading: Reading, field: string, options: ImageOptions): StateNode {
+  if (isTableField(field)) return readTable(reading.reader, reading.rows, reading.checksRows);
+  const depth = pathLengthOf(field) - 1;
+  if (depth < 0) malformed("has a field of no kind");
+  const leaf = leafOf(field);
+  if (field === options.rawField) return readNode({ ...reading, values: "raw" }, depth, leaf);
+  const isLazy = options.stateBytes !== undefined && !isHiddenField(field);
+  return isLazy ? readNodeLazily(reading, depth, leaf) : readNode(reading, depth, leaf);
 }

@@ -53,6 +53,10 @@ export class CommitSet implements ReplicatedEntity<CommitSet> {
     return this.digest + [...this.commits.values()].join().length;
   }
 
+  pack(): ReturnType<ReplicatedEntity<CommitSet>["pack"]> {
+    return { bytes: this.encodeChunked(), summary: this.summary() };
+  }
+
   summary(): EntitySummary {
     const isDeleted = this.mayBeReaped();
     const reapableAfter = isDeleted ? -Infinity : Infinity;

@@ -1,0 +1,271 @@
+/**
+ * The counters, cells and dicts in an entity's image. Nodes carry no type: the field's tag
+ * determines what is at each depth. Writers are indexes into the entity's vector.
+ *
+ * Most calls use a small part of a key, so a large field can stay encoded. A dict then decodes its
+ * keys on first use, and a cell its value. What is still encoded is copied into the next image.
+ */
+import { ByteReader, emptyBytes } from "../../codec/byte-reader.ts";
+import { ByteWriter } from "../../codec/byte-writer.ts";
+import { decodeValue } from "../../codec/value-bytes.ts";
+import type { Value } from "../../model/value.ts";
+import { entriesOf, linkedCell, type CellEntry, type EntryFields } from "../crdt/cell-entry.ts";
+import { noToken } from "../crdt/copy-on-write.ts";
+import { linked, runsOf, type RunFields } from "../crdt/counter-run.ts";
+import { asCounter, DictNode, type StateNode } from "../crdt/dict-node.ts";
+import { isHiddenField, leafOf, pathLengthOf, type LeafType } from "../crdt/field-tag.ts";
+import { LayeredMap } from "../crdt/layered-map.ts";
+import { valueBytes } from "../crdt/stored-value.ts";
+import { decoding, malformed } from "./damage.ts";
+import * as scalars from "./scalar-bytes.ts";
+
+/** Smaller fields are decoded at once, which is cheaper than keeping their bytes. Tests lower it. */
+export const lazyLimits = { fieldBytesMin: 256 };
+
+export interface NodeWriting {
+  readonly writer: ByteWriter;
+  /** The entity's vector. */
+  readonly pairs: readonly number[];
+  readonly canonical: boolean;
+}
+
+export interface NodeReading {
+  readonly reader: ByteReader;
+  /** All the bytes of `reader`. */
+  readonly source: Uint8Array;
+  readonly pairs: readonly number[];
+  /** Unless this is set, values are decoded at once. `raw` gives their bytes in their place. */
+  readonly values?: "lazy" | "raw";
+}
+
+const scratch = new ByteWriter();
+
+/** Like `readNode`, but a large field keeps a copy of its bytes, and decodes them on first use. */
+export function readNodeLazily(reading: NodeReading, depth: number, leaf: LeafType): StateNode {
+  const { reader, source, pairs } = reading;
+  if (reader.remaining < lazyLimits.fieldBytesMin) return readNode(reading, depth, leaf);
+  const ahead = new ByteReader(source);
+  ahead.skip(reader.position);
+  skipNode({ reader: ahead, source, pairs }, depth, leaf);
+  const length = ahead.position - reader.position;
+  if (length < lazyLimits.fieldBytesMin) return readNode(reading, depth, leaf);
+  return lazyNode(new Uint8Array(reader.raw(length)), pairs, depth, leaf);
+}
+
+/** An equal node that is cheap to write several times, because its values are encoded. */
+export function preEncoded(field: string, node: StateNode, pairs: readonly number[]): StateNode {
+  if (node.type === "table" || isHiddenField(field) || leafOf(field) === "counter") return node;
+  if (node.type === "dict" && node.encoded !== undefined) return node;
+  scratch.truncate(0);
+  writeNode({ writer: scratch, pairs, canonical: false }, node);
+  return lazyNode(scratch.take(), pairs, pathLengthOf(field) - 1, "cell");
+}
+
+function lazyNode(
+  source: Uint8Array,
+  pairs: readonly number[],
+  depth: number,
+  leaf: LeafType,
+): StateNode {
+  const read = (vector: readonly number[]): NodeReading => ({
+    reader: new ByteReader(source),
+    source,
+    pairs: vector,
+    values: "lazy",
+  });
+  if (depth === 0) return readNode(read(pairs), depth, leaf);
+  return new DictNode(noToken, {
+    bytes: source,
+    // The vector changes in place.
+    pairs: pairs.slice(),
+    decode() {
+      return decoding("a stored map", () => readChildren(read(this.pairs), depth, leaf));
+    },
+  });
+}
+
+/** A cell of one entry, whose value is decoded on first use. */
+class LazyCell implements CellEntry {
+  readonly type = "cell";
+  readonly writer: number;
+  readonly sequence: number;
+  readonly hybridTime: number;
+  readonly next = undefined;
+  #value: Value | undefined = undefined;
+  #source: Uint8Array;
+  readonly #start: number;
+  readonly #end: number;
+
+  constructor(reading: NodeReading) {
+    const { reader } = reading;
+    this.writer = readWriter(reading);
+    this.sequence = scalars.readPositive(reader);
+    this.hybridTime = reader.varint();
+    const length = reader.varint();
+    this.#source = reading.source;
+    this.#start = reader.position;
+    reader.skip(length);
+    this.#end = reader.position;
+  }
+
+  get value(): Value {
+    if (this.#value !== undefined) return this.#value;
+    this.#value = decoding("a stored value", () => decodeValue(this.#encoded()));
+    this.#source = emptyBytes;
+    return this.#value;
+  }
+
+  get bytes(): number {
+    return valueBytes(this.value);
+  }
+
+  writeValue(writer: ByteWriter): void {
+    if (this.#value === undefined) writer.bytes(this.#encoded());
+    else scalars.writeValue(writer, this.#value);
+  }
+
+  #encoded(): Uint8Array {
+    return this.#source.subarray(this.#start, this.#end);
+  }
+}
+
+/** Encodes any node but a table. */
+export function writeNode(writing: NodeWriting, node: StateNode): void {
+  if (node.type === "dict") writeDict(writing, node);
+  else if (node.type === "cell") writeCell(writing, node);
+  else {
+    const runs = runsOf(asCounter(node));
+    writing.writer.varint(runs.length);
+    for (const run of runs) writeRun(writing, run);
+  }
+}
+
+function writeDict(writing: NodeWriting, dict: DictNode): void {
+  const { writer, canonical } = writing;
+  if (!canonical && dict.encoded !== undefined && sameWriters(dict.encoded.pairs, writing.pairs)) {
+    writer.raw(dict.encoded.bytes);
+    return;
+  }
+  const { children } = dict;
+  writer.varint(children.size);
+  for (const key of canonical ? [...children.keys()].sort() : children.keys()) {
+    writer.string(key);
+    writeNode(writing, children.get(key)!);
+  }
+}
+
+function sameWriters(a: readonly number[], b: readonly number[]): boolean {
+  return a.length === b.length && a.every((id, index) => index % 2 === 1 || id === b[index]);
+}
+
+function writeCell(writing: NodeWriting, cell: CellEntry): void {
+  const { writer } = writing;
+  writer.varint(cell.next === undefined ? 1 : entriesOf(cell).length);
+  for (let entry: CellEntry | undefined = cell; entry !== undefined; entry = entry.next) {
+    writeWriter(writing, entry.writer);
+    writer.varint(entry.sequence);
+    writer.varint(entry.hybridTime);
+    if (entry instanceof LazyCell) entry.writeValue(writer);
+    else scalars.writeValue(writer, entry.value);
+  }
+}
+
+/** Decodes a state node that has `depth` levels of dicts above its leaves. */
+export function readNode(reading: NodeReading, depth: number, leaf: LeafType): StateNode {
+  if (depth > 0) return new DictNode(noToken, readChildren(reading, depth, leaf));
+  const count = readCount(reading);
+  if (leaf === "counter") {
+    const runs: RunFields[] = [];
+    for (let index = 0; index < count; index += 1) runs.push(readRun(reading));
+    return linked(runs) ?? malformed("has an empty counter");
+  }
+  if (count === 1 && reading.values === "lazy") return new LazyCell(reading);
+  const entries: EntryFields[] = [];
+  for (let index = 0; index < count; index += 1) entries.push(readEntry(reading));
+  return linkedCell(entries) ?? malformed("has an empty cell");
+}
+
+function readChildren(reading: NodeReading, depth: number, leaf: LeafType): LayeredMap<StateNode> {
+  const count = readCount(reading);
+  const children = new Map<string, StateNode>();
+  for (let index = 0; index < count; index += 1) {
+    const key = scalars.readString(reading.reader);
+    children.set(key, readNode(reading, depth - 1, leaf));
+  }
+  if (children.size !== count) malformed("has a key twice");
+  return new LayeredMap(children);
+}
+
+function readCount({ reader }: NodeReading): number {
+  const count = reader.count(scalars.lengthMax, 2);
+  if (count === 0) malformed("has a place that holds nothing");
+  return count;
+}
+
+function skipNode(reading: NodeReading, depth: number, leaf: LeafType): void {
+  const { reader } = reading;
+  for (let left = readCount(reading); left > 0; left -= 1) {
+    if (depth > 0) {
+      reader.skip(reader.varint());
+      skipNode(reading, depth - 1, leaf);
+    } else if (leaf === "counter") readRun(reading);
+    else {
+      readWriter(reading);
+      // The entry's sequence, its time and its value.
+      reader.varint();
+      reader.varint();
+      reader.skip(reader.varint());
+    }
+  }
+}
+
+function writeRun(writing: NodeWriting, run: RunFields): void {
+  const { writer } = writing;
+  writeWriter(writing, run.writer);
+  writer.varint(run.first);
+  writer.varint(run.last - run.first);
+  scalars.writeNumber(writer, run.total);
+  writer.varint(run.floor);
+  if (run.floor > 0) scalars.writeNumber(writer, run.floorTotal);
+}
+
+function readRun(reading: NodeReading): RunFields {
+  const { reader } = reading;
+  const writer = readWriter(reading);
+  const first = scalars.readPositive(reader);
+  const last = first + reader.varint();
+  const total = scalars.readNumber(reader);
+  const floor = reader.varint();
+  const floorTotal = floor > 0 ? scalars.readNumber(reader) : 0;
+  return { writer, first, last, total, floor, floorTotal };
+}
+
+function readEntry(reading: NodeReading): EntryFields {
+  const { reader } = reading;
+  const writer = readWriter(reading);
+  const sequence = scalars.readPositive(reader);
+  const hybridTime = reader.varint();
+  const value = reading.values === "raw" ? reader.bytes() : scalars.readValue(reader);
+  return { writer, sequence, hybridTime, value, bytes: valueBytes(value) };
+}
+
+function writeWriter(writing: NodeWriting, id: number): void {
+  const index = writing.pairs.indexOf(id);
+  // Writers are at even indexes; a sequence number may equal a writer id.
+  const at = index % 2 === 0 ? index / 2 : findWriter(writing.pairs, id);
+  writing.writer.varint(at + 1);
+  if (at < 0) writing.writer.varint(id);
+}
+
+function readWriter(reading: NodeReading): number {
+  const at = reading.reader.varint();
+  if (at === 0) return scalars.readPositive(reading.reader);
+  return reading.pairs[(at - 1) * 2] ?? malformed("names a writer that it does not list");
+}
+
+function findWriter(pairs: readonly number[], id: number): number {
+  for (let index = 0; index < pairs.length; index += 2) {
+    if (pairs[index] === id) return index / 2;
+  }
+  return -1;
+}
