@@ -23,6 +23,9 @@ class Named implements ReplicatedEntity<Named> {
   summary(): EntitySummary {
     return { ...blankSummary, digest: this.digest, hash: this.digest };
   }
+  pack(): { bytes: Uint8Array; summary: EntitySummary } {
+    return { bytes: this.encode(), summary: this.summary() };
+  }
   nextCallExpiry(): number {
     return Infinity;
   }
