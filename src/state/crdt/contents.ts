@@ -259,13 +259,14 @@ export class Contents {
     if (path.length === 1) return undefined;
     const token = this.#ownToken();
     const root = asDict(this.get(path[0]!));
-    let dict = root === undefined ? new DictNode(token) : root.ownedBy(token);
+    let dict = root === undefined ? new DictNode(token) : root.openAt(path[1]!, token);
     if (root === undefined) this.#bytes += keyBytes(path[0]!);
     if (dict !== root) this.#set(path[0]!, dict);
     for (let index = 1; index < path.length - 1; index += 1) {
       const key = path[index]!;
       const child = asDict(dict.children.get(key));
-      const owned = child === undefined ? new DictNode(token) : child.ownedBy(token);
+      const owned =
+        child === undefined ? new DictNode(token) : child.openAt(path[index + 1]!, token);
       if (child === undefined) this.#bytes += keyBytes(key);
       if (owned !== child) dict.children.set(key, owned);
       dict = owned;
@@ -280,8 +281,8 @@ export class Contents {
   }
 
   #removeBelow(node: StateNode, removal: Removal, path: Path, depth = 1): StateNode | undefined {
-    const dict = asDict(node)!.ownedBy(this.#ownToken());
     const key = path[depth]!;
+    const dict = asDict(node)!.openAt(key, this.#ownToken());
     const child = dict.children.get(key)!;
     const kept =
       depth === path.length - 1

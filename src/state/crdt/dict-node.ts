@@ -36,6 +36,10 @@ export class DictNode {
   readonly type = "dict";
   readonly token: CopyOnWriteToken;
   #children: LayeredMap<StateNode> | EncodedChildren;
+  /** How many children other than `#changingKey` are present. It is counted on first use. */
+  #othersCount: number | undefined = undefined;
+  /** The only child that may have changed since `#othersCount` was updated. */
+  #changingKey = "";
 
   constructor(
     token: CopyOnWriteToken,
@@ -55,9 +59,27 @@ export class DictNode {
     return this.#children instanceof LayeredMap ? undefined : this.#children;
   }
 
-  /** Returns a dict that the holder of `token` may modify: this one if it owns it, else a copy. */
-  ownedBy(token: CopyOnWriteToken): DictNode {
-    return this.token === token ? this : new DictNode(token, this.children.fork());
+  /** The number of children that readers see, which excludes the tombstones of counters. */
+  get presentCount(): number {
+    const changing = this.#countAt(this.#changingKey);
+    this.#othersCount ??= [...this.children.values()].filter(isPresent).length - changing;
+    return this.#othersCount + changing;
+  }
+
+  /**
+   * Returns a dict in which the holder of `token` may change the child `key`, and no other: this
+   * one if it owns it, else a copy.
+   */
+  openAt(key: string, token: CopyOnWriteToken): DictNode {
+    const dict = this.token === token ? this : new DictNode(token, this.children.fork());
+    if (this.#othersCount === undefined) return dict;
+    dict.#othersCount = this.presentCount - this.#countAt(key);
+    dict.#changingKey = key;
+    return dict;
+  }
+
+  #countAt(key: string): number {
+    return Number(isPresent(this.children.get(key)));
   }
 }
 

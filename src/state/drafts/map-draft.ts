@@ -4,7 +4,8 @@
 import type { MapKind, MapOf, RegisterView } from "../../definition/kinds.ts";
 import type { Value } from "../../model/value.ts";
 import { copyOf } from "./copies.ts";
-import { asDict, isPresent, type DictNode, type StateNode } from "../crdt/dict-node.ts";
+import { winner } from "../crdt/cell-entry.ts";
+import { asCell, asDict, isPresent, type DictNode, type StateNode } from "../crdt/dict-node.ts";
 import { Place, type AnyKind, type Container, type DraftNode } from "./draft-node.ts";
 import { guardHandles } from "./field-handle.ts";
 import type { RemoveOperation } from "../operation.ts";
@@ -33,6 +34,22 @@ export class MapDraft implements DraftNode, Container {
     return !this.keys().next().done;
   }
 
+  get size(): number {
+    const dict = this.#cleared === undefined ? asDict(this.place.committed()) : undefined;
+    let size = dict?.presentCount ?? 0;
+    for (const key of this.#removals?.keys() ?? [])
+      size -= Number(isPresent(dict?.children.get(key)));
+    return size + this.#growth();
+  }
+
+  /** How many entries this turn's changes within entries have filled, less those they emptied. */
+  #growth(): number {
+    let count = 0;
+    for (const [key, child] of this.#children ?? [])
+      count += Number(child.isPresent) - Number(isPresent(this.committedChild(key)));
+    return count;
+  }
+
   committedChild(key: string): StateNode | undefined {
     if (this.#removals?.has(key) === true) return undefined;
     return this.#committed()?.get(key);
@@ -52,11 +69,10 @@ export class MapDraft implements DraftNode, Container {
 
   /** A copy of the value under `key`, which is safe to pass to user code. */
   copy(key: string, isWritable: boolean): Value | undefined {
+    if (this.#childKind.kind === "register") return this.#copyOfRegister(key, isWritable);
     const plain = this.get(key);
     if (typeof plain !== "object") return plain;
     if (!isWritable) return copyOf(plain);
-    if (this.#childKind.kind === "register")
-      return (this.at(key).handle(true) as RegisterView<Value>).value;
     return this.place.copies.ofComposed(this.place, key, plain, () => this.get(key));
   }
 
@@ -123,6 +139,15 @@ export class MapDraft implements DraftNode, Container {
     return new MapHandle(this, isWritable);
   }
 
+  #copyOfRegister(key: string, isWritable: boolean): Value | undefined {
+    if (!this.has(key)) return undefined;
+    if (this.#children?.has(key) !== true) {
+      const stored = winner(asCell(this.committedChild(key))!).value;
+      if (!isWritable || typeof stored !== "object") return copyOf(stored);
+    }
+    return (this.at(key).handle(isWritable) as RegisterView<Value>).value;
+  }
+
   #committed(): DictNode["children"] | undefined {
     return this.#cleared === undefined ? asDict(this.place.committed())?.children : undefined;
   }
@@ -138,9 +163,8 @@ class MapHandle implements MapOf<unknown, Value | undefined> {
   }
 
   get size(): number {
-    let size = 0;
-    for (const _ of this.#draft.keys()) size += 1;
-    return size;
+    this.#draft.place.scope.checkReadable();
+    return this.#draft.size;
   }
 
   get(key: string): Value | undefined {
