@@ -68,12 +68,11 @@ export class LayeredMap<V extends object> {
     else this.#change(this.#changes, key, undefined);
   }
 
-  *entries(): IterableIterator<[string, V]> {
-    const changes = this.#changes;
-    if (changes === undefined || changes.size === 0) {
-      yield* this.#base;
-      return;
-    }
+  entries(): IterableIterator<[string, V]> {
+    return this.#changes === undefined ? this.#base.entries() : this.#entriesWith(this.#changes);
+  }
+
+  *#entriesWith(changes: Map<string, V | undefined>): IterableIterator<[string, V]> {
     for (const [key, value] of this.#base) {
       const current = changes.has(key) ? changes.get(key) : value;
       if (current !== undefined) yield [key, current];
@@ -83,8 +82,12 @@ export class LayeredMap<V extends object> {
     }
   }
 
-  *keys(): IterableIterator<string> {
-    for (const [key] of this.entries()) yield key;
+  keys(): IterableIterator<string> {
+    return this.#changes === undefined ? this.#base.keys() : this.#keysWith(this.#changes);
+  }
+
+  *#keysWith(changes: Map<string, V | undefined>): IterableIterator<string> {
+    for (const [key] of this.#entriesWith(changes)) yield key;
   }
 
   *values(): IterableIterator<V> {

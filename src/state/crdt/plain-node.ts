@@ -43,7 +43,7 @@ export function plainOfCell(kind: AnyKind, cell: CellEntry | undefined): Value |
 }
 
 /**
- * Caches a frozen copy of each register's initial value, which all keys share. The original is the
+ * Caches a copy of each register's initial value, which all keys share. The original is the
  * user's own object, and could be modified.
  */
 const initialValues = new WeakMap<AnyKind, Value>();

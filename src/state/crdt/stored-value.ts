@@ -7,12 +7,11 @@ import { checkValue } from "../../model/value-check.ts";
 import { setProperty, type Value } from "../../model/value.ts";
 
 /**
- * Validates `value` and returns a frozen copy that is safe to store in state.
+ * Validates `value` and returns a copy that is safe to store in state.
  * @throws LatticeError `invalid_argument`, `too_large`
  */
 export function storeValue(value: unknown, path: string): Value {
-  const checked = checkValue(value, path);
-  return typeof checked === "object" && checked !== null ? frozenCopy(checked) : checked;
+  return dataOf(checkValue(value, path));
 }
 
 /**
@@ -21,7 +20,7 @@ export function storeValue(value: unknown, path: string): Value {
  */
 export function showValue(value: Value): Value {
   if (typeof value !== "object" || value === null) return value;
-  if (holdsBytes(value)) return frozenCopy(value);
+  if (holdsBytes(value)) return freeze(dataOf(value));
   return Object.isFrozen(value) ? value : freeze(value);
 }
 
@@ -39,28 +38,36 @@ export function valueBytes(value: Value): number {
 
 function containerBytes(value: Exclude<Value, boolean | number | string>): number {
   if (value === null) return 1;
-  if (value instanceof Uint8Array) return value.length + 3;
+  if (ArrayBuffer.isView(value)) return value.length + 3;
   let bytes = 3;
   if (Array.isArray(value)) {
     for (const item of value as readonly Value[]) bytes += valueBytes(item);
     return bytes;
   }
   const fields = value as Readonly<Record<string, Value>>;
-  for (const key of Object.keys(fields)) bytes += key.length + 3 + valueBytes(fields[key]!);
+  for (const key in fields) {
+    if (Object.prototype.hasOwnProperty.call(fields, key))
+      bytes += key.length + 3 + valueBytes(fields[key]!);
+  }
   return bytes;
 }
 
-function frozenCopy(value: Value): Value {
+/** A deep copy without symbol keys. It is not frozen, because V8 copies frozen arrays slowly. */
+function dataOf(value: Value): Value {
   if (typeof value !== "object" || value === null) return value;
-  if (value instanceof Uint8Array) return value.slice();
-  if (Array.isArray(value)) return Object.freeze((value as readonly Value[]).map(frozenCopy));
+  if (Array.isArray(value)) return (value as readonly Value[]).map(dataOf);
+  if (ArrayBuffer.isView(value)) return value.slice();
+  const record = value as Readonly<Record<string, Value>>;
   const copy: Record<string, Value> = {};
-  for (const [key, item] of Object.entries(value)) setProperty(copy, key, frozenCopy(item));
-  return Object.freeze(copy);
+  for (const key in record) {
+    if (Object.prototype.hasOwnProperty.call(record, key))
+      setProperty(copy, key, dataOf(record[key]!));
+  }
+  return copy;
 }
 
 function freeze(value: Value): Value {
-  if (typeof value !== "object" || value === null) return value;
+  if (typeof value !== "object" || value === null || value instanceof Uint8Array) return value;
   for (const item of Object.values(value)) freeze(item);
   return Object.freeze(value);
 }

@@ -70,8 +70,8 @@ export class Place {
 
   /** The field's name and the map keys, joined by dots, for error messages. */
   get label(): string {
-    const [field, ...keys] = this.path;
-    return [field!.slice(field!.indexOf("/") + 1), ...keys].join(".");
+    const path = this.path.length === 1 ? this.path[0]! : this.path.join(".");
+    return path.slice(path.indexOf("/") + 1);
   }
 
   /**

@@ -68,20 +68,37 @@ export class ElementsDraft implements DraftNode {
     return this.place.copies.ofStored(this.place, key, stored, () => this.#stored(key));
   }
 
-  /** Iterates over the committed keys first, then over the keys that this turn added. */
-  *keys(): IterableIterator<string> {
+  keys(): IterableIterator<string> {
+    return this.#walk((key) => (this.has(key) ? key : undefined));
+  }
+
+  values(isWritable: boolean): IterableIterator<Value> {
+    return this.#walk((key) => this.copy(key, isWritable));
+  }
+
+  entries(
+    read = (key: string): Value | undefined => this.get(key),
+  ): IterableIterator<[string, Value]> {
+    return this.#walk((key) => {
+      const value = read(key);
+      return value === undefined ? undefined : [key, value];
+    });
+  }
+
+  /**
+   * Reads the committed keys first, then the keys that this turn added.
+   * @param read returns `undefined` for a key that has been removed
+   */
+  *#walk<T>(read: (key: string) => T | undefined): IterableIterator<T> {
     this.place.scope.checkReadable();
     const children = this.#committed();
     for (const key of children?.keys() ?? []) {
-      if (this.has(key)) yield key;
+      const item = read(key);
+      if (item !== undefined) yield item;
     }
     for (const [key, { value }] of this.#changes ?? []) {
-      if (value !== undefined && children?.has(key) !== true) yield key;
+      if (value !== undefined && children?.has(key) !== true) yield read(key)!;
     }
-  }
-
-  *entries(): IterableIterator<[string, Value]> {
-    for (const key of this.keys()) yield [key, this.get(key)!];
   }
 
   /** Writes an element. The state takes ownership of `value`, so the caller must not modify it. */
@@ -184,8 +201,8 @@ class SetHandle implements SetOf<Value> {
     return this.#draft.has(canonicalKey(storeValue(value, this.#draft.place.label)));
   }
 
-  *values(): IterableIterator<Value> {
-    for (const key of this.#draft.keys()) yield this.#draft.copy(key, this.#isWritable)!;
+  values(): IterableIterator<Value> {
+    return this.#draft.values(this.#isWritable);
   }
 
   add(value: Value, ...extra: unknown[]): void {
@@ -244,12 +261,12 @@ class ValueMapHandle implements ValueMap<Value> {
     return this.#draft.keys();
   }
 
-  *values(): IterableIterator<Value> {
-    for (const key of this.#draft.keys()) yield this.#draft.copy(key, this.#isWritable)!;
+  values(): IterableIterator<Value> {
+    return this.#draft.values(this.#isWritable);
   }
 
-  *entries(): IterableIterator<[string, Value]> {
-    for (const key of this.#draft.keys()) yield [key, this.#draft.copy(key, this.#isWritable)!];
+  entries(): IterableIterator<[string, Value]> {
+    return this.#draft.entries((key) => this.#draft.copy(key, this.#isWritable));
   }
 
   set(key: string, value: Value): void {
