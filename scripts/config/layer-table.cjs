@@ -113,7 +113,7 @@ exports.layers = {
       ...["features/bucket/stores", "runtime/keeper", "runtime/links/handshake"],
       ...["runtime/cluster/generation", "runtime/cluster/living"],
       ...["runtime/cluster/format-stage", "runtime/cluster/format-steps"],
-      ...["replication/copy/recent-commits", "replication/copy/slot"],
+      ...["replication/copy/recent-commits", "replication/keys/slot"],
       "membership/clock/cluster-clock",
     ],
     // `crypto` only for hashes.

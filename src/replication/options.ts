@@ -1,7 +1,7 @@
 import type { EntitySummary } from "../model/entity-summary.ts";
 import type { EntityName, NodeId, PartitionId, ProcessId } from "../model/ids.ts";
 import type { Random } from "../model/random.ts";
-import type { ColdPort } from "./copy/cold.ts";
+import type { ColdPort } from "./keys/cold.ts";
 import type { Journal } from "./copy/journal.ts";
 import type { Peers } from "./peers.ts";
 import type { EntityFactory, ForkRules, ReplicatedEntity } from "./replicated-entity.ts";

@@ -8,7 +8,7 @@ import type { LogPosition } from "../model/log-position.ts";
 import { compareTerms } from "../model/term.ts";
 import type { PartitionState } from "./partition-state.ts";
 import type { ReplicatedEntity } from "./replicated-entity.ts";
-import type { Slot } from "./copy/slot.ts";
+import type { Slot } from "./keys/slot.ts";
 import type { Waiter } from "./primary/waiters.ts";
 
 /**

@@ -5,7 +5,7 @@ import fc from "fast-check";
 import { crdt } from "../../src/definition/kinds.ts";
 import type { Chunked } from "../../src/model/chunked.ts";
 import { byteCountOf, bytesOf } from "../../src/model/cold-image.ts";
-import { PlacedImage, type Place, type StoredEntity } from "../../src/replication/copy/cold.ts";
+import { PlacedImage, type Place, type StoredEntity } from "../../src/replication/keys/cold.ts";
 import { Copy } from "../../src/replication/copy/copy.ts";
 import type { JournalEntry, LazyImage } from "../../src/replication/copy/journal.ts";
 import { Replay } from "../../src/replication/copy/replay.ts";

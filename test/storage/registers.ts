@@ -7,7 +7,7 @@ import { crc32 } from "node:zlib";
 import { randomBelow, type Random } from "../../src/model/random.ts";
 import type { Folder } from "../../src/platform/folder.ts";
 import type { Platform } from "../../src/platform/platform.ts";
-import type { Place } from "../../src/replication/copy/cold.ts";
+import type { Place } from "../../src/replication/keys/cold.ts";
 import { DiskLog, type LogSizes } from "../../src/storage/disk-log.ts";
 import type { ReadOutcome, RecordKind } from "../../src/storage/records.ts";
 

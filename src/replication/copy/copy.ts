@@ -23,19 +23,19 @@ import type {
   LogEntry,
 } from "../../wire/replication-messages.ts";
 import { withDelta } from "../../wire/transaction.ts";
-import type { ColdPort, Eviction, StoredEntity } from "./cold.ts";
-import type { CopyMemory } from "./copy-memory.ts";
-import { addModulo, digestPart } from "./copy-digest.ts";
+import type { ColdPort, Eviction, StoredEntity } from "../keys/cold.ts";
+import type { CopyMemory } from "../keys/copy-memory.ts";
+import { addModulo, digestPart } from "../keys/copy-digest.ts";
 import { FrozenCopy } from "./frozen-copy.ts";
 import { Lineage } from "./lineage.ts";
 import type { Journal, JournalEntry, LazyImage } from "./journal.ts";
 import { withoutCommittedSets, withoutSetsUpTo } from "../owner-sets.ts";
 import { CallMemory } from "../primary/call-memory.ts";
 import type { AnyEntity, EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
-import { packIdle, packLeastUsed, type Users } from "./packing.ts";
+import { packIdle, packLeastUsed, type Users } from "../keys/packing.ts";
 import { RecentCommits, recentLimits } from "./recent-commits.ts";
-import { Slot, touchedAfter, type Touched } from "./slot.ts";
-import { Slots, type PackedDigest, type SlotPorts } from "./slots.ts";
+import { Slot, touchedAfter, type Touched } from "../keys/slot.ts";
+import { Slots, type PackedDigest, type SlotPorts } from "../keys/key-store.ts";
 import { limits } from "../timing.ts";
 
 /** A log entry together with its entity's slot, so that the slot is looked up only once. */

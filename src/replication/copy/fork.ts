@@ -8,7 +8,7 @@ import { isCold, type ColdImage } from "../../model/cold-image.ts";
 import type { EntityName, WriterId } from "../../model/ids.ts";
 import type { Commit } from "../../wire/replication-messages.ts";
 import { deltaBytesOf, withDelta } from "../../wire/transaction.ts";
-import type { ColdPort } from "./cold.ts";
+import type { ColdPort } from "../keys/cold.ts";
 import { addCommit, refitCommit, type Copy } from "./copy.ts";
 import { ForkBasis, type FateOf } from "./fork-basis.ts";
 import { LogIndex, type IndexedCommit } from "./log-index.ts";

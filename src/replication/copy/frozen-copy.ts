@@ -7,8 +7,8 @@
 import { byteCountOf, bytesOf, isCold } from "../../model/cold-image.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
-import type { StoredEntity } from "./cold.ts";
-import type { Slots } from "./slots.ts";
+import type { StoredEntity } from "../keys/cold.ts";
+import type { Slots } from "../keys/key-store.ts";
 
 /** The estimated memory that a saved entity image takes in addition to its own bytes. */
 const imageOverheadBytes = 200;

@@ -10,7 +10,7 @@ import type {
   Owners,
   StreamPosition,
 } from "../../wire/replication-messages.ts";
-import type { Eviction, StoredEntity } from "./cold.ts";
+import type { Eviction, StoredEntity } from "../keys/cold.ts";
 
 export type JournalEntry =
   | {

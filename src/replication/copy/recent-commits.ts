@@ -3,7 +3,7 @@
  * sent them in place of the entity, which may take 64 MiB.
  */
 import type { Commit, StreamPosition } from "../../wire/replication-messages.ts";
-import { touchedAfter, type Touched } from "./slot.ts";
+import { touchedAfter, type Touched } from "../keys/slot.ts";
 
 /** The estimated memory that a kept commit takes in addition to its delta. */
 const overheadBytes = 256;

@@ -16,7 +16,7 @@ import type { Commit } from "../../wire/replication-messages.ts";
 import { deltaBytesOf } from "../../wire/transaction.ts";
 import { addCommit, refitCommit, type Copy } from "./copy.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
-import type { Slot } from "./slot.ts";
+import type { Slot } from "../keys/slot.ts";
 import { limits } from "../timing.ts";
 
 /** A tip with tables is cloned after this many bytes of commits, which spreads the cost. */

@@ -15,7 +15,7 @@
 import type { EntityName } from "../../model/ids.ts";
 import type { WatermarkEntry } from "../../wire/replication-messages.ts";
 import type { ReplicatedEntity } from "../replicated-entity.ts";
-import type { Slot } from "../copy/slot.ts";
+import type { Slot } from "../keys/slot.ts";
 
 export class CallMemory<E extends ReplicatedEntity<E>> {
   #watermark: WatermarkEntry = { time: 0, deliveryDeadline: 0, position: 0 };

@@ -8,7 +8,7 @@ import type { HybridTime } from "../../model/time.ts";
 import type { PartitionState } from "../partition-state.ts";
 import type { AnyEntity } from "../replicated-entity.ts";
 import type { Copy } from "../copy/copy.ts";
-import type { Slot } from "../copy/slot.ts";
+import type { Slot } from "../keys/slot.ts";
 import { limits } from "../timing.ts";
 
 /** The cutoffs for a primary's periodic cleanup of deleted entities and call records. */

@@ -41,7 +41,7 @@ import type {
   ForkRules,
   ReplicatedEntity,
 } from "../replicated-entity.ts";
-import type { Service, Slot, Touched } from "../copy/slot.ts";
+import type { Service, Slot, Touched } from "../keys/slot.ts";
 import { limits, timing } from "../timing.ts";
 import { Tips } from "../copy/tips.ts";
 import { Waiters, type Progress, type Waiter } from "./waiters.ts";

@@ -1,7 +1,7 @@
 /** Reads the images of cold entities from the log, and measures those reads. */
 import type { LatticeError } from "../../model/error.ts";
 import type { Clock } from "../../platform/platform.ts";
-import type { ColdPort, Place } from "../../replication/copy/cold.ts";
+import type { ColdPort, Place } from "../../replication/keys/cold.ts";
 import type { DiskLog } from "../../storage/disk-log.ts";
 
 /** The moving average of the read times covers about this many reads. */

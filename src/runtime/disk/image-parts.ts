@@ -3,7 +3,7 @@
  * Requires format version 10.
  */
 import type { Chunked } from "../../model/chunked.ts";
-import type { Eviction } from "../../replication/copy/cold.ts";
+import type { Eviction } from "../../replication/keys/cold.ts";
 import type { RecordKind } from "../../storage/records.ts";
 import {
   bytesOfEntity,

@@ -8,7 +8,7 @@ import type { LatticeError } from "../../model/error.ts";
 import { bootOf, type BootId, type NodeId, type PartitionId } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
 import type { Timer } from "../../platform/platform.ts";
-import type { ColdPort } from "../../replication/copy/cold.ts";
+import type { ColdPort } from "../../replication/keys/cold.ts";
 import type { Journal } from "../../replication/copy/journal.ts";
 import type { Replay } from "../../replication/copy/replay.ts";
 import type { Entity } from "../../state/entity.ts";

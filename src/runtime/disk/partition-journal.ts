@@ -17,7 +17,7 @@
 import { assert } from "../../model/assert.ts";
 import { lengthOf } from "../../model/chunked.ts";
 import type { PartitionId } from "../../model/ids.ts";
-import type { Eviction } from "../../replication/copy/cold.ts";
+import type { Eviction } from "../../replication/keys/cold.ts";
 import type { Journal, JournalEntry, LazyImage } from "../../replication/copy/journal.ts";
 import { logSizes, type DiskLog } from "../../storage/disk-log.ts";
 import {

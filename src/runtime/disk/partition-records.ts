@@ -1,10 +1,10 @@
 /**
  * Rebuilds one partition's copy from its log records. They are collected and then applied in
  * batches, so that the entities in use fit into the processor's cache. Most entities stay encoded
- * as bytes (`replication/copy/slots.ts`), and cold ones stay in the log.
+ * as bytes (`replication/keys/key-store.ts`), and cold ones stay in the log.
  */
 import { ByteWriter } from "../../codec/byte-writer.ts";
-import { PlacedImage, type ColdPort } from "../../replication/copy/cold.ts";
+import { PlacedImage, type ColdPort } from "../../replication/keys/cold.ts";
 import type { JournalEntry } from "../../replication/copy/journal.ts";
 import { Replay } from "../../replication/copy/replay.ts";
 import { Entity } from "../../state/entity.ts";

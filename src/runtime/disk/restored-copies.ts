@@ -4,7 +4,7 @@ import { nodeOf, type NodeId, type PartitionId } from "../../model/ids.ts";
 import type { Folder } from "../../platform/folder.ts";
 import { letOthersRun } from "../../platform/pause.ts";
 import type { NodePlatform } from "../../platform/platform.ts";
-import type { ColdPort } from "../../replication/copy/cold.ts";
+import type { ColdPort } from "../../replication/keys/cold.ts";
 import type { Replay } from "../../replication/copy/replay.ts";
 import type { Entity } from "../../state/entity.ts";
 import { isOverfull, keyBudgetOf } from "../partitions/key-budget.ts";

@@ -17,7 +17,7 @@ import {
   type EntitySummary,
 } from "../../model/entity-summary.ts";
 import type { EntityName } from "../../model/ids.ts";
-import type { Place, StoredEntity } from "../../replication/copy/cold.ts";
+import type { Place, StoredEntity } from "../../replication/keys/cold.ts";
 import { crcOf } from "../../storage/crc.ts";
 
 /** The first byte of a record. `entry-codec.ts` uses 1 and 2. */

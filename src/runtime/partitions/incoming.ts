@@ -12,7 +12,7 @@ import type { Chunked } from "../../model/chunked.ts";
 import type { EntitySummary } from "../../model/entity-summary.ts";
 import type { EntityName, PartitionId, ProcessId } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
-import type { Slot } from "../../replication/copy/slot.ts";
+import type { Slot } from "../../replication/keys/slot.ts";
 import type { ReplicationEffect } from "../../replication/effect.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { Delta } from "../../replication/steady.ts";

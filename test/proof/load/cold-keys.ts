@@ -22,7 +22,7 @@ async function run(options: ProofOptions): Promise<Verdict> {
   const plant = options.control ? Plant.create() : undefined;
   try {
     plant?.change(
-      "src/replication/copy/slots.ts",
+      "src/replication/keys/key-store.ts",
       "slot.committed = entity;",
       "slot.committed = store.isCold(offset) ? this.#factory.create(name) : entity;",
     );

@@ -9,7 +9,7 @@ import { compareTerms, sameTerm } from "../../../src/model/term.ts";
 import type { Peers } from "../../../src/replication/peers.ts";
 import { Replica } from "../../../src/replication/replica.ts";
 import type { ReplicationEffect } from "../../../src/replication/effect.ts";
-import type { Slot } from "../../../src/replication/copy/slot.ts";
+import type { Slot } from "../../../src/replication/keys/slot.ts";
 import type { Waiter } from "../../../src/replication/primary/waiters.ts";
 import type { Commit, PartitionMessage } from "../../../src/wire/replication-messages.ts";
 import { commitSetForks, commitSets, commitThat, idOf, type CommitSet } from "./commit-set.ts";

@@ -5,7 +5,7 @@
  */
 import type { EntityName } from "../../../model/ids.ts";
 import { recentLimits } from "../../../replication/copy/recent-commits.ts";
-import { touchedAfter, type Touched } from "../../../replication/copy/slot.ts";
+import { touchedAfter, type Touched } from "../../../replication/keys/slot.ts";
 import type { Replica } from "../../../replication/replica.ts";
 import { StateCommit } from "../../../state/commit.ts";
 import { isTableField } from "../../../state/crdt/field-tag.ts";

@@ -3,7 +3,7 @@ import type { EntityName } from "../../model/ids.ts";
 import type { ReplicatedEntity } from "../replicated-entity.ts";
 import { limits } from "../timing.ts";
 import type { Slot } from "./slot.ts";
-import type { Slots } from "./slots.ts";
+import type { Slots } from "./key-store.ts";
 
 /** The parties that may hold on to an awake entity. */
 export interface Users {
