@@ -7,6 +7,7 @@ import type { ProcessId } from "../model/ids.ts";
 import type { LogPosition } from "../model/log-position.ts";
 import type { CopyImage, PartitionMessage, StreamPosition } from "../wire/replication-messages.ts";
 import { Copy } from "./copy/copy.ts";
+import { basisFor, canInstall } from "./copy/images.ts";
 import type { Divergence } from "./effect.ts";
 import { flushFork } from "./forking.ts";
 import { endLeadership } from "./primary/leading.ts";
@@ -52,16 +53,12 @@ export function onSnapshot(
   }
   if (!canInstall(copy, image)) {
     s.needAt = -Infinity;
-    need(s, from, { term, have: copy?.basisFor(image) }, now);
+    need(s, from, { term, have: copy && basisFor(copy, image) }, now);
     return;
   }
   install(s, image);
   s.outlet.send(from, { type: "ack", term, position: image.position });
   if (s.fork !== undefined && !goesOn) flushFork(s, now);
-}
-
-function canInstall(copy: Copy | undefined, image: CopyImage): boolean {
-  return copy === undefined ? image.from === undefined : copy.canInstall(image);
 }
 
 function install(s: PartitionState, image: CopyImage): void {
@@ -193,7 +190,11 @@ export function onDigest(
   learnCommitted(s, Math.min(position, copy.position) + 1, now);
   if (copy.position !== position || copy.logLength > 0) return;
   const isEqual = copy.digest() === digest;
-  if (isEqual && (content === undefined || copy.contentOf(content.share) === content.sum)) return;
+  if (
+    isEqual &&
+    (content === undefined || copy.store.loadContentSum(content.share) === content.sum)
+  )
+    return;
   replaceCopy(s, from, { type: "diverged", primary: from, position }, now);
 }
 

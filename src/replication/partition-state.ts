@@ -8,6 +8,7 @@ import { forkWriter } from "../model/writer.ts";
 import type { Owners, PartitionMessage, Standing } from "../wire/replication-messages.ts";
 import type { Election } from "./election/election.ts";
 import type { Copy } from "./copy/copy.ts";
+import { lazyImage } from "./copy/images.ts";
 import type { Role, Serving } from "./effect.ts";
 import { Fork } from "./copy/fork.ts";
 import type { Handover } from "./primary/handover.ts";
@@ -166,7 +167,7 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
     const { copy, promised } = this;
     if (journal === undefined) return;
     if (copy === undefined) journal.write({ type: "dropped", promised });
-    else if (journal.writeLazily) journal.writeLazily(copy.lazyImage(promised), isNews);
+    else if (journal.writeLazily) journal.writeLazily(lazyImage(copy, promised), isNews);
     else journal.write({ type: "image", image: copy.image(undefined), promised });
   }
 

@@ -24,7 +24,7 @@ function hasSeen({ copy, leadership }: PartitionState, { term, position }: LogPo
 
 /** The log position to report to a caller that reads the entity's newest state. */
 function logPositionOf({ copy }: PartitionState, name: EntityName): LogPosition | undefined {
-  const slot = copy?.slot(name);
+  const slot = copy?.keys.load(name);
   if (slot !== undefined) return { term: slot.touchedIn, position: slot.touchedAt };
   return copy && { term: copy.synced, position: Math.max(0, copy.committed - 1) };
 }
@@ -38,7 +38,7 @@ export function servedSlot<E extends ReplicatedEntity<E>>(
   name: EntityName,
 ): Slot<E> | undefined {
   if (leadership?.isServing !== true) return undefined;
-  const slot = copy?.slot(name);
+  const slot = copy?.keys.load(name);
   if (slot?.newest === undefined) return undefined;
   slot.serveBy(leadership);
   return slot;

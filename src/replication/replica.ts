@@ -18,10 +18,13 @@ import type { LogPosition } from "../model/log-position.ts";
 import { compareTerms, sameTerm, type Term } from "../model/term.ts";
 import type { DiskState } from "../wire/messages.ts";
 import type { Commit, Owners, PartitionMessage, Standing } from "../wire/replication-messages.ts";
-import { Copy, type SavedPart } from "./copy/copy.ts";
+import { Copy } from "./copy/copy.ts";
+import { evict, pack, passivate } from "./copy/eviction.ts";
+import type { History } from "./copy/history.ts";
+import { freeze, installSaved, type SavedPart } from "./copy/images.ts";
 import { noMemory, type CopyMemory } from "./keys/copy-memory.ts";
 import type { Users } from "./keys/packing.ts";
-import type { FrozenCopy } from "./copy/frozen-copy.ts";
+import type { FrozenCopy } from "./keys/frozen-copy.ts";
 import { Salvage } from "./copy/salvage.ts";
 import type { ReplicationEffect, Role, Serving } from "./effect.ts";
 import * as following from "./following.ts";
@@ -91,7 +94,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
   }
 
   load(part: SavedPart): void {
-    this.#state.copy!.load(part);
+    installSaved(this.#state.copy!, part);
   }
 
   /** The second half of `bootstrap`: this process becomes the partition's first primary. */
@@ -253,7 +256,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
   /** Whether the entity's latest change is known to be on enough disks to survive any crash. */
   isDurable(name: EntityName): boolean {
     const { leadership, copy } = this.#state;
-    const touched = copy?.slots().touched(name);
+    const touched = copy?.keys.touched(name);
     return leadership !== undefined && touched !== undefined && leadership.isDurable(touched);
   }
   /**
@@ -340,14 +343,14 @@ export class Replica<E extends ReplicatedEntity<E>> {
    * The entity's known-committed state, which watchers and replica reads may see. Do not change it.
    */
   committedEntity(name: EntityName): E | undefined {
-    return this.#state.copy?.entity(name);
+    return this.#state.copy?.loadEntity(name);
   }
 
   /**
    * The entity's known-committed state; `undefined` if the entity is missing or packed as bytes.
    */
   awakeEntity(name: EntityName): E | undefined {
-    return this.#state.copy?.slots().peek(name)?.committed;
+    return this.#state.copy?.keys.loadCatalog().peek(name)?.committed;
   }
 
   /**
@@ -355,17 +358,17 @@ export class Replica<E extends ReplicatedEntity<E>> {
    * remains stored that way.
    */
   glance(name: EntityName): E | undefined {
-    return this.#state.copy?.glance(name);
+    return this.#state.copy?.keys.loadBriefly(name);
   }
 
   /**
-   * Takes a point-in-time view of the partition (see `Copy.freeze`). Throws `internal` unless this
+   * Takes a point-in-time view of the partition (see `copy/images.ts`). Throws `internal` unless this
    * process serves as the primary.
    */
   freeze(grew: (bytes: number) => void): FrozenCopy<E> {
     const { serving, copy } = this.#state;
     assert(serving === "primary" && copy !== undefined, "only a primary's copy is frozen");
-    return copy.freeze(grew);
+    return freeze(copy, grew);
   }
 
   /** All that this process holds, committed or not, until the next event; `undefined` without a copy. */
@@ -375,31 +378,20 @@ export class Replica<E extends ReplicatedEntity<E>> {
   }
 
   /** Tells what has changed in the copy since an earlier position; `undefined` without a copy. */
-  get history():
-    | Pick<
-        Copy<E>,
-        | "at"
-        | "includes"
-        | "hasChangedSince"
-        | "changedSince"
-        | "commitsSince"
-        | "newIncarnation"
-        | "watcher"
-      >
-    | undefined {
-    return this.#state.copy;
+  get history(): History<E> | undefined {
+    return this.#state.copy?.history;
   }
 
   /** The estimated size of the user's state in an entity that is served here. */
   stateBytes(name: EntityName): number {
     const { copy, degraded } = this.#state;
     if (degraded !== undefined) return this.visibleEntity(name)?.stateBytes ?? 0;
-    return copy?.stateBytes(name) ?? 0;
+    return copy?.keys.loadStateBytes(name) ?? 0;
   }
 
   /** The summary of a packed or cold entity. This never reads from the disk. */
   summary(name: EntityName): EntitySummary | undefined {
-    return this.#state.copy?.slots().summary(name);
+    return this.#state.copy?.keys.loadCatalog().summary(name);
   }
 
   /**
@@ -407,35 +399,36 @@ export class Replica<E extends ReplicatedEntity<E>> {
    * state. The copy may change during the iteration.
    */
   summaries(): Iterable<readonly [EntityName, EntitySummary]> {
-    return this.#state.copy?.slots().summaries() ?? [];
+    return this.#state.copy?.keys.loadCatalog().summaries() ?? [];
   }
 
   /** The encoded size of a packed or cold entity; 0 for any other. */
   storedBytes(name: EntityName): number {
-    return this.#state.copy?.slots().storedBytes(name) ?? 0;
+    return this.#state.copy?.keys.storedBytes(name) ?? 0;
   }
 
   /** Whether using the entity takes a read from the disk. */
   isCold(name: EntityName): boolean {
-    return this.#state.copy?.isCold(name) ?? false;
+    return this.#state.copy?.keys.isCold(name) ?? false;
   }
 
   get memory(): CopyMemory {
-    return this.#state.copy?.memory ?? noMemory;
+    return this.#state.copy?.keys.memory ?? noMemory;
   }
 
   /** The known-committed state of every entity that is neither packed nor cold. */
-  awakeEntities(): Iterable<E> {
-    return this.#state.copy?.awake() ?? [];
+  *awakeEntities(): Iterable<E> {
+    for (const [, { committed }] of this.#state.copy?.keys.loadCatalog().awake ?? [])
+      if (committed !== undefined) yield committed;
   }
 
   get entityCount(): number {
-    return this.#state.copy?.entityCount ?? 0;
+    return this.#state.copy?.keys.size ?? 0;
   }
 
   /** The names of all entities, including those that have only uncommitted changes. */
   entityNames(): Iterable<EntityName> {
-    return this.#state.copy?.entityNames() ?? [];
+    return this.#state.copy?.keys.names() ?? [];
   }
 
   /**
@@ -546,7 +539,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
    * is idle and stored as bytes.
    */
   peek(name: EntityName): Slot<E> | undefined {
-    return this.#state.copy?.peek(name);
+    return this.#state.copy?.keys.peek(name);
   }
 
   /** Reports that the journal is on disk up to `mark`. */
@@ -648,27 +641,30 @@ export class Replica<E extends ReplicatedEntity<E>> {
 
   /** Packs entities that have not been used for a while. This only saves memory. */
   passivate(isBusy: Users["isBusy"]): Effects {
-    this.#state.copy?.passivate(this.#users(isBusy));
+    const { copy } = this.#state;
+    if (copy) passivate(copy, this.#users(isBusy));
     return noEffects;
   }
 
   /** Packs the least recently used entities until `bytes` are freed, and returns how many were. */
   pack(bytes: number, isBusy: Users["isBusy"]): number {
-    return this.#state.copy?.pack(bytes, this.#users(isBusy)) ?? 0;
+    const { copy } = this.#state;
+    return copy ? pack(copy, bytes, this.#users(isBusy)) : 0;
   }
 
   #users(isBusy: Users["isBusy"]): Users {
     return { isBusy, unite: (name) => this.#state.leadership?.tips.unite(name) };
   }
 
-  /** Moves about `bytes` of packed entities to the log (see `Copy.evict`), and returns their size. */
+  /** Moves about `bytes` of packed entities to the log, and returns their size. */
   evict(bytes: number): number {
-    return this.#state.copy?.evict(bytes) ?? 0;
+    const { copy } = this.#state;
+    return copy ? evict(copy, bytes) : 0;
   }
 
   /** Gives up the evictions that are under way, because the journal has lost them. */
   abandonEvictions(): void {
-    this.#state.copy?.abandonEvictions();
+    this.#state.copy?.store.abandonEvictions();
   }
 
   /**

@@ -1,7 +1,7 @@
 /** The hook of a feature that saves the cluster's state outside its nodes. */
 import type { LatticeError } from "../model/error.ts";
 import type { BootId, NodeId, PartitionId } from "../model/ids.ts";
-import type { SavedPart } from "../replication/copy/copy.ts";
+import type { SavedPart } from "../replication/copy/images.ts";
 import type { Replica } from "../replication/replica.ts";
 import type { Entity } from "../state/entity.ts";
 import type { RefusedMessage } from "../wire/messages.ts";

@@ -6,6 +6,8 @@ import { crdt } from "../../src/definition/kinds.ts";
 import type { Chunked } from "../../src/model/chunked.ts";
 import { byteCountOf, bytesOf } from "../../src/model/cold-image.ts";
 import { PlacedImage, type Place, type StoredEntity } from "../../src/replication/keys/cold.ts";
+import { evict, pack } from "../../src/replication/copy/eviction.ts";
+import { freeze, lazyImage } from "../../src/replication/copy/images.ts";
 import { Copy } from "../../src/replication/copy/copy.ts";
 import type { JournalEntry, LazyImage } from "../../src/replication/copy/journal.ts";
 import { Replay } from "../../src/replication/copy/replay.ts";
@@ -24,7 +26,7 @@ function emptyCopy(): Copy<Entity> {
 
 /** A commit that writes `length` characters, and records its call if `until` is given. */
 function writing(copy: Copy<Entity>, name: string, length: number, until?: number): Commit {
-  const entity = copy.glance(name) ?? Entity.create(name);
+  const entity = copy.keys.loadBriefly(name) ?? Entity.create(name);
   const draft = new Draft({ entity, shape, writer: 7, hybridTime: entity.hybridTime + 1 });
   draft.live.text.set(String(entity.hybridTime).padEnd(length, "x"));
   if (until !== undefined) {
@@ -41,7 +43,9 @@ function moveWatermark(copy: Copy<Entity>, time: number): void {
 }
 
 function checksums(copy: Copy<Entity>): number[] {
-  const contents = Array.from({ length: limits.contentShares }, (_, at) => copy.contentOf(at));
+  const contents = Array.from({ length: limits.contentShares }, (_, at) =>
+    copy.store.loadContentSum(at),
+  );
   return [copy.digest(), ...contents];
 }
 
@@ -86,15 +90,15 @@ class Journaled {
   }
 
   evictAll(): void {
-    this.copy.pack(Infinity);
-    this.copy.evict(Infinity);
+    pack(this.copy, Infinity);
+    evict(this.copy, Infinity);
     this.sync();
   }
 
   /** Begins a full image, or finishes the one that has begun. */
   clean(): void {
     if (this.#cleaning === undefined) {
-      this.#cleaning = { image: this.copy.lazyImage(undefined), from: this.images.length };
+      this.#cleaning = { image: lazyImage(this.copy, undefined), from: this.images.length };
       return;
     }
     const { image, from } = this.#cleaning;
@@ -110,7 +114,7 @@ class Journaled {
     this.readableFrom = 0;
     const replay = new Replay(Entity, { packedDigest: packedDigestOf, cold: this });
     for (const entry of this.#entries) replay.take(entry);
-    replay.copy!.endReplay();
+    replay.end();
     return replay.copy!;
   }
 }
@@ -126,9 +130,9 @@ test("checksums, sizes, images and a replay read no cold entity", () => {
   log.evictAll();
   for (const copy of [log.copy, log.replayed()]) {
     assert.deepEqual(checksums(copy), checksums(awake));
-    assert.equal(copy.stateBytes("note/a"), awake.stateBytes("note/a"));
+    assert.equal(copy.keys.loadStateBytes("note/a"), awake.keys.loadStateBytes("note/a"));
     assert.equal(copy.image(undefined).entities.length, 4);
-    const { coldKeys, packedBytes, awakeBytes } = copy.memory;
+    const { coldKeys, packedBytes, awakeBytes } = copy.keys.memory;
     assert.deepEqual([coldKeys, packedBytes, awakeBytes, log.readCount], [4, 0, 0, 0]);
   }
 });
@@ -136,20 +140,20 @@ test("checksums, sizes, images and a replay read no cold entity", () => {
 test("the least recently used entity is packed first, and the first packed is evicted first", () => {
   const log = filled();
   const { copy } = log;
-  copy.pack(1);
-  copy.entity("note/a");
-  copy.entity("note/b");
-  copy.pack(1);
+  pack(copy, 1);
+  copy.loadEntity("note/a");
+  copy.loadEntity("note/b");
+  pack(copy, 1);
   assert.deepEqual(
-    names.filter((name) => !copy.peek(name)),
+    names.filter((name) => !copy.keys.peek(name)),
     ["note/c"],
   );
-  copy.pack(Infinity);
-  assert.equal(copy.evict(1), copy.memory.evictingBytes);
-  assert.equal(copy.memory.coldKeys, 0, "its bytes stay until they are synced");
+  pack(copy, Infinity);
+  assert.equal(evict(copy, 1), copy.keys.memory.evictingBytes);
+  assert.equal(copy.keys.memory.coldKeys, 0, "its bytes stay until they are synced");
   log.sync();
   assert.deepEqual(
-    names.filter((name) => copy.isCold(name)),
+    names.filter((name) => copy.keys.isCold(name)),
     ["note/c"],
   );
 });
@@ -159,20 +163,20 @@ test("an entity that was only read, or came in an image, goes cold without anoth
   log.copy.install(filled().copy.image(undefined));
   log.sync();
   log.evictAll();
-  log.copy.entity("note/a");
+  log.copy.loadEntity("note/a");
   log.evictAll();
-  assert.deepEqual([log.copy.memory.coldKeys, log.images.length], [4, 4]);
+  assert.deepEqual([log.copy.keys.memory.coldKeys, log.images.length], [4, 4]);
 });
 
 test("an entity that cannot be read throws every time, and stays as it was", () => {
   const log = filled();
   log.evictAll();
   log.readableFrom = Infinity;
-  for (const use of ["entity", "place", "glance"] as const) {
-    assert.throws(() => log.copy[use]("note/a"), /segment is gone/);
+  for (const use of ["load", "loadBriefly"] as const) {
+    assert.throws(() => log.copy.keys[use]("note/a"), /segment is gone/);
   }
   log.readableFrom = 0;
-  assert.equal(log.copy.entity("note/a")?.digest, filled().copy.entity("note/a")?.digest);
+  assert.equal(log.copy.loadEntity("note/a")?.digest, filled().copy.loadEntity("note/a")?.digest);
 });
 
 test("comparing contents reads a cold entity once for each set of live call records", () => {
@@ -193,7 +197,7 @@ test("the watermark keeps moving until the call records in an installed image ha
   const source = emptyCopy();
   source.appendCommitted(writing(source, names[0]!, 10, 100));
   const copy = Copy.fromImage(Entity, source.image(undefined));
-  assert.deepEqual([copy.memory.packedKeys, copy.calls.isDue], [1, true]);
+  assert.deepEqual([copy.keys.memory.packedKeys, copy.calls.isDue], [1, true]);
   moveWatermark(copy, 100);
   assert.equal(copy.calls.isDue, true);
   moveWatermark(copy, 101);
@@ -205,19 +209,19 @@ test("an entity that is read and forgets a call during cleaning learns its new p
   const { copy } = log;
   for (const until of [10, 20]) copy.appendCommitted(writing(copy, "note/a", 5, until));
   log.evictAll();
-  const { digest } = copy.entity("note/a")!;
+  const { digest } = copy.loadEntity("note/a")!;
   log.clean();
   moveWatermark(copy, 15);
   log.clean();
   log.evictAll();
-  assert.equal(copy.entity("note/a")?.digest, digest);
+  assert.equal(copy.loadEntity("note/a")?.digest, digest);
 });
 
 test("a frozen copy shows a cold entity as it was, and keeps only its place", () => {
   const log = filled();
-  const { digest } = log.copy.entity("note/a")!;
+  const { digest } = log.copy.loadEntity("note/a")!;
   log.evictAll();
-  const frozen = log.copy.freeze((bytes) => assert.ok(bytes < 1_000));
+  const frozen = freeze(log.copy, (bytes) => assert.ok(bytes < 1_000));
   log.copy.appendCommitted(writing(log.copy, "note/a", 5));
   assert.equal(frozen.glance("note/a")?.digest, digest);
 });
@@ -244,30 +248,30 @@ test("no order of changes, evictions, cleaning and snapshots makes a difference"
             copy.install(model.image(size === 5 ? undefined : copy.at));
           },
           () => both((each) => moveWatermark(each, each.calls.time + 1)),
-          () => assert.equal(copy.entity(name)?.digest, model.entity(name)?.digest),
+          () => assert.equal(copy.loadEntity(name)?.digest, model.loadEntity(name)?.digest),
           () => assert.deepEqual(checksums(copy), checksums(model)),
-          () => copy.pack(10 * size),
-          () => copy.evict(size),
+          () => pack(copy, 10 * size),
+          () => evict(copy, size),
           () => log.sync(),
           () => log.clean(),
           () => {
             log.unsynced.length = 0;
-            copy.abandonEvictions();
+            copy.store.abandonEvictions();
           },
         ];
         actions[choice % actions.length]!();
       }
       log.evictAll();
-      const { coldKeys, awakeBytes, packedBytes, evictingBytes } = copy.memory;
+      const { coldKeys, awakeBytes, packedBytes, evictingBytes } = copy.keys.memory;
       assert.deepEqual(
         [coldKeys, awakeBytes, packedBytes, evictingBytes],
-        [model.entityCount, 0, 0, 0],
+        [model.keys.size, 0, 0, 0],
       );
       const check = (each: Copy<Entity>): void => {
         assert.deepEqual(checksums(each), checksums(model));
-        for (const name of names) each.entity(name);
+        for (const name of names) each.loadEntity(name);
         assert.deepEqual(checksums(each), checksums(model));
-        assert.equal(each.memory.coldBytes, 0);
+        assert.equal(each.keys.memory.coldBytes, 0);
       };
       check(copy);
       copy.appendBarrier();

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { crdt } from "../../src/definition/kinds.ts";
 import { Copy } from "../../src/replication/copy/copy.ts";
+import { basisFor, canInstall } from "../../src/replication/copy/images.ts";
 import { Draft, upkeepDefault } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
 import { plainOf } from "../../src/state/plain.ts";
@@ -35,7 +36,7 @@ test("a commit that a takeover left out does not come back through one who had i
   assert.equal(b.digest(), c.digest());
   a.install(b.image(a.at));
   assert.equal(a.digest(), c.digest());
-  assert.equal(a.entity("vault/k")?.includes(7, 2), false);
+  assert.equal(a.loadEntity("vault/k")?.includes(7, 2), false);
 });
 
 test("commits that a takeover did inherit are not sent again, and stay", () => {
@@ -47,7 +48,7 @@ test("commits that a takeover did inherit are not sent again, and stay", () => {
     assert.equal(image.entities.length, behind === a ? 0 : 1);
     behind.install(image);
     assert.equal(behind.digest(), b.digest());
-    assert.equal(behind.entity("vault/k")?.includes(7, 2), true);
+    assert.equal(behind.loadEntity("vault/k")?.includes(7, 2), true);
   }
 });
 
@@ -61,7 +62,7 @@ for (const isNewerTerm of [false, true]) {
     if (isNewerTerm) b.inherit({ number: 3, process: "b#1" }, owners);
     a.install(b.image(a.at));
     c.install(a.image(c.at));
-    assert.equal(c.entity("vault/k")?.includes(7, 3), true);
+    assert.equal(c.loadEntity("vault/k")?.includes(7, 3), true);
     assert.equal(c.digest(), b.digest());
   });
 }
@@ -88,13 +89,13 @@ test("commits that a follower knows to be committed before its primary does are 
   const retiring = add(tip, 4);
   for (const copy of [primary, follower]) copy.append(retiring);
   follower.advance(2, []);
-  const counted = (): unknown => plainOf(follower.entity("vault/k")!, shape);
+  const counted = (): unknown => plainOf(follower.loadEntity("vault/k")!, shape);
   assert.deepEqual(counted(), { count: 2 });
-  const before = follower.entity("vault/k")!.contentHash();
+  const before = follower.loadEntity("vault/k")!.contentHash();
   assert.equal(primary.committed, 0);
   follower.install(primary.image(follower.at));
   assert.deepEqual(counted(), { count: 2 });
-  assert.equal(follower.entity("vault/k")!.contentHash(), before);
+  assert.equal(follower.loadEntity("vault/k")!.contentHash(), before);
 });
 
 test("an image names what was touched since, whatever that is", () => {
@@ -129,7 +130,7 @@ test("missed commits take the place of a table, unless the receiver's copy does 
   const create = () => new Copy<Entity>(Entity, "g", { number: 1, process: "a#1" }, "a#1");
   const [primary, behind, diverged] = [create(), create(), create()];
   for (const [row, copies] of [[behind, diverged], [behind], [], []].entries()) {
-    const entity = primary.entity("vault/k") ?? Entity.create("vault/k");
+    const entity = primary.loadEntity("vault/k") ?? Entity.create("vault/k");
     const draft = new Draft({ entity, shape, writer: 2, hybridTime: row + 1 });
     draft.live.rows.set(row, "x".repeat(row === 0 ? 100_000 : 1));
     const made = draft.finish(upkeepDefault)!;
@@ -137,11 +138,11 @@ test("missed commits take the place of a table, unless the receiver's copy does 
   }
   const image = primary.image(behind.at);
   assert.deepEqual(
-    [image.entities.length, image.log.length, behind.canInstall(image)],
+    [image.entities.length, image.log.length, canInstall(behind, image)],
     [0, 2, true],
   );
   behind.install(image);
-  assert.equal(behind.entity("vault/k")!.stateHash(), primary.entity("vault/k")!.stateHash());
+  assert.equal(behind.loadEntity("vault/k")!.stateHash(), primary.loadEntity("vault/k")!.stateHash());
   diverged.appendBarrier();
-  assert.deepEqual([diverged.canInstall(image), diverged.basisFor(image)], [false, undefined]);
+  assert.deepEqual([canInstall(diverged, image), basisFor(diverged, image)], [false, undefined]);
 });

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { crdt } from "../../src/definition/kinds.ts";
 import { Copy } from "../../src/replication/copy/copy.ts";
+import { passivate } from "../../src/replication/copy/eviction.ts";
 import { Replay } from "../../src/replication/copy/replay.ts";
 import type { EntityFactory } from "../../src/replication/replicated-entity.ts";
 import { limits } from "../../src/replication/timing.ts";
@@ -21,7 +22,7 @@ function turn(
   name: string,
   write: (live: Draft<typeof shape>["live"]) => void,
 ): StateCommit {
-  const entity = copy.entity(name) ?? Entity.create(name);
+  const entity = copy.loadEntity(name) ?? Entity.create(name);
   const draft = new Draft({ entity, shape, writer: 7, hybridTime: entity.hybridTime + 1 });
   write(draft.live);
   const commit = draft.finish();
@@ -35,23 +36,23 @@ function copyOf(entities: readonly string[]): Copy<Entity> {
   return copy;
 }
 
-function passivate(copy: Copy<Entity>): void {
-  copy.passivate(nobody);
-  copy.passivate(nobody);
+function packIdle(copy: Copy<Entity>): void {
+  passivate(copy, nobody);
+  passivate(copy, nobody);
 }
 
 function awakeCount(copy: Copy<Entity>): number {
-  return [...copy.awake()].length;
+  return [...copy.store.awake].length;
 }
 
 test("a packed copy has the same digests and the same image, and goes on", () => {
   const [copy, other] = [copyOf(names), copyOf(names)];
-  passivate(copy);
+  packIdle(copy);
   assert.deepEqual([awakeCount(copy), awakeCount(other)], [0, 3]);
   const check = (): void => {
     assert.equal(copy.digest(), other.digest());
     for (let share = 0; share < limits.contentShares; share++) {
-      assert.equal(copy.contentOf(share), other.contentOf(share));
+      assert.equal(copy.store.loadContentSum(share), other.store.loadContentSum(share));
     }
     assert.deepEqual(copy.image(undefined), other.image(undefined));
   };
@@ -62,7 +63,7 @@ test("a packed copy has the same digests and the same image, and goes on", () =>
   }
   assert.equal(awakeCount(copy), 1);
   check();
-  passivate(copy);
+  packIdle(copy);
   check();
   for (const each of [copy, other])
     each.install(copyOf(["counter/b", "counter/d"]).image(undefined));
@@ -71,71 +72,74 @@ test("a packed copy has the same digests and the same image, and goes on", () =>
 
 test("an entity stays awake while it is changed, read or busy, whatever its size", () => {
   const copy = copyOf(names);
-  copy.passivate(nobody);
+  passivate(copy, nobody);
   copy.appendCommitted(turn(copy, "counter/a", ({ count }) => count.add(1)));
   copy.appendCommitted(turn(copy, "counter/long", ({ name }) => name.set("x".repeat(2_000))));
-  copy.passivate({ ...nobody, isBusy: (name) => name === "counter/b" });
+  passivate(copy, { ...nobody, isBusy: (name) => name === "counter/b" });
   assert.deepEqual(
-    [...copy.awake()].map(({ name }) => name),
+    [...copy.store.awake].map(([name]) => name),
     ["counter/a", "counter/b", "counter/long"],
   );
   for (let round = 0; round < 3; round++) {
-    copy.entity("counter/a");
-    copy.passivate(nobody);
+    copy.loadEntity("counter/a");
+    passivate(copy, nobody);
   }
   assert.deepEqual(
-    [...copy.awake()].map(({ name }) => name),
+    [...copy.store.awake].map(([name]) => name),
     ["counter/a"],
   );
 });
 
 test("the size of a packed entity is told without building it", (t) => {
   const copy = copyOf(names);
-  const size = copy.stateBytes("counter/a");
+  const size = copy.keys.loadStateBytes("counter/a");
   const received = Copy.fromImage(Entity, copy.image(undefined));
-  passivate(copy);
+  packIdle(copy);
   const decode = t.mock.method(Entity, "decode");
-  assert.deepEqual([copy.stateBytes("counter/a"), received.stateBytes("counter/a")], [size, size]);
+  assert.deepEqual(
+    [copy.keys.loadStateBytes("counter/a"), received.keys.loadStateBytes("counter/a")],
+    [size, size],
+  );
   assert.equal(decode.mock.callCount(), 0);
 });
 
 test("an entity that is unpacked and packed again and again takes no more room", () => {
   const copy = copyOf(names);
-  passivate(copy);
-  const { packedBytes } = copy.memory;
+  packIdle(copy);
+  const { packedBytes } = copy.keys.memory;
   for (let round = 0; round < 20; round++) {
-    copy.entity("counter/a");
-    passivate(copy);
+    copy.loadEntity("counter/a");
+    packIdle(copy);
   }
   assert.equal(awakeCount(copy), 0);
-  assert.ok(copy.memory.packedBytes < 2 * packedBytes);
+  assert.ok(copy.keys.memory.packedBytes < 2 * packedBytes);
 });
 
 test("a partition packs a few at a time", () => {
   const copy = copyOf(Array.from({ length: limits.passivated + 5 }, (_, at) => `counter/${at}`));
-  passivate(copy);
+  packIdle(copy);
   assert.equal(awakeCount(copy), 5);
 });
 
 test("a whole image goes into the packed store, which shrinks as its entities are used", () => {
   const other = copyOf(names);
   const copy = Copy.fromImage(Entity, other.image(undefined));
-  assert.equal(copy.stateBytes("counter/a"), other.stateBytes("counter/a"));
-  assert.deepEqual([...copy.entityNames()], names);
-  assert.deepEqual([...copy.awake()], []);
+  assert.equal(copy.keys.loadStateBytes("counter/a"), other.keys.loadStateBytes("counter/a"));
+  assert.deepEqual([...copy.keys.names()], names);
+  assert.deepEqual([...copy.store.awake], []);
   for (const name of names) {
-    const { packedBytes } = copy.memory;
+    const { packedBytes } = copy.keys.memory;
     for (const each of [copy, other]) {
       each.appendCommitted(turn(each, name, ({ count }) => count.add(1)));
     }
-    copy.passivate({ ...nobody, isBusy: () => true });
-    assert.ok(copy.memory.packedBytes < packedBytes);
+    passivate(copy, { ...nobody, isBusy: () => true });
+    assert.ok(copy.keys.memory.packedBytes < packedBytes);
     assert.deepEqual(
       [copy.digest(), copy.image(undefined)],
       [other.digest(), other.image(undefined)],
     );
   }
-  assert.equal(copy.memory.packedBytes, 0);
+  assert.equal(copy.keys.memory.packedBytes, 0);
 });
 
 /** An empty copy, and a replay of all that it is told. */
@@ -143,19 +147,22 @@ function replayed(factory: EntityFactory<Entity> = Entity) {
   const [copy, replay] = [copyOf([]), new Replay(factory, { packedDigest: packedDigestOf })];
   replay.take({ type: "image", image: copy.image(undefined), promised: undefined });
   copy.keepIn({ write: (entry) => replay.take(entry), mark: () => 0 });
-  return { copy, again: replay.copy! };
+  return { copy, again: replay.copy!, replay };
 }
 
 test("a replay builds no entity that has one plain commit", () => {
-  const { copy, again } = replayed({ create: () => assert.fail(), decode: () => assert.fail() });
+  const { copy, again, replay } = replayed({
+    create: () => assert.fail(),
+    decode: () => assert.fail(),
+  });
   for (const name of names) copy.appendCommitted(turn(copy, name, ({ count }) => count.add(1)));
-  again.endReplay();
+  replay.end();
   assert.equal(again.digest(), copy.digest());
 });
 
 test("a replay leaves all to the first who asks about all, and then misses nothing that waits", () => {
   const built: string[] = [];
-  const { copy, again } = replayed({
+  const { copy, again, replay } = replayed({
     create: (name) => (built.push(name), Entity.create(name)),
     decode: (name, image) => (built.push(name), Entity.decode(name, image)),
   });
@@ -164,46 +171,54 @@ test("a replay leaves all to the first who asks about all, and then misses nothi
   copy.install(other.image(undefined));
   copy.appendCommitted(turn(copy, "counter/b", ({ count }) => count.add(1)));
   copy.appendCommitted(turn(copy, "counter/c", ({ name }) => name.set("x".repeat(600))));
-  again.endReplay();
+  replay.end();
   assert.deepEqual(built, []);
   assert.deepEqual(
-    [...again.slots().summaries()],
-    names.map((name) => [name, copy.glance(name)!.summary()]),
+    [...again.keys.loadCatalog().summaries()],
+    names.map((name) => [name, copy.keys.loadBriefly(name)!.summary()]),
   );
   assert.equal(again.digest(), copy.digest());
 });
 
 test("a replay summarizes a small image only if its entity needs background work", () => {
-  const { copy, again } = replayed();
+  const { copy, again, replay } = replayed();
   const other = copyOf(names);
-  const draft = new Draft({ entity: other.entity("counter/b")!, shape, writer: 7, hybridTime: 9 });
+  const draft = new Draft({
+    entity: other.loadEntity("counter/b")!,
+    shape,
+    writer: 7,
+    hybridTime: 9,
+  });
   draft.delete();
   other.appendCommitted(draft.finish()!);
   copy.install(other.image(undefined));
-  again.endReplay();
+  replay.end();
   assert.deepEqual(
-    [...again.slots().summaries()].map(([name]) => name),
+    [...again.keys.loadCatalog().summaries()].map(([name]) => name),
     ["counter/b"],
   );
-  assert.deepEqual(again.slots().summary("counter/a"), other.entity("counter/a")!.summary());
+  assert.deepEqual(
+    again.keys.loadCatalog().summary("counter/a"),
+    other.loadEntity("counter/a")!.summary(),
+  );
   assert.equal(again.digest(), other.digest());
 });
 
 test("a replay applies the commits of a busy entity, so that no later call has to", (t) => {
-  const { copy, again } = replayed();
+  const { copy, again, replay } = replayed();
   for (let count = 0; count < 100; count++) {
     copy.appendCommitted(turn(copy, "counter/a", (state) => state.count.add(1)));
   }
-  again.endReplay();
+  replay.end();
   const apply = t.mock.method(Entity.prototype, "apply");
-  assert.equal(again.entity("counter/a")?.digest, copy.entity("counter/a")?.digest);
+  assert.equal(again.loadEntity("counter/a")?.digest, copy.loadEntity("counter/a")?.digest);
   assert.equal(apply.mock.callCount(), 0);
 });
 
 test("what a replay has left unread forgets calls as the copy did meanwhile", () => {
-  const { copy, again } = replayed();
+  const { copy, again, replay } = replayed();
   const remember = (name: string, caller: string, until: number): void => {
-    const entity = copy.entity(name) ?? Entity.create(name);
+    const entity = copy.loadEntity(name) ?? Entity.create(name);
     const draft = new Draft({ entity, shape, writer: 7, hybridTime: entity.hybridTime + 1 });
     const call = { caller, until, number: 1, path: "", received: 0, settled: 0, digest: 0 };
     draft.recordResult({ ...call, outcome: { type: "ok", value: new Uint8Array(0) } });
@@ -216,9 +231,9 @@ test("what a replay has left unread forgets calls as the copy did meanwhile", ()
   copy.appendWatermark({ time: 20, deliveryDeadline: 0 });
   copy.advance(copy.position + 1, []);
   copy.appendBarrier();
-  again.endReplay();
+  replay.end();
   assert.deepEqual(
-    ["counter/over", "counter/open"].map((name) => again.entity(name)!.dedupe.records().length),
+    ["counter/over", "counter/open"].map((name) => again.loadEntity(name)!.dedupe.records().length),
     [0, 2],
   );
   assert.ok(copy.calls.retryBytes > 0);
@@ -231,13 +246,13 @@ test("a replay with a packed store sends the same images as the copy, from where
   const steps = fc.array(fc.tuple(kinds, fc.nat(7)), { maxLength: 40, size: "max" });
   fc.assert(
     fc.property(steps, (all) => {
-      const { copy, again } = replayed();
+      const { copy, again, replay } = replayed();
       const newest = copyOf([]);
       const stands = [undefined, copy.at];
       for (const [kind, key] of all) {
         const entity = `counter/${key}`;
         if (kind === "term") copy.inherit({ number: stands.length, process: "a#1" }, copy.owners);
-        else if (kind === "passivate") copy.passivate(nobody);
+        else if (kind === "passivate") passivate(copy, nobody);
         else if (kind === "know") copy.advance(copy.position + 1 - (key % 3), []);
         else {
           const commit =
@@ -252,7 +267,7 @@ test("a replay with a packed store sends the same images as the copy, from where
       }
       // It tells the replay what was known to be committed last.
       copy.appendBarrier();
-      again.endReplay();
+      replay.end();
       // Before its packed store is read, and after.
       for (let pass = 0; pass < 2; pass++) {
         for (const at of stands) assert.deepEqual(sortedImage(again, at), sortedImage(copy, at));

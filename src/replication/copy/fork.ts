@@ -78,7 +78,8 @@ export class Fork<E extends ReplicatedEntity<E>> {
     if (this.#byEntity.has(name) || this.#logOf(copy, name).length > 0)
       return this.#build(copy, name);
     return (
-      copy.entity(name) ?? (create ? this.#factory.create(name, copy.newIncarnation) : undefined)
+      copy.loadEntity(name) ??
+      (create ? this.#factory.create(name, copy.newIncarnation) : undefined)
     );
   }
 
@@ -102,7 +103,7 @@ export class Fork<E extends ReplicatedEntity<E>> {
     const tip = this.#tips.get(name) ?? this.#build(copy, name);
     assert(tip !== undefined, "a commit is made on an entity that is served");
     addCommit(tip, commit);
-    const isFirst = copy.entity(name) === undefined && !this.#byEntity.has(name);
+    const isFirst = copy.loadEntity(name) === undefined && !this.#byEntity.has(name);
     const own = isFirst ? beginning(commit) : commit;
     this.#push(own);
     this.#bases.get(name)?.add(own);
@@ -145,7 +146,7 @@ export class Fork<E extends ReplicatedEntity<E>> {
     this.#bases.clear();
     const later = this.#takeAll();
     let sequence = 0;
-    for (const name of copy.entityNames()) {
+    for (const name of copy.keys.names()) {
       const id = { entity: name, writer, sequence: ++sequence, kind: "whole" } as const;
       this.#push(this.#wholeCommit(copy, id, log.of(name)));
     }
@@ -155,15 +156,15 @@ export class Fork<E extends ReplicatedEntity<E>> {
   }
 
   #wholeCommit(copy: Copy<E>, id: Omit<Commit, "delta">, log: readonly IndexedCommit[]): Commit {
-    const slots = copy.slots();
+    const { keys } = copy;
     // An entity with commits in the log is awake.
-    const image = slots.peek(id.entity) === undefined ? slots.image(id.entity) : undefined;
+    const image = keys.peek(id.entity) === undefined ? keys.image(id.entity) : undefined;
     if (image !== undefined && isCold(image)) {
       const commit = withDelta(id, []);
       this.#cold.set(commit, image);
       return commit;
     }
-    const entity = copy.glance(id.entity)?.clone() ?? this.#factory.create(id.entity);
+    const entity = copy.keys.loadBriefly(id.entity)?.clone() ?? this.#factory.create(id.entity);
     for (const { commit } of log) addCommit(entity, commit);
     return withDelta(id, entity.encodeChunked());
   }
@@ -255,7 +256,7 @@ export class Fork<E extends ReplicatedEntity<E>> {
   }
 
   #borrow(copy: Copy<E>, name: EntityName, log: readonly IndexedCommit[]): void {
-    const isNew = copy.entity(name) === undefined;
+    const isNew = copy.loadEntity(name) === undefined;
     const basis =
       this.#bases.get(name) ?? new ForkBasis(this.#rules, this.#stateAfter(copy, name, []), isNew);
     this.#bases.set(name, basis);
@@ -265,7 +266,7 @@ export class Fork<E extends ReplicatedEntity<E>> {
 
   /** A new entity with the committed state, the given commits of the log, and the fork's. */
   #stateAfter(copy: Copy<E>, name: EntityName, log: readonly IndexedCommit[]): E {
-    const entity = copy.entity(name)?.clone() ?? this.#factory.create(name);
+    const entity = copy.loadEntity(name)?.clone() ?? this.#factory.create(name);
     for (const { commit } of log) addCommit(entity, commit);
     return this.#applyTo(entity, name);
   }
@@ -279,11 +280,12 @@ export class Fork<E extends ReplicatedEntity<E>> {
 
 function fatesIn(copy: Copy, name: EntityName, log: LogIndex, givesUp: boolean): FateOf {
   const logged = new Set(log.of(name).map(({ commit }) => commitKey(commit)));
-  const entity = copy.glance(name);
+  const entity = copy.keys.loadBriefly(name);
   return (commit, at) => {
     if (logged.has(commitKey(commit))) return givesUp ? "left out" : "logged";
     // The entity forgets a retired writer, and the copy forgets its history with a full image.
-    const isHeld = (entity?.sequenceOf(commit.writer) ?? 0) >= commit.sequence || copy.includes(at);
+    const isHeld =
+      (entity?.sequenceOf(commit.writer) ?? 0) >= commit.sequence || copy.history.includes(at);
     return isHeld ? "committed" : "left out";
   };
 }

@@ -1,8 +1,14 @@
 /** Replaying any prefix of a journal yields a copy that this process once had (rule 22). */
+import { assert } from "../../model/assert.ts";
 import { compareTerms, type Term } from "../../model/term.ts";
-import { Copy, type ReplayOptions } from "./copy.ts";
+import type { Eviction } from "../keys/cold.ts";
+import type { StorePorts } from "../keys/key-store.ts";
+import { Copy } from "./copy.ts";
+import { pack } from "./eviction.ts";
 import type { ImageEntry, JournalEntry } from "./journal.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
+
+type Position = Extract<JournalEntry, { readonly type: "position" }>;
 
 /** The copy and the promised term of one partition, as read from disk. */
 export interface Restored<E extends ReplicatedEntity<E>> {
@@ -13,30 +19,68 @@ export interface Restored<E extends ReplicatedEntity<E>> {
 /** Rebuilds a partition's copy from its journal entries. */
 export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
   readonly #factory: EntityFactory<E>;
-  readonly #options: ReplayOptions;
+  readonly #ports: StorePorts;
+  /**
+   * Positions that wait for a later entry to say that they are committed. A commit that enters the
+   * copy's log wakes its entity, whereas a committed one can stay undecoded.
+   */
+  readonly #held: Position[] = [];
   copy: Copy<E> | undefined;
   promised: Term | undefined;
 
-  constructor(factory: EntityFactory<E>, options: ReplayOptions = {}) {
+  /** With `ports.packedDigest`, entities stay undecoded where possible, and `end` must be called. */
+  constructor(factory: EntityFactory<E>, ports: StorePorts = {}) {
     this.#factory = factory;
-    this.#options = options;
+    this.#ports = ports;
   }
 
   take(entry: JournalEntry): void {
+    if (entry.type === "position") this.#held.push(entry);
+    if ("committed" in entry) this.#applyCommitted(entry.committed);
+    const mayWait = entry.type === "position" || entry.type === "evicted";
+    if (!mayWait || this.copy?.isReplaying !== true) this.#applyHeld();
+    if (entry.type !== "position") this.#apply(entry);
+  }
+
+  /** Completes the copy, and packs the entities that had to be decoded. */
+  end(): void {
+    const { copy } = this;
+    if (copy === undefined) return;
+    this.#applyHeld();
+    copy.isReplaying = false;
+    pack(copy, Infinity);
+    copy.store.tidy();
+  }
+
+  /** Applies the held positions below `count`, which are committed. */
+  #applyCommitted(count: number): void {
+    const { copy } = this;
+    if (copy === undefined) return;
+    while (this.#held.length > 0 && count > copy.position + 1) {
+      copy.advance(copy.position + 1, []);
+      const entry = this.#held.shift()!;
+      const { commit } = entry;
+      if (commit === undefined || commit.parts !== undefined) append(copy, entry);
+      else if (copy.isReplaying) copy.appendUndecoded(commit);
+      else copy.appendCommitted(commit);
+    }
+    if (count > copy.committed) copy.advance(count, []);
+  }
+
+  #applyHeld(): void {
+    for (const entry of this.#held.splice(0)) if (this.copy) append(this.copy, entry);
+  }
+
+  #apply(entry: Exclude<JournalEntry, Position>): void {
     switch (entry.type) {
       case "image":
         this.#install(entry);
         return;
-      case "position":
-        this.copy?.replay(entry);
-        return;
       case "evicted":
-        this.copy?.replayEviction(entry);
+        if (this.copy) replaceEvicted(this.copy, entry);
         return;
       case "begin":
-        if (this.copy === undefined) return;
-        this.copy.advance(entry.committed, []);
-        this.copy.inherit(entry.term, entry.owners);
+        this.copy?.inherit(entry.term, entry.owners);
         return;
       case "sets-dropped":
         this.copy?.dropSets(entry.position);
@@ -54,7 +98,7 @@ export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
     this.#note(promised);
     if (this.copy !== undefined) this.copy.install(image);
     else if (image.from === undefined)
-      this.copy = Copy.fromImage(this.#factory, image, this.#options);
+      this.copy = Copy.fromImage(this.#factory, image, this.#ports);
     // A partial image without its base would pass for a whole copy, and might win an election.
     else this.#note(image.synced);
   }
@@ -62,4 +106,22 @@ export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
   #note(promised: Term | undefined): void {
     if (compareTerms(promised, this.promised) > 0) this.promised = promised;
   }
+}
+
+function append(copy: Copy, { commit, owners, watermark }: Position): void {
+  if (commit !== undefined) copy.append(commit);
+  else if (owners !== undefined) copy.appendOwners(owners);
+  else if (watermark !== undefined) copy.appendWatermark(watermark);
+  else copy.appendBarrier();
+}
+
+/** Replaces entities with the images that an eviction wrote at this point of the journal. */
+function replaceEvicted({ store, history }: Copy, { entities }: Eviction): void {
+  for (const entity of entities) {
+    const touched = store.touched(entity.name);
+    assert(touched !== undefined, "only an entity of the copy is evicted");
+    store.put(entity, touched);
+    history.dropCommits(entity.name);
+  }
+  store.compact();
 }

@@ -7,8 +7,9 @@ import { sameTerm } from "../../model/term.ts";
 import type { StreamPosition } from "../../wire/replication-messages.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import { addCommit, type Copy } from "./copy.ts";
+import { freeze } from "./images.ts";
 import type { Fork } from "./fork.ts";
-import type { FrozenCopy } from "./frozen-copy.ts";
+import type { FrozenCopy } from "../keys/frozen-copy.ts";
 import { LogIndex } from "./log-index.ts";
 
 export class Salvage<E extends ReplicatedEntity<E>> {
@@ -41,7 +42,7 @@ export class Salvage<E extends ReplicatedEntity<E>> {
   }
 
   hasChangedSince(since: StreamPosition): boolean {
-    if (this.#fork === undefined) return this.#copy.hasChangedSince(since);
+    if (this.#fork === undefined) return this.#copy.history.hasChangedSince(since);
     const { synced, position } = this.at;
     return !sameTerm(synced, since.synced) || position > since.position;
   }
@@ -60,14 +61,14 @@ export class Salvage<E extends ReplicatedEntity<E>> {
     const forked = this.#forkedNames();
     if (forked.length > 0 && sameTerm(this.at.synced, since.synced))
       return [...new Set(forked.slice(since.position))];
-    const names = this.#copy.changedSince(since);
+    const names = this.#copy.history.changedSince(since);
     return names && [...new Set([...names, ...forked])];
   }
 
   /** @param wanted the only entities that will be read, which saves encoding the whole fork */
   freeze(grew: (bytes: number) => void, wanted?: readonly EntityName[]): FrozenCopy<E> {
     const copy = this.#copy;
-    const frozen = copy.freeze(grew);
+    const frozen = freeze(copy, grew);
     const log = new LogIndex(copy);
     const ahead = new Set([
       ...copy.log().map(({ commit }) => commit.entity),
@@ -80,7 +81,7 @@ export class Salvage<E extends ReplicatedEntity<E>> {
 
   /** Only a primary applies its log to its entities, so this does that for any role. */
   #newest(name: EntityName, log: LogIndex): E | undefined {
-    let entity = this.#copy.glance(name)?.clone();
+    let entity = this.#copy.keys.loadBriefly(name)?.clone();
     for (const { commit } of log.of(name)) {
       if (commit.kind === "reap") entity = undefined;
       else addCommit((entity ??= this.#factory.create(name)), commit);

@@ -170,7 +170,7 @@ export class Tips<E extends ReplicatedEntity<E>> {
 
   /** The entity's newest state, if it has at least one commit. */
   #held(name: EntityName): E | undefined {
-    return this.#copy.slot(name)?.newest;
+    return this.#copy.keys.load(name)?.newest;
   }
 
   #bury(name: EntityName, slot: Slot<E>): void {

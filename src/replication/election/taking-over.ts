@@ -7,6 +7,7 @@ import { compareTerms, eraOf, nextEra, sameTerm, type Term } from "../../model/t
 import type { Owners, PartitionMessage } from "../../wire/replication-messages.ts";
 import { Election, type Offer } from "./election.ts";
 import type { Copy } from "../copy/copy.ts";
+import { canInstall } from "../copy/images.ts";
 import { awaitDismissal, answersStale } from "../following.ts";
 import { askPrimary } from "../forking.ts";
 import {
@@ -233,7 +234,7 @@ export function onCopy(
     best.process === from &&
     sameTerm(best.synced, image.synced) &&
     best.position === image.position;
-  if (!copy.canInstall(image)) election.needsAll = true;
+  if (!canInstall(copy, image)) election.needsAll = true;
   else if (isWanted && mayLead(s, election, best)) {
     const touched: string[] = [];
     if (copy.install(image, touched, s.promised)) s.outlet.emit({ type: "replaced" });

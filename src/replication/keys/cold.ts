@@ -1,7 +1,10 @@
 /** What a copy and its driver exchange about cold entities, whose images are only in the log. */
 import type { Chunked } from "../../model/chunked.ts";
-import type { ColdImage } from "../../model/cold-image.ts";
+import { bytesOf, type ColdImage } from "../../model/cold-image.ts";
+import type { EntitySummary } from "../../model/entity-summary.ts";
+import type { EntityName } from "../../model/ids.ts";
 import type { ImageEntity } from "../../wire/replication-messages.ts";
+import type { EntityFactory } from "../replicated-entity.ts";
 
 /** Where an image lies in the log on disk. */
 export interface Place {
@@ -34,6 +37,16 @@ export class PlacedImage implements ColdImage {
   read(): Chunked {
     return this.#port.read(this.place);
   }
+}
+
+/** Decodes an image that this node has stored. The summary, if any, is that of the image. */
+export function decodeImage<E>(
+  factory: EntityFactory<E>,
+  name: EntityName,
+  image: Chunked | ColdImage,
+  _summary: EntitySummary | undefined,
+): E {
+  return factory.decode(name, bytesOf(image));
 }
 
 /** An entity on its way to or from the journal. */

@@ -7,18 +7,23 @@
  * stores any entity's bytes without decoding them, and the store is *unread* until they are
  * checked. This lets a follower start sooner, as it needs few entities at first.
  */
+import { assert } from "../../model/assert.ts";
 import type { Chunked } from "../../model/chunked.ts";
 import { bytesOf } from "../../model/cold-image.ts";
 import type { EntitySummary } from "../../model/entity-summary.ts";
+import { hashText } from "../../model/hash-text.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { Commit, ImageEntity, StreamPosition } from "../../wire/replication-messages.ts";
 import type { CallMemory } from "../primary/call-memory.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
+import { limits } from "../timing.ts";
 import { AwakeSlots } from "./awake-slots.ts";
-import { PlacedImage, type ColdPort, type Place, type StoredEntity } from "./cold.ts";
+import { decodeImage, PlacedImage, type ColdPort, type Place, type StoredEntity } from "./cold.ts";
 import { addModulo, digestPart, withoutModulo } from "./copy-digest.ts";
 import type { CopyMemory } from "./copy-memory.ts";
+import { FrozenCopy, type FrozenCopyOptions } from "./frozen-copy.ts";
+import type { Catalog, Keys } from "./keys.ts";
 import { inlineBytesMax, PackedStore, type ImageRecord } from "./packed-store.ts";
 import { Slot, touchedAfter, type Touched } from "./slot.ts";
 
@@ -27,7 +32,7 @@ import { Slot, touchedAfter, type Touched } from "./slot.ts";
  * Returns `undefined` unless the entity is certainly *plain*: it holds state, and nothing that
  * needs background work.
  */
-export type PackedDigest = (commit: Commit) => number | undefined;
+type PackedDigest = (commit: Commit) => number | undefined;
 
 /**
  * A replay stacks at most this many records per entity, so that applying them later is quick, and
@@ -40,16 +45,18 @@ const plainBytesMax = 512;
 const nameBytes = 80;
 
 /** What the slots need from their driver. A copy is given these once a replica adopts it. */
-export interface SlotPorts {
+export interface StorePorts {
   cold?: ColdPort | undefined;
+  /** Given only to a replay that leaves entities undecoded. */
+  packedDigest?: PackedDigest | undefined;
   onPacking?: ((name: EntityName, summary: EntitySummary, isPacked: boolean) => void) | undefined;
 }
 
-export class Slots<E extends ReplicatedEntity<E>> {
+export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog<E> {
   readonly awake = new AwakeSlots<E>();
   readonly #factory: EntityFactory<E>;
   readonly #calls: CallMemory<E>;
-  readonly #ports: SlotPorts;
+  readonly #ports: StorePorts;
   /** Each entity's slot or, if it is stored, the offset of its record. */
   readonly #entries = new Map<EntityName, Slot<E> | number>();
   /** No stored entity may be reaped up to this time. */
@@ -57,11 +64,13 @@ export class Slots<E extends ReplicatedEntity<E>> {
   /** The packed entities, oldest first. Only a copy that evicts keeps this list. */
   #evictable: Set<EntityName> | undefined = undefined;
   #store = new PackedStore();
+  /** The point-in-time views that backups or the journal are reading; usually none. */
+  #frozen: readonly FrozenCopy<E>[] | undefined = undefined;
   #lastVersion = 0;
   #storedSum = 0;
   #isUnread = false;
 
-  constructor(factory: EntityFactory<E>, calls: CallMemory<E>, ports: SlotPorts) {
+  constructor(factory: EntityFactory<E>, calls: CallMemory<E>, ports: StorePorts) {
     this.#factory = factory;
     this.#calls = calls;
     this.#ports = ports;
@@ -70,9 +79,8 @@ export class Slots<E extends ReplicatedEntity<E>> {
   get size(): number {
     return this.#entries.size;
   }
-  /** The stored entities' part of `Copy.digest`. After a replay, it is valid once `read` has run. */
-  get storedSum(): number {
-    return this.#storedSum;
+  get isFrozen(): boolean {
+    return this.#frozen !== undefined;
   }
   get memory(): CopyMemory {
     const { packedBytes, evictingBytes, coldCount, coldBytes, overheadBytes } = this.#store;
@@ -93,7 +101,7 @@ export class Slots<E extends ReplicatedEntity<E>> {
   }
 
   /** The entity's slot. This counts as a use, and wakes a stored entity. */
-  get(name: EntityName): Slot<E> | undefined {
+  load(name: EntityName): Slot<E> | undefined {
     const entry = this.#entries.get(name);
     if (typeof entry === "number") return this.#wake(name, entry);
     if (entry !== undefined) entry.idleRounds = 0;
@@ -128,21 +136,21 @@ export class Slots<E extends ReplicatedEntity<E>> {
   }
 
   /** The entity's committed state, for a brief read that does not wake it. */
-  glance(name: EntityName): E | undefined {
+  loadBriefly(name: EntityName): E | undefined {
     const entry = this.#entries.get(name);
     return typeof entry === "number" ? this.#build(name, entry) : entry?.committed;
   }
 
   /** The size of the entity's committed state. This does not wake it. */
-  stateBytes(name: EntityName): number {
-    return (this.#knownSummary(name) ?? this.glance(name))?.stateBytes ?? 0;
+  loadStateBytes(name: EntityName): number {
+    return (this.#knownSummary(name) ?? this.loadBriefly(name))?.stateBytes ?? 0;
   }
 
   /**
    * The hash of the entity's committed state. It covers the live call records, which a summary's
    * hash does not. A cold entity with such records is read once for each set of them.
    */
-  stateHash(name: EntityName): number | undefined {
+  #loadStateHash(name: EntityName): number | undefined {
     const watermark = this.#calls.committed;
     const entry = this.#entries.get(name);
     if (typeof entry !== "number") return entry?.committed?.stateHash(watermark);
@@ -153,6 +161,44 @@ export class Slots<E extends ReplicatedEntity<E>> {
     const cold = this.#coldImage(entry);
     if (cold !== undefined) this.#put(name, { ...cold, interim }, this.#store.touched(entry));
     return interim.hash;
+  }
+
+  /**
+   * A checksum of the contents of the entities in bucket number `share`. Entity names are hashed
+   * into `limits.contentShares` buckets.
+   */
+  loadContentSum(share: number): number {
+    let sum = 0;
+    for (const name of this.names()) {
+      if (hashText(name) % limits.contentShares !== share) continue;
+      const hash = this.#loadStateHash(name);
+      if (hash !== undefined) sum = addModulo(sum, digestPart(name, hash));
+    }
+    return sum;
+  }
+
+  digest(): number {
+    let sum = this.#storedSum;
+    for (const [name, { committed }] of this.awake) {
+      if (committed !== undefined) sum = addModulo(sum, digestPart(name, committed.digest));
+    }
+    return sum;
+  }
+
+  /** Takes a point-in-time view of the committed states. The catalog must be loaded. */
+  freeze(options: Pick<FrozenCopyOptions<E>, "grew" | "isCurrent">): FrozenCopy<E> {
+    const released = (): void => {
+      const others = this.#frozen?.filter((other) => other !== frozen) ?? [];
+      this.#frozen = others.length === 0 ? undefined : others;
+    };
+    const frozen = new FrozenCopy<E>({ ...options, factory: this.#factory, slots: this, released });
+    this.#frozen = [...(this.#frozen ?? []), frozen];
+    return frozen;
+  }
+
+  /** Lets every frozen view save the entity's committed state. Call this before changing it. */
+  preserve(name: EntityName): void {
+    if (this.#frozen !== undefined) for (const frozen of this.#frozen) frozen.preserve(name);
   }
 
   /** How many bytes must be decoded to wake the entity. */
@@ -269,7 +315,7 @@ export class Slots<E extends ReplicatedEntity<E>> {
    * Stores an image in place of what the entity held, which must not include pending commits. Only
    * a replay may leave out the summary.
    */
-  store({ name, image, summary }: ImageEntity, touched: Touched): void {
+  put({ name, image, summary }: ImageEntity, touched: Touched): void {
     const version = ++this.#lastVersion;
     const contents =
       image instanceof PlacedImage ? { place: image.place } : { bytes: bytesOf(image) };
@@ -331,10 +377,7 @@ export class Slots<E extends ReplicatedEntity<E>> {
   stack(commit: Commit, touched: Touched): boolean {
     const { entity: name, delta } = commit;
     const entry = this.#entries.get(name);
-    if (typeof entry === "object") {
-      if (entry.pending > 1 || entry.committed !== undefined) return false;
-      this.awake.delete(name, entry);
-    }
+    if (typeof entry === "object" || commit.kind !== undefined) return false;
     const below = typeof entry === "number" ? entry : undefined;
     const limit = delta.length > inlineBytesMax ? heightMax.large : heightMax.small;
     if (below !== undefined && this.#store.height(below) >= limit) return false;
@@ -344,8 +387,9 @@ export class Slots<E extends ReplicatedEntity<E>> {
   }
 
   /** Checks the entities that a replay left undecoded, and wakes those that may not be stored. */
-  read(packedDigest: PackedDigest): void {
-    if (!this.#isUnread) return;
+  loadCatalog(): this {
+    if (!this.#isUnread) return this;
+    const packedDigest = this.#ports.packedDigest!;
     let sum = 0;
     for (const [name, entry] of this.#entries) {
       if (typeof entry !== "number") continue;
@@ -355,6 +399,7 @@ export class Slots<E extends ReplicatedEntity<E>> {
     this.#storedSum = sum;
     this.#isUnread = false;
     this.tidy();
+    return this;
   }
 
   /** The entity's digest, if its record can stay as it is. */
@@ -423,9 +468,10 @@ export class Slots<E extends ReplicatedEntity<E>> {
     const entry = this.#entries.get(name);
     if (typeof entry === "number") {
       // An unread store computes its sum later, so nothing has to be decoded for it.
-      const old = this.#isUnread ? undefined : (this.#knownSummary(name) ?? this.glance(name));
+      const old = this.#isUnread ? undefined : (this.#knownSummary(name) ?? this.loadBriefly(name));
       this.#free(name, entry, old?.digest ?? 0);
     } else if (entry !== undefined) {
+      assert(entry.pending === 0, "only committed state is stored");
       entry.committed = undefined;
       entry.endService();
       this.#calls.note(name, entry);
@@ -453,7 +499,8 @@ export class Slots<E extends ReplicatedEntity<E>> {
 
   #build(name: EntityName, offset: number): E {
     const commit = this.#store.commit(offset);
-    if (commit === undefined) return this.#factory.decode(name, bytesOf(this.#imageAt(offset)));
+    if (commit === undefined)
+      return decodeImage(this.#factory, name, this.#imageAt(offset), this.#store.summary(offset));
     const below = this.#store.below(offset);
     const entity = below === undefined ? this.#factory.create(name) : this.#build(name, below);
     entity.apply({ entity: name, ...commit });

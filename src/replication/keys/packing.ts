@@ -3,7 +3,7 @@ import type { EntityName } from "../../model/ids.ts";
 import type { ReplicatedEntity } from "../replicated-entity.ts";
 import { limits } from "../timing.ts";
 import type { Slot } from "./slot.ts";
-import type { Slots } from "./key-store.ts";
+import type { KeyStore } from "./key-store.ts";
 
 /** The parties that may hold on to an awake entity. */
 export interface Users {
@@ -13,7 +13,7 @@ export interface Users {
 }
 
 /** Packs a limited number of the entities that have not been used since the last call. */
-export function packIdle<E extends ReplicatedEntity<E>>(slots: Slots<E>, users: Users): void {
+export function packIdle<E extends ReplicatedEntity<E>>(slots: KeyStore<E>, users: Users): void {
   const { awake } = slots;
   const countMin = awake.size - Math.max(limits.passivated, slots.size / 8);
   const bytesMin = awake.bytes - limits.passivatedBytes;
@@ -26,7 +26,7 @@ export function packIdle<E extends ReplicatedEntity<E>>(slots: Slots<E>, users: 
 
 /** Packs the least recently used entities until `bytes` are freed, and returns how many were. */
 export function packLeastUsed<E extends ReplicatedEntity<E>>(
-  slots: Slots<E>,
+  slots: KeyStore<E>,
   bytes: number,
   users?: Users,
 ): number {

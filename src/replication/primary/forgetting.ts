@@ -33,9 +33,9 @@ export function reap(
   if (leadership === undefined || copy === undefined) return;
   const { writer } = leadership;
   const old: EntityName[] = [];
-  const countMax = Math.max(limits.reaped, copy.entityCount / 4);
+  const countMax = Math.max(limits.reaped, copy.keys.size / 4);
   wakeDeleted(copy, deletedBefore, countMax);
-  for (const [name, slot] of copy.slots().awake) {
+  for (const [name, slot] of copy.keys.loadCatalog().awake) {
     if (old.length >= countMax) break;
     const entity = deletedIn(slot, deletedBefore);
     if (entity === undefined || isBusy(name)) continue;
@@ -54,10 +54,10 @@ export function reap(
 
 /** Wakes a limited number of the packed and cold entities that can be reaped now. */
 function wakeDeleted(copy: Copy, before: HybridTime, countMax: number): void {
-  const deleted = copy.slots().reapable(before);
+  const deleted = copy.keys.loadCatalog().reapable(before);
   const ready = deleted.filter(([, { hashFrom }]) => hashFrom <= copy.calls.committed);
   if (ready.length < deleted.length) copy.calls.isAwaited = true;
-  for (const [name] of ready.slice(0, countMax)) copy.slot(name);
+  for (const [name] of ready.slice(0, countMax)) copy.keys.load(name);
 }
 
 function deletedIn(slot: Slot<AnyEntity>, before: HybridTime): AnyEntity | undefined {

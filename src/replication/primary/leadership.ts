@@ -335,7 +335,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
       return;
     }
     // Apply first, as that may throw: a commit that cannot be applied must not take a position.
-    const slot = this.#copy.place(commit.entity);
+    const slot = this.#copy.loadOrCreate(commit.entity);
     this.tips.apply(commit, slot);
     this.#copy.append(commit, slot);
     this.#stream({ commit, sync }, deltaBytesOf(commit), now);
@@ -345,7 +345,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   #transact(commit: Commit, parts: readonly Commit[], now: number, sync: boolean): void {
     const copy = this.#copy;
     if (!this.isAlone || !this.isCommitted) {
-      for (const part of parts) this.tips.apply(part, copy.place(part.entity));
+      for (const part of parts) this.tips.apply(part, copy.loadOrCreate(part.entity));
       copy.append(commit);
       this.#stream({ commit, sync }, deltaBytesOf(commit), now);
       return;
@@ -462,7 +462,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
 
   #mergeCommit(from: ProcessId, commit: Commit, now: number): void {
     const { entity } = commit;
-    const newest = this.#copy.slot(entity)?.newest;
+    const newest = this.#copy.keys.load(entity)?.newest;
     const fields = newest === undefined ? [] : this.#forks.conflictsOf(newest, commit);
     if (fields.length > 0) this.#outlet.emit({ type: "fork-conflict", from, entity, fields });
     this.commit(this.tips.refit(commit), now);
@@ -627,7 +627,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     for (const link of this.#links) {
       if (!link.takes(position)) continue;
       this.#outlet.send(link.process, message satisfies PartitionMessage);
-      link.sentDelta(position, bytes, limits.windowBytes + this.#copy.tableBytesMax, now);
+      link.sentDelta(position, bytes, limits.windowBytes + this.#copy.history.tableBytesMax, now);
     }
     this.#told = committed;
     this.tellAt = Infinity;

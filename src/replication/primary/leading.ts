@@ -303,7 +303,7 @@ export function sendDigests(s: PartitionState, share: number | undefined): void 
     term: leadership.term,
     position: copy.position,
     digest: copy.digest(),
-    content: share === undefined ? undefined : { share, sum: copy.contentOf(share) },
+    content: share === undefined ? undefined : { share, sum: copy.store.loadContentSum(share) },
   } as const;
   for (const { process } of links) {
     s.outlet.send(process, message);

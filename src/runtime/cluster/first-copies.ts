@@ -3,7 +3,7 @@ import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import { letOthersRun, pause } from "../../platform/pause.ts";
 import type { NodePlatform } from "../../platform/platform.ts";
-import type { SavedPart } from "../../replication/copy/copy.ts";
+import type { SavedPart } from "../../replication/copy/images.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { NodeDisk } from "../disk/node-disk.ts";

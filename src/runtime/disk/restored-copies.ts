@@ -5,6 +5,7 @@ import type { Folder } from "../../platform/folder.ts";
 import { letOthersRun } from "../../platform/pause.ts";
 import type { NodePlatform } from "../../platform/platform.ts";
 import type { ColdPort } from "../../replication/keys/cold.ts";
+import { pack } from "../../replication/copy/eviction.ts";
 import type { Replay } from "../../replication/copy/replay.ts";
 import type { Entity } from "../../state/entity.ts";
 import { isOverfull, keyBudgetOf } from "../partitions/key-budget.ts";
@@ -66,11 +67,12 @@ export class RestoredCopies {
   ): Promise<Map<PartitionId, Replay<Entity>>> {
     const replays = new Map<PartitionId, Replay<Entity>>();
     for (const [partition, records] of this.#partitions) {
-      await this.#apply(partition, records, ({ copy }) => {
-        copy?.endReplay();
+      await this.#apply(partition, records, (replay) => {
+        replay.end();
+        const { copy } = replay;
         // A former primary is likely to lead again, and reading its entities then would delay
         // calls and heartbeats.
-        if (copy !== undefined && nodeOf(copy.synced.process) === node) copy.readPacked();
+        if (copy !== undefined && nodeOf(copy.synced.process) === node) copy.keys.loadCatalog();
       });
       replays.set(partition, records.replay);
       progress(replays.size, this.#partitions.size);
@@ -86,13 +88,13 @@ export class RestoredCopies {
     complete?: (replay: Replay<Entity>) => void,
   ): Promise<void> {
     const { replay } = records;
-    const ownBytes = (): number => replay.copy?.memory.awakeBytes ?? 0;
+    const ownBytes = (): number => replay.copy?.keys.memory.awakeBytes ?? 0;
     const otherBytes = this.#awakeBytes - ownBytes();
     const { awakeBytes: bytesMax } = keyBudgetOf(this.#options.platform.heapBytesMax);
     try {
       await records.apply(() => letOthersRun(this.#options.platform));
       // Packing more often than once a batch would decode a busy key again and again.
-      replay.copy?.pack(otherBytes + ownBytes() - bytesMax);
+      if (replay.copy) pack(replay.copy, otherBytes + ownBytes() - bytesMax);
       complete?.(replay);
     } catch (cause) {
       throw this.#unreadable(partition, cause);
@@ -104,7 +106,7 @@ export class RestoredCopies {
     const { folder, platform } = this.#options;
     let keyBytes = this.#awakeBytes;
     for (const { replay } of this.#partitions.values())
-      keyBytes += replay.copy?.memory.packedBytes ?? 0;
+      keyBytes += replay.copy?.keys.memory.packedBytes ?? 0;
     if (!isOverfull(platform, () => keyBytes)) return;
     throw new LatticeError(
       "failed_precondition",

@@ -24,11 +24,11 @@ test("patches lead from any earlier state of an entity to any later one", (t) =>
   fc.assert(
     fc.property(withTables, fc.nat(), (script, order) => {
       const copy = newCopy();
-      const log = RowLog.of(copy);
+      const log = RowLog.of(copy.history);
       const { commits } = play(script);
       const states = (order % 2 === 0 ? commits : shuffled(commits, order)).map((commit) => {
         copy.appendCommitted(onTheWire(commit));
-        return { at: copy.at, entity: copy.entity(name)!.clone() };
+        return { at: copy.at, entity: copy.loadEntity(name)!.clone() };
       });
       if (order % 3 === 0 && states[2]) log.keepAfter(states[2].at);
       for (const [index, from] of states.entries()) {
@@ -49,7 +49,7 @@ test("patches lead from any earlier state of an entity to any later one", (t) =>
 test("a log that outgrows its memory is given up, and patches that lack a row are refused", (t) => {
   lowerLimits(t, recentLimits, { tableBytesMin: 1 });
   const copy = newCopy();
-  const log = RowLog.of(copy);
+  const log = RowLog.of(copy.history);
   const entity = Entity.create(name);
   const set = (key: number): void =>
     copy.appendCommitted(turn(entity, 2, 1, ({ live }) => live.table.set(key, copy.position))!);
@@ -57,7 +57,7 @@ test("a log that outgrows its memory is given up, and patches that lack a row ar
   const [since, saved] = [copy.at, entity.clone()];
   for (const isSameRow of [true, false]) {
     for (let count = 0; count < 100; count++) set(isSameRow ? 0 : count);
-    RowLog.maintain([[0, { history: copy }]], 100_000);
+    RowLog.maintain([[0, { history: copy.history }]], 100_000);
     assert.equal(log.after(name, since) !== undefined, isSameRow);
   }
   assert.throws(() => [...patchesOf(entity, new Map())].reduce(applyPatch, saved), /do not fit/);

@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { VirtualFolder } from "../../../src/platform/virtual/virtual-folder.ts";
-import { Copy } from "../../../src/replication/copy/copy.ts";
+import type { Copy } from "../../../src/replication/copy/copy.ts";
+import { Replay } from "../../../src/replication/copy/replay.ts";
 import { NodeDisk } from "../../../src/runtime/disk/node-disk.ts";
 import { Entity } from "../../../src/state/entity.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
@@ -52,7 +53,8 @@ async function written(coldKeys: boolean, rounds = 3) {
 }
 
 function assertComplete(copy: Copy<Entity>, rounds = 3): void {
-  for (const key of keys) assert.ok(copy.glance(`cart/${key}`)!.stateBytes > rounds * note.length);
+  for (const key of keys)
+    assert.ok(copy.keys.loadBriefly(`cart/${key}`)!.stateBytes > rounds * note.length);
 }
 
 test("a start neither reads nor decodes cold keys", async (t) => {
@@ -60,7 +62,7 @@ test("a start neither reads nor decodes cold keys", async (t) => {
   const decode = t.mock.method(Entity, "decode");
   const { disk, copy } = await open({ coldKeys: true });
   assert.deepEqual([disk.coldReadCount, decode.mock.callCount()], [0, 0]);
-  assert.ok(keys.every((key) => copy.isCold(`cart/${key}`)));
+  assert.ok(keys.every((key) => copy.keys.isCold(`cart/${key}`)));
   assertComplete(copy);
 });
 
@@ -72,7 +74,7 @@ test("without the option, a start loads the cold keys or says that they do not f
   });
   const loaded = await open({ coldKeys: false });
   const cold = await open({ coldKeys: true, usedShare: 0.95 });
-  assert.equal(loaded.copy.memory.coldKeys, 0);
+  assert.equal(loaded.copy.keys.memory.coldKeys, 0);
   assert.equal(loaded.copy.digest(), cold.copy.digest());
   assertComplete(loaded.copy);
 });
@@ -82,8 +84,8 @@ test("a start packs the keys that it had to decode as it goes", async (t) => {
   const rounds = 20;
   const open = await written(false, rounds);
   const awakeBytes: number[] = [];
-  t.mock.method(Copy.prototype, "endReplay", function (this: Copy) {
-    awakeBytes.push(this.memory.awakeBytes);
+  t.mock.method(Replay.prototype, "end", function (this: Replay<Entity>) {
+    awakeBytes.push(this.copy!.keys.memory.awakeBytes);
   });
   const { copy } = await open({ coldKeys: true });
   assert.ok(awakeBytes[0]! < (keys.length * rounds * note.length) / 4, `${awakeBytes[0]} bytes`);

@@ -129,8 +129,8 @@ for (const kind of ["whole image", "image of differences"]) {
       process.stop();
       stored.cutPower();
 
-      const { entityCount, position } = (await open()).restored.get(0)!.copy!;
-      outcomes.add(`${end}: ${entityCount} keys at ${position}`);
+      const { keys, position } = (await open()).restored.get(0)!.copy!;
+      outcomes.add(`${end}: ${keys.size} keys at ${position}`);
     }
     assert.deepEqual(
       [...outcomes],

@@ -30,7 +30,7 @@ async function valuesAfter(recordCount: number): Promise<string[]> {
   for (const [address, [, text]] of sample.slice(0, recordCount).entries())
     records.add(new Uint8Array(Buffer.from(text, "base64")), address);
   await records.apply(() => Promise.resolve());
-  const entity = records.replay.copy!.entity("f/k")!;
+  const entity = records.replay.copy!.loadEntity("f/k")!;
   const draft = new Draft({
     entity,
     shape: { rows: crdt.table<string>() },

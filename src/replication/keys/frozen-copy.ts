@@ -7,15 +7,15 @@
 import { byteCountOf, bytesOf, isCold } from "../../model/cold-image.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
-import type { StoredEntity } from "../keys/cold.ts";
-import type { Slots } from "../keys/key-store.ts";
+import type { StoredEntity } from "./cold.ts";
+import type { Keys } from "./keys.ts";
 
 /** The estimated memory that a saved entity image takes in addition to its own bytes. */
 const imageOverheadBytes = 200;
 
 export interface FrozenCopyOptions<E extends ReplicatedEntity<E>> {
   readonly factory: EntityFactory<E>;
-  readonly slots: Pick<Slots<E>, "names" | "glance" | "image" | "stored">;
+  readonly slots: Keys<E> & { stored(name: EntityName): StoredEntity | undefined };
   /** Whether the copy has received no commit since it was frozen. */
   readonly isCurrent: () => boolean;
   /** Called with the estimated size of each entity image that the frozen copy saves. */
@@ -52,7 +52,7 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
    */
   glance(name: EntityName): E | undefined {
     const { slots, factory } = this.#options;
-    if (!this.#images.has(name)) return slots.glance(name);
+    if (!this.#images.has(name)) return slots.loadBriefly(name);
     const saved = this.#images.get(name);
     return saved && ("clone" in saved ? saved.clone : factory.decode(name, bytesOf(saved.image)));
   }
@@ -90,7 +90,7 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
     const { slots } = this.#options;
     // An entity keeps its place if only its call records expire, so it must learn of a new one.
     const stored = slots.stored(name);
-    if (stored === undefined) this.set(name, slots.glance(name));
+    if (stored === undefined) this.set(name, slots.loadBriefly(name));
     else this.#save(name, stored);
   }
 

@@ -1,0 +1,30 @@
+/** Frees a copy's memory by packing its entities and writing them to its journal. */
+import type { StoredEntity } from "../keys/cold.ts";
+import { packIdle, packLeastUsed, type Users } from "../keys/packing.ts";
+import type { Copy } from "./copy.ts";
+
+/** Packs a limited number of the entities that have not been used since the last call. */
+export function passivate(copy: Copy, users: Users): void {
+  packIdle(copy.store.loadCatalog(), users);
+  copy.history.dropCommitsOfCold();
+}
+
+/** Packs the least recently used entities until `bytes` are freed, and returns how many were. */
+export function pack(copy: Copy, bytes: number, users?: Users): number {
+  return packLeastUsed(copy.store, bytes, users);
+}
+
+/**
+ * Evicts the oldest packed entities until they add up to `bytes`, and returns their size. Those
+ * that the log does not hold yet are written to the journal, and leave memory once that is synced.
+ */
+export function evict(copy: Copy, bytes: number): number {
+  const { coldJournal: journal, committed } = copy;
+  // An image that is being written gives its entities places, which saves writing them again.
+  if (journal === undefined || journal.hasUnsyncedNews === true) return 0;
+  const entities: StoredEntity[] = [];
+  const evicted = copy.store.loadCatalog().evict(bytes, entities);
+  if (entities.length > 0) journal.write({ type: "evicted", committed, entities });
+  copy.history.dropCommitsOfCold();
+  return evicted;
+}

@@ -1,0 +1,152 @@
+/**
+ * What has changed in a copy since an earlier position. Incremental snapshots (partial images) and
+ * the saves to a bucket are built from this, and from the position of each entity's last change.
+ */
+import { byteCountOf, isCold } from "../../model/cold-image.ts";
+import type { EntityName } from "../../model/ids.ts";
+import type { Term } from "../../model/term.ts";
+import type { Commit, ImageEntity, StreamPosition } from "../../wire/replication-messages.ts";
+import type { KeyStore } from "../keys/key-store.ts";
+import { touchedAfter, type Slot, type Touched } from "../keys/slot.ts";
+import type { ReplicatedEntity } from "../replicated-entity.ts";
+import { Lineage } from "./lineage.ts";
+import { RecentCommits, recentLimits } from "./recent-commits.ts";
+
+/** Is told how the committed states of a copy's entities change. It takes no part in the protocol. */
+interface ChangeWatcher<E> {
+  beforeCommit(entity: E | undefined): void;
+  /**
+   * @param at the change was at or before this position
+   * @param tableBytes the entity's tables are now no larger than this
+   * @param commit the commit that was applied; none if the state was replaced
+   */
+  changed(name: EntityName, at: Touched, tableBytes: number, commit?: Commit): void;
+}
+
+/** The copy as it is now. */
+interface Present<E extends ReplicatedEntity<E>> {
+  readonly at: StreamPosition;
+  readonly newIncarnation: number;
+  readonly store: KeyStore<E>;
+}
+
+export class History<E extends ReplicatedEntity<E>> {
+  readonly #copy: Present<E>;
+  readonly lineage: Lineage;
+  /** The term and position of the most recently changed entity. */
+  latest: Touched | undefined = undefined;
+  /** The latest change of any entity that has been reaped since. */
+  #latestReaped: Touched | undefined = undefined;
+  /** The recent commits of each entity with tables. Any change of such an entity must be noted. */
+  #recent: Map<EntityName, RecentCommits> | undefined = undefined;
+  /** Only a node with a bucket sets a watcher. A full image removes it. */
+  watcher: ChangeWatcher<E> | undefined = undefined;
+  /** The largest size that the tables of one entity have had in this copy. */
+  tableBytesMax = 0;
+
+  constructor(copy: Present<E>, term: Term) {
+    this.#copy = copy;
+    this.lineage = new Lineage(term, 0);
+  }
+
+  get at(): StreamPosition {
+    return this.#copy.at;
+  }
+  get newIncarnation(): number {
+    return this.#copy.newIncarnation;
+  }
+
+  /** Whether this copy's history is known to lead through `at`. */
+  includes(at: StreamPosition): boolean {
+    return this.lineage.includes(at, this.at.position);
+  }
+
+  /** Whether the entities may differ from what they were at a position. This costs no pass. */
+  hasChangedSince(at: StreamPosition): boolean {
+    return !this.includes(at) || (this.latest !== undefined && touchedAfter(this.latest, at));
+  }
+
+  /**
+   * The entities that may have changed after a position, including deleted ones. Returns `undefined`
+   * if this copy cannot tell, because its history does not reach back or one of them was reaped.
+   */
+  changedSince(at: StreamPosition): EntityName[] | undefined {
+    if (!this.hasChangedSince(at)) return [];
+    const reaped = this.#latestReaped;
+    if (!this.includes(at) || (reaped && touchedAfter(reaped, at))) return undefined;
+    return [...this.#copy.store.touchedAfter(at)];
+  }
+
+  /** The commits of an entity with tables that may come after a position, if all are kept. */
+  commitsSince(name: EntityName, at: StreamPosition): readonly Commit[] | undefined {
+    return this.#recent?.get(name)?.after(at);
+  }
+
+  /**
+   * The commits that a copy at `from` may lack, for entities of which all those are kept. The
+   * receiver applies them in one step, so their total size is limited.
+   */
+  missedAfter(from: StreamPosition | undefined): ReadonlyMap<EntityName, readonly Commit[]> {
+    const missed = new Map<EntityName, readonly Commit[]>();
+    if (from === undefined) return missed;
+    let room = recentLimits.bytesMax;
+    for (const [name, recent] of this.#recent ?? []) {
+      const commits = recent.after(from);
+      if (commits === undefined) continue;
+      missed.set(name, commits);
+      for (const { delta } of commits) room -= delta.length;
+      if (room < 0) break;
+    }
+    return missed;
+  }
+
+  /** Forgets everything before a full image. */
+  restart({ synced, position }: StreamPosition): void {
+    this.#recent = undefined;
+    this.watcher = undefined;
+    this.latest = undefined;
+    this.#latestReaped = undefined;
+    this.lineage.restart(synced, position);
+  }
+
+  /** @param commit the commit that was applied; none if the state was replaced */
+  noteChange(name: EntityName, slot: Slot<E>, commit?: Commit): void {
+    const tableBytes = slot.committed?.tableBytes ?? 0;
+    this.watcher?.changed(name, slot, tableBytes, commit);
+    if (tableBytes < recentLimits.tableBytesMin) {
+      this.#recent?.delete(name);
+      return;
+    }
+    this.tableBytesMax = Math.max(this.tableBytesMax, tableBytes);
+    const recent = (this.#recent ??= new Map<EntityName, RecentCommits>()).get(name);
+    if (recent && commit && commit.kind !== "whole") recent.add(commit, slot, tableBytes);
+    else this.#recent.set(name, new RecentCommits(slot));
+  }
+
+  /** Notes that an image has replaced an entity, and was stored without being decoded. */
+  noteImage({ name, image }: ImageEntity, touched: Touched): void {
+    this.latest = touched;
+    this.dropCommits(name);
+    // Without decoding a large image, we must assume that it holds tables.
+    const bytes = byteCountOf(image);
+    this.watcher?.changed(name, touched, bytes);
+    if (bytes < recentLimits.tableBytesMin) return;
+    this.tableBytesMax = Math.max(this.tableBytesMax, bytes);
+    if (!isCold(image)) (this.#recent ??= new Map()).set(name, new RecentCommits(touched));
+  }
+
+  noteReaping({ touchedIn, touchedAt }: Touched): void {
+    const latest = this.#latestReaped;
+    if (latest && touchedAfter(latest, { synced: touchedIn, position: touchedAt })) return;
+    this.#latestReaped = { touchedIn, touchedAt };
+  }
+
+  dropCommits(name: EntityName): void {
+    this.#recent?.delete(name);
+  }
+
+  dropCommitsOfCold(): void {
+    for (const name of this.#recent?.keys() ?? [])
+      if (this.#copy.store.isCold(name)) this.dropCommits(name);
+  }
+}
