@@ -144,25 +144,23 @@ export class ByteWriter {
    * U+FFFD.
    */
   string(text: string): void {
-    const length = text.length;
-    if (length > shortLength) {
-      this.#longString(text);
-      return;
-    }
+    if (text.length > shortLength || !this.shortAscii(text.length, text)) this.#longString(text);
+  }
+
+  /** Writes the byte `head` and a short ASCII text. For other text, writes nothing and returns false. */
+  shortAscii(head: number, text: string): boolean {
+    const { length } = text;
     if (this.#end + length + 1 > this.#chunk.length) this.#grow(length + 1);
     const chunk = this.#chunk;
-    let at = this.#end + 1;
+    const start = this.#end + 1;
     for (let index = 0; index < length; index += 1) {
       const code = text.charCodeAt(index);
-      if (code > 0x7f) {
-        this.#longString(text);
-        return;
-      }
-      chunk[at] = code;
-      at += 1;
+      if (code > 0x7f) return false;
+      chunk[start + index] = code;
     }
-    chunk[this.#end] = length;
-    this.#end = at;
+    chunk[start - 1] = head;
+    this.#end = start + length;
+    return true;
   }
 
   #longString(text: string): void {

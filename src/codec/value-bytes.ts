@@ -67,6 +67,7 @@ function writeValue(value: Value): void {
 }
 
 function writeText(text: string): void {
+  if (text.length < 32 && writer.shortAscii(0xa0 | text.length, text)) return;
   if (text.length > probablyAscii) {
     const before = writer.length;
     writeLength(text.length, 0xd9);
@@ -92,11 +93,10 @@ function writeParts(value: Exclude<Value, null | string | number | boolean>): vo
     return;
   }
   const record = value as Readonly<Record<string, Value>>;
-  const names = Object.keys(record);
-  writeCount(names.length, 0x80, 0xde);
-  for (let index = 0; index < names.length; index += 1) {
-    const name = names[index]!;
-    writeValue(name);
+  writeCount(Object.keys(record).length, 0x80, 0xde);
+  for (const name in record) {
+    if (!Object.prototype.hasOwnProperty.call(record, name)) continue;
+    writeText(name);
     writeValue(record[name]!);
   }
 }
