@@ -27,7 +27,7 @@ import { asCell } from "./crdt/dict-node.ts";
 import { entityDigest } from "./encoding/digest.ts";
 import { DocumentSection } from "./documents/document-section.ts";
 import { readImage, writeChunks, writeImage, type ImageOptions } from "./encoding/entity-image.ts";
-import { preEncoded } from "./encoding/node-bytes.ts";
+import type { EncodedValues } from "./encoding/node-bytes.ts";
 import { mergeParts, applyPostponed } from "./entity-merge.ts";
 import type { EntityParts, StoredParts } from "./entity-parts.ts";
 import { expireAtIn, expiryTimerIn, lapsedAtIn } from "./envelope/expiry.ts";
@@ -57,8 +57,6 @@ const noDedupe = new DedupeTable();
 const envelopeBytes = 64;
 /** The largest state that counts as cheap to clone: a few fields, or a map with a few keys. */
 const cheapBytesMax = 256;
-/** Fields of up to this size in all are cheaper to encode twice than to keep encoded. */
-const encodedTwiceBytesMax = 1024;
 
 /** Controls whether an entity's Yjs document stays parsed in memory or is kept only as bytes. */
 export type Parsed = Pick<DocumentSection, "keep" | "passivate">;
@@ -140,20 +138,9 @@ export class Entity implements EntityParts {
 
   /** The results of `encodeChunked` and `summary`, for which it encodes each value only once. */
   pack(): { readonly bytes: Chunked; readonly summary: EntitySummary } {
-    const isSmall = this.contents.bytes - this.tableBytes <= encodedTwiceBytesMax;
-    const entity = isSmall ? this : this.#preEncoded();
-    return { bytes: entity.encodeChunked(), summary: entity.summary() };
-  }
-
-  /** An equal entity with encoded values. It shares its other parts, so it must not be kept. */
-  #preEncoded(): Entity {
-    const { pairs } = this.context;
-    const fields = this.contents
-      .entries(false)
-      .map(([field, node]) => [field, preEncoded(field, node, pairs)] as const);
-    const entity = new Entity(this.name, this);
-    (entity as EntityParts).contents = Contents.of(fields, this.contents.bytes);
-    return entity;
+    const encoded: EncodedValues = new Map();
+    const bytes = writeChunks(this, undefined, encoded);
+    return { bytes, summary: this.#summaryWith(hash53(writeImage(this, Infinity, encoded))) };
   }
 
   /** Loads the parts that a call usually needs into the CPU cache. The result has no meaning. */
@@ -393,11 +380,15 @@ export class Entity implements EntityParts {
 
   /** Describes the entity for the time that it is kept as bytes. */
   summary(): EntitySummary {
+    return this.#summaryWith(this.stateHash(Infinity));
+  }
+
+  #summaryWith(hash: number): EntitySummary {
     const { expireAt = Infinity } = this;
     return {
       ...blankSummary,
       digest: this.digest,
-      hash: this.stateHash(Infinity),
+      hash,
       hashFrom: this.dedupe.records().reduce((from, { until }) => Math.max(from, until + 1), 0),
       stateBytes: this.stateBytes,
       expireAt,

@@ -28,6 +28,7 @@ import {
   readNode,
   readNodeLazily,
   writeNode,
+  type EncodedValues,
   type NodeReading,
   type NodeWriting,
 } from "./node-bytes.ts";
@@ -51,17 +52,21 @@ const pastBits = { stays: 1, left: 2 } as const;
  * @param hashAt selects the canonical form for hashing, which omits call records that expired
  *   before this time
  */
-export function writeImage(parts: StoredParts, hashAt?: number): Uint8Array {
-  return flatten(writeChunks(parts, hashAt));
+export function writeImage(
+  parts: StoredParts,
+  hashAt?: number,
+  encoded?: EncodedValues,
+): Uint8Array {
+  return flatten(writeChunks(parts, hashAt, encoded));
 }
 
 /** The result of `writeImage`, in chunks that share the pages of tables if there are any. */
-export function writeChunks(parts: StoredParts, hashAt?: number): Chunked {
+export function writeChunks(parts: StoredParts, hashAt?: number, encoded?: EncodedValues): Chunked {
   const canonical = hashAt !== undefined;
   const writer = output;
   // Discard what an earlier failure may have left.
   writer.truncate(0);
-  const writing: Writing = { writer, pairs: parts.context.pairs, canonical, rows: [] };
+  const writing: Writing = { writer, pairs: parts.context.pairs, canonical, encoded, rows: [] };
   writer.u8(imageVersion);
   writer.varint(parts.incarnation);
   writer.varint(parts.hybridTime);

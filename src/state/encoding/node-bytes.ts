@@ -6,14 +6,14 @@
  * keys on first use, and a cell its value. What is still encoded is copied into the next image.
  */
 import { ByteReader, emptyBytes } from "../../codec/byte-reader.ts";
-import { ByteWriter } from "../../codec/byte-writer.ts";
-import { decodeValue } from "../../codec/value-bytes.ts";
+import type { ByteWriter } from "../../codec/byte-writer.ts";
+import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { Value } from "../../model/value.ts";
 import { entriesOf, linkedCell, type CellEntry, type EntryFields } from "../crdt/cell-entry.ts";
 import { noToken } from "../crdt/copy-on-write.ts";
 import { linked, runsOf, type RunFields } from "../crdt/counter-run.ts";
 import { asCounter, DictNode, type StateNode } from "../crdt/dict-node.ts";
-import { isHiddenField, leafOf, pathLengthOf, type LeafType } from "../crdt/field-tag.ts";
+import type { LeafType } from "../crdt/field-tag.ts";
 import { LayeredMap } from "../crdt/layered-map.ts";
 import { valueBytes } from "../crdt/stored-value.ts";
 import { decoding, malformed } from "./damage.ts";
@@ -22,11 +22,17 @@ import * as scalars from "./scalar-bytes.ts";
 /** Smaller fields are decoded at once, which is cheaper than keeping their bytes. Tests lower it. */
 export const lazyLimits = { fieldBytesMin: 256 };
 
+/** The values that have been encoded for one form of an image, which its other form reuses. */
+export type EncodedValues = Map<CellEntry, Uint8Array>;
+/** Shorter strings, like numbers, are quicker to encode again than to look up. */
+const reusedLengthMin = 32;
+
 export interface NodeWriting {
   readonly writer: ByteWriter;
   /** The entity's vector. */
   readonly pairs: readonly number[];
   readonly canonical: boolean;
+  readonly encoded?: EncodedValues | undefined;
 }
 
 export interface NodeReading {
@@ -38,8 +44,6 @@ export interface NodeReading {
   readonly values?: "lazy" | "raw";
 }
 
-const scratch = new ByteWriter();
-
 /** Like `readNode`, but a large field keeps a copy of its bytes, and decodes them on first use. */
 export function readNodeLazily(reading: NodeReading, depth: number, leaf: LeafType): StateNode {
   const { reader, source, pairs } = reading;
@@ -49,38 +53,27 @@ export function readNodeLazily(reading: NodeReading, depth: number, leaf: LeafTy
   skipNode({ reader: ahead, source, pairs }, depth, leaf);
   const length = ahead.position - reader.position;
   if (length < lazyLimits.fieldBytesMin) return readNode(reading, depth, leaf);
-  return lazyNode(new Uint8Array(reader.raw(length)), pairs, depth, leaf);
+  return lazyNode(new Uint8Array(reader.raw(length)), pairs.slice(), depth, leaf);
 }
 
-/** An equal node that is cheap to write several times, because its values are encoded. */
-export function preEncoded(field: string, node: StateNode, pairs: readonly number[]): StateNode {
-  if (node.type === "table" || isHiddenField(field) || leafOf(field) === "counter") return node;
-  if (node.type === "dict" && node.encoded !== undefined) return node;
-  scratch.truncate(0);
-  writeNode({ writer: scratch, pairs, canonical: false }, node);
-  return lazyNode(scratch.take(), pairs, pathLengthOf(field) - 1, "cell");
-}
-
+/** The node keeps `source` and `pairs`, so neither may change. */
 function lazyNode(
   source: Uint8Array,
   pairs: readonly number[],
   depth: number,
   leaf: LeafType,
 ): StateNode {
-  const read = (vector: readonly number[]): NodeReading => ({
+  const start = (): NodeReading => ({
     reader: new ByteReader(source),
     source,
-    pairs: vector,
+    pairs,
     values: "lazy",
   });
-  if (depth === 0) return readNode(read(pairs), depth, leaf);
+  if (depth === 0) return readNode(start(), depth, leaf);
   return new DictNode(noToken, {
     bytes: source,
-    // The vector changes in place.
-    pairs: pairs.slice(),
-    decode() {
-      return decoding("a stored map", () => readChildren(read(this.pairs), depth, leaf));
-    },
+    pairs,
+    decode: () => decoding("a stored map", () => readChildren(start(), depth, leaf)),
   });
 }
 
@@ -110,7 +103,7 @@ class LazyCell implements CellEntry {
 
   get value(): Value {
     if (this.#value !== undefined) return this.#value;
-    this.#value = decoding("a stored value", () => decodeValue(this.#encoded()));
+    this.#value = decoding("a stored value", () => decodeValue(this.encoded!));
     this.#source = emptyBytes;
     return this.#value;
   }
@@ -119,13 +112,9 @@ class LazyCell implements CellEntry {
     return valueBytes(this.value);
   }
 
-  writeValue(writer: ByteWriter): void {
-    if (this.#value === undefined) writer.bytes(this.#encoded());
-    else scalars.writeValue(writer, this.#value);
-  }
-
-  #encoded(): Uint8Array {
-    return this.#source.subarray(this.#start, this.#end);
+  /** The encoded value, if it has not been used yet. */
+  get encoded(): Uint8Array | undefined {
+    return this.#value === undefined ? this.#source.subarray(this.#start, this.#end) : undefined;
   }
 }
 
@@ -165,9 +154,20 @@ function writeCell(writing: NodeWriting, cell: CellEntry): void {
     writeWriter(writing, entry.writer);
     writer.varint(entry.sequence);
     writer.varint(entry.hybridTime);
-    if (entry instanceof LazyCell) entry.writeValue(writer);
-    else scalars.writeValue(writer, entry.value);
+    writer.bytes(encodedValue(entry, writing.encoded));
   }
+}
+
+function encodedValue(entry: CellEntry, encoded: EncodedValues | undefined): Uint8Array {
+  const unused = entry instanceof LazyCell ? entry.encoded : undefined;
+  if (unused !== undefined) return unused;
+  const { value } = entry;
+  const isCostly =
+    typeof value === "string" ? value.length >= reusedLengthMin : typeof value === "object";
+  if (encoded === undefined || !isCostly) return encodeValue(value);
+  let bytes = encoded.get(entry);
+  if (bytes === undefined) encoded.set(entry, (bytes = encodeValue(value)));
+  return bytes;
 }
 
 /** Decodes a state node that has `depth` levels of dicts above its leaves. */
