@@ -44,9 +44,9 @@ export function decodeImage<E>(
   factory: EntityFactory<E>,
   name: EntityName,
   image: Chunked | ColdImage,
-  _summary: EntitySummary | undefined,
+  summary: EntitySummary | undefined,
 ): E {
-  return factory.decode(name, bytesOf(image));
+  return factory.decode(name, bytesOf(image), { stateBytes: summary?.stateBytes });
 }
 
 /** An entity on its way to or from the journal. */
