@@ -6,7 +6,8 @@ import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { LatticeError } from "../../src/model/error.ts";
 import { consoleLogger } from "../../src/platform/browser/console-logger.ts";
 import { DeadlineWheel, notInWheel, type WheelEntry } from "../../src/platform/deadline-wheel.ts";
-import { nodeLoopDelay } from "../../src/platform/node/node-loop-delay.ts";
+import { nodeClock } from "../../src/platform/node/node-clock.ts";
+import { NodeLoopDelay } from "../../src/platform/node/node-loop-delay.ts";
 import { nodePlatform } from "../../src/platform/node/node-platform.ts";
 import { pinoLogger } from "../../src/platform/node/pino-logger.ts";
 import { randomFrom, seededRandom } from "../../src/platform/seeded-random.ts";
@@ -128,14 +129,15 @@ describe("timers of Node", () => {
 
 describe("loop delay", () => {
   test("shows a stall, is taken once, and does not count its own interval", async () => {
-    const delay = nodeLoopDelay();
+    const delay = new NodeLoopDelay();
     const turn = (ms: number): Promise<unknown> =>
       new Promise((resolve) => setTimeout(resolve, ms));
     try {
       assert.equal(delay.takeP99(), 0, "it samples from the first question on");
       await turn(30);
-      const until = performance.now() + 150;
+      const until = performance.now() + 250;
       while (performance.now() < until);
+      assert.ok(delay.unreadMs(nodeClock.now()) >= 250, "input may be as old as the stall");
       await turn(30);
       const stalled = delay.takeP99();
       assert.ok(stalled > 100, `stalled: ${stalled}`);

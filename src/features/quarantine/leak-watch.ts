@@ -30,7 +30,7 @@ const grownShareMin = 0.05;
 interface LeakWatchOptions {
   readonly runtime: Runtime;
   readonly quarantine: Pick<Quarantine, "add" | "end">;
-  readonly running: Pick<RunningCode, "current">;
+  readonly running: Pick<RunningCode, "current" | "isTracking">;
   readonly meter: AllocationMeter;
 }
 
@@ -47,15 +47,20 @@ export class LeakWatch {
   #measurement: Measurement | undefined;
   #forecast: { readonly id: string; readonly label: string } | undefined;
   #forecastCount = 0;
+  #isLookDue = false;
   #isStopped = false;
 
   constructor(options: LeakWatchOptions) {
     this.#options = options;
   }
 
+  /** Watches the memory for as long as asynchronous user code may be running. */
   start(): void {
+    if (this.#isLookDue) return;
+    this.#isLookDue = true;
     this.#options.runtime.scheduler.after(lookEveryMs, () => {
-      if (this.#isStopped) return;
+      this.#isLookDue = false;
+      if (this.#isStopped || !this.#options.running.isTracking) return this.#rest();
       this.start();
       this.#look();
     });

@@ -19,6 +19,7 @@ const restMs = 1_000;
 
 export class RunningCode {
   readonly #runtime: Runtime;
+  readonly #onTracking: () => void;
   readonly #context = new AsyncLocalStorage<CodeRun>();
   readonly #asynchronous = new WeakSet<RegisteredOperation["run"]>();
   #synchronous: CodeRun | undefined = undefined;
@@ -30,9 +31,16 @@ export class RunningCode {
   /** `used` means on, and needed since the last look. It is `kept` on for code whose end is not seen. */
   #tracking: "off" | "on" | "used" | "kept" = "off";
 
-  constructor(runtime: Runtime) {
+  /** @param onTracking is called when `isTracking` turns true */
+  constructor(runtime: Runtime, onTracking: () => void) {
+    this.#onTracking = onTracking;
     this.#runtime = runtime;
     this.learn();
+  }
+
+  /** Whether any asynchronous user code may be running that `current` can name. */
+  get isTracking(): boolean {
+    return this.#tracking !== "off";
   }
 
   /** The innermost run of user code that is executing now, if known. */
@@ -71,7 +79,7 @@ export class RunningCode {
     try {
       if (this.#tracks(turn)) {
         if (this.#tracking === "off") this.#runtime.scheduler.after(restMs, this.#rest);
-        if (this.#tracking !== "kept") this.#tracking = "used";
+        if (this.#tracking !== "kept") this.#track("used");
         return this.#context.run(turn, code, turn, argument);
       }
       const result = code(turn, argument);
@@ -89,7 +97,7 @@ export class RunningCode {
     this.#synchronous = site;
     try {
       if (site.lifetime === undefined) return code();
-      this.#tracking = "kept";
+      this.#track("kept");
       return this.#context.run(site, code);
     } finally {
       this.#synchronous = outer;
@@ -98,11 +106,16 @@ export class RunningCode {
 
   /** Call this for every turn that is answered. */
   settled(turn: Turn): void {
-    if (turn.wasAborted && this.#tracks(turn)) this.#tracking = "kept";
+    if (turn.wasAborted && this.#tracks(turn)) this.#track("kept");
   }
 
   stop(): void {
     this.#context.disable();
+  }
+
+  #track(tracking: "used" | "kept"): void {
+    if (!this.isTracking) this.#onTracking();
+    this.#tracking = tracking;
   }
 
   #tracks(turn: Turn): boolean {

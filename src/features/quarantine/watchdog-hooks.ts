@@ -27,7 +27,7 @@ export function watchdogHooks(
   { settings, world: { monitor, meter } }: WatchdogOptions,
 ): Required<Pick<Hooks, "aroundHandler" | "onSettled" | "onNode">> | undefined {
   if (monitor === undefined) return undefined;
-  const running = new RunningCode(runtime);
+  const running: RunningCode = new RunningCode(runtime, () => leaks.start());
   runtime.registry.userCode.watch = running.runSite;
   const watchdog = new Watchdog({ runtime, quarantine, monitor, settings, running });
   const leaks = new LeakWatch({ runtime, quarantine, meter, running });
@@ -39,10 +39,8 @@ export function watchdogHooks(
       watchdog.turnEnded(turn);
     },
     onNode: ({ type }) => {
-      if (type === "started") {
-        endWatch = monitor.watch(watchdog);
-        leaks.start();
-      } else if (type === "leaving") leaks.stop();
+      if (type === "started") endWatch = monitor.watch(watchdog);
+      else if (type === "leaving") leaks.stop();
       else if (type === "reloaded") running.learn();
       else if (type === "stopped") {
         endWatch?.();

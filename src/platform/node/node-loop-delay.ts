@@ -1,44 +1,101 @@
 /**
- * Measures how late Node runs callbacks. `monitorEventLoopDelay` records the time between two
- * firings of its sampling timer, so even an idle process reports a delay of one sampling interval.
- * That interval is subtracted here.
+ * Measures how late Node.js runs callbacks, and notices that this process has not read its sockets
+ * for a while, because code kept the event loop or the process was paused. Node.js does not say when
+ * input arrived, so a heartbeat bounds its age.
+ *
+ * The heartbeat is quick while calls arrive or the loop is late, and slow in an idle process. It
+ * starts with the first question, so a client, which asks none, has no heartbeat.
  */
-import { monitorEventLoopDelay, type IntervalHistogram } from "node:perf_hooks";
 import type { LoopDelay } from "../platform.ts";
-import { StallWatch } from "./stall-watch.ts";
+import { heartbeatMs, onHeartbeat } from "./heartbeat.ts";
+import { nodeClock } from "./node-clock.ts";
 
-const resolutionMs = 10;
-const nanosecondsPerMs = 1e6;
+const quickBeatMs = 20;
+/** The heartbeat slows down after this many beats without a call or a stall. */
+const calmBeatsMax = 25;
+/** A heartbeat that is later than this shows a stall. */
+const stallMs = 30;
+/** An iteration of the event loop that is shorter than this has found no input. */
+const emptyPollMs = 0.05;
+/** After this many polls and this much time, all input from a stall counts as read. */
+const catchUp = { pollCount: 3, ms: 100 } as const;
 
-export interface NodeLoopDelay extends LoopDelay {
-  /** Stops sampling the event-loop delay. */
-  close(): void;
-}
+export class NodeLoopDelay implements LoopDelay {
+  #endSlowBeat: (() => void) | undefined;
+  #quickBeat: NodeJS.Timeout | undefined;
+  #calmBeats = 0;
+  #beatAt = Infinity;
+  /** When the next heartbeat is expected at the latest. */
+  #dueAt = Infinity;
+  #worstMs = 0;
+  #isClosed = false;
+  /** The starts of the stalls whose input is still being read, oldest first. */
+  readonly #stalls: number[] = [];
 
-/**
- * Creates an event-loop delay monitor. Sampling starts only at the first `takeP99`, so that
- * clients, which never call it, do not sample. Otherwise a thousand clients in one process would
- * wake it 100,000 times a second.
- */
-export function nodeLoopDelay(): NodeLoopDelay {
-  let histogram: IntervalHistogram | undefined;
-  const stalls = new StallWatch();
-  return {
-    unreadMs: (now) => stalls.unreadMs(now),
-    takeP99() {
-      if (histogram === undefined) {
-        histogram = monitorEventLoopDelay({ resolution: resolutionMs });
-        histogram.enable();
-        stalls.start();
-      }
-      // Without a sample the percentile is 0, or NaN in some releases.
-      const sampleMs = histogram.count > 0 ? histogram.percentile(99) / nanosecondsPerMs : 0;
-      histogram.reset();
-      return Math.max(0, sampleMs - resolutionMs);
-    },
-    close() {
-      histogram?.disable();
-      stalls.close();
-    },
+  /** A second has fewer than a hundred heartbeats, so their 99th percentile is the worst one. */
+  takeP99(): number {
+    this.#start();
+    const ms = this.#worstMs;
+    this.#worstMs = 0;
+    return ms;
+  }
+
+  unreadMs(now: number): number {
+    this.#quicken(now);
+    if (this.#stalls.length > 0) return Math.max(0, now - this.#stalls[0]!);
+    return now - this.#dueAt > stallMs ? now - this.#beatAt : 0;
+  }
+
+  /** Stops the heartbeat. */
+  close(): void {
+    this.#isClosed = true;
+    this.#endSlowBeat?.();
+    clearInterval(this.#quickBeat);
+    this.#dueAt = Infinity;
+  }
+
+  #start(): void {
+    if (this.#endSlowBeat !== undefined || this.#isClosed) return;
+    this.#endSlowBeat = onHeartbeat(this.#beat);
+    this.#expectBeat(nodeClock.now());
+  }
+
+  #quicken(now: number): void {
+    this.#calmBeats = 0;
+    if (this.#quickBeat !== undefined || this.#isClosed) return;
+    this.#start();
+    this.#quickBeat = setInterval(this.#beat, quickBeatMs).unref();
+    if (now <= this.#dueAt) this.#expectBeat(now);
+  }
+
+  readonly #beat = (): void => {
+    const now = nodeClock.now();
+    const lateMs = now - this.#dueAt;
+    this.#worstMs = Math.max(this.#worstMs, lateMs);
+    if (lateMs > stallMs) {
+      this.#catchUp(now);
+      this.#quicken(now);
+    } else if (++this.#calmBeats === calmBeatsMax) {
+      clearInterval(this.#quickBeat);
+      this.#quickBeat = undefined;
+    }
+    this.#expectBeat(now);
   };
+
+  #expectBeat(now: number): void {
+    this.#beatAt = now;
+    this.#dueAt = now + (this.#quickBeat === undefined ? heartbeatMs : quickBeatMs);
+  }
+
+  /** Remembers a stall until a poll finds no more input. */
+  #catchUp(endedAt: number): void {
+    this.#stalls.push(this.#beatAt);
+    const polled = (count: number, lastAt: number): void => {
+      const now = nodeClock.now();
+      const isEnough = count >= catchUp.pollCount && now - endedAt > catchUp.ms;
+      if (isEnough || now - lastAt < emptyPollMs) this.#stalls.shift();
+      else setImmediate(polled, count + 1, now);
+    };
+    setImmediate(polled, 1, -Infinity);
+  }
 }

@@ -7,7 +7,7 @@ import { SteadyLogger } from "../steady-logger.ts";
 import { uniqueIds } from "../unique-ids.ts";
 import { ownOldSpaceMax } from "./heap-limit.ts";
 import { nodeClock } from "./node-clock.ts";
-import { nodeLoopDelay } from "./node-loop-delay.ts";
+import { NodeLoopDelay } from "./node-loop-delay.ts";
 import { nodeMemory } from "./node-memory.ts";
 import { nodeTimers } from "./node-timers.ts";
 import { pinoLogger } from "./pino-logger.ts";
@@ -26,7 +26,7 @@ export interface RealPlatform extends NodePlatform {
 }
 
 export function nodePlatform(options: NodePlatformOptions = {}): RealPlatform {
-  const loopDelay = nodeLoopDelay();
+  const loopDelay = new NodeLoopDelay();
   const heapBytesMax = ownOldSpaceMax();
   return {
     clock: nodeClock,

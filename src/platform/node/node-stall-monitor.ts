@@ -8,13 +8,12 @@
  * count as a stall.
  */
 import { createRequire } from "node:module";
-import { clearInterval, setInterval } from "node:timers";
 import { getHeapStatistics } from "node:v8";
 import { isMainThread, Worker } from "node:worker_threads";
 import type { StallMonitor, StallSample, StallWatcher } from "../stall-monitor.ts";
 import { uniqueIds } from "../unique-ids.ts";
+import { heartbeatMs, onHeartbeat } from "./heartbeat.ts";
 
-const tickMs = 100;
 /** Event-loop stalls shorter than this many watchdog ticks are ignored. */
 const quietTicks = 2;
 const framesMax = 64;
@@ -79,7 +78,7 @@ setInterval(() => {
       run(input).then((result) => results.push([id, result]), () => results.push([id]));
     }
   });
-}, ${tickMs});
+}, ${heartbeatMs});
 `;
 
 type Numbered = readonly [id: number, value?: unknown];
@@ -109,7 +108,7 @@ class NodeStallMonitor implements StallMonitor {
   #taskCount = 0;
   /** The heartbeat counter and flags shared with the watchdog thread, once that has started. */
   #counter: Int32Array | undefined;
-  #heartbeat: NodeJS.Timeout | undefined;
+  #endHeartbeat: (() => void) | undefined;
   #wasStalled = false;
   #heapAtBeat = getHeapStatistics();
   /** The uncaught exception that is being handled, which may end the process. */
@@ -126,13 +125,13 @@ class NodeStallMonitor implements StallMonitor {
     } catch (error) {
       watcher.failed(error);
     }
-    this.#heartbeat ??= setInterval(this.#beat, tickMs).unref();
+    this.#endHeartbeat ??= onHeartbeat(this.#beat);
     this.#beat();
     return () => {
       this.#watchers.delete(watcher);
       if (this.#watchers.size > 0) return;
-      clearInterval(this.#heartbeat);
-      this.#heartbeat = undefined;
+      this.#endHeartbeat?.();
+      this.#endHeartbeat = undefined;
       if (this.#counter !== undefined) Atomics.store(this.#counter, 0, resting);
     };
   }
@@ -201,7 +200,7 @@ class NodeStallMonitor implements StallMonitor {
     }
     const tasks: Numbered[] = [];
     const sample: StallSample = {
-      stalledMs: ticks * tickMs,
+      stalledMs: ticks * heartbeatMs,
       isFillingMemory: this.#isFillingMemory(),
       stack: () => stackBelow(this.#probe),
       runTask: (input, done) => {

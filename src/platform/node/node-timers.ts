@@ -8,6 +8,8 @@ import type { Clock, Timer, Timers } from "../platform.ts";
 
 /** The longest single `setTimeout`, about 12 days. Longer delays are split into pieces. */
 const longestSleepMs = 2 ** 20 * 1000;
+/** A sleep of this length gets a millisecond more, which saves waking early and sleeping again. */
+const paddedSleepMs = 100;
 
 export function nodeTimers(clock: Clock): Timers {
   return {
@@ -48,7 +50,8 @@ class NodeTimer implements Timer {
 }
 
 function sleep(delayMs: number, timer: NodeTimer): NodeJS.Timeout {
-  return setTimeout(fire, Math.min(Math.ceil(delayMs), longestSleepMs), timer);
+  const paddingMs = delayMs >= paddedSleepMs ? 1 : 0;
+  return setTimeout(fire, Math.min(Math.ceil(delayMs) + paddingMs, longestSleepMs), timer);
 }
 
 /**

@@ -7,7 +7,7 @@
 import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import type { Random } from "../../model/random.ts";
-import type { Timer, Timers } from "../../platform/platform.ts";
+import type { Clock, Timer, Timers } from "../../platform/platform.ts";
 
 /**
  * The duration of one anti-entropy round. It varies by up to a quarter, so that nodes started
@@ -22,8 +22,14 @@ const slicesMin = 15;
  * partitions.
  */
 const slicesMax = 128;
+/**
+ * Slices that find little to do run together, so that an idle node wakes about once a second. No
+ * further one starts after this time.
+ */
+const togetherMs = 3;
 
 export interface CopyRoundsOptions {
+  readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;
   readonly partitionCount: number;
@@ -69,15 +75,25 @@ export class CopyRounds {
     this.#timer?.cancel();
   }
 
-  #arm(): void {
+  #arm(sliceCount = 1): void {
     if (this.#isClosed) return;
     const { timers, random } = this.#options;
     this.#timer?.cancel();
     const sliceMs = (this.#quickSlices > 0 ? quickRoundMs : roundMs) / this.#sliceCount;
-    this.#timer = timers.after(sliceMs * (0.75 + random() / 2), () => {
-      this.#compareSlice();
-      this.#arm();
+    this.#timer = timers.after(sliceCount * sliceMs * (0.75 + random() / 2), () => {
+      this.#arm(this.#compareSlices());
     });
+  }
+
+  /** Compares one slice or more, and returns how many. */
+  #compareSlices(): number {
+    const { clock } = this.#options;
+    const endsAt = clock.now() + togetherMs;
+    const countMax = this.#quickSlices > 0 ? 1 : Math.floor(this.#sliceCount / slicesMin);
+    let count = 0;
+    do this.#compareSlice();
+    while (++count < countMax && clock.now() < endsAt);
+    return count;
   }
 
   #compareSlice(): void {

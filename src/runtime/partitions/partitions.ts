@@ -192,6 +192,7 @@ export class Partitions implements Serving {
       visit: (partition) => this.look(partition),
     });
     this.#rounds = new CopyRounds({
+      clock,
       timers: platform.timers,
       random: platform.random,
       partitionCount,

@@ -116,6 +116,7 @@ void test("every partition is compared once in a round, and at once after a hurr
   const time = new VirtualTime({ seed: 2 });
   const compared: { readonly partition: number; readonly round: number | undefined }[] = [];
   const rounds = new CopyRounds({
+    clock: time.clock,
     timers: time.timers,
     random: time.random,
     partitionCount: 64,
