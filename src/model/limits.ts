@@ -43,8 +43,6 @@ export const limits = {
   /** The maximum number of calls in flight per connection, and per node. */
   callsPerConnectionMax: 1_024,
   callsPerNodeMax: 16_384,
-  /** The fraction of a node's heap for further calls, which wait for its event loop. */
-  backlogHeapShare: 0.05,
   /**
    * The maximum total size of the webhook bodies that a node holds at once. The limit is needed
    * because anyone can send them without authenticating.
@@ -61,8 +59,6 @@ export const limits = {
   tokenLengthMax: 1_048_576,
   /** The maximum nesting depth of `ctx.get` calls, and the maximum length of a pipe. */
   callDepthMax: 16,
-  /** The fraction of a node's heap for call results that are kept to answer retries. */
-  retryHeapShare: 0.25,
   deadlineMsDefault: 30_000,
   deadlineMsMax: 300_000,
   /**

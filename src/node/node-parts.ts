@@ -20,6 +20,7 @@ import { majority, type Acks } from "../model/acks.ts";
 import { nodeOf, processId, type NodeId, type PartitionId, type ProcessId } from "../model/ids.ts";
 import { limits } from "../model/limits.ts";
 import { hybridTimeToMs } from "../model/time.ts";
+import { sharesWithinKeys } from "../model/memory-shares.ts";
 import type { NodeIdentity, RefusedMessage, FunctionsMessage } from "../wire/messages.ts";
 import { Addresses } from "../runtime/calls/addresses.ts";
 import { HookLists, type Hooks } from "../runtime/hooks.ts";
@@ -608,7 +609,7 @@ export class NodeParts {
       peers,
       buggify,
       clusterTime: () => clusterClock.read(platform.clock.now()),
-      retryBytesMax: platform.heapBytesMax * limits.retryHeapShare,
+      retryBytesMax: platform.heapBytesMax * sharesWithinKeys.retries,
       isBusy: (entity) => this.turns.queuedCount(entity) > 0,
       isTight: (partition) => this.memory.isTight(partition),
       // A partition is saved whole if it forgets a deletion that the bucket has not seen.

@@ -31,6 +31,7 @@ import { rowKeyBytesMax, rowKeyItemsMax } from "../../src/state/tables/row-key.t
 import { rangeRowsMax } from "../../src/state/tables/row-range.ts";
 import { leasesMax, timerInputBytesMax, timersMax } from "../../src/state/envelope/timers.ts";
 import { editorLimits } from "../../src/model/documents.ts";
+import { memoryShares, sharesWithinKeys } from "../../src/model/memory-shares.ts";
 import { historyBytesMax } from "../../src/state/drafts/document-draft.ts";
 import { maxHeaderBytes } from "../../src/transport/limits.ts";
 
@@ -122,8 +123,8 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "bodies of all unanswered requests to webhooks": bytes(limits.webhookBodiesBytesMax),
   "calls in flight, per connection": count(limits.callsPerConnectionMax),
   "calls in flight": count(limits.callsPerNodeMax),
-  "further calls, in the [backlog](overload.md)": `${count(limits.backlogHeapShare * 100)} % of its heap`,
-  "results kept for retries": `${count(limits.retryHeapShare * 100)} % of its heap`,
+  "further calls, in the [backlog](overload.md)": `${count(memoryShares.backlog * 100)} % of its heap`,
+  "results kept for retries": `${count(sharesWithinKeys.retries * 100)} % of its heap`,
   "memory in use when a key is created": `${count(fullShare * 100)} %`,
   "changes to a partition without a majority": count(partitionLimits.forkCommits),
   "total size of those changes": bytes(partitionLimits.forkBytes),

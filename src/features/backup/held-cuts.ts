@@ -5,6 +5,7 @@
  */
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName, NodeId, PartitionId } from "../../model/ids.ts";
+import { sharesWithinKeys } from "../../model/memory-shares.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -53,12 +54,6 @@ export interface FrozenPartition {
 const idleMsMax = 60_000;
 const lookMs = 1_000;
 const cutsMax = 8;
-/**
- * The share of the heap that all backup snapshots together may take. While memory is tight,
- * `tightHeapShareMax` applies instead.
- */
-const heapShareMax = 0.25;
-const tightHeapShareMax = 0.02;
 
 interface Part extends FrozenPartition {
   readonly replica: Replica<Entity>;
@@ -88,6 +83,7 @@ export class HeldCuts {
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
+    runtime.partitions.budget.lendTo(this);
   }
 
   /** The estimated memory that all backup snapshots take. */
@@ -262,7 +258,8 @@ export class HeldCuts {
 
   #isTooMuch(): boolean {
     const { platform, memory } = this.#runtime;
-    const shareMax = memory.level === "ample" ? heapShareMax : tightHeapShareMax;
+    const shareMax =
+      memory.level === "ample" ? sharesWithinKeys.snapshots : sharesWithinKeys.tightSnapshots;
     return this.#bytes > shareMax * platform.heapBytesMax;
   }
 

@@ -9,7 +9,7 @@ import {
   type JobStep,
   type StepResult,
 } from "../../model/job.ts";
-import { limits } from "../../model/limits.ts";
+import { sharesWithinKeys } from "../../model/memory-shares.ts";
 import { readableText } from "../../platform/readable-fields.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
@@ -68,7 +68,7 @@ function checkRemembered({ clusterNow, partitions, platform, self }: Runtime, st
     throw new LatticeError("failed_precondition", `this job cannot go on: ${why}; ${way}`);
   }
   // The other half of this memory is left to the application, whose calls are refused without it.
-  if (partitions.retryBytes > (platform.heapBytesMax * limits.retryHeapShare) / 2)
+  if (partitions.retryBytes > (platform.heapBytesMax * sharesWithinKeys.retries) / 2)
     throw new LatticeError("overloaded", `${self} has no memory to remember more calls`);
 }
 

@@ -10,6 +10,7 @@ import {
   type NodeId,
   type PartitionId,
 } from "../../model/ids.ts";
+import { sharesWithinKeys } from "../../model/memory-shares.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { CodeSite } from "../../runtime/registry/user-code.ts";
 import { codeOf } from "./context.ts";
@@ -27,8 +28,6 @@ import { StoredTask, taskRecordsOf } from "./stored-task.ts";
 
 /** How many runs that only wait a node keeps in memory. Beyond that, the oldest is suspended. */
 export const idleRunsMax = 1_024;
-/** A run keeps its key awake, so the encoded size of these keys is limited to this share of the heap. */
-const idleHeapShareMax = 1 / 32;
 
 /**
  * Returns the name that identifies a task's code to the watchdog, which detects code that blocks
@@ -151,7 +150,7 @@ export class Runs {
     this.#idleBytes += bytes;
     this.#idleByEntity.set(entity, ofEntity.add(run));
     this.#wakeIfNotified(run);
-    const bytesMax = idleHeapShareMax * platform.heapBytesMax;
+    const bytesMax = sharesWithinKeys.waitingTasks * platform.heapBytesMax;
     for (const oldest of this.#idle.keys()) {
       if (this.#idle.size <= idleRunsMax && this.#idleBytes <= bytesMax) break;
       oldest.evict();

@@ -1,6 +1,7 @@
 /** Rebuilds all copies of a starting node from its log records, within the node's memory. */
 import { LatticeError } from "../../model/error.ts";
 import { nodeOf, type NodeId, type PartitionId } from "../../model/ids.ts";
+import { sharesAtStart } from "../../model/memory-shares.ts";
 import type { Folder } from "../../platform/folder.ts";
 import { letOthersRun } from "../../platform/pause.ts";
 import type { NodePlatform } from "../../platform/platform.ts";
@@ -10,9 +11,6 @@ import type { Replay } from "../../replication/copy/replay.ts";
 import type { Entity } from "../../state/entity.ts";
 import { isOverfull, keyBudgetOf } from "../partitions/key-budget.ts";
 import { PartitionRecords } from "./partition-records.ts";
-
-/** Records are applied in batches that take this fraction of the heap limit. */
-const batchShare = 1 / 32;
 
 export interface RestoreOptions {
   readonly folder: Folder;
@@ -50,7 +48,7 @@ export class RestoredCopies {
 
   /** Applies the records that were added, if they fill a batch. */
   async applyFullBatch(): Promise<void> {
-    if (this.#batchBytes < batchShare * this.#options.platform.heapBytesMax) return;
+    if (this.#batchBytes < sharesAtStart.logRecords * this.#options.platform.heapBytesMax) return;
     this.#batchBytes = 0;
     let loadedBytes = 0;
     for (const [partition, records] of this.#partitions) {

@@ -7,6 +7,7 @@
  */
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
+import { memoryShares } from "../../model/memory-shares.ts";
 import type { NodePlatform } from "../../platform/platform.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -25,6 +26,8 @@ interface Budget {
 const stepBytes = 4 * 1024 * 1024;
 /** The fraction of its bytes that a partition gives up before it is the next one's turn. */
 const visitShare = 1 / 8;
+/** The fraction of their budget that keys keep while memory is scarce. */
+const scarceShare = 1 / 4;
 /** Writers are slowed down once this many bytes, or half the budget, wait for the disk. */
 const backlogBytesMax = 32 * 1024 * 1024;
 /** The fraction of memory in use at which a node that cannot evict stops, if its keys keep growing. */
@@ -32,12 +35,13 @@ const lastShare = 0.95;
 /** The fraction of memory in use at which a starting node gives up loading keys. */
 const overfullShare = 0.9;
 
-/**
- * The memory for the keys of a node with `coldKeys`. The rest is for the names of cold keys, search
- * indexes, calls, moving partitions and garbage.
- */
+/** The memory for the keys of a node with `coldKeys`. */
 export function keyBudgetOf(heapBytesMax: number): Budget {
-  return { awakeBytes: heapBytesMax / 4, packedBytes: heapBytesMax / 4 };
+  return halves(memoryShares.keys * heapBytesMax);
+}
+
+function halves(bytes: number): Budget {
+  return { awakeBytes: bytes / 2, packedBytes: bytes / 2 };
 }
 
 /** Whether a node that is loading keys has to give up for lack of memory. */
@@ -68,6 +72,7 @@ export class KeyBudget {
   readonly #packed: Tier;
   /** The size of the packed keys when memory ran out, or `undefined` unless `isExhausted`. */
   #exhaustedBytes: number | undefined = undefined;
+  #borrower: { readonly bytes: number } = { bytes: 0 };
 
   constructor(options: KeyBudgetOptions) {
     const { replicas, isBusy } = options;
@@ -82,6 +87,11 @@ export class KeyBudget {
       (memory) => memory.packedBytes - memory.evictingBytes,
       (keys, bytes) => keys.evict(bytes),
     );
+  }
+
+  /** Makes the keys give up as much of their budget as `borrower` takes at any time. */
+  lendTo(borrower: { readonly bytes: number }): void {
+    this.#borrower = borrower;
   }
 
   /** Sums a figure over all copies on this node. */
@@ -162,8 +172,9 @@ export class KeyBudget {
 
   #budget(): Budget {
     const { heapBytesMax, disk, watch, buggify } = this.#options;
-    const heap = 2 * (buggify?.keyBudgetBytes ?? heapBytesMax / 2);
-    const budget = keyBudgetOf(watch().isScarce ? heap / 4 : heap);
+    const all = buggify?.keyBudgetBytes ?? memoryShares.keys * heapBytesMax;
+    const least = scarceShare * all;
+    const budget = halves(watch().isScarce ? least : Math.max(least, all - this.#borrower.bytes));
     // Without eviction, only the memory gauge limits packed keys, and awake keys get their part.
     return disk ? budget : { awakeBytes: 2 * budget.awakeBytes, packedBytes: Infinity };
   }

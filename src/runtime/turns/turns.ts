@@ -17,6 +17,7 @@ import { callId, type EntityName } from "../../model/ids.ts";
 import { acksFor } from "../../model/call-metadata.ts";
 import { LatticeError, ofCall } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
+import { memoryShares } from "../../model/memory-shares.ts";
 import { DeadlineWheel } from "../../platform/deadline-wheel.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import type { Trace } from "../../definition/contexts.ts";
@@ -416,7 +417,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   #isFull(moreBytes = 0): boolean {
-    const bytesMax = limits.backlogHeapShare * this.#services.platform.heapBytesMax;
+    const bytesMax = memoryShares.backlog * this.#services.platform.heapBytesMax;
     return this.#backlog.heapBytes + moreBytes > bytesMax;
   }
 

@@ -115,8 +115,8 @@ function smallMemory(): Plant {
   const plant = Plant.create();
   plant.change(
     "src/node/node-parts.ts",
-    "retryBytesMax: platform.heapBytesMax * limits.retryHeapShare",
-    "retryBytesMax: limits.retryHeapShare * 4 * 65_536",
+    "retryBytesMax: platform.heapBytesMax * sharesWithinKeys.retries",
+    "retryBytesMax: sharesWithinKeys.retries * 4 * 65_536",
   );
   return plant;
 }

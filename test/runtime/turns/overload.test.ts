@@ -10,6 +10,7 @@ import { socketWaitMs } from "../../../src/runtime/clients/socket-wait.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import type { CallMessage } from "../../../src/wire/messages.ts";
 import { plainMetadata } from "../../../src/model/call-metadata.ts";
+import { memoryShares } from "../../../src/model/memory-shares.ts";
 import { TurnStage } from "../../support/turn-stage.ts";
 
 let time: VirtualTime;
@@ -260,7 +261,7 @@ test("an HTTP call is refused after a stall only if its own timeout may have pas
 test("a full backlog is worked off at once, and refuses calls if that takes long", () => {
   const stage = new TurnStage({ other });
   time = stage.time;
-  Object.assign(stage.node, { heapBytesMax: (100 * 1_024) / limits.backlogHeapShare });
+  Object.assign(stage.node, { heapBytesMax: (100 * 1_024) / memoryShares.backlog });
   const calls = times(1_000, () => stage.call("other/a work", undefined, { isRemote: true }));
   assert.ok(stage.turns.backlogCount <= 101);
   assert.deepEqual([calls[200]!.end === "overloaded", calls[999]!.end], [false, "overloaded"]);

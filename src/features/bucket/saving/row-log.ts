@@ -4,6 +4,7 @@
  * a row that changes often takes no more room than one that changes once.
  */
 import type { EntityName } from "../../../model/ids.ts";
+import { memoryShares } from "../../../model/memory-shares.ts";
 import { recentLimits } from "../../../replication/copy/recent-commits.ts";
 import { touchedAfter, type Touched } from "../../../replication/keys/slot.ts";
 import type { Replica } from "../../../replication/replica.ts";
@@ -14,8 +15,6 @@ import type { Path } from "../../../state/operation.ts";
 import type { Commit, StreamPosition } from "../../../wire/replication-messages.ts";
 import type { ChangedRows } from "../format/patch.ts";
 
-/** The share of the heap that all row logs of a node may take. */
-const heapShareMax = 0.05;
 /** The estimated memory of a logged row, in addition to its key. */
 const rowBytes = 100;
 
@@ -95,7 +94,7 @@ export class RowLog {
     const all: EntityRows[] = [];
     for (const [, { history }] of held)
       if (history) for (const rows of RowLog.of(history).#entities.values()) all.push(rows);
-    let excess = all.reduce((sum, { bytes }) => sum + bytes, 0) - heapShareMax * heapBytes;
+    let excess = all.reduce((sum, { bytes }) => sum + bytes, 0) - memoryShares.rowLogs * heapBytes;
     if (excess <= 0) return;
     for (const rows of all.sort((a, b) => b.bytes / b.tableBytes - a.bytes / a.tableBytes)) {
       excess -= rows.bytes;

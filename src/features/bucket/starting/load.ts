@@ -3,6 +3,7 @@ import type { Chunked } from "../../../model/chunked.ts";
 import { LatticeError } from "../../../model/error.ts";
 import type { PartitionId } from "../../../model/ids.ts";
 import { hybridTimeToMs } from "../../../model/time.ts";
+import { sharesAtStart } from "../../../model/memory-shares.ts";
 import { isoTime } from "../../../platform/iso-time.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { Founding } from "../../../runtime/keeper.ts";
@@ -19,8 +20,6 @@ import { PendingPatches } from "./pending-patches.ts";
 /** Objects are downloaded ahead of their turn, within both of these limits. */
 const aheadCountMax = 16;
 const aheadBytesMax = 32 * 1024 * 1024;
-/** Patches are applied once they take this share of the heap. */
-const patchesShareMax = 0.1;
 const progressMs = 2_000;
 /** The receivers of sends that are pending in a loaded instant remember them for this long. */
 const receiptMs = 365 * 86_400_000;
@@ -62,7 +61,7 @@ export async function loadInstant(load: Load): Promise<void> {
       install(founding, live, patches);
       await pause();
     }
-    if (patches.bytes > patchesShareMax * platform.heapBytesMax)
+    if (patches.bytes > sharesAtStart.patches * platform.heapBytesMax)
       await patches.install(founding, pause);
     doneBytes += object.bytes;
     if (clock.now() - saidAt < progressMs) continue;

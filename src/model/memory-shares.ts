@@ -1,0 +1,37 @@
+/**
+ * How a node divides its memory, in fractions of its heap limit. Whatever holds memory in proportion
+ * to the heap takes its limit from here.
+ */
+
+/**
+ * These can all be used up at once, and add up to 60 %. The rest is for the names of keys, search
+ * indexes, running calls, moving partitions and garbage.
+ */
+export const memoryShares = {
+  /** Awake keys. With `coldKeys`, half of this goes to packed keys. */
+  keys: 0.5,
+  /** Calls that wait for the event loop. */
+  backlog: 0.05,
+  /** The keys of changed rows that the bucket does not hold yet. */
+  rowLogs: 0.05,
+} as const;
+
+/** These count towards `memoryShares.keys`: as they grow, other keys are packed or evicted. */
+export const sharesWithinKeys = {
+  /** The results that awake keys keep to answer retries. */
+  retries: 0.25,
+  /** The old states that snapshots keep for backups. */
+  snapshots: 0.25,
+  /** The same, while memory is tight. */
+  tightSnapshots: 0.02,
+  /** The encoded size of the keys that waiting tasks keep awake. */
+  waitingTasks: 1 / 32,
+} as const;
+
+/** These are needed only while a node loads its keys, before it serves calls. */
+export const sharesAtStart = {
+  /** A batch of records from the log. */
+  logRecords: 1 / 32,
+  /** A batch of patches from the bucket. */
+  patches: 0.1,
+} as const;
