@@ -23,7 +23,8 @@ import { evict, pack, passivate } from "./copy/eviction.ts";
 import type { History } from "./copy/history.ts";
 import { freeze, installSaved, type SavedPart } from "./copy/images.ts";
 import { noMemory, type CopyMemory } from "./keys/copy-memory.ts";
-import type { Users } from "./keys/packing.ts";
+import type { Aging } from "./keys/awake-slots.ts";
+import { putBack, type Users } from "./keys/packing.ts";
 import type { FrozenCopy } from "./keys/frozen-copy.ts";
 import { Salvage } from "./copy/salvage.ts";
 import type { ReplicationEffect, Role, Serving } from "./effect.ts";
@@ -639,11 +640,16 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#effects();
   }
 
-  /** Packs entities that have not been used for a while. This only saves memory. */
-  passivate(isBusy: Users["isBusy"]): Effects {
+  /** Packs entities that have not been used for a while, and returns how many. */
+  passivate(isBusy: Users["isBusy"], aging?: Aging): number {
     const { copy } = this.#state;
-    if (copy) passivate(copy, this.#users(isBusy));
-    return noEffects;
+    return copy ? passivate(copy, this.#users(isBusy), aging) : 0;
+  }
+
+  /** Packs one entity unless it has to stay awake, and returns how many bytes that freed. */
+  putBack(name: EntityName, isBusy: Users["isBusy"]): number {
+    const { copy } = this.#state;
+    return copy ? putBack(copy.store, name, this.#users(isBusy)) : 0;
   }
 
   /** Packs the least recently used entities until `bytes` are freed, and returns how many were. */

@@ -58,6 +58,8 @@ export interface ReplicatedEntity<Self> {
   readonly byteSize: number;
   /** Whether the entity needs no attention for now, so that it may be kept as bytes. */
   readonly mayBePacked: boolean;
+  /** Whether the entity is deleted or marked as expired, so that it is unlikely to be used again. */
+  readonly hasEnded: boolean;
   /** Whether the entity may be packed, and holds nothing that ever needs background work. */
   readonly isPlain: boolean;
   /** Describes the entity for the time that it is kept as bytes. */

@@ -119,9 +119,10 @@ export const limits = {
   reaped: 256,
   /**
    * How many idle entities a partition encodes as bytes per round, to save memory. This many take
-   * about a millisecond. The limit rises to an eighth of its entities if that is more.
+   * a few milliseconds. The limit rises to an eighth of its entities, up to `passivatedMax`.
    */
   passivated: 128,
+  passivatedMax: 512,
   /** A round also ends once it has freed this much memory, as large entities take long to encode. */
   passivatedBytes: 4 * 1024 * 1024,
   /**

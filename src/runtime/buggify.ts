@@ -34,6 +34,8 @@ export interface Buggify {
   readonly snapshotsUnderWayMax?: number | undefined;
   /** Packs every idle key right after its use and, with `coldKeys`, evicts it from memory. */
   readonly evictAlways?: boolean | undefined;
+  /** Packs keys after one idle round even if they fit easily. Simulated clusters do so by default. */
+  readonly packsEarly?: boolean | undefined;
   /** The memory that keys may take before they are packed and evicted. */
   readonly keyBudgetBytes?: number | undefined;
   /** How long a deleted entity is remembered. */

@@ -370,6 +370,11 @@ export class Entity implements EntityParts {
     return this.#wakeAt > -Infinity;
   }
 
+  /** Whether the entity is deleted or marked as expired. */
+  get hasEnded(): boolean {
+    return this.dead || this.lapsedAt > 0;
+  }
+
   /** Whether the entity holds state, and nothing that ever needs background work. */
   get isPlain(): boolean {
     if (this.dead || this.hasTasks || this.hasFailedTasks || this.hasFailedSends) return false;

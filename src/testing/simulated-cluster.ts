@@ -319,7 +319,7 @@ export class SimulatedCluster {
     return {
       ...checked,
       partitionCount,
-      buggify,
+      buggify: { packsEarly: true, ...buggify },
       coldKeys,
       ...(waits ? { joinWaitMs: foreverMs } : {}),
     };

@@ -54,6 +54,7 @@ class Named implements ReplicatedEntity<Named> {
   sequenceOf(): number {
     return 1;
   }
+  readonly hasEnded = false;
   mayBeReaped(): boolean {
     return false;
   }

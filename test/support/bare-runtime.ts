@@ -34,7 +34,7 @@ export function bareRuntime(
       held: () => [],
       partitionOf: () => 0,
       isPrimary: () => false,
-      budget: { total: () => 0 },
+      budget: { total: () => 0, lendTo: () => undefined },
     },
     pendingSendBytes: () => 0,
     memory: { fullOwner: () => undefined, level: "ample" },

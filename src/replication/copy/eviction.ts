@@ -1,12 +1,14 @@
 /** Frees a copy's memory by packing its entities and writing them to its journal. */
 import type { StoredEntity } from "../keys/cold.ts";
+import type { Aging } from "../keys/awake-slots.ts";
 import { packIdle, packLeastUsed, type Users } from "../keys/packing.ts";
 import type { Copy } from "./copy.ts";
 
-/** Packs a limited number of the entities that have not been used since the last call. */
-export function passivate(copy: Copy, users: Users): void {
-  packIdle(copy.store.loadCatalog(), users);
+/** Packs some of the entities that have not been used since they last aged, and returns how many. */
+export function passivate(copy: Copy, users: Users, aging: Aging = "all"): number {
+  const count = packIdle(copy.store.loadCatalog(), users, aging);
   copy.history.dropCommitsOfCold();
+  return count;
 }
 
 /** Packs the least recently used entities until `bytes` are freed, and returns how many were. */

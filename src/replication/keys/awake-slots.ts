@@ -13,9 +13,14 @@ const objectFactor = 4;
  */
 const roundsWithCalls = 4;
 
+/** Which entities grow older in a round: all, or only the deleted and expired ones. */
+export type Aging = "all" | "ended";
+
 export class AwakeSlots<E extends ReplicatedEntity<E>> {
   readonly #slots = new Map<EntityName, Slot<E>>();
   #bytes = 0;
+  /** False while no entity has woken or changed since `ended` found none. */
+  #mayHaveEnded = false;
 
   get size(): number {
     return this.#slots.size;
@@ -42,6 +47,7 @@ export class AwakeSlots<E extends ReplicatedEntity<E>> {
 
   /** Updates the estimate after the slot's committed state has changed. */
   weigh(slot: Slot<E>): void {
+    this.#mayHaveEnded = true;
     const entity = slot.committed;
     const bytes =
       entity === undefined
@@ -52,10 +58,19 @@ export class AwakeSlots<E extends ReplicatedEntity<E>> {
     slot.heapBytes = bytes;
   }
 
-  /** Ends a round, and returns the entities that were neither read nor changed in it. */
-  endRound(): (readonly [EntityName, Slot<E>])[] {
+  /** The deleted and expired entities. This costs a pass only if there may be any. */
+  ended(): (readonly [EntityName, Slot<E>])[] {
+    if (!this.#mayHaveEnded) return [];
+    const found = [];
+    for (const entry of this.#slots) if (entry[1].committed?.hasEnded === true) found.push(entry);
+    this.#mayHaveEnded = found.length > 0;
+    return found;
+  }
+
+  /** Ends a round, and returns the aging entities that were neither read nor changed in it. */
+  endRound(aging: Aging): (readonly [EntityName, Slot<E>])[] {
     const idle = [];
-    for (const entry of this.#slots) {
+    for (const entry of aging === "all" ? this.#slots : this.ended()) {
       const slot = entry[1];
       if (slot.idleRounds >= (slot.retryBytes > 0 ? roundsWithCalls : 1)) idle.push(entry);
       slot.idleRounds += 1;

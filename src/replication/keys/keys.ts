@@ -38,7 +38,10 @@ export interface Keys<E> {
 
 /** What is known of all entities without reading the disk. */
 export interface Catalog<E> extends Pick<Keys<E>, "peek"> {
-  readonly awake: Iterable<readonly [EntityName, Slot<E>]>;
+  readonly awake: Iterable<readonly [EntityName, Slot<E>]> & {
+    /** The deleted and expired ones. */
+    ended(): Iterable<readonly [EntityName, Slot<E>]>;
+  };
   /** The summary of a packed or cold entity. */
   summary(name: EntityName): EntitySummary | undefined;
   /** The summaries of the packed and cold entities. It may leave out those that hold only state. */

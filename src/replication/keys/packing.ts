@@ -2,6 +2,7 @@
 import type { EntityName } from "../../model/ids.ts";
 import type { ReplicatedEntity } from "../replicated-entity.ts";
 import { limits } from "../timing.ts";
+import type { Aging } from "./awake-slots.ts";
 import type { Slot } from "./slot.ts";
 import type { KeyStore } from "./key-store.ts";
 
@@ -12,16 +13,37 @@ export interface Users {
   readonly unite: (name: EntityName) => void;
 }
 
-/** Packs a limited number of the entities that have not been used since the last call. */
-export function packIdle<E extends ReplicatedEntity<E>>(slots: KeyStore<E>, users: Users): void {
+/** Packs some of the entities that have not been used since they last aged, and returns how many. */
+export function packIdle<E extends ReplicatedEntity<E>>(
+  slots: KeyStore<E>,
+  users: Users,
+  aging: Aging,
+): number {
   const { awake } = slots;
-  const countMin = awake.size - Math.max(limits.passivated, slots.size / 8);
+  const before = awake.size;
+  const countMin =
+    before - Math.min(limits.passivatedMax, Math.max(limits.passivated, slots.size / 8));
   const bytesMin = awake.bytes - limits.passivatedBytes;
-  for (const [name, slot] of awake.endRound()) {
+  for (const [name, slot] of awake.endRound(aging)) {
     if (awake.size <= countMin || awake.bytes <= bytesMin) break;
     if (release(name, slot, users)) slots.pack(name, slot);
   }
   slots.tidy();
+  return before - awake.size;
+}
+
+/** Packs one entity unless it has to stay awake, and returns how many bytes that freed. */
+export function putBack<E extends ReplicatedEntity<E>>(
+  slots: KeyStore<E>,
+  name: EntityName,
+  users: Users,
+): number {
+  const slot = slots.peek(name);
+  if (slot === undefined || !release(name, slot, users)) return 0;
+  const { heapBytes } = slot;
+  slots.pack(name, slot);
+  slots.compact();
+  return heapBytes;
 }
 
 /** Packs the least recently used entities until `bytes` are freed, and returns how many were. */

@@ -23,7 +23,7 @@ export interface Forgetting {
 
 /**
  * Permanently removes a limited number of deleted entities, with one commit each. It costs a pass
- * over the awake entities.
+ * over the awake entities, if any of them has changed.
  */
 export function reap(
   { leadership, copy, outlet }: PartitionState,
@@ -35,7 +35,7 @@ export function reap(
   const old: EntityName[] = [];
   const countMax = Math.max(limits.reaped, copy.keys.size / 4);
   wakeDeleted(copy, deletedBefore, countMax);
-  for (const [name, slot] of copy.keys.loadCatalog().awake) {
+  for (const [name, slot] of copy.keys.loadCatalog().awake.ended()) {
     if (old.length >= countMax) break;
     const entity = deletedIn(slot, deletedBefore);
     if (entity === undefined || isBusy(name)) continue;

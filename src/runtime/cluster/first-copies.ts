@@ -41,6 +41,7 @@ export class FirstCopies implements Founding {
 
   load(partition: PartitionId, part: SavedPart): void {
     this.replicas[partition]!.load(part);
+    this.#options.partitions.budget.totals.touch(partition);
     this.#options.partitions.intake.charge(imageBytes({ entities: part.entities ?? [], log: [] }));
   }
 

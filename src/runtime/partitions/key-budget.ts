@@ -8,10 +8,12 @@
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { memoryShares } from "../../model/memory-shares.ts";
-import type { NodePlatform } from "../../platform/platform.ts";
+import type { Clock, NodePlatform } from "../../platform/platform.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { Buggify } from "../buggify.ts";
+import { sliceMs } from "../scheduler/time-slice.ts";
+import { KeyTotals } from "./key-totals.ts";
 import type { MemoryWatch } from "./memory-watch.ts";
 
 type Keys = Pick<Replica<Entity>, "memory" | "pack" | "evict">;
@@ -24,6 +26,10 @@ interface Budget {
 
 /** One step frees about this much at most, so that it does not block the event loop. */
 const stepBytes = 4 * 1024 * 1024;
+/** A partition packs about this much before the step looks at the clock: some hundred small keys. */
+const packedAtOnceBytes = 128 * 1024;
+/** A node is crowded once this fraction of the budget for awake keys, or of all memory, is in use. */
+const crowdedShare = { budget: 1 / 4, memory: 1 / 2 };
 /** The fraction of its bytes that a partition gives up before it is the next one's turn. */
 const visitShare = 1 / 8;
 /** The fraction of their budget that keys keep while memory is scarce. */
@@ -54,6 +60,7 @@ export function isOverfull(
 }
 
 export interface KeyBudgetOptions {
+  readonly clock: Clock;
   readonly heapBytesMax: number;
   readonly replicas: readonly (Keys | undefined)[];
   /** The disk that keys are evicted to. It is `undefined` without `coldKeys`. */
@@ -67,26 +74,39 @@ export interface KeyBudgetOptions {
 }
 
 export class KeyBudget {
+  readonly totals: KeyTotals;
   readonly #options: KeyBudgetOptions;
   readonly #awake: Tier;
   readonly #packed: Tier;
   /** The size of the packed keys when memory ran out, or `undefined` unless `isExhausted`. */
   #exhaustedBytes: number | undefined = undefined;
   #borrower: { readonly bytes: number } = { bytes: 0 };
+  #isCrowded = false;
 
   constructor(options: KeyBudgetOptions) {
-    const { replicas, isBusy } = options;
+    const { replicas, isBusy, clock } = options;
     this.#options = options;
+    this.totals = new KeyTotals(replicas);
+    const node = { replicas, clock, totals: this.totals };
     this.#awake = new Tier(
-      replicas,
+      node,
       (memory) => memory.awakeBytes,
-      (keys, bytes) => keys.pack(bytes, isBusy),
+      (keys, bytes) => keys.pack(Math.min(bytes, packedAtOnceBytes), isBusy),
     );
     this.#packed = new Tier(
-      replicas,
+      node,
       (memory) => memory.packedBytes - memory.evictingBytes,
       (keys, bytes) => keys.evict(bytes),
     );
+  }
+
+  /** Whether the awake keys did not fit easily at the last step. */
+  get isCrowded(): boolean {
+    return this.#isCrowded;
+  }
+
+  get awakeBytesMax(): number {
+    return this.#budget().awakeBytes;
   }
 
   /** Makes the keys give up as much of their budget as `borrower` takes at any time. */
@@ -94,9 +114,9 @@ export class KeyBudget {
     this.#borrower = borrower;
   }
 
-  /** Sums a figure over all copies on this node. */
+  /** Sums a figure by asking all copies on this node. */
   total(figure: keyof KeyMemory): number {
-    return sumOver(this.#options.replicas, (memory) => memory[figure]);
+    return this.#options.replicas.reduce((sum, keys) => sum + (keys?.memory[figure] ?? 0), 0);
   }
 
   /**
@@ -131,8 +151,11 @@ export class KeyBudget {
    * needed. Do not call this during a turn or a replica's event.
    */
   step(): boolean {
-    const { disk, buggify } = this.#options;
+    const { disk, watch, buggify } = this.#options;
     const { awakeBytes, packedBytes } = buggify?.evictAlways ? keyBudgetOf(0) : this.#budget();
+    this.#isCrowded =
+      this.totals.sum.awakeBytes > crowdedShare.budget * awakeBytes ||
+      watch().share > crowdedShare.memory;
     const packsMore = this.#awake.shrinkTo(awakeBytes);
     this.#stopIfOverrun();
     if (disk?.mayEvict !== true) return packsMore;
@@ -180,6 +203,8 @@ export class KeyBudget {
   }
 }
 
+type NodeKeys = Pick<KeyBudgetOptions, "replicas" | "clock"> & { readonly totals: KeyTotals };
+
 /**
  * The awake or the packed keys of all partitions. Partitions take turns to give up their least
  * recently used keys. As keys are spread by hash, those are also about the node's oldest.
@@ -187,49 +212,60 @@ export class KeyBudget {
 class Tier {
   /** The size at which nothing more could be freed. Searching again is futile until it grows. */
   stuckBytes = 0;
-  readonly #replicas: KeyBudgetOptions["replicas"];
+  readonly #node: NodeKeys;
   readonly #bytesOf: (memory: KeyMemory) => number;
   readonly #free: (keys: Keys, bytes: number) => number;
   #next = 0;
+  /** The size that the last step left. */
+  #leftBytes = 0;
 
   constructor(
-    replicas: KeyBudgetOptions["replicas"],
+    node: NodeKeys,
     bytesOf: (memory: KeyMemory) => number,
     free: (keys: Keys, bytes: number) => number,
   ) {
-    this.#replicas = replicas;
+    this.#node = node;
     this.#bytesOf = bytesOf;
     this.#free = free;
   }
 
-  /** Frees one step's worth of the bytes above `bytesMax`. Returns whether more can be freed. */
+  /**
+   * Frees some of the bytes above `bytesMax`, and returns whether more can be freed. A step lasts
+   * one time slice, or longer if it needs that to free as much as was added since the last one.
+   */
   shrinkTo(bytesMax: number): boolean {
-    const replicas = this.#replicas;
-    const total = sumOver(replicas, this.#bytesOf);
+    const { replicas, clock, totals } = this.#node;
+    const total = this.#bytesOf(totals.sum);
+    const added = total - this.#leftBytes;
+    this.#leftBytes = total;
     if (total <= bytesMax) this.stuckBytes = 0;
     if (total <= Math.max(bytesMax, this.stuckBytes * (1 + visitShare))) return false;
     const wanted = Math.min(stepBytes, total - bytesMax);
     const share = Math.max(visitShare, 1 - bytesMax / total);
-    // A partition that is well below its part of the budget may hold nothing but hot keys.
-    const sparedBytes = bytesMax / replicas.length / 2;
+    const endsAt = clock.now() + sliceMs;
     let freed = 0;
-    for (let left = replicas.length; left > 0 && freed < wanted; left--) {
-      const keys = replicas[this.#next];
-      this.#next = (this.#next + 1) % replicas.length;
-      if (keys === undefined) continue;
-      const bytes = this.#bytesOf(keys.memory);
-      if (bytes > sparedBytes) freed += this.#free(keys, Math.min(stepBytes, share * bytes));
+    for (let futileCount = 0; futileCount < replicas.length && freed < wanted;) {
+      const bytes = this.#visitNext(share, bytesMax);
+      freed += bytes;
+      futileCount = bytes > 0 ? 0 : futileCount + 1;
+      if (freed > Math.max(0, added) && clock.now() >= endsAt) break;
     }
+    this.#leftBytes -= freed;
     this.stuckBytes = freed === 0 && bytesMax > 0 ? total : 0;
     return freed > 0 && total - freed > bytesMax;
   }
-}
 
-function sumOver(
-  replicas: KeyBudgetOptions["replicas"],
-  figureOf: (memory: KeyMemory) => number,
-): number {
-  let sum = 0;
-  for (const keys of replicas) if (keys !== undefined) sum += figureOf(keys.memory);
-  return sum;
+  /** Frees a share of the next partition's bytes, and returns how many. */
+  #visitNext(share: number, bytesMax: number): number {
+    const { replicas, totals } = this.#node;
+    const partition = this.#next;
+    this.#next = (partition + 1) % replicas.length;
+    const keys = replicas[partition];
+    if (keys === undefined) return 0;
+    const bytes = this.#bytesOf(keys.memory);
+    // A partition that is well below its part of the budget may hold nothing but hot keys.
+    if (bytes <= bytesMax / replicas.length / 2) return 0;
+    totals.touch(partition);
+    return this.#free(keys, Math.min(stepBytes, share * bytes));
+  }
 }

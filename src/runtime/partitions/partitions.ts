@@ -38,6 +38,7 @@ import { ParsedState } from "./parsed-state.ts";
 import { Incoming } from "./incoming.ts";
 import { Intake, type IntakeOptions } from "./intake.ts";
 import { KeyBudget, type KeyBudgetOptions } from "./key-budget.ts";
+import { KeyPacker } from "./key-packer.ts";
 import { Outgoing } from "./outgoing.ts";
 import type { PartitionEvents } from "./partition-events.ts";
 import { OpenBatches, receiptsSince } from "./receipts.ts";
@@ -114,6 +115,7 @@ export class Partitions implements Serving {
   readonly #batches = new OpenBatches();
   readonly #rounds: CopyRounds;
   readonly #snapshots: SnapshotFlow;
+  readonly #packer: KeyPacker;
   readonly #sweep: Sweep;
   /** The bytes that each partition keeps to answer retried calls. */
   readonly #retryBytes: Float64Array;
@@ -138,13 +140,9 @@ export class Partitions implements Serving {
     this.parsed = new ParsedState(options.timers);
     const { memory, isBusy, timers, defects } = options;
     const { clock, heapBytesMax } = platform;
-    const budget = new KeyBudget({
-      ...memory,
-      heapBytesMax,
-      replicas: this.#replicas,
-      isBusy,
-      buggify,
-    });
+    const keys = { clock, replicas: this.#replicas, isBusy, buggify };
+    const budget = new KeyBudget({ ...memory, ...keys, heapBytesMax });
+    this.#packer = new KeyPacker({ ...keys, timers, budget });
     const coldKeys = memory.disk !== undefined;
     this.budget = budget;
     this.intake = new Intake({ ...memory, clock, timers, defects, budget, coldKeys, buggify });
@@ -201,7 +199,7 @@ export class Partitions implements Serving {
         if (round === undefined && this.#replicas[partition]?.role !== "primary") return;
         this.#act(partition, (replica) => replica.compareCopies(round));
         const isOften = buggify?.watermarkLagMs !== undefined;
-        if (round !== undefined || isOften) this.#forget(partition);
+        if (round !== undefined || isOften) this.#forget(partition, round);
       },
     });
   }
@@ -231,6 +229,7 @@ export class Partitions implements Serving {
   /** Tells the partition's replica that the keys it is evicting will stay in memory. */
   evictionsLost(partition: PartitionId): void {
     this.#replicas[partition]?.abandonEvictions();
+    this.budget.totals.touch(partition);
   }
 
   /** Writes a full image of the partition to the disk log. */
@@ -468,6 +467,7 @@ export class Partitions implements Serving {
     const replica = this.#replicas[partition];
     this.#ticks.note(partition, replica?.nextTickAt ?? Infinity);
     this.#noteRetries(partition, replica?.retryBytes ?? 0);
+    this.budget.totals.touch(partition);
   }
 
   /**
@@ -486,6 +486,7 @@ export class Partitions implements Serving {
     if (entity.retryBytes > 0) {
       this.#noteRetries(partition, this.#replicas[partition]?.retryBytes ?? 0);
     }
+    this.budget.totals.touch(partition);
     this.#options.events.committedAlone(partition, entity);
   }
 
@@ -545,7 +546,7 @@ export class Partitions implements Serving {
     }
   }
 
-  #forget(partition: PartitionId): void {
+  #forget(partition: PartitionId, round: number | undefined): void {
     const { clusterTime, isBusy, isTight, tightTombstoneMs, buggify } = this.#options;
     const time = clusterTime();
     const keptMs = isTight(partition) ? tightTombstoneMs : (buggify?.tombstoneMs ?? tombstoneMs);
@@ -553,7 +554,7 @@ export class Partitions implements Serving {
     const lagMs = buggify?.watermarkLagMs ?? limits.watermarkLagMs;
     const what = { deletedBefore, endedBefore: Math.floor(time - lagMs), isBusy };
     this.#act(partition, (replica, now) => replica.forget(what, now));
-    this.#act(partition, (replica) => replica.passivate(isBusy));
+    if (!this.#isUnopened) this.#packer.endRound(partition, round);
   }
 
   #tick(partition: PartitionId): void {
@@ -632,6 +633,7 @@ export class Partitions implements Serving {
       charge: (bytes) => this.intake.charge(bytes),
       followed: (partition) => {
         this.#noteRetries(partition, this.#replicas[partition]!.retryBytes);
+        this.budget.totals.touch(partition);
         events.committed(partition, noNames);
       },
       receivedPiece: (partition) => this.#notePiece(partition),
@@ -657,8 +659,11 @@ export class Partitions implements Serving {
       replicas: this.#options.replicas,
       ...(disk && { journal: disk.journalOf(partition) }),
       ...(disk?.cold && { cold: disk.cold }),
-      onPacking: (name, summary, isPacked) =>
-        this.#options.events.packing(partition, name, summary, isPacked),
+      onPacking: (name, summary, isPacked) => {
+        this.budget.totals.touch(partition);
+        if (!isPacked) this.#packer.woke(partition, name);
+        this.#options.events.packing(partition, name, summary, isPacked);
+      },
       flow: {
         isSending: (to) => this.#isSending(to, partition),
         mayInvite: (to, isWhole) => this.#snapshots.mayInvite(to, partition, isWhole),

@@ -131,6 +131,10 @@ export class CommitSet implements ReplicatedEntity<CommitSet> {
   }
 
   mayBeReaped(): boolean {
+    return this.hasEnded;
+  }
+
+  get hasEnded(): boolean {
     return this.incarnation % 2 === 1;
   }
 

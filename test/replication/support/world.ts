@@ -619,10 +619,7 @@ export class World {
     const { up, paused, replica } = this.process(i);
     if (!up || paused) return false;
     this.perform(i, replica.compareCopies());
-    this.perform(
-      i,
-      replica.passivate(() => false),
-    );
+    replica.passivate(() => false);
     return true;
   }
 
