@@ -320,6 +320,12 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return leadership?.tips.get(name, create);
   }
 
+  /** Returns the incarnation with which a missing entity will begin, and keeps it from rising. */
+  reserveIncarnation(name: EntityName): number | undefined {
+    this.#state.leadership?.tips.reserveIncarnation(name);
+    return this.tip(name, true)?.incarnation;
+  }
+
   /** The entity without the commits of the log, if degraded service has built on any. */
   forkBase(name: EntityName): E | undefined {
     return this.#state.fork?.baseOf(name);

@@ -105,7 +105,7 @@ export const limits = {
    * states.
    */
   idleTips: 1024,
-  /** The maximum number of cached new entities that have no commit yet. */
+  /** The maximum number of entities without a commit whose incarnation is reserved. */
   nascent: 1024,
   /**
    * The number of shares into which entities are hashed for anti-entropy. Each round compares the

@@ -235,7 +235,7 @@ export class DocumentServer {
   #show({ partition, name }: EntityAddress): Shown {
     const { partitions } = this.#runtime;
     const blank = (): Entity =>
-      Entity.create(name, partitions.replica(partition)?.tip(name, true)?.incarnation);
+      Entity.create(name, partitions.replica(partition)?.reserveIncarnation(name));
     const { entity = blank(), degraded } = partitions.visible(partition, name);
     return {
       entity,

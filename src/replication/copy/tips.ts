@@ -34,7 +34,8 @@ export class Tips<E extends ReplicatedEntity<E>> {
   readonly #buried = new Map<EntityName, Slot<E>>();
   /** The size of `#ahead`, cached to avoid a memory access, as that map is usually empty. */
   #aheadCount = 0;
-  readonly #nascent = new Map<EntityName, E>();
+  /** The incarnations that are reserved for entities without a commit, oldest first. */
+  readonly #nascent = new Map<EntityName, number>();
   /** For each tip with tables, the size of its commits since it was last cloned. */
   readonly #unsharedBytes = new WeakMap<E, number>();
   /**
@@ -58,25 +59,22 @@ export class Tips<E extends ReplicatedEntity<E>> {
     return this.#aheadCount;
   }
 
-  /**
-   * The entity's newest state. With `create`, a missing entity is returned empty, and is kept once
-   * it has a commit.
-   */
+  /** The entity's newest state. With `create`, a missing entity is returned empty, but not kept. */
   get(name: EntityName, create: boolean): E | undefined {
-    const known = this.#held(name) ?? this.#nascent.get(name);
+    const known = this.#held(name);
     if (known !== undefined || !create) return known;
-    const entity = this.#factory.create(
-      name,
-      Math.max(this.#newIncarnation, this.#copy.newIncarnation),
-    );
-    this.#nascent.set(name, entity);
-    if (this.#nascent.size > limits.nascent) {
-      for (const oldest of this.#nascent.keys()) {
-        this.#nascent.delete(oldest);
-        break;
-      }
-    }
-    return entity;
+    return this.#factory.create(name, this.#firstIncarnation(name));
+  }
+
+  /** Fixes the incarnation with which a missing entity will begin, whatever is reaped until then. */
+  reserveIncarnation(name: EntityName): void {
+    if (this.#held(name) !== undefined) return;
+    const nascent = this.#nascent.set(name, this.#firstIncarnation(name));
+    if (nascent.size > limits.nascent) nascent.delete(nascent.keys().next().value!);
+  }
+
+  #firstIncarnation(name: EntityName): number {
+    return this.#nascent.get(name) ?? Math.max(this.#newIncarnation, this.#copy.newIncarnation);
   }
 
   /**
@@ -183,21 +181,15 @@ export class Tips<E extends ReplicatedEntity<E>> {
     this.#buried.set(name, slot);
   }
 
-  #moveAhead({ entity: name, kind }: Commit, slot: Slot<E>): E {
+  #moveAhead({ entity: name }: Commit, slot: Slot<E>): E {
     const committed = slot.newest;
-    const tip = committed ?? this.#takeNascent(name, kind) ?? this.#factory.create(name);
-    if (committed !== undefined) slot.committed = committed.clone();
+    const tip = committed ?? this.#factory.create(name);
+    if (committed === undefined) this.#nascent.delete(name);
+    else slot.committed = committed.clone();
     slot.tip = tip;
     slot.isTipBrief = !slot.isGone && tip.isCheapToClone;
     if (!slot.isTipBrief) this.#aheadCount = this.#ahead.set(name, slot).size;
     return tip;
-  }
-
-  #takeNascent(name: EntityName, kind: Commit["kind"]): E | undefined {
-    const nascent = this.#nascent.get(name);
-    this.#nascent.delete(name);
-    // An entity that a fork created keeps the incarnation that the fork gave it.
-    return kind === "begin" ? undefined : nascent;
   }
 
   #drop(name: EntityName, slot: Slot<E>): void {

@@ -88,3 +88,10 @@ test("keys make room for what borrows their budget", async () => {
 test("a node that uses up all shares of its memory still has ample room", () => {
   assert.ok(Object.values<number>(memoryShares).reduce((sum, share) => sum + share) < ampleShare);
 });
+
+test("reading an absent key leaves no entity behind", async () => {
+  const { time, note, partitions } = await start(["a"], 0);
+  assert.equal(await time.settled(note(0).read()), "");
+  const replica = partitions.replica(partitions.partitionOf("note/0"))!;
+  assert.equal(replica.tip("note/0", false), undefined);
+});
