@@ -518,9 +518,16 @@ export class NodeParts {
     const { replicas, exposeErrors, traceShare, buggify } = this.settings;
     const retireAt = buggify?.retireAt ?? turnSettingsDefault.retireAt;
     const historyBytes = buggify?.historyBytes ?? turnSettingsDefault.historyBytes;
+    const hasDisk = this.foundation.disk !== undefined;
     return {
       registry: this.registry,
-      store: new EntityStore({ partitions, clock: platform.clock, clusterClock, minCopies }),
+      store: new EntityStore({
+        partitions,
+        clock: platform.clock,
+        clusterClock,
+        minCopies,
+        hasDisk,
+      }),
       calls: this.caller,
       moves: this.running,
       claimFormat11: (isFork) => this.format.claim(11, isFork),
@@ -528,7 +535,7 @@ export class NodeParts {
       platform,
       settings: {
         acksDefault: this.#acksDefault,
-        hasDisk: this.foundation.disk !== undefined,
+        hasDisk,
         replicas,
         exposeErrors,
         traceShare,

@@ -39,6 +39,7 @@ export interface EntityStoreOptions {
   readonly clock: Clock;
   readonly clusterClock: ClusterClock;
   readonly minCopies: Pick<MinCopies, "holds">;
+  readonly hasDisk: boolean;
 }
 
 export class EntityStore implements Store {
@@ -46,12 +47,14 @@ export class EntityStore implements Store {
   readonly #clock: Clock;
   readonly #clusterClock: ClusterClock;
   readonly #minCopies: EntityStoreOptions["minCopies"];
+  readonly #hasDisk: boolean;
 
-  constructor({ partitions, clock, clusterClock, minCopies }: EntityStoreOptions) {
+  constructor({ partitions, clock, clusterClock, minCopies, hasDisk }: EntityStoreOptions) {
     this.#partitions = partitions;
     this.#clock = clock;
     this.#clusterClock = clusterClock;
     this.#minCopies = minCopies;
+    this.#hasDisk = hasDisk;
   }
 
   open(address: EntityAddress): OpenEntity | undefined {
@@ -88,14 +91,20 @@ export class EntityStore implements Store {
   }
 
   commit(address: EntityAddress, commit: StateCommit, acks: Acks, turn: Confirmed): void {
-    const { opened, partition } = address;
-    if (acks !== "durable" && opened?.commitAlone(commit) === true) {
-      this.#partitions.intake.charge(commit.delta.length);
-      this.#partitions.committedAlone(partition, opened.entity);
-      turn.confirmed(alone);
-      return;
-    }
-    this.#append(address, commit, acks, turn);
+    if (acks !== "durable" && this.#commitAlone(address, commit)) turn.confirmed(alone);
+    else this.#append(address, commit, acks, turn);
+  }
+
+  /** Commits at once if there is no other copy to wait for, and returns whether it did. */
+  #commitAlone({ opened, partition }: EntityAddress, commit: StateCommit): boolean {
+    if (opened === undefined) return false;
+    const bytesBefore = opened.heapBytes;
+    if (!opened.commitAlone(commit)) return false;
+    // Reading `delta` encodes the commit. Without a log nobody needs that, and only the key grows.
+    const bytes = this.#hasDisk ? commit.delta.length : Math.max(0, opened.heapBytes - bytesBefore);
+    this.#partitions.intake.charge(bytes);
+    this.#partitions.committedAlone(partition, opened.entity);
+    return true;
   }
 
   commitAll(

@@ -76,6 +76,8 @@ export interface ServedEntity extends OpenEntity {
   readonly isFull: boolean;
   /** Whether answers from this entity need not wait for any other copy or for a disk. */
   readonly isAlone: boolean;
+  /** The estimated memory of the entity's committed state. */
+  readonly heapBytes: number;
   /**
    * Commits synchronously if there is no other copy or disk to wait for. Otherwise does nothing and
    * returns false.

@@ -38,6 +38,7 @@ void test("entities that are no longer served are let alone", () => {
       copiesMax: 1,
       leadership: {},
       prefetch: () => 0,
+      heapBytes: 0,
       commitAlone: () => false,
     };
     addresses.of("cart", key).opened = opened;
