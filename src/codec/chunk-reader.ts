@@ -39,4 +39,15 @@ export class ChunkReader {
     }
     return block;
   }
+
+  /** Like `take`, but copies only bytes that span several chunks. */
+  view(length: number): Uint8Array {
+    const chunk = this.#chunks[this.#index];
+    const [start, end] = [this.#offset, this.#offset + length];
+    if (chunk === undefined || end > chunk.length) return this.take(length);
+    this.#remaining -= length;
+    this.#offset = end === chunk.length ? 0 : end;
+    if (end === chunk.length) this.#index += 1;
+    return chunk.subarray(start, end);
+  }
 }

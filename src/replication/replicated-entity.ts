@@ -5,6 +5,7 @@
 import type { Chunked } from "../model/chunked.ts";
 import type { EntitySummary } from "../model/entity-summary.ts";
 import type { EntityName, WriterId } from "../model/ids.ts";
+import type { PagedImage } from "../model/paged-image.ts";
 import type { HybridTime } from "../model/time.ts";
 import type { LoggedCommit } from "../state/forks/logged-commit.ts";
 import type { RebaseStep } from "../state/forks/rebase.ts";
@@ -54,6 +55,8 @@ export interface ReplicatedEntity<Self> {
   readonly stateBytes: number;
   /** The part of `stateBytes` that is in tables, which can be far larger than other state. */
   readonly tableBytes: number;
+  /** The part of `tableBytes` that is only on disk. */
+  readonly unreadBytes?: number;
   /** The estimated size of the whole encoded entity. */
   readonly byteSize: number;
   /** Whether the entity needs no attention for now, so that it may be kept as bytes. */
@@ -100,6 +103,12 @@ export interface EntityFactory<E> {
   decode(
     name: EntityName,
     image: Chunked,
+    options?: { readonly stateBytes?: number | undefined },
+  ): E;
+  /** Like `decode`, but the entity reads the rows of its tables from `image` as they are used. */
+  open?(
+    name: EntityName,
+    image: PagedImage,
     options?: { readonly stateBytes?: number | undefined },
   ): E;
 }

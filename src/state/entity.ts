@@ -15,6 +15,7 @@ import { assert } from "../model/assert.ts";
 import type { Chunked } from "../model/chunked.ts";
 import { blankSummary, type EntitySummary } from "../model/entity-summary.ts";
 import type { EntityName, WriterId } from "../model/ids.ts";
+import type { PagedImage } from "../model/paged-image.ts";
 import type { HybridTime } from "../model/time.ts";
 import type { VersionVector } from "../model/version-vector.ts";
 import { CausalVector } from "./crdt/causal-vector.ts";
@@ -28,6 +29,7 @@ import { entityDigest } from "./encoding/digest.ts";
 import { DocumentSection } from "./documents/document-section.ts";
 import { readImage, writeChunks, writeImage, type ImageOptions } from "./encoding/entity-image.ts";
 import type { EncodedValues } from "./encoding/node-bytes.ts";
+import { pagedTables } from "./encoding/page-directory.ts";
 import { mergeParts, applyPostponed } from "./entity-merge.ts";
 import type { EntityParts, StoredParts } from "./entity-parts.ts";
 import { expireAtIn, expiryTimerIn, lapsedAtIn } from "./envelope/expiry.ts";
@@ -111,6 +113,12 @@ export class Entity implements EntityParts {
   /** Decodes an entity. @throws LatticeError `incompatible` if `image` was not made by `encode` */
   static decode(name: EntityName, image: Chunked, options?: ImageOptions): Entity {
     return new Entity(name, readImage(name, image, options));
+  }
+
+  /** Decodes the head of an image, and leaves the rows of its tables on disk until they are used. */
+  static open(name: EntityName, image: PagedImage, options?: ImageOptions): Entity {
+    const head = image.read(image.directory.head);
+    return Entity.decode(name, head, { ...options, readTable: pagedTables(image) });
   }
 
   /**
@@ -343,6 +351,11 @@ export class Entity implements EntityParts {
   /** The part of `stateBytes` that is in tables. */
   get tableBytes(): number {
     return this.contents.tableBytes;
+  }
+
+  /** The part of `tableBytes` that is only on disk. */
+  get unreadBytes(): number {
+    return this.contents.unreadBytes;
   }
 
   /** Whether the entity holds no state. */

@@ -2,7 +2,6 @@
 import type { Shape } from "../../definition/kinds.ts";
 import type { Value } from "../../model/value.ts";
 import { stateShape } from "../../state/drafts/state-shape.ts";
-import { tableHash } from "../../state/encoding/table-bytes.ts";
 import type { Entity } from "../../state/entity.ts";
 import { writtenOf } from "../../state/plain.ts";
 
@@ -11,7 +10,7 @@ export function comparedStateOf(entity: Entity, shape: Shape): Value {
   const state = { ...writtenOf(entity, shape) };
   for (const { name, path } of stateShape(shape).fields) {
     const node = entity.contents.get(path[0]!);
-    if (node?.type === "table") state[name] = { size: node.size, checksum: tableHash(node) };
+    if (node?.type === "table") state[name] = { size: node.size, checksum: node.hash };
   }
   return state;
 }

@@ -58,10 +58,19 @@ export class Contents {
 
   /** The part of `bytes` that the rows of tables take up. */
   get tableBytes(): number {
-    let bytes = this.#node?.type === "table" ? this.#node.bytes : 0;
+    return this.#sumOfTables("bytes");
+  }
+
+  /** The part of `tableBytes` that is only on disk. */
+  get unreadBytes(): number {
+    return this.#sumOfTables("unreadBytes");
+  }
+
+  #sumOfTables(measure: "bytes" | "unreadBytes"): number {
+    let bytes = this.#node?.type === "table" ? this.#node[measure] : 0;
     if (this.#more === undefined) return bytes;
     for (const item of this.#more) {
-      if (item instanceof TableNode) bytes += item.bytes;
+      if (item instanceof TableNode) bytes += item[measure];
     }
     return bytes;
   }

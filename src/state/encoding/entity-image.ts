@@ -110,7 +110,12 @@ export interface ImageOptions {
   readonly stateBytes?: number | undefined;
   /** A field whose values stay encoded, for a caller that decodes them in slices. */
   readonly rawField?: string | undefined;
+  /** Reads the tables if the image is only a head, without their rows. */
+  readonly readTable?: TableReader;
 }
+
+/** Reads the next table from the summaries of its pages. */
+export type TableReader = (head: ByteReader) => StateNode;
 
 /**
  * Decodes a whole entity.
@@ -129,7 +134,7 @@ export function readImage(name: string, image: Chunked, options: ImageOptions = 
       source: head,
       pairs: context.pairs,
       rows,
-      checksRows: image instanceof Uint8Array,
+      checksRows: image instanceof Uint8Array && options.stateBytes === undefined,
     };
     const { fields, feedIfAny } = readFields(reading, options);
     const envelope = readEnvelope(reader, name);
@@ -145,11 +150,14 @@ export function readImage(name: string, image: Chunked, options: ImageOptions = 
   });
 }
 
+export function hasTables(image: Chunked): boolean {
+  return chunksOf(image)[0]?.[0] === pagedVersion;
+}
+
 /** Separates the rows of an image's tables from the rest. */
-function unwrap(image: Chunked): { readonly head: Uint8Array; readonly rows: ChunkReader } {
-  const chunks = chunksOf(image);
-  if (chunks[0]?.[0] !== pagedVersion) return { head: flatten(image), rows: noRows };
-  const rows = new ChunkReader(chunks);
+export function unwrap(image: Chunked): { readonly head: Uint8Array; readonly rows: ChunkReader } {
+  if (!hasTables(image)) return { head: flatten(image), rows: noRows };
+  const rows = new ChunkReader(chunksOf(image));
   const length = new ByteReader(rows.take(pagedHeaderBytes).subarray(1)).u32();
   return { head: rows.take(length), rows };
 }
@@ -166,8 +174,8 @@ interface Writing extends NodeWriting {
 interface Reading extends NodeReading {
   readonly rows: ChunkReader;
   /**
-   * Whether to verify every row. That is too slow for an image in chunks, which comes from
-   * another node, from the log, which has checksums, or from a restore, which verifies it in slices.
+   * Whether to verify every row. That is needless for bytes that are known to be intact, and too
+   * slow for an image in chunks, which comes from another node or is verified in slices.
    */
   readonly checksRows: boolean;
 }
@@ -215,7 +223,11 @@ function readFields(
 }
 
 function readField(reading: Reading, field: string, options: ImageOptions): StateNode {
-  if (isTableField(field)) return readTable(reading.reader, reading.rows, reading.checksRows);
+  if (isTableField(field))
+    return (
+      options.readTable?.(reading.reader) ??
+      readTable(reading.reader, reading.rows, reading.checksRows)
+    );
   const depth = pathLengthOf(field) - 1;
   if (depth < 0) malformed("has a field of no kind");
   const leaf = leafOf(field);

@@ -35,12 +35,7 @@ export function writeTable(writer: ByteWriter, table: TableNode, rows: Uint8Arra
 export function writeTableHash(writer: ByteWriter, table: TableNode): void {
   writer.varint(table.size);
   writer.varint(table.bytes);
-  writer.u32(tableHash(table));
-}
-
-/** A hash of all rows, taken from the summaries of their pages. */
-export function tableHash(table: TableNode): number {
-  return table.pages().reduce((sum, page) => (sum + page.hash) >>> 0, 0);
+  writer.u32(table.hash);
 }
 
 /**
@@ -52,16 +47,21 @@ export function readTable(reader: ByteReader, rows: ChunkReader, checksRows: boo
   if (count === 0) malformed("has a table without pages");
   const pages: Page[] = [];
   for (let index = 0; index < count; index += 1) {
-    // An array that has grown by `push` has spare room, which `slice` drops.
-    const writers = readPairs(reader).slice();
-    const earliest = reader.varint();
-    const size = reader.varint();
-    const hash = reader.u32() ^ hashCommits(writers, earliest);
-    const page = new Page(rows.take(reader.varint()), { size, writers, earliest, hash });
+    const page = readPage(reader, (length) => rows.take(length));
     if (checksRows) checkPage(page, pages.at(-1));
     pages.push(page);
   }
   return new TableNode(pages);
+}
+
+/** Reads the summary of a page, and takes the rows that it describes. */
+export function readPage(reader: ByteReader, takeRows: (length: number) => Uint8Array): Page {
+  // An array that has grown by `push` has spare room, which `slice` drops.
+  const writers = readPairs(reader).slice();
+  const earliest = reader.varint();
+  const size = reader.varint();
+  const hash = reader.u32() ^ hashCommits(writers, earliest);
+  return new Page(takeRows(reader.varint()), { size, writers, earliest, hash });
 }
 
 /** Compares a page's rows with its summary, and its keys with those of the page before it. */

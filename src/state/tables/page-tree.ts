@@ -6,10 +6,35 @@ import { treeLimits, type Page, type RowChange } from "./page.ts";
 
 export type Tree = Page | Branch;
 
+type Totals = Pick<Page, "first" | "size" | "bytes" | "hash">;
+
 /** An inner node. Its children have equal heights, and its totals are those of a `Page`. */
-interface Branch extends Pick<Page, "first" | "size" | "bytes"> {
+interface Branch extends Totals {
   readonly type: "branch";
   readonly children: readonly Tree[];
+}
+
+/** A branch of pages that are read from the disk when they are first needed, which may throw. */
+export class StoredBranch implements Branch {
+  readonly type = "branch";
+  readonly first: string;
+  readonly size: number;
+  readonly bytes: number;
+  readonly hash: number;
+  #pages: readonly Page[] | (() => Page[]);
+
+  constructor(totals: Totals, read: () => Page[]) {
+    this.first = totals.first;
+    this.size = totals.size;
+    this.bytes = totals.bytes;
+    this.hash = totals.hash;
+    this.#pages = read;
+  }
+
+  get children(): readonly Page[] {
+    if (typeof this.#pages === "function") this.#pages = this.#pages();
+    return this.#pages;
+  }
 }
 
 /** A page, with the number of rows that precede it in its tree. */
@@ -25,6 +50,7 @@ const joinedShareMax = 0.75;
 export function treeOf(trees: readonly Tree[]): Tree | undefined {
   if (trees.length > 1) return treeOf(branchesOf(joinSmall(trees)));
   const [root] = trees;
+  if (root instanceof StoredBranch) return root;
   return root?.type === "branch" && root.children.length === 1 ? treeOf(root.children) : root;
 }
 
@@ -88,14 +114,16 @@ function branchesOf(children: readonly Tree[]): Branch[] {
   return [...branchesOf(children.slice(0, middle)), ...branchesOf(children.slice(middle))];
 }
 
-function branchOf(children: readonly Tree[]): Branch {
+export function branchOf(children: readonly Tree[]): Branch {
   let size = 0;
   let bytes = 0;
+  let hash = 0;
   for (const child of children) {
     size += child.size;
     bytes += child.bytes;
+    hash = (hash + child.hash) | 0;
   }
-  return { type: "branch", first: children[0]!.first, size, bytes, children };
+  return { type: "branch", first: children[0]!.first, size, bytes, hash, children };
 }
 
 /** Joins the neighbours that are small enough, among trees of equal height. */
@@ -117,5 +145,6 @@ function concat(left: Tree, right: Tree): Tree {
 /** How full a page or branch is, as a share of its limit. */
 function fillOf(tree: Tree): number {
   if (tree.type === "page") return tree.bytes / treeLimits.pageBytes;
-  return tree.children.length / treeLimits.children;
+  // A stored branch counts as full, because joining it would read it.
+  return tree instanceof StoredBranch ? 1 : tree.children.length / treeLimits.children;
 }

@@ -18,7 +18,7 @@ export type RowChange = (cell: RawCell | undefined) => RawCell | undefined;
 
 export class Page {
   readonly type = "page";
-  /** The encoded rows, in a buffer of their own, so that a page keeps no other memory alive. */
+  /** The encoded rows, in a buffer of their own. Only the pages of a `StoredBranch` share one. */
   readonly rows: Uint8Array;
   /** The lowest key. */
   readonly first: string;

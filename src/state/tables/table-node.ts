@@ -37,9 +37,14 @@ export class TableNode {
 
   readonly type = "table";
   readonly #root: Tree | undefined;
+  readonly #unread: { readonly bytes: number } | undefined;
 
-  /** @param trees consecutive pages, or consecutive trees of equal height */
-  constructor(trees: readonly Tree[]) {
+  /**
+   * @param trees consecutive pages, or consecutive trees of equal height
+   * @param unread counts the rows of `trees` that are only on disk
+   */
+  constructor(trees: readonly Tree[], unread?: { readonly bytes: number }) {
+    this.#unread = unread;
     this.#root = treeOf(trees);
   }
 
@@ -53,6 +58,17 @@ export class TableNode {
     return this.#root?.bytes ?? 0;
   }
 
+  /** The part of `bytes` that is only on disk. */
+  get unreadBytes(): number {
+    return this.#unread?.bytes ?? 0;
+  }
+
+  /** A hash of all rows, which does not depend on how pages are split. */
+  get hash(): number {
+    return (this.#root?.hash ?? 0) >>> 0;
+  }
+
+  /** All pages. This reads those that are only on disk. */
   pages(): Page[] {
     return this.#root === undefined ? [] : pagesIn(this.#root);
   }
@@ -81,7 +97,7 @@ export class TableNode {
 
   /** The number of rows whose keys are below `key`. */
   rank(key: string): number {
-    if (this.#root === undefined) return 0;
+    if (this.#root === undefined || key <= this.#root.first) return 0;
     const { page, before } = pageForKey(this.#root, key);
     return before + page.find(key).index;
   }
@@ -103,28 +119,29 @@ export class TableNode {
 
   /** Returns the table with `entry` in the row `key`, in place of what its writer had seen. */
   write(key: string, removal: Removal, entry: EntryFields): TableNode {
-    return withChange(this.#root, key, (cell) => writeToCell(cell, removal, rawEntry(entry)));
+    return this.#withChange(key, (cell) => writeToCell(cell, removal, rawEntry(entry)));
   }
 
   /** Returns the table without the writes to the row `key` that the removing commit had seen. */
   remove(key: string, removal: Removal): TableNode {
-    return withChange(this.#root, key, (cell) => cell && removeFromCell(cell, removal));
+    return this.#withChange(key, (cell) => cell && removeFromCell(cell, removal));
   }
 
   /** Returns the table with the row `key` as a later copy has it, or lacks it. */
   replace(key: string, cell: RawCell | undefined): TableNode {
-    return withChange(this.#root, key, () => cell);
+    return this.#withChange(key, () => cell);
   }
 
   /** Returns the table without any of the writes that the removing commit had seen. */
   clear(removal: Removal): TableNode {
     return new TableNode(this.pages().flatMap((page) => clearPage(page, removal)));
   }
-}
 
-function withChange(root: Tree | undefined, key: string, change: RowChange): TableNode {
-  if (root === undefined) return new TableNode(pagesOf(encodeRow(key, change(undefined))));
-  return new TableNode(updateTree(root, key, change));
+  #withChange(key: string, change: RowChange): TableNode {
+    const root = this.#root;
+    if (root === undefined) return new TableNode(pagesOf(encodeRow(key, change(undefined))));
+    return new TableNode(updateTree(root, key, change), this.#unread);
+  }
 }
 
 /** Applies a removal to a page. Its rows are read only if the summary does not settle the result. */

@@ -10,7 +10,6 @@ import { ByteWriter } from "../../../codec/byte-writer.ts";
 import { MalformedBytes } from "../../../codec/malformed.ts";
 import { asTable } from "../../../state/crdt/dict-node.ts";
 import { readString } from "../../../state/encoding/scalar-bytes.ts";
-import { tableHash } from "../../../state/encoding/table-bytes.ts";
 import { Entity } from "../../../state/entity.ts";
 import { cellAt, keyAt } from "../../../state/tables/row-bytes.ts";
 import { TableNode } from "../../../state/tables/table-node.ts";
@@ -33,7 +32,7 @@ export function* patchesOf(entity: Entity, changed: ChangedRows): Generator<Uint
     yield* rowPatches(field, node, keys);
     entity.contents.forget(field);
     kept.string(field);
-    kept.u32(tableHash(node));
+    kept.u32(node.hash);
   }
   const writer = new ByteWriter();
   writer.u8(tags.rest);
@@ -69,7 +68,7 @@ export function applyPatch(entity: Entity, patch: Uint8Array): Entity {
   while (reader.remaining > 0) {
     const field = readString(reader);
     const table = asTable(entity.contents.get(field));
-    if (table === undefined || tableHash(table) !== reader.u32())
+    if (table === undefined || table.hash !== reader.u32())
       throw new MalformedBytes(`the saved rows of ${entity.name} do not fit together`);
     next.contents.put(field, table);
   }
