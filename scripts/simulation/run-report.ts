@@ -113,7 +113,9 @@ function mechanismTotals(
     add("tombstones reaped", counts.reaped);
     add("late commits refused", counts.lateCommits);
     add("copies sent in pieces", partitions.cutImageCount);
-    add("cold keys read", node.parts.foundation.disk?.coldReadCount ?? 0);
+    const cold = node.parts.foundation.disk?.cold ?? { readCount: 0, branchCount: 0 };
+    add("cold keys read", cold.readCount - cold.branchCount);
+    add("cold pages read", cold.branchCount);
     add("clocks told to be wrong", clockWatch.toldCount);
   }
   return totals;

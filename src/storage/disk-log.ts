@@ -33,6 +33,8 @@ export interface DiskLogOptions {
   readonly platform: Pick<Platform, "clock" | "timers" | "random">;
   /** Called when all records up to `mark`, a number returned by `append`, are on disk. */
   readonly onSynced: (mark: number) => void;
+  /** The last chance to read the bytes below an address. Writing waits for the result. */
+  readonly beforeDelete?: (below: number) => Promise<void>;
   /**
    * Called once for each disk failure. Nothing more is written until `restart`. The error names the
    * folder, the cause and the fix.
@@ -423,7 +425,8 @@ export class DiskLog {
         await this.#gather();
         const group = this.#backlog.take();
         if (group !== undefined) await this.#writeAndDelay(writer, group);
-        if (this.#writer === writer && this.#synced.mayRemove) await this.#synced.removeRetired();
+        if (this.#writer === writer && this.#synced.mayRemove)
+          await this.#synced.removeRetired(this.#options.beforeDelete);
       } while (this.#writer === writer && this.#backlog.bytes > 0);
     } catch (error) {
       if (this.#writer === writer) this.#fail(error);

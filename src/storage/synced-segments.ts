@@ -131,9 +131,10 @@ export class SyncedSegments {
   }
 
   /** Deletes unpinned retired files, oldest first, so that a power cut leaves no gap in the log. */
-  async removeRetired(): Promise<void> {
+  async removeRetired(before?: (below: number) => Promise<void>): Promise<void> {
     while (this.mayRemove) {
       const { below, remove } = this.#retired.shift()!;
+      if (before !== undefined) await before(below);
       this.#segments = this.#segments.filter(({ address }) => address >= below);
       await remove();
     }

@@ -1,14 +1,17 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import fc from "fast-check";
+import type { Block } from "../../src/model/paged-image.ts";
 import type { Value } from "../../src/model/value.ts";
 import { entriesOf } from "../../src/state/crdt/cell-entry.ts";
 import { asDict, asTable, nodeBytes } from "../../src/state/crdt/dict-node.ts";
 import { seenByAll, seenUpTo, type Removal } from "../../src/state/crdt/seen.ts";
 import { valueBytes } from "../../src/state/crdt/stored-value.ts";
 import { Entity } from "../../src/state/entity.ts";
+import { directoryOf } from "../../src/state/encoding/page-directory.ts";
 import { pagesOf, treeLimits } from "../../src/state/tables/page.ts";
 import { TableNode } from "../../src/state/tables/table-node.ts";
+import { crcOf } from "../../src/storage/crc.ts";
 
 const name = "chat/room";
 const usual = { ...treeLimits };
@@ -84,6 +87,51 @@ test("a table holds the cells that a map holds after the same writes, removals a
         if (action === 19) entity.merge(Entity.decode(name, other.encode()));
         assertLikeMap(entity, row, bound);
       }
+    }),
+    { numRuns: 40 },
+  );
+});
+
+test("tables that are read on demand behave like those in memory, and count what is unread", () => {
+  Object.assign(treeLimits, tiny);
+  const step = fc.tuple(fc.nat(20), fc.constantFrom("o/rows", "o/more"), fc.nat(70).map(keyOf));
+  const steps = fc.array(step, { maxLength: 60, size: "max" });
+  function act(entity: Entity, [action, field, row]: [number, string, string]): unknown {
+    const by = commit(entity, 1 + (action % 3));
+    if (action < 8) write(entity, [field, row], "x".repeat(action ** 3), by);
+    else if (action < 16) entity.contents.remove([field, row], by);
+    else if (action === 16) entity.contents.remove([field], { ...by, sequence: by.sequence >> 1 });
+    const table = asTable(entity.contents.get(field));
+    return [entity.summary(), table?.rank(row), table?.rows({ from: row }).next().value];
+  }
+  fc.assert(
+    fc.property(steps, steps, fc.integer({ min: 1, max: 900 }), (before, after, chunkBytes) => {
+      const entity = Entity.create(name);
+      for (const each of before) act(entity, each);
+      write(entity, ["v/between", "key"], "value");
+      for (const at of upTo(20)) write(entity, ["o/rows", keyOf(3 * at)], "some text");
+      const bytes = entity.encode().slice();
+      const chunks = upTo(Math.ceil(bytes.length / chunkBytes)).map((at) =>
+        bytes.subarray(at * chunkBytes, (at + 1) * chunkBytes),
+      );
+      const directory = directoryOf(name, chunks, crcOf)!;
+      assert.deepEqual(directoryOf(name, entity.encodeChunked(), crcOf), directory);
+      let unreadBytes = bytes.length - directory.head.offset;
+      const read = ({ offset, byteCount, crc }: Block): Uint8Array => {
+        const block = bytes.slice(offset, offset + byteCount);
+        assert.equal(crcOf([block]), crc);
+        unreadBytes -= byteCount;
+        return block;
+      };
+      const paged = Entity.open(name, { directory, isInMemory: false, read, grew: () => {} });
+      const clone = paged.clone();
+      assert.deepEqual([paged.summary(), unreadBytes], [entity.summary(), entity.tableBytes]);
+      for (const each of after) {
+        assert.deepEqual(act(paged, each), act(entity, each));
+        assert.equal(paged.unreadBytes, unreadBytes);
+      }
+      assert.equal(Entity.decode(name, paged.encode()).stateHash(), entity.stateHash());
+      assert.deepEqual([clone.encode(), unreadBytes], [bytes, 0]);
     }),
     { numRuns: 40 },
   );

@@ -1,12 +1,14 @@
 /** The entities that a copy holds as objects: how much memory they take, and which are idle. */
 import type { EntityName } from "../../model/ids.ts";
-import type { ReplicatedEntity } from "../replicated-entity.ts";
+import type { AnyEntity, ReplicatedEntity } from "../replicated-entity.ts";
 import type { Slot } from "./slot.ts";
 
 /** The estimated memory of a slot with an empty entity. */
 const emptyBytes = 400;
 /** Objects take about this many times the size of their encoding. Tables are always bytes. */
 const objectFactor = 4;
+/** The summaries of a table's pages take about this share of the rows that are only on disk. */
+const unreadShare = 0.02;
 /**
  * An entity with call records stays awake for this many idle rounds. By then most records have
  * expired, whereas packed ones remain until the entity is next used.
@@ -48,11 +50,7 @@ export class AwakeSlots<E extends ReplicatedEntity<E>> {
   /** Updates the estimate after the slot's committed state has changed. */
   weigh(slot: Slot<E>): void {
     this.#mayHaveEnded = true;
-    const entity = slot.committed;
-    const bytes =
-      entity === undefined
-        ? 0
-        : emptyBytes + objectFactor * entity.byteSize - (objectFactor - 1) * entity.tableBytes;
+    const bytes = slot.committed === undefined ? 0 : memoryOf(slot.committed);
     if (bytes === slot.heapBytes) return;
     this.#bytes += bytes - slot.heapBytes;
     slot.heapBytes = bytes;
@@ -92,4 +90,9 @@ export class AwakeSlots<E extends ReplicatedEntity<E>> {
       } else yield [name, slot];
     }
   }
+}
+
+function memoryOf({ byteSize, tableBytes, unreadBytes = 0 }: AnyEntity): number {
+  const rowBytes = tableBytes - unreadBytes + Math.ceil(unreadShare * unreadBytes);
+  return emptyBytes + objectFactor * (byteSize - tableBytes) + rowBytes;
 }

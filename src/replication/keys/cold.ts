@@ -3,6 +3,7 @@ import type { Chunked } from "../../model/chunked.ts";
 import { bytesOf, type ColdImage } from "../../model/cold-image.ts";
 import type { EntitySummary } from "../../model/entity-summary.ts";
 import type { EntityName } from "../../model/ids.ts";
+import type { PagedImage } from "../../model/paged-image.ts";
 import type { ImageEntity } from "../../wire/replication-messages.ts";
 import type { EntityFactory } from "../replicated-entity.ts";
 
@@ -17,6 +18,11 @@ export interface Place {
 export interface ColdPort {
   /** Throws if the bytes cannot be read or are damaged. */
   read(place: Place): Chunked;
+  /**
+   * Opens an image to read it in blocks. Returns `undefined` unless it has large tables.
+   * @param onGrowth called whenever more of the image has come into memory
+   */
+  open?(place: Place, onGrowth?: () => void): PagedImage | undefined;
   /** Keeps all current and later places readable, until the returned function is called. */
   pin?(): () => void;
 }
@@ -37,6 +43,10 @@ export class PlacedImage implements ColdImage {
   read(): Chunked {
     return this.#port.read(this.place);
   }
+
+  open(onGrowth?: () => void): PagedImage | undefined {
+    return this.#port.open?.(this.place, onGrowth);
+  }
 }
 
 /** Decodes an image that this node has stored. The summary, if any, is that of the image. */
@@ -45,8 +55,13 @@ export function decodeImage<E>(
   name: EntityName,
   image: Chunked | ColdImage,
   summary: EntitySummary | undefined,
+  onGrowth?: () => void,
 ): E {
-  return factory.decode(name, bytesOf(image), { stateBytes: summary?.stateBytes });
+  const options = { stateBytes: summary?.stateBytes };
+  const paged = image instanceof PlacedImage ? image.open(onGrowth) : undefined;
+  return (
+    (paged && factory.open?.(name, paged, options)) ?? factory.decode(name, bytesOf(image), options)
+  );
 }
 
 /** An entity on its way to or from the journal. */

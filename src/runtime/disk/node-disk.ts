@@ -8,7 +8,6 @@ import type { LatticeError } from "../../model/error.ts";
 import { bootOf, type BootId, type NodeId, type PartitionId } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
 import type { Timer } from "../../platform/platform.ts";
-import type { ColdPort } from "../../replication/keys/cold.ts";
 import type { Journal } from "../../replication/copy/journal.ts";
 import type { Replay } from "../../replication/copy/replay.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -108,16 +107,17 @@ export class NodeDisk {
       onSynced: (mark) => {
         this.#synced(mark);
       },
+      beforeDelete: (below) => this.#reader.paged.release(below),
       onFailed: (error) => {
         this.#failed(error);
       },
     });
     this.#pacer = new PartPacer(this.#log, platform.timers);
-    this.#reader = new ColdReader(this.#log, platform.clock, (error) => {
+    this.#reader = new ColdReader(this.#log, platform, (error) => {
       this.#pacer.abort();
       this.#events?.unreadable(error);
     });
-    this.#places = new PendingPlaces(this.#log, (partition) => {
+    this.#places = new PendingPlaces(this.#log, this.#reader.paged, (partition) => {
       this.#events?.evictionsLost(partition);
     });
     this.#host = {
@@ -209,7 +209,7 @@ export class NodeDisk {
   }
 
   /** The port through which copies read their cold keys; `undefined` without `coldKeys`. */
-  get cold(): ColdPort | undefined {
+  get cold(): ColdReader | undefined {
     return this.#host.hasColdKeys ? this.#reader : undefined;
   }
 

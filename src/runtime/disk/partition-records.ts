@@ -4,12 +4,15 @@
  * as bytes (`replication/keys/key-store.ts`), and cold ones stay in the log.
  */
 import { ByteWriter } from "../../codec/byte-writer.ts";
-import { PlacedImage, type ColdPort } from "../../replication/keys/cold.ts";
+import { PlacedImage } from "../../replication/keys/cold.ts";
 import type { JournalEntry } from "../../replication/copy/journal.ts";
 import { Replay } from "../../replication/copy/replay.ts";
 import { Entity } from "../../state/entity.ts";
 import { packedDigestOf } from "../../state/encoding/first-commit.ts";
+import { directoryOf } from "../../state/encoding/page-directory.ts";
+import { crcOf } from "../../storage/crc.ts";
 import { JoinedContents } from "../partitions/image-contents.ts";
+import type { ColdReader } from "./cold-reader.ts";
 import { decodeEntries, decodePart, type ImagePart, type LongEntry } from "./entry-codec.ts";
 import { withContents } from "./image-parts.ts";
 import { decodeStored, type StoredRecord } from "./stored-codec.ts";
@@ -27,7 +30,7 @@ export class PartitionRecords {
   /** The bytes of cold entities that had to be loaded, because there is no port to read them. */
   loadedBytes = 0;
   readonly #from: number;
-  readonly #cold: ColdPort | undefined;
+  readonly #cold: ColdReader | undefined;
   readonly #writer = new ByteWriter();
   /** The entries that wait to be applied, most of them still encoded. */
   readonly #pieces: (Uint8Array | JournalEntry)[] = [];
@@ -39,7 +42,7 @@ export class PartitionRecords {
    *   has none. Earlier records are ignored.
    * @param cold reads cold entities. Without it, all entities are loaded into memory.
    */
-  constructor(from = 0, cold?: ColdPort) {
+  constructor(from = 0, cold?: ColdReader) {
     this.#from = from;
     this.#cold = cold;
     this.replay = new Replay(Entity, { packedDigest: packedDigestOf, cold });
@@ -66,7 +69,11 @@ export class PartitionRecords {
     if (record.type === "stored" && this.#begun === undefined) return;
     const cold = this.#cold;
     const entities = record.entities.map(({ name, summary, image, place }) => {
-      if (cold !== undefined) return { name, summary, image: new PlacedImage(cold, place) };
+      if (cold !== undefined) {
+        const directory = directoryOf(name, image, crcOf);
+        if (directory !== undefined) cold.paged.add(place, directory);
+        return { name, summary, image: new PlacedImage(cold, place) };
+      }
       this.loadedBytes += image.length;
       return { name, summary, image: image.slice() };
     });

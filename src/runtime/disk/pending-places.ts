@@ -4,6 +4,7 @@
  */
 import type { PartitionId } from "../../model/ids.ts";
 import type { DiskLog } from "../../storage/disk-log.ts";
+import type { PagedImages } from "./paged-images.ts";
 import type { Placement } from "./stored-codec.ts";
 
 /** A record that was appended to the log, and the images in it. */
@@ -20,12 +21,14 @@ interface Pending {
 
 export class PendingPlaces {
   readonly #log: DiskLog;
+  readonly #paged: PagedImages;
   readonly #onLost: (partition: PartitionId) => void;
   readonly #pending: Pending[] = [];
 
   /** @param onLost called if a disk failure has discarded images of the partition */
-  constructor(log: DiskLog, onLost: (partition: PartitionId) => void) {
+  constructor(log: DiskLog, paged: PagedImages, onLost: (partition: PartitionId) => void) {
     this.#log = log;
+    this.#paged = paged;
     this.#onLost = onLost;
   }
 
@@ -40,13 +43,17 @@ export class PendingPlaces {
     if (this.#pending.length === 0) return;
     const count = this.#pending.findLastIndex((pending) => pending.mark <= mark) + 1;
     for (const { partition, records } of this.#pending.splice(0, count)) {
-      if (records.every(({ address }) => this.#log.holds(address))) records.forEach(report);
+      if (records.every(({ address }) => this.#log.holds(address)))
+        for (const record of records) this.#report(record);
       else this.#onLost(partition);
     }
   }
-}
 
-function report({ address, placements }: Appended): void {
-  for (const { offset, byteCount, crc, placed } of placements)
-    placed({ address: address + offset, byteCount, crc });
+  #report({ address, placements }: Appended): void {
+    for (const { offset, byteCount, crc, directory, from, placed } of placements) {
+      const place = { address: address + offset, byteCount, crc };
+      if (directory !== undefined) this.#paged.add(place, directory, from);
+      placed(place);
+    }
+  }
 }

@@ -5,18 +5,18 @@ import { sharesAtStart } from "../../model/memory-shares.ts";
 import type { Folder } from "../../platform/folder.ts";
 import { letOthersRun } from "../../platform/pause.ts";
 import type { NodePlatform } from "../../platform/platform.ts";
-import type { ColdPort } from "../../replication/keys/cold.ts";
 import { pack } from "../../replication/copy/eviction.ts";
 import type { Replay } from "../../replication/copy/replay.ts";
 import type { Entity } from "../../state/entity.ts";
 import { isOverfull, keyBudgetOf } from "../partitions/key-budget.ts";
+import type { ColdReader } from "./cold-reader.ts";
 import { PartitionRecords } from "./partition-records.ts";
 
 export interface RestoreOptions {
   readonly folder: Folder;
   readonly platform: NodePlatform;
   /** Reads cold keys. Without it, they are loaded into memory. */
-  readonly cold?: ColdPort | undefined;
+  readonly cold?: ColdReader | undefined;
 }
 
 export class RestoredCopies {

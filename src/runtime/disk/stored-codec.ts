@@ -17,7 +17,9 @@ import {
   type EntitySummary,
 } from "../../model/entity-summary.ts";
 import type { EntityName } from "../../model/ids.ts";
-import type { Place, StoredEntity } from "../../replication/keys/cold.ts";
+import type { PageDirectory } from "../../model/paged-image.ts";
+import { PlacedImage, type Place, type StoredEntity } from "../../replication/keys/cold.ts";
+import { directoryOf } from "../../state/encoding/page-directory.ts";
 import { crcOf } from "../../storage/crc.ts";
 
 /** The first byte of a record. `entry-codec.ts` uses 1 and 2. */
@@ -41,6 +43,9 @@ export interface Placement {
   readonly offset: number;
   readonly byteCount: number;
   readonly crc: number;
+  readonly directory: PageDirectory | undefined;
+  /** The address from which the image was copied, if it was cold. */
+  readonly from: number | undefined;
   readonly placed: (place: Place) => void;
 }
 
@@ -64,7 +69,8 @@ export function encodeStored(
   for (const entity of entities) {
     const chunks = chunksOf(bytesOf(entity.image));
     const byteCount = lengthOf(chunks);
-    const crc = crcOf(chunks);
+    const old = entity.image instanceof PlacedImage ? entity.image.place : undefined;
+    const crc = old?.crc ?? crcOf(chunks);
     writeSummary(summaryView, 0, entity.summary!);
     writer.string(entity.name);
     writer.raw(summary);
@@ -74,7 +80,10 @@ export function encodeStored(
     bytes.push(writer.take());
     for (const chunk of chunks) bytes.push(chunk);
     const { placed } = entity;
-    if (placed !== undefined) placements.push({ offset, byteCount, crc, placed });
+    if (placed !== undefined) {
+      const directory = directoryOf(entity.name, chunks, crcOf);
+      placements.push({ offset, byteCount, crc, directory, from: old?.address, placed });
+    }
     offset += byteCount;
   }
   return { bytes, placements };

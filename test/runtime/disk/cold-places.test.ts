@@ -4,13 +4,13 @@ import { test, type TestContext } from "node:test";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { blankSummary } from "../../../src/model/entity-summary.ts";
-import { StoredFile, StoredFolder } from "../../../src/platform/virtual/virtual-disk.ts";
 import { Copy } from "../../../src/replication/copy/copy.ts";
 import { lazyImage } from "../../../src/replication/copy/images.ts";
 import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { Entity } from "../../../src/state/entity.ts";
 import { logSizes } from "../../../src/storage/disk-log.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
+import { damage, filesIn } from "./stored-files.ts";
 
 const keyBytes = 50_000;
 const file = defineFunction({
@@ -64,23 +64,6 @@ async function filled(t: TestContext, ids = ["a"], format?: 9) {
       assert.equal(parts(id).foundation.defects.count, 0);
     },
   };
-}
-
-function filesIn(folder: StoredFolder): StoredFile[] {
-  return [...folder.names.values()].flatMap((entry) => {
-    if (entry instanceof StoredFolder) return filesIn(entry);
-    assert.ok(entry instanceof StoredFile);
-    return [entry];
-  });
-}
-
-/** Flips a bit wherever the text of `key` is stored. */
-function damage(folder: StoredFolder, key: string): void {
-  const text = `text of ${key}.`;
-  for (const { bytes } of filesIn(folder)) {
-    const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-    while (view.includes(text)) view[view.indexOf(text)]! ^= 1;
-  }
 }
 
 test("cleaning moves cold keys to new segments without decoding them", async (t) => {
