@@ -42,6 +42,7 @@ import { checkUnsaved } from "./unsaved-changes.ts";
 
 /** The callbacks through which the turn runner reports progress and outcomes. */
 export interface TurnEnds {
+  readonly isStopped: boolean;
   /** Reports the outcome of a turn, exactly once. */
   settle(turn: Turn, outcome: TurnOutcome): void;
   /** Reports that a turn has run and is waiting for replication. */
@@ -374,6 +375,11 @@ export class TurnRunner {
   }
 
   #hold(turn: Turn, commit: Change | undefined): void {
+    // A page that cannot be read stops the node within a handler, which may have caught the error.
+    if (this.#ends.isStopped) {
+      this.#ends.settle(turn, failed(failures.stopped(turn)));
+      return;
+    }
     const { store } = this.#services;
     const { address } = turn.request;
     turn.phase = "confirming";

@@ -112,6 +112,10 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   readonly spanBelow = (parent: string): Trace => spanBelow(parent, this.#services);
 
+  get isStopped(): boolean {
+    return this.#isStopped;
+  }
+
   /** The number of unanswered calls, including queries. */
   get inFlightCount(): number {
     return this.#inFlightCount;
