@@ -4,13 +4,14 @@
  * is loaded when it is wanted: `--help` needs none of it.
  */
 import { writeFileSync } from "node:fs";
-import { benchesAgainst, clusterBenches, profiledWorks, w1 } from "./cluster/benches.ts";
+import { clusterBenches, profiledWorks, w1 } from "./cluster/benches.ts";
 import { bucketBench } from "./cluster/bucket/bench.ts";
 import { coldKeysBench } from "./cluster/cold-keys/bench.ts";
-import { copiesBench, copiesName } from "./cluster/copies-bench.ts";
+import { comparisons } from "./cluster/comparisons.ts";
+import { idleBench } from "./cluster/idle/bench.ts";
 import { realworldBench } from "./cluster/realworld/bench.ts";
+import { coldReadsName, storedKeysBench } from "./cluster/stored-keys/bench.ts";
 import { tablesBench } from "./cluster/tables-bench.ts";
-import { taskStepsAgainst } from "./cluster/task-benches.ts";
 import { parseBenchArguments, usage, type BenchArguments } from "./lib/arguments.ts";
 import { everyPlace, type ClusterBench, type Place } from "./lib/cluster-bench.ts";
 import { loadName, smallLoad } from "./lib/load.ts";
@@ -98,10 +99,10 @@ async function wantedBenches(options: BenchArguments): Promise<readonly ClusterB
   const { functionsFile, against } = options;
   if (options.publish) return publishedBenches;
   if (against !== undefined) {
-    await (await import("./cluster/baseline.ts")).buildBaseline(against);
-    if (options.names.length === 0) return benchesAgainst(against);
-    return options.names.map((name) =>
-      name === copiesName ? copiesBench(against) : taskStepsAgainst(against),
+    await (await import("./lib/versions.ts")).buildVersions(against);
+    return options.names.flatMap(
+      (name) =>
+        comparisons[name]?.(against) ?? clusterBenches.filter((bench) => bench.name === name),
     );
   }
   if (functionsFile === undefined) {
@@ -112,8 +113,8 @@ async function wantedBenches(options: BenchArguments): Promise<readonly ClusterB
   return [{ name: "functions", subjects: ["own-functions"], references: [], ...own }];
 }
 
-function isWanted(name: string, { names, smoke, against, publish }: BenchArguments): boolean {
-  if (against !== undefined || publish) return false;
+function isWanted(name: string, { names, smoke, publish }: BenchArguments): boolean {
+  if (publish) return false;
   if (names.length > 0) return names.includes(name);
   return !smoke || name === w1.name;
 }
@@ -152,10 +153,10 @@ async function runCluster(bench: ClusterBench, options: BenchArguments): Promise
   const { measure } = await import("./lib/measure.ts");
   const places = placesOf(bench, options);
   const total = places.length * options.repetitions;
-  if (options.markdown) console.error(bench.title);
-  const progress = options.markdown ? undefined : new Progress(bench.name, total);
+  const progress = options.markdown || total === 0 ? undefined : new Progress(bench.name, total);
+  if (progress === undefined) console.error(bench.title);
   let done = 0;
-  const { cells, failures } = await measure(bench, {
+  const outcome = await measure(bench, {
     ...options,
     places,
     progress: (subject, load) => {
@@ -165,16 +166,34 @@ async function runCluster(bench: ClusterBench, options: BenchArguments): Promise
   });
   progress?.update(total);
   progress?.end();
-  const calls = clusterReport(bench, cells);
-  const report = { ...calls, targets: [...calls.targets, ...(await moreTargets(bench, options))] };
+  const calls = clusterReport(bench, outcome.cells);
+  const failures = [...outcome.failures];
+  const more = await moreTargets(bench, options).catch((error: unknown) => {
+    failures.push(`${bench.name} failed (${String(error)})`);
+    return [];
+  });
+  const report = { ...calls, targets: [...calls.targets, ...more] };
   if (failures.length === 0) return report;
   console.error(failures.join("\n"));
   return { ...report, invalid: failures.concat(report.invalid ?? []).join("; ") };
 }
 
-/** Measures the targets of a bench that its loads cannot show. They have no smoke size. */
-async function moreTargets(bench: ClusterBench, { smoke }: BenchArguments) {
-  if (smoke) return [];
+/** Measures the targets of a bench that its loads cannot show. */
+async function moreTargets(bench: ClusterBench, options: BenchArguments) {
+  const { smoke, against } = options;
+  switch (bench.name) {
+    case storedKeysBench.name:
+      return (await import("./cluster/stored-keys/targets.ts")).measureStoredKeys(smoke);
+    case coldReadsName:
+      return (await import("./cluster/stored-keys/targets.ts")).compareColdReads(against!, smoke);
+    case idleBench.name:
+      return (await import("./cluster/idle/targets.ts")).measureIdle(options, smoke);
+    default:
+      return smoke ? [] : fullSizeTargets(bench);
+  }
+}
+
+async function fullSizeTargets(bench: ClusterBench) {
   switch (bench.name) {
     case tablesBench.name:
       return (await import("./cluster/full-key.ts")).measureFullKey();

@@ -6,12 +6,15 @@ import type { ClusterBench } from "../lib/cluster-bench.ts";
 import { closed, open } from "../lib/load.ts";
 import { roundSize } from "../lib/transfers.ts";
 import { bucketBench } from "./bucket/bench.ts";
+import { cartsBench } from "./carts/bench.ts";
 import { coldKeysBench } from "./cold-keys/bench.ts";
 import { copiesBench } from "./copies-bench.ts";
 import { flowBench } from "./flow-bench.ts";
+import { idleBench } from "./idle/bench.ts";
 import { overloadBench } from "./overload-bench.ts";
 import { durableSteps, inMemory, onDisk } from "./peer-benches.ts";
 import { realworldBench } from "./realworld/bench.ts";
+import { storedKeysBench } from "./stored-keys/bench.ts";
 import { tablesBench } from "./tables-bench.ts";
 import { taskListBench, taskStepsName } from "./task-benches.ts";
 import type { Work } from "../lib/parts.ts";
@@ -81,48 +84,6 @@ export const w1: ClusterBench = {
     );
   },
 };
-
-export function benchesAgainst(commit: string): readonly ClusterBench[] {
-  const pairs = [
-    ["1 node", "tree", "baseline"],
-    ["3 nodes", "tree-replicated", "baseline-replicated"],
-  ] as const;
-  const calls = pairs.map(([where, own, other]): ClusterBench => ({
-    name: other,
-    title: `W1 on ${where}, beside ${commit}`,
-    loads: [saturating],
-    subjects: [own, other],
-    references: [other],
-    targets: [
-      {
-        name: where,
-        says: `calls/s beside ${commit}`,
-        measured: "callsPerS",
-        of: [own, saturating],
-        to: [other, saturating],
-        atLeast: 1,
-      },
-    ],
-  }));
-  const start: ClusterBench = {
-    name: "start",
-    title: `W1 on a new node, beside ${commit}`,
-    loads: [firstSecond],
-    subjects: ["tree", "baseline"],
-    references: ["baseline"],
-    targets: [
-      {
-        name: "start",
-        says: `ms that a node is ready later than at ${commit}`,
-        measured: "startMs",
-        of: ["tree", firstSecond],
-        less: ["baseline", firstSecond],
-        atMost: 500,
-      },
-    ],
-  };
-  return [...calls, start];
-}
 
 /** The works whose time is looked into: those of the targets that are hardest to reach. */
 export const profiledWorks: readonly Work[] = [
@@ -485,6 +446,9 @@ export const clusterBenches: readonly ClusterBench[] = [
   },
   taskListBench,
   tablesBench,
+  cartsBench,
+  storedKeysBench,
+  idleBench,
   coldKeysBench,
   bucketBench,
   realworldBench,

@@ -8,7 +8,6 @@ import { crdt, defineFunction, event, on } from "../../src/entry/main.ts";
 import { startNode, type Node } from "../../src/entry/node.ts";
 import { keyCount, keyOf } from "../lib/load.ts";
 import type { Caller, Subject } from "../lib/subject.ts";
-import { loadVersion, type Product, type Version } from "./baseline.ts";
 
 const pollMs = 20;
 /** Of its fair share of the partitions, which a node leads before anything is measured. */
@@ -87,24 +86,20 @@ export interface Copies {
   readonly nodeCount: 1 | 3;
   /** @default that of a node */
   readonly partitions?: number;
-  /** One side of a comparison with a commit. @default this tree, not bundled apart */
-  readonly version?: Version;
 }
 
-export async function copies({ nodeCount, partitions, version }: Copies): Promise<Subject> {
-  const product: Product =
-    version === undefined ? { startNode, connect } : await loadVersion(version);
+export function copies({ nodeCount, partitions }: Copies): Subject {
   let node: Node<Functions> | undefined;
   return {
     async serve(join) {
       const options = { functions, listen: { port: 0 }, join, logger: "silent" } as const;
-      node = await product.startNode({ ...options, ...(partitions && { partitions }) });
+      node = await startNode({ ...options, ...(partitions && { partitions }) });
       if (join.length === nodeCount - 1) await until(() => hasShare(node!, nodeCount));
       return node.address;
     },
     finish: () => until(() => node!.status().outboxDepth === 0),
     async connect(nodes) {
-      const client = await product.connect<Functions>({ nodes });
+      const client = await connect<Functions>({ nodes });
       const of = (name: string): Caller => ({ call: (key) => operations[name]!(client, key) });
       return { ...of("increment"), of, close: () => client.close() };
     },

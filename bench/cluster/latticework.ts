@@ -7,12 +7,12 @@ import { pathToFileURL } from "node:url";
 import { connect, type Client } from "../../src/entry/client.ts";
 import { startNode, type Authenticate, type Node } from "../../src/entry/node.ts";
 import { defaultPartitionCount, partitionOf } from "../../src/ring/partition.ts";
+import { eachIndex } from "../lib/each-index.ts";
 import { keyCount, keyOf } from "../lib/load.ts";
 import type { Caller, Subject } from "../lib/subject.ts";
 import { httpCounter } from "../peers/http-client.ts";
 import { httpCaller } from "../reference/bare-http.ts";
 import { ownFolder } from "../lib/own-folder.ts";
-import { loadVersion, type Product, type Version } from "./baseline.ts";
 import { functionsWith, profile, type Functions } from "./functions.ts";
 import { watchingCaller } from "./watching-caller.ts";
 
@@ -31,11 +31,8 @@ interface Cluster {
   readonly coldKeys?: true;
   /** The only node saves to a folder. */
   readonly hasBucket?: true;
-  /** @default that of this tree */
-  readonly product?: Product;
 }
 
-const own: Product = { startNode, connect };
 const oneNode: Cluster = { nodeCount: 1, acks: 1, replicas: 3 };
 const threeNodes: Cluster = { nodeCount: 3, acks: 2, replicas: 3 };
 const threeDisks: Cluster = { ...threeNodes, hasDisks: true };
@@ -72,12 +69,6 @@ export const oneWithColdKeys = subject({ ...oneNode, hasDisks: true, coldKeys: t
 export const oneWithBucket = subject({ ...oneNode, hasBucket: true }, increment);
 export const oneDurable = subject({ ...oneNode, hasDisks: true, acks: "durable" }, increment);
 export const replicatedComposing = subject(threeNodes, compose);
-
-/** `latticework` or `replicated`, of one side of a comparison with a commit. */
-export async function ofVersion(version: Version, nodeCount: 1 | 3): Promise<Subject> {
-  const product = await loadVersion(version);
-  return subject({ ...(nodeCount === 1 ? oneNode : threeNodes), product }, increment);
-}
 
 export const withAuth: Subject = {
   ...subject(guarded, increment),
@@ -142,7 +133,6 @@ export const inOneProcess: Subject = {
 };
 
 function subject(cluster: Cluster, call: Call): Subject {
-  const { product = own } = cluster;
   let node: Node<Functions> | undefined;
   return {
     async serve(earlier) {
@@ -151,7 +141,10 @@ function subject(cluster: Cluster, call: Call): Subject {
       if (nodeCount > 1 && earlier.length === nodeCount - 1) await settled(node, nodeCount);
       return node.address;
     },
-    connect: async (nodes) => callerOf(await product.connect<Functions>({ nodes }), call),
+    connect: async (nodes) => callerOf(await connect<Functions>({ nodes }), call),
+    async finish() {
+      if (call === send) while (node!.status().outboxDepth > 0) await pause(settlePollMs);
+    },
     leads(key) {
       const partition = partitionOf("counter", key, cluster.partitions ?? defaultPartitionCount);
       return node?.status().primaries.some((led) => led.partition === partition) ?? false;
@@ -160,8 +153,8 @@ function subject(cluster: Cluster, call: Call): Subject {
 }
 
 function start(cluster: Cluster, join: readonly string[]): Promise<Node<Functions>> {
-  const { acks, replicas, partitions, auth, coldKeys, hasDisks = false, product = own } = cluster;
-  return product.startNode({
+  const { acks, replicas, partitions, auth, coldKeys, hasDisks = false } = cluster;
+  return startNode({
     functions: functionsWith(acks),
     replicas,
     listen: { port: 0 },
@@ -184,14 +177,8 @@ function callerOf(client: Client<Functions>, call: Call): Caller {
   };
 }
 
-const atOnce = 64;
-
-async function eachKey(run: (key: string) => Promise<unknown>): Promise<void> {
-  let next = 0;
-  const work = async (): Promise<void> => {
-    while (next < keyCount) await run(keyOf(next++));
-  };
-  await Promise.all(Array.from({ length: atOnce }, work));
+function eachKey(run: (key: string) => Promise<unknown>): Promise<void> {
+  return eachIndex(0, keyCount, (index) => run(keyOf(index)));
 }
 
 /** Resolves when all nodes know each other and every partition has its owners. */

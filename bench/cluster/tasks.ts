@@ -7,12 +7,10 @@ import type { TasksView } from "../../src/views/task-views.ts";
 import { keyOf, stepCount } from "../lib/load.ts";
 import { ownFolder } from "../lib/own-folder.ts";
 import type { Caller, Subject } from "../lib/subject.ts";
-import { loadVersion, type Product, type Version } from "./baseline.ts";
 import { settled } from "./latticework.ts";
 
 const dayMs = 86_400_000;
 const failedCount = 20;
-const own: Product = { startNode, connect };
 
 const worker = defineFunction({
   state: { done: crdt.counter(), failed: crdt.counter() },
@@ -39,26 +37,22 @@ const worker = defineFunction({
 const functions = { worker };
 type Functions = typeof functions;
 
-/**
- * A call is a whole task, on a key that has no other.
- * @param version one side of a comparison with a commit
- */
-export async function stepping(nodeCount: 1 | 3, version?: Version): Promise<Subject> {
-  const product = version === undefined ? own : await loadVersion(version);
+/** A call is a whole task, on a key that has no other. */
+export function stepping(nodeCount: 1 | 3): Subject {
   return {
-    serve: (earlier) => serve(product, earlier, nodeCount),
-    connect: async (nodes) => steppingCaller(await product.connect<Functions>({ nodes })),
+    serve: (earlier) => serve(earlier, nodeCount),
+    connect: async (nodes) => steppingCaller(await connect<Functions>({ nodes })),
   };
 }
 
 export const steppingOnDisk: Subject = {
-  serve: (earlier) => serve(own, earlier, 1, { dataDir: ownFolder(), acks: "durable" }),
+  serve: (earlier) => serve(earlier, 1, { dataDir: ownFolder(), acks: "durable" }),
   connect: async (nodes) => steppingCaller(await connect<Functions>({ nodes })),
 };
 
 /** A call leaves a task that sleeps for a day. */
 export const sleeping: Subject = {
-  serve: (earlier) => serve(own, earlier, 1),
+  serve: (earlier) => serve(earlier, 1),
   async connect(nodes) {
     const client = await connect<Functions>({ nodes });
     return { call: (key) => client.get("worker", key).nap(), close: () => client.close() };
@@ -95,12 +89,11 @@ export const listing: Subject = {
 };
 
 async function serve(
-  product: Product,
   join: readonly string[],
   nodeCount: number,
   storage?: { dataDir: string; acks: "durable" },
 ): Promise<string> {
-  const node = await product.startNode({
+  const node = await startNode({
     functions,
     listen: { port: 0 },
     join,

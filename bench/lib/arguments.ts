@@ -1,7 +1,6 @@
 /** The command line of `npm run bench`. */
 import { parseArgs } from "node:util";
-import { copiesName } from "../cluster/copies-bench.ts";
-import { taskStepsName } from "../cluster/task-benches.ts";
+import { comparisons, usualComparisons } from "../cluster/comparisons.ts";
 
 export interface BenchArguments {
   /** Empty: all. */
@@ -22,10 +21,11 @@ export interface BenchArguments {
   readonly publish: boolean;
   /** A file of functions to be measured instead of the benches. */
   readonly functionsFile: string | undefined;
-  /** A commit to compare this tree with, instead of the benches. */
+  /** A commit to compare this tree with. */
   readonly against: string | undefined;
 }
 
+const comparable = Object.keys(comparisons);
 const repetitionsDefault = 5;
 const repetitionsMax = 100;
 const measureMsDefault = 500;
@@ -49,8 +49,9 @@ Measures the product beside reference programs in one interleaved run. Without a
                      docs/performance.md; with --smoke, writes copies to .cache/smoke instead
   --functions FILE   measures your own functions instead: every handler and query of the file that can
                      be called without an input, on 10,000 keys at random, with 1 and 64 calls at once
-  --against COMMIT   measures W1 on one and on three nodes, and the start of a node, beside that commit;
-                     with the bench ${copiesName} or ${taskStepsName}, that instead
+  --against COMMIT   compares this tree with that commit: ${usualComparisons.join(", ")}. Or name any of
+                     ${comparable.join(", ")};
+                     other benches that you name with them run as usual
   --profile FOLDER   every measured process writes a profile of its processor time there
   --help             prints this
 `;
@@ -78,28 +79,17 @@ export function parseBenchArguments(
       against: { type: "string" },
     },
   });
-  const unknown = positionals.filter((name) => !known.includes(name));
-  if (unknown.length > 0) {
-    throw new Error(`no bench is called ${unknown.join(", ")}; there are ${known.join(", ")}`);
-  }
+  const names = namesOf(positionals, known, values.against !== undefined);
   const { smoke, functions, publish } = values;
   if (publish && (positionals[0] ?? functions ?? values.against) !== undefined) {
     throw new Error("--publish chooses its own benches, so that all figures come from one run");
   }
   const measureMs = publish ? publishedMeasureMs : measureMsDefault;
-  if (functions !== undefined && positionals.length > 0) {
+  if (functions !== undefined && names.length > 0) {
     throw new Error("--functions measures your own functions, without any bench beside them");
   }
-  const isComparable =
-    functions === undefined &&
-    positionals.every((name) => name === copiesName || name === taskStepsName);
-  if (values.against !== undefined && !isComparable) {
-    throw new Error(
-      `--against compares W1 with a commit, or the bench ${copiesName} or ${taskStepsName}, and no other`,
-    );
-  }
   return {
-    names: positionals,
+    names,
     smoke,
     help: values.help,
     repetitions: count(
@@ -118,6 +108,22 @@ export function parseBenchArguments(
     functionsFile: functions,
     against: values.against,
   };
+}
+
+/** Returns the benches to run, given the words of the command line. */
+function namesOf(words: string[], known: readonly string[], hasCommit: boolean): string[] {
+  const unknown = words.filter((name) => !known.includes(name) && !comparable.includes(name));
+  if (unknown.length > 0) {
+    throw new Error(`no bench is called ${unknown.join(", ")}; there are ${known.join(", ")}`);
+  }
+  if (!hasCommit) {
+    const comparison = words.find((name) => !known.includes(name));
+    if (comparison !== undefined) throw new Error(`${comparison} needs --against COMMIT`);
+    return words;
+  }
+  if (words.length === 0) return usualComparisons;
+  if (words.some((name) => comparable.includes(name))) return words;
+  throw new Error(`--against compares ${comparable.join(", ")}, and no other bench`);
 }
 
 function count(option: string, text: string | undefined, preset: number, most: number): number {

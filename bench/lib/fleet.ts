@@ -100,6 +100,13 @@ export class Fleet {
     return measurement;
   }
 
+  /** Waits, and returns how much of one core the servers have used meanwhile. */
+  async percentOfCore(ms: number): Promise<number> {
+    const beforeUs = await timeUs(this.#servers);
+    await pause(ms);
+    return (100 * ((await timeUs(this.#servers)) - beforeUs)) / (ms * 1_000);
+  }
+
   /** The processes of one role. */
   pids(role: HostArguments["role"]): readonly number[] {
     return (role === "client" ? [this.#caller] : this.#servers).map(({ pid }) => pid);

@@ -4,8 +4,9 @@
  * every inner function.
  */
 import { spawn, type ChildProcess } from "node:child_process";
-import { bundle } from "../../scripts/programs/bundle.ts";
 import type { HostArguments, HostReport, HostRequest } from "./host-messages.ts";
+import { versionOf } from "./subjects.ts";
+import { programOf } from "./versions.ts";
 
 /** Some servers load their data before they are ready. */
 const startTimeoutMs = 300_000;
@@ -55,7 +56,7 @@ export class HostProcess {
 
   /** Resolves when it serves, or is connected. */
   static async start(options: HostProcessOptions): Promise<HostProcess> {
-    const [script = ""] = await bundle(["bench/lib/host.ts"]);
+    const script = await programOf("bench/lib/host.ts", versionOf(options.subject));
     const host = new HostProcess(script, options);
     try {
       host.#address = (await host.#next("ready", startTimeoutMs)).address;

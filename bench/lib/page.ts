@@ -40,6 +40,9 @@ th:first-child, td:first-child, th:nth-child(2), td:nth-child(2) { text-align: l
 
 export function htmlPage(report: Report): string {
   const targets = report.clusters.flatMap((cluster) => cluster.targets);
+  const clusters = report.clusters.filter(
+    ({ rows, invalid }) => rows.length > 0 || invalid !== undefined,
+  );
   return `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
@@ -50,7 +53,7 @@ export function htmlPage(report: Report): string {
 <p>${escaped(origin(report))}. Only ratios within one run count: rates depend on what else the
 machine does.</p>
 ${targets.length === 0 ? "" : targetSection(targets)}
-${report.clusters.map(clusterSection).join("\n")}
+${clusters.map(clusterSection).join("\n")}
 ${report.parts.length === 0 ? "" : section(partTitle, partTable(report.parts))}
 ${report.micro.length === 0 ? "" : section("Micro benches", microTable(report.micro))}
 </html>

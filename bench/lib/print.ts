@@ -13,7 +13,7 @@ import {
 export function printReport(report: Report): void {
   console.log(`\n${origin(report)}`);
   for (const cluster of report.clusters) {
-    printTable(cluster.title, clusterTable(cluster));
+    if (cluster.rows.length > 0) printTable(cluster.title, clusterTable(cluster));
     if (cluster.invalid !== undefined) console.log(`INVALID: ${cluster.invalid}`);
   }
   if (report.micro.length > 0) printTable("Micro benches", microTable(report.micro));

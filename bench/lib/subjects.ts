@@ -1,6 +1,7 @@
 /** Every subject by its name; loaded only in the processes that run it. */
 import type { Copies } from "../cluster/copies.ts";
 import type { Subject } from "./subject.ts";
+import type { Version } from "./versions.ts";
 
 const product = () => import("../cluster/latticework.ts");
 const tasks = () => import("../cluster/tasks.ts");
@@ -10,8 +11,16 @@ const transfers = () => import("../cluster/transfers.ts");
 const flow = () => import("../cluster/flow.ts");
 const busy = async () => (await import("../cluster/busy.ts")).busy;
 const sites = () => import("../cluster/realworld/sites.ts");
+const orders = () => import("../cluster/realworld/orders.ts");
+const carts = () => import("../cluster/carts/on-latticework.ts");
 const restate = () => import("../peers/restate.ts");
 const redis = () => import("../peers/redis.ts");
+
+type Row = readonly [
+  serverCount: number,
+  load: (file: string) => Promise<Subject>,
+  version?: Version,
+];
 
 /** How many server processes each has: none where all runs inside the load generator. */
 const subjects = {
@@ -52,21 +61,27 @@ const subjects = {
   tables: [3, async () => (await import("../cluster/tables.ts")).tables],
   realworld: [1, async () => (await sites()).onLatticework],
   "realworld-postgres": [1, async () => (await sites()).onPostgres],
-  orders: [1, async () => (await import("../cluster/realworld/orders.ts")).orders],
+  orders: [1, async () => (await orders()).orders],
+  "new-orders": [1, async () => (await orders()).newOrders],
+  carts: [1, async () => (await carts()).byClient],
+  "carts-by-http": [1, async () => (await carts()).byHttp],
+  "carts-in-redis": [1, async () => (await import("../cluster/carts/on-redis.ts")).inRedis],
   "one-node": [1, () => copies({ nodeCount: 1 })],
   "three-nodes": [3, () => copies({ nodeCount: 3 })],
   "three-nodes-128": [3, () => copies({ nodeCount: 3, partitions: 128 })],
-  "three-nodes-baseline": [3, () => copies({ nodeCount: 3, version: "baseline" })],
-  "one-node-baseline": [1, () => copies({ nodeCount: 1, version: "baseline" })],
+  "three-nodes-baseline": [3, () => copies({ nodeCount: 3 }), "baseline"],
+  "one-node-baseline": [1, () => copies({ nodeCount: 1 }), "baseline"],
   "latticework-replicated-128": [3, async () => (await product()).replicated128],
-  tree: [1, async () => (await product()).ofVersion("tree", 1)],
-  "tree-replicated": [3, async () => (await product()).ofVersion("tree", 3)],
-  baseline: [1, async () => (await product()).ofVersion("baseline", 1)],
-  "baseline-replicated": [3, async () => (await product()).ofVersion("baseline", 3)],
-  "tree-stepping": [1, async () => (await tasks()).stepping(1, "tree")],
-  "tree-replicated-stepping": [3, async () => (await tasks()).stepping(3, "tree")],
-  "baseline-stepping": [1, async () => (await tasks()).stepping(1, "baseline")],
-  "baseline-replicated-stepping": [3, async () => (await tasks()).stepping(3, "baseline")],
+  tree: [1, async () => (await product()).latticework, "tree"],
+  baseline: [1, async () => (await product()).latticework, "baseline"],
+  "tree-sending": [1, async () => (await product()).sending, "tree"],
+  "baseline-sending": [1, async () => (await product()).sending, "baseline"],
+  "tree-replicated": [3, async () => (await product()).replicated, "tree"],
+  "baseline-replicated": [3, async () => (await product()).replicated, "baseline"],
+  "tree-stepping": [1, async () => (await tasks()).stepping(1), "tree"],
+  "baseline-stepping": [1, async () => (await tasks()).stepping(1), "baseline"],
+  "tree-replicated-stepping": [3, async () => (await tasks()).stepping(3), "tree"],
+  "baseline-replicated-stepping": [3, async () => (await tasks()).stepping(3), "baseline"],
   "own-functions": [
     1,
     async (file: string) => (await import("../cluster/own-functions.ts")).ownFunctions(file),
@@ -92,14 +107,18 @@ const subjects = {
   "restate-stepping": [1, async () => (await restate()).restateStepping],
   "durable-objects": [1, async () => (await import("../peers/durable-objects.ts")).durableObjects],
   moleculer: [1, async () => (await import("../peers/moleculer.ts")).moleculer],
-} as const satisfies Readonly<
-  Record<string, readonly [serverCount: number, load: (file: string) => Promise<Subject>]>
->;
+} as const satisfies Readonly<Record<string, Row>>;
 
 export type SubjectName = keyof typeof subjects;
 
 export function serverCountOf(name: SubjectName): number {
   return subjects[name][0];
+}
+
+/** The version that a subject runs, if it is one side of a comparison with a commit. */
+export function versionOf(name: SubjectName): Version | undefined {
+  const row: Row = subjects[name];
+  return row[2];
 }
 
 /** @param functionsFile of a user, for the subject that measures one */

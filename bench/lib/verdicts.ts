@@ -61,6 +61,17 @@ export function judgeWorst(
   };
 }
 
+/** Judges a single value that may not exceed the limit. Without a limit, the value is only shown. */
+export function judgeValue(
+  { name, says, limit }: Pick<JudgedTarget, "name" | "says"> & { limit?: number | undefined },
+  value: number,
+): JudgedTarget {
+  const unjudged = { name, says, limit: 0, wanted: "", verdict: "not judged" } as const;
+  if (Number.isNaN(value)) return { ...unjudged, reason: "not measured" };
+  if (limit === undefined) return { ...unjudged, value, reason: "no aim" };
+  return judgeWorst({ name, says, limit }, [value]);
+}
+
 /** Judges ratios whose median must reach the limit. */
 export function judgeMedian(
   target: Pick<JudgedTarget, "name" | "says" | "limit">,

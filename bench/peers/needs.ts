@@ -23,6 +23,7 @@ const needs: Partial<Record<SubjectName, readonly Need[]>> = {
   "one-durable-by-undici": ["undici"],
   "redis-function": [...redis, "undici"],
   "redis-function-durable": [...redis, "undici"],
+  "carts-in-redis": ["redis-server"],
   restate,
   "restate-stepping": restate,
   "durable-objects": ["workerd", "undici"],

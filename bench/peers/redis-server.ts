@@ -53,3 +53,10 @@ export async function startRedis({ primary, isDurable = false }: RedisOptions): 
   });
   return `${host}:${port}`;
 }
+
+/** Reads a server's processor time, in microseconds, from its answer to `INFO cpu`. */
+export function processorUsIn(info: string): number {
+  const secondsOf = (name: string): number =>
+    Number(new RegExp(`^${name}:([\\d.]+)`, "m").exec(info)?.[1]);
+  return (secondsOf("used_cpu_user") + secondsOf("used_cpu_sys")) * 1e6;
+}

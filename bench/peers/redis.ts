@@ -11,7 +11,7 @@ import { bestOf } from "./best-of.ts";
 import { httpCounter } from "./http-client.ts";
 import { host, listen } from "./program.ts";
 import { openRedis, type Redis } from "./redis-client.ts";
-import { startRedis, type RedisOptions } from "./redis-server.ts";
+import { processorUsIn, startRedis, type RedisOptions } from "./redis-server.ts";
 
 /** `INCR`, with automatic pipelining. */
 export const redis = redisSubject(([address = ""]) => {
@@ -156,8 +156,5 @@ async function serveRedis(options: RedisOptions): Promise<string> {
 
 async function programTimeUs(): Promise<number> {
   observer ??= openRedis(ownAddress);
-  const info = await observer.info("cpu");
-  const secondsOf = (name: string): number =>
-    Number(new RegExp(`^${name}:([\\d.]+)`, "m").exec(info)?.[1]);
-  return (secondsOf("used_cpu_user") + secondsOf("used_cpu_sys")) * 1e6;
+  return processorUsIn(await observer.info("cpu"));
 }

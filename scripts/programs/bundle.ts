@@ -44,13 +44,18 @@ const asFromItsSource: Plugin = {
  * resolves with the paths of their bundles, in the same order. It is done once for the same files and
  * the same sources, by any number of processes at the same time; what nobody used for a day is removed.
  * @param root of the checkout, where the packages are that stay outside of the bundles
+ * @param plugin changes the bundles; its name must identify what it does
  * @throws Error that says which file cannot be read or parsed
  */
-export async function bundle(files: readonly string[], root = repositoryRoot): Promise<string[]> {
+export async function bundle(
+  files: readonly string[],
+  root = repositoryRoot,
+  plugin?: Plugin,
+): Promise<string[]> {
   const store = path.join(root, ".cache", "programs");
-  const folder = path.join(store, hashOfSources(files, root));
+  const folder = path.join(store, hashOfSources(files, root) + (plugin?.name ?? ""));
   if (statSync(folder, { throwIfNoEntry: false }) === undefined) {
-    write(folder, await build(files, root));
+    write(folder, await build(files, root, plugin));
     removeUnused(store);
   }
   const now = new Date();
@@ -71,11 +76,15 @@ function hashOfSources(files: readonly string[], root: string): string {
   return hash.digest("hex").slice(0, 16);
 }
 
-async function build(files: readonly string[], root: string): Promise<readonly OutputFile[]> {
+async function build(
+  files: readonly string[],
+  root: string,
+  plugin?: Plugin,
+): Promise<readonly OutputFile[]> {
   const { outputFiles } = await esbuild.build({
     absWorkingDir: root,
     entryPoints: files.map((file, i) => ({ in: path.resolve(root, file), out: nameOf(i) })),
-    plugins: [asFromItsSource],
+    plugins: [asFromItsSource, ...(plugin ? [plugin] : [])],
     define,
     // As deep as the folder that it will be in, for the paths in source maps.
     outdir: path.join(root, ".cache", "programs", "bundle"),

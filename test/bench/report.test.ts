@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { check } from "prettier";
-import { benchesAgainst, clusterBenches, w1 } from "../../bench/cluster/benches.ts";
+import { clusterBenches, w1 } from "../../bench/cluster/benches.ts";
+import { comparisons } from "../../bench/cluster/comparisons.ts";
 import type { Target } from "../../bench/lib/cluster-bench.ts";
 import { Latencies } from "../../bench/lib/latencies.ts";
 import type { Load } from "../../bench/lib/load.ts";
@@ -85,7 +86,7 @@ test("a run in which a subject answered nothing is invalid, and has no ratio to 
 });
 
 test("a start is judged by how much later it is ready than that of a commit", () => {
-  const [target] = benchesAgainst("HEAD").at(-1)!.targets!;
+  const [target] = comparisons["start"]!("HEAD").targets!;
   const verdict = (startMs: number) => {
     const cells = [cell("tree", [1], { startMs }), cell("baseline", [1], { startMs: 300 })];
     const load = target!.of[1];

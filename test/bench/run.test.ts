@@ -10,6 +10,7 @@ import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { bundle } from "../../scripts/programs/bundle.ts";
 import { parseBenchArguments } from "../../bench/lib/arguments.ts";
 import type { Report } from "../../bench/lib/report.ts";
+import { earlierRelease, earliestRelease, lastRelease } from "../support/last-release.ts";
 
 interface Run {
   readonly status: number | null;
@@ -67,6 +68,27 @@ test("benches of every kind run in their smoke size, and write what they found",
   }
 });
 
+test("carts, stored keys and an idle node are measured in their smoke size", () => {
+  const { stdout, stderr } = bench("carts", "stored-keys", "idle", ...smallest, "--ms", "20");
+  assert.doesNotMatch(stderr, /failed|did not start/);
+  assert.match(stdout, /carts-by-http +show a table of 20/);
+  assert.match(stdout, /last 50 rows: .* (met|missed)$/m);
+  assert.match(stdout, /% of a core .* (met|missed)$/m);
+});
+
+for (const commit of [earliestRelease, earlierRelease, lastRelease]) {
+  test(`--against compares the processor time of a call with the release at ${commit}`, () => {
+    const { stdout } = bench("sends", "--against", commit, ...smallest, "--ms", "20");
+    assert.match(stdout, /processor time per call.* (met|missed)$/m);
+  });
+}
+
+test("--against runs the commit's own code, and fails if that lacks what a bench uses", () => {
+  const { status, stderr } = bench("cold-reads", "--against", earlierRelease, ...smallest);
+  assert.equal(status, 1);
+  assert.match(stderr, /table is not a function/);
+});
+
 test("--functions measures what can be called without an input, and names the rest", () => {
   const file = "examples/cart/functions.ts";
   const { stdout, stderr } = bench("--functions", file, ...smallest, "--ms", "100", "--markdown");
@@ -108,6 +130,7 @@ test("a wrong argument ends with one line that says what is right", () => {
   assert.throws(() => parse("--repetitions", "0"), /--repetitions takes a whole number, 1 … 100/);
   assert.throws(() => parse("w1", "--functions", "cart.ts"), /without any bench beside them/);
   assert.throws(() => parse("w1", "--against", "HEAD"), /and no other/);
+  assert.throws(() => parse("counters"), /needs --against/);
   assert.throws(() => parse("w1", "--publish"), /come from one run/);
 });
 

@@ -14,6 +14,7 @@ import { median } from "../../lib/statistics.ts";
 import { judgeWorst, number, type JudgedTarget } from "../../lib/verdicts.ts";
 import { fill } from "../cold-keys/fill.ts";
 import type { Functions } from "../cold-keys/functions.ts";
+import { orderBytes, orderLines } from "../stored-keys/data.ts";
 import { bucketBench } from "./bench.ts";
 
 const { name } = bucketBench;
@@ -21,8 +22,7 @@ const warmUpMs = 10_000;
 const measureMs = 20_000;
 /** A call counts as held up by a cut if it runs within this time of the cut's instant. */
 const nearMs = 20;
-const cartSize = { lineCount: 40, lineBytes: 500 };
-const cartCount = 1e9 / (cartSize.lineCount * cartSize.lineBytes);
+const cartCount = 1e9 / orderBytes;
 
 export async function measurePauseAndLoad(): Promise<JudgedTarget[]> {
   return [await measurePause(), await measureLoad()];
@@ -70,14 +70,14 @@ async function measureLoad(): Promise<JudgedTarget> {
   try {
     {
       await using client = await connect<Functions>({ nodes: [node.address] });
-      await fill(client, [0, cartCount], cartSize);
+      await fill(client, [0, cartCount], orderLines.length);
     }
     await node.leave();
     const begunAt = performance.now();
     node = await start();
     const seconds = (performance.now() - begunAt) / 1_000;
     await using client = await connect<Functions>({ nodes: [node.address] });
-    if ((await client.get("cart", keyOf(cartCount - 1)).read()) !== cartSize.lineCount)
+    if ((await client.get("cart", keyOf(cartCount - 1)).read()) !== orderLines.length)
       throw new Error("the last cart was not loaded");
     const says = "seconds to start from a folder with 1 GB in keys of 20 KB";
     return judgeWorst({ name, says, limit: 60 }, [seconds]);

@@ -1,5 +1,5 @@
 /**
- * Measures calls and restarts on a node that holds ten times its heap in keys of 20 KB.
+ * Measures hot keys and restarts on a node that holds ten times its heap in keys of 20 KB.
  * `BENCH_COLD_GB=10` sets another amount of data, and the heap with it. The operating system's page
  * cache is left as it is, so on a machine with spare memory, reads do not reach the disk.
  */
@@ -8,18 +8,17 @@ import { connect } from "latticework/client";
 import { NodeProcess } from "../../../scripts/cluster/node-process.ts";
 import { closedLoop } from "../../lib/closed-loop.ts";
 import { Latencies } from "../../lib/latencies.ts";
-import { closed, keyOf } from "../../lib/load.ts";
+import { closed } from "../../lib/load.ts";
 import { ownFolder } from "../../lib/own-folder.ts";
-import { median } from "../../lib/statistics.ts";
 import { judgeMedian, judgeWorst, number, type JudgedTarget } from "../../lib/verdicts.ts";
+import { orderBytes, orderLines } from "../stored-keys/data.ts";
 import { coldKeysBench, hotShareMin } from "./bench.ts";
 import { fill } from "./fill.ts";
 import type { Functions } from "./functions.ts";
 
 const { name } = coldKeysBench;
 const gigabytes = Number(process.env["BENCH_COLD_GB"] ?? 1.3);
-const size = { lineCount: 40, lineBytes: 500 };
-const keyCount = Math.round((gigabytes * 1e9) / (size.lineCount * size.lineBytes));
+const keyCount = Math.round((gigabytes * 1e9) / orderBytes);
 const heapMb = Math.max(128, Math.round(gigabytes * 100));
 /** This many keys stay awake in the smallest heap. */
 const hotKeyCount = 100;
@@ -28,31 +27,17 @@ const timing = { warmUpMs: 500, measureMs: 1_000 };
 /** A start whose time is linear in the data gives 1. The rest allows for noise. */
 const startGrowthMax = 1.25;
 
-const comparisons = [
-  { calls: "writes to hot keys", operation: "write", keys: hotKeyCount, limit: hotShareMin },
-  { calls: "random reads", operation: "read", keys: keyCount, limit: 1 / 3 },
-  { calls: "random writes", operation: "write", keys: keyCount, limit: 1 / 3 },
-] as const;
-
 export async function measureFullNode(): Promise<JudgedTarget[]> {
   await using full = new Shop(["--cold-keys"]);
   const start = await fillAndRestart(full);
   await using small = new Shop([]);
   await small.restart();
   await small.growTo(hotKeyCount);
-  const targets = [start];
-  for (const { calls, operation, keys, limit } of comparisons) {
-    const rates: number[] = [];
-    const ratios: number[] = [];
-    for (let repetition = 0; repetition < repetitions; repetition++) {
-      const rate = await full.callsPerS(operation, keys);
-      rates.push(rate);
-      ratios.push(rate / (await small.callsPerS(operation, hotKeyCount)));
-    }
-    const says = `${calls} in ${gigabytes} GB (${number(median(rates))}/s), beside a node whose keys are all awake`;
-    targets.push(judgeMedian({ name, says, limit }, ratios));
-  }
-  return targets;
+  const ratios: number[] = [];
+  while (ratios.length < repetitions)
+    ratios.push((await full.hotWritesPerS()) / (await small.hotWritesPerS()));
+  const says = `writes to hot keys in ${gigabytes} GB, beside a node whose keys are all awake`;
+  return [start, judgeMedian({ name, says, limit: hotShareMin }, ratios)];
 }
 
 /** Compares the time to load a tenth of the data with the time to load all of it. */
@@ -93,19 +78,17 @@ class Shop {
 
   async growTo(cartCount: number): Promise<void> {
     await using client = await this.#connect();
-    await fill(client, [this.#cartCount, cartCount], size);
+    await fill(client, [this.#cartCount, cartCount], orderLines.length);
     this.#cartCount = cartCount;
   }
 
-  /** Calls carts that are drawn uniformly from the first `keys`. */
-  async callsPerS(operation: "read" | "write", keys: number): Promise<number> {
+  async hotWritesPerS(): Promise<number> {
     await using client = await this.#connect();
-    // The loop's own keys are the same in every run, and would still be in memory.
-    const call = async (): Promise<void> => {
-      const cart = client.get("cart", keyOf(Math.floor(Math.random() * keys)));
-      assert.equal(await cart[operation](), size.lineCount);
+    const call = async (key: string): Promise<void> => {
+      assert.equal(await client.get("cart", key).write(), orderLines.length);
     };
-    return (await closedLoop({ call }, closed(64), timing, new Latencies())).callsPerS;
+    const load = closed(64, { keys: hotKeyCount });
+    return (await closedLoop({ call }, load, timing, new Latencies())).callsPerS;
   }
 
   #connect() {

@@ -1,21 +1,12 @@
 /** Carts of any size, which a node fills by itself, so that the client's speed does not matter. */
-import { randomBytes } from "node:crypto";
 import { crdt, defineFunction } from "latticework";
-
-export interface CartSize {
-  readonly lineCount: number;
-  readonly lineBytes: number;
-}
+import { orderLines, type OrderLine } from "../stored-keys/data.ts";
 
 const cart = defineFunction({
-  state: { lines: crdt.map<string>(), visits: crdt.counter() },
+  state: { lines: crdt.map<OrderLine>(), visits: crdt.counter() },
   handlers: {
-    fill(ctx, { lineCount, lineBytes }: CartSize) {
-      const bytes = randomBytes((lineCount * lineBytes) / 2);
-      for (let line = 0; line < lineCount; line++) {
-        const from = (line * lineBytes) / 2;
-        ctx.state.lines.set(`sku-${line}`, bytes.toString("hex", from, from + lineBytes / 2));
-      }
+    fill(ctx, lineCount: number) {
+      for (const [sku, line] of orderLines.slice(0, lineCount)) ctx.state.lines.set(sku, line);
     },
     write(ctx) {
       ctx.state.visits.add(1);

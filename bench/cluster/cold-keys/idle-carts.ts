@@ -11,17 +11,18 @@ import { liveBytes } from "../../../scripts/cluster/reports/live-bytes.ts";
 import { until } from "../../../scripts/cluster/until.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import { meteredKeysMax } from "../../../src/runtime/metering/metering.ts";
+import { eachIndex } from "../../lib/each-index.ts";
 import { keyOf, newKeysFrom } from "../../lib/load.ts";
 import { ownFolder } from "../../lib/own-folder.ts";
 import { judgeWorst, number, type JudgedTarget } from "../../lib/verdicts.ts";
 import { coldKeysBench } from "./bench.ts";
-import { eachKey, fill } from "./fill.ts";
+import { fill } from "./fill.ts";
 import { functions, type Functions } from "./functions.ts";
 
 const { name } = coldKeysBench;
 /** The meter drops this many keys at a time, so it is equally full before and after a batch. */
 const batchSize = meteredKeysMax / 2;
-const size = { lineCount: 30, lineBytes: 40 };
+const lineCount = 15;
 const packedRatioMax = 1.5;
 const coldBytesMax = 200;
 
@@ -35,12 +36,12 @@ export async function weighIdleCarts(): Promise<JudgedTarget[]> {
     const options = { nodes: [node.identity.address], protection: false };
     await using client = await connect<Functions>(options);
     // Fill the bounded tables of recently called keys, so that they do not grow with the carts.
-    await eachKey([newKeysFrom, newKeysFrom + 2 * meteredKeysMax], (key) =>
-      client.get("cart", key).read(),
+    await eachIndex(newKeysFrom, newKeysFrom + 2 * meteredKeysMax, (index) =>
+      client.get("cart", keyOf(index)).read(),
     );
-    await fill(client, [0, batchSize], size);
+    await fill(client, [0, batchSize], lineCount);
     const before = await weigh(node, "cold");
-    await fill(client, [batchSize, 2 * batchSize], size);
+    await fill(client, [batchSize, 2 * batchSize], lineCount);
     const packed = ((await weigh(node, "packed")) - before) / batchSize;
     const cold = ((await weigh(node, "cold")) - before) / batchSize;
     const encoded = encodedBytes(node, { functionName: "cart", key: keyOf(0) });

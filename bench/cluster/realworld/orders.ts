@@ -1,7 +1,7 @@
 /** A client asks for a customer's ten newest orders, among few and among many. */
 import assert from "node:assert/strict";
 import { crdt, defineFunction } from "latticework";
-import { connect } from "latticework/client";
+import { connect, type Client } from "latticework/client";
 import { startNode } from "latticework/node";
 import type { Caller, Subject } from "../../lib/subject.ts";
 import { each, orderCounts, searchName, times } from "./data.ts";
@@ -28,7 +28,7 @@ const anyUpTo = (count: number) => 1 + Math.floor(Math.random() * count);
 
 export const orders: Subject = {
   async serve() {
-    const node = await startNode({ functions, listen: { port: 0 }, logger: "error" });
+    const node = await start();
     for (const name of names)
       await each(times(orderCounts[name], Number), (n) =>
         node.get(name, `order-${n}`).place(customerOf(n)),
@@ -38,11 +38,7 @@ export const orders: Subject = {
   async connect(nodes) {
     const client = await connect<typeof functions>({ nodes });
     const query = () => client.get("few", `order-${anyUpTo(queriedKeyCount)}`).at();
-    const search = async (name: keyof typeof functions) => {
-      const where = { customer: customerOf(anyUpTo(orderCounts[name])) };
-      const newest = client.find(name, where, { order: "at", descending: true, limit });
-      assert.equal((await newest.page()).items.length, limit);
-    };
+    const search = (name: keyof typeof functions) => findNewest(client, name, orderCounts[name]);
     const of = (operation: string): Caller => {
       const name = names.find((one) => searchName(orderCounts[one]) === operation);
       return { call: name === undefined ? query : () => search(name) };
@@ -50,3 +46,30 @@ export const orders: Subject = {
     return { call: () => search("few"), of };
   },
 };
+
+/** Starts empty, and each call places an order. The check is a search, so it builds the index. */
+export const newOrders: Subject = {
+  serve: async () => (await start()).address,
+  async connect(nodes) {
+    const client = await connect<typeof functions>({ nodes });
+    let count = 0;
+    return {
+      call: () => client.get("many", `order-${++count}`).place(customerOf(count)),
+      check: () => findNewest(client, "many", count),
+    };
+  },
+};
+
+function start() {
+  return startNode({ functions, listen: { port: 0 }, logger: "error" });
+}
+
+async function findNewest(
+  client: Client<typeof functions>,
+  name: keyof typeof functions,
+  orderCount: number,
+): Promise<void> {
+  const where = { customer: customerOf(anyUpTo(orderCount)) };
+  const newest = client.find(name, where, { order: "at", descending: true, limit });
+  assert.equal((await newest.page()).items.length, limit);
+}

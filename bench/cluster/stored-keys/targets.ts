@@ -1,0 +1,104 @@
+/** Fills a shop (`shop.ts`), restarts it in a new process, and judges what it reports. */
+import { fork } from "node:child_process";
+import { once } from "node:events";
+import { connect } from "latticework/client";
+import { closedLoop } from "../../lib/closed-loop.ts";
+import { Latencies } from "../../lib/latencies.ts";
+import { closed } from "../../lib/load.ts";
+import { ownFolder } from "../../lib/own-folder.ts";
+import { time } from "../../lib/tables.ts";
+import { judgeMedian, judgeValue, number, type JudgedTarget } from "../../lib/verdicts.ts";
+import { programOf, type Version } from "../../lib/versions.ts";
+import { coldReadsName, storedKeysBench } from "./bench.ts";
+import { orderKeyOf, stockOf } from "./data.ts";
+import type { Functions } from "./functions.ts";
+import type { ShopArguments, ShopReport } from "./shop.ts";
+
+const { name } = storedKeysBench;
+const heapMb = 128;
+const coldCallerCount = 16;
+/** The most processor time for each kind of work, as a multiple of that with JSON in a file. */
+const timeAims = {
+  start: 3,
+  "first search": 2,
+  "read 20 KB": 2,
+  "change 20 KB": 3.5,
+  "last 50 rows": 50,
+  "read 2 KB": undefined,
+  "change 2 KB": undefined,
+};
+const writtenBytesAims = { "change 20 KB": 4_000, "append a row": 100_000 };
+
+export async function measureStoredKeys(isSmoke: boolean): Promise<JudgedTarget[]> {
+  await using shop = await restartedShop("read and change", isSmoke);
+  const times = Object.entries(timeAims).map(([work, limit]) => {
+    const { us, jsonUs = NaN } = shop.costs[work]!;
+    const says = `${work}: processor time (${time(us)}), beside JSON in a file`;
+    return judgeValue({ name, says, limit }, us / jsonUs);
+  });
+  const bytes = Object.entries(writtenBytesAims).map(([work, limit]) =>
+    judgeValue({ name, says: `${work}: bytes written`, limit }, shop.costs[work]!.writtenBytes),
+  );
+  return [...times, ...bytes, await measureHotKey(shop.address, isSmoke)];
+}
+
+/** Each version reads a folder that it has written itself. */
+export async function compareColdReads(commit: string, isSmoke: boolean): Promise<JudgedTarget[]> {
+  const costsOf = async (version: Version) => {
+    await using shop = await restartedShop("read", isSmoke, version);
+    return shop.costs;
+  };
+  const [own, other] = [await costsOf("tree"), await costsOf("baseline")];
+  return Object.entries(own).map(([work, { us }]) => {
+    const otherUs = other[work]!.us;
+    const says = `${work}: speed by processor time (${time(us)}), beside ${commit} (${time(otherUs)})`;
+    return judgeMedian({ name: coldReadsName, says, limit: 1 }, [otherUs / us]);
+  });
+}
+
+/** One client reads a single order, first alone and then while another reads all the large ones. */
+async function measureHotKey(address: string, isSmoke: boolean): Promise<JudgedTarget> {
+  await using hot = await connect<Functions>({ nodes: [address] });
+  await using cold = await connect<Functions>({ nodes: [address] });
+  const { small, large } = stockOf(isSmoke);
+  const timing = { warmUpMs: 500, measureMs: isSmoke ? 250 : 3_000 };
+  const loop = (callerCount: number, call: () => Promise<unknown>) =>
+    closedLoop({ call }, closed(callerCount), timing, new Latencies());
+  const readHot = () => loop(1, () => hot.get("order", orderKeyOf(small, 0)).status());
+  let visit = 0;
+  const alone = await readHot();
+  const [beside, { callsPerS }] = await Promise.all([
+    readHot(),
+    loop(coldCallerCount, () => cold.get("order", orderKeyOf(large, visit++)).status()),
+  ]);
+  const says =
+    `median ms of a hot key beside ${coldCallerCount} cold callers at ${number(callsPerS)}/s ` +
+    `(p99 ${time(beside.p99Us)}; alone ${time(alone.p50Us)})`;
+  return judgeValue({ name, says }, beside.p50Us / 1_000);
+}
+
+async function restartedShop(job: ShopArguments["job"], isSmoke: boolean, version?: Version) {
+  const program = await programOf("bench/cluster/stored-keys/shop.ts", version);
+  const dataDir = ownFolder();
+  const filled = await runShop(program, { job: "fill", dataDir, isSmoke });
+  await filled[Symbol.asyncDispose]();
+  return runShop(program, { job, dataDir, isSmoke });
+}
+
+async function runShop(
+  program: string,
+  args: ShopArguments,
+): Promise<ShopReport & AsyncDisposable> {
+  const execArgv = [`--max-old-space-size=${heapMb}`];
+  const child = fork(program, [JSON.stringify(args)], { execArgv, serialization: "advanced" });
+  const exited = once(child, "exit");
+  const failed = exited.then(() => Promise.reject(new Error(`the shop failed to ${args.job}`)));
+  const [report] = (await Promise.race([once(child, "message"), failed])) as [ShopReport];
+  return {
+    ...report,
+    async [Symbol.asyncDispose]() {
+      if (child.connected) child.disconnect();
+      await exited;
+    },
+  };
+}

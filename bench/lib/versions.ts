@@ -1,0 +1,73 @@
+/**
+ * The two versions of the product that `--against` compares. A program of the bench is bundled once
+ * for each, and then gets that version wherever it imports the product.
+ */
+import { execFileSync } from "node:child_process";
+import { mkdirSync, readdirSync, rmSync } from "node:fs";
+import path from "node:path";
+import { pathToFileURL } from "node:url";
+import { build, type Plugin } from "esbuild";
+import { repositoryRoot } from "../../scripts/checks/source-files.ts";
+import { bundle } from "../../scripts/programs/bundle.ts";
+
+/** The working tree, or the commit that it is compared with. */
+export type Version = "tree" | "baseline";
+
+/** The folder is inside the checkout, so both versions use today's packages. */
+const folder = path.join(repositoryRoot, ".cache", "versions");
+
+/** @throws Error with what git says of a commit that it does not know */
+export async function buildVersions(commit: string): Promise<void> {
+  rmSync(folder, { recursive: true, force: true });
+  mkdirSync(folder, { recursive: true });
+  const archive = path.join(folder, "src.tar");
+  execFileSync("git", ["archive", "-o", archive, "--end-of-options", commit, "src"], {
+    cwd: repositoryRoot,
+    stdio: "pipe",
+  });
+  execFileSync("tar", ["-xf", archive], { cwd: folder });
+  await compile(path.join(folder, "src"), "baseline");
+  await compile(path.join(repositoryRoot, "src"), "tree");
+}
+
+/** Returns the path of a program's bundle. Without a version, the bundle contains this tree. */
+export async function programOf(file: string, version: Version | undefined): Promise<string> {
+  const [program] = await bundle([file], repositoryRoot, version && importing(version));
+  return program!;
+}
+
+/** Compiles file by file, as the package is shipped. */
+async function compile(source: string, version: Version): Promise<void> {
+  const keepImports: Plugin = {
+    name: "keep imports",
+    setup: (hooks) =>
+      hooks.onResolve({ filter: /./ }, ({ kind, path: file }) =>
+        kind === "entry-point" ? undefined : { path: file.replace(/\.ts$/, ".js"), external: true },
+      ),
+  };
+  await build({
+    entryPoints: readdirSync(source, { recursive: true, encoding: "utf8" })
+      .filter((file) => file.endsWith(".ts"))
+      .map((file) => path.join(source, file)),
+    outdir: path.join(folder, version),
+    tsconfig: path.join(repositoryRoot, "tsconfig.json"),
+    plugins: [keepImports],
+    // Plugins see imports only while bundling.
+    bundle: true,
+    format: "esm",
+    target: "node20.19",
+    logLevel: "silent",
+  });
+}
+
+function importing(version: Version): Plugin {
+  return {
+    name: version,
+    setup: (hooks) =>
+      hooks.onResolve({ filter: /^latticework(\/|$)|\/src\/entry\// }, ({ path: name }) => {
+        const entry = name === "latticework" ? "main" : path.basename(name, ".ts");
+        const file = path.join(folder, version, "entry", `${entry}.js`);
+        return { path: pathToFileURL(file).href, external: true };
+      }),
+  };
+}
