@@ -5,6 +5,7 @@ import { createServer } from "node:http";
 import { test } from "node:test";
 import { SignJWT } from "jose";
 import { jwtAuth, type Authenticate, type JwtOptions } from "../../src/entry/node.ts";
+import { tokenBytesMax, VerifiedTokens } from "../../src/gateway/auth/verified-tokens.ts";
 import type { LatticeError } from "../../src/model/error.ts";
 import { listen } from "./support/listen.ts";
 
@@ -125,4 +126,61 @@ test("forged tokens are refused for good, and share their fetches of the key set
   const outcomes = await Promise.all(forged.map((token) => outcome(served.auth, token)));
   assert.deepEqual(new Set(outcomes), new Set(["unauthenticated"]));
   assert.ok(served.issuer.fetchCount <= 3, String(served.issuer.fetchCount));
+});
+
+test("a signature is verified once, and `principal` gets its own claims every time", async (t) => {
+  const verify = t.mock.method(crypto.subtle, "verify");
+  let count = 0;
+  const auth = jwtAuth({
+    key: secret,
+    audience: "app",
+    principal: ({ roles }) => ({ id: `${(roles as string[]).pop()!} ${++count}` }),
+  });
+  const token = sign(bytesOf(secret), { roles: ["guest"] });
+  for (const id of ["guest 1", "guest 2", "guest 3"]) assert.equal(await outcome(auth, token), id);
+  assert.equal(verify.mock.callCount(), 1);
+  const unsigned = token.then((text) => text.replace(/[^.]+$/, "AAAA"));
+  assert.equal(await outcome(auth, unsigned), "unauthenticated");
+});
+
+test("a remembered token is valid only in its time, and with its secret", async (t) => {
+  const key = bytesOf(secret);
+  const auth = jwtAuth({ key, audience: "app" });
+  const now = Date.now();
+  t.mock.timers.enable({ apis: ["Date"], now });
+  const token = sign(key, { nbf: inSeconds(0) });
+  for (const [laterS, expected] of [
+    [0, "ann"],
+    [3_600, "unauthenticated"],
+    [-61, "unavailable"],
+    [3_599, "ann"],
+  ] as const) {
+    t.mock.timers.setTime(now + laterS * 1_000);
+    assert.equal(await outcome(auth, token), expected);
+  }
+  key.reverse();
+  assert.equal(await outcome(auth, token), "unauthenticated");
+});
+
+for (const cause of ["age", "a new key"]) {
+  test(`a remembered token ends with its key, when the set is fetched for ${cause}`, async (t) => {
+    using served = await startIssuer();
+    const verify = t.mock.method(crypto.subtle, "verify");
+    const token = sign(served.publish("old"), {}, "old");
+    for (let count = 0; count < 4; count++) assert.equal(await outcome(served.auth, token), "ann");
+    assert.ok(verify.mock.callCount() <= 2);
+    served.issuer.keys.length = 0;
+    const key = served.publish("new");
+    if (cause === "age") t.mock.timers.enable({ apis: ["Date"], now: Date.now() + 600_000 });
+    else assert.equal(await outcome(served.auth, sign(key, {}, "new")), "ann");
+    assert.equal(await outcome(served.auth, token), "unauthenticated");
+  });
+}
+
+test("only so many tokens are remembered", () => {
+  const verified = new VerifiedTokens();
+  const tokens = ["a", "b", "c"].map((letter) => letter.repeat(tokenBytesMax / 2));
+  for (const token of tokens) verified.add(token, "keys", {});
+  assert.equal(verified.claimsOf(tokens[0]!, "keys"), undefined);
+  assert.deepEqual(verified.claimsOf(tokens[2]!, "keys"), {});
 });

@@ -9,8 +9,10 @@ import { LatticeError } from "../../model/error.ts";
 import type { Grant, Principal } from "../../model/principal.ts";
 import type { Authenticate } from "../../runtime/clients/access.ts";
 import { wallNow } from "../../platform/node/real-time.ts";
+import { sha256 } from "../../platform/node/sha256.ts";
 import { checkJwtKey, type JwtKey } from "./jwt-key.ts";
 import { KeySet } from "./key-set.ts";
+import { VerifiedTokens } from "./verified-tokens.ts";
 
 /** The claims of a verified JSON Web Token. */
 export interface JwtClaims {
@@ -53,7 +55,11 @@ const earlyToleranceSDefault = 60;
 /** A token that will become valid within this many seconds gets a retryable error. */
 const earlyRetrySMax = 300;
 
-type Verify = (token: string) => Promise<{ readonly payload: JwtClaims }>;
+interface Verifier {
+  verify(token: string, rules: JWTVerifyOptions): Promise<{ readonly payload: JwtClaims }>;
+  /** Returns a value that changes whenever the keys may have, or `undefined` if they are unknown. */
+  currentKeys(): unknown;
+}
 
 /**
  * Creates an `auth` function that accepts valid JSON Web Tokens with an `exp` claim. While the key
@@ -65,15 +71,22 @@ export function jwtAuth(options: JwtOptions): Authenticate {
   const rules = rulesOf(options, key);
   const lateS = options.clockTolerance ?? 0;
   const principal = options.principal ?? ((claims: JwtClaims) => principalOf(claims, lateS));
-  let verify: Verify | undefined;
+  const verified = new VerifiedTokens();
+  let library: typeof jose | undefined;
+  let verifier: Verifier | undefined;
   return async ({ token }) => {
     if (token === undefined) return undefined;
-    const library = await import("jose");
+    library ??= await import("jose");
     try {
-      verify ??= verifier(key, rules, library);
-      const { payload } = await verify(token);
+      verifier ??= verifierOf(key, library);
+      const keys = verifier.currentKeys();
+      const known = verified.claimsOf(token, keys);
+      if (known !== undefined && isValidNow(known, rules.clockTolerance, lateS))
+        return principal(known);
+      const { payload } = await verifier.verify(token, rules);
       // `jose` applies one tolerance to both `nbf` and `exp`, so `exp` is checked again.
       if (payload.exp! + lateS <= wallNow() / 1_000) throw refusal("it has expired");
+      verified.add(token, keys, payload);
       return principal(payload);
     } catch (error) {
       if (!(error instanceof library.errors.JOSEError)) throw error;
@@ -108,12 +121,19 @@ function isShared(key: JwtKey): boolean {
   return key instanceof Uint8Array || ("type" in key && key.type === "secret");
 }
 
-function verifier(key: JwtKey, rules: JWTVerifyOptions, library: typeof jose): Verify {
-  if (!(key instanceof URL)) {
-    return (token) => library.jwtVerify(token, key as KeyObject | Uint8Array, rules);
-  }
-  const keys = new KeySet(key, library);
-  return (token) => keys.verify(token, rules);
+function verifierOf(key: JwtKey, library: typeof jose): Verifier {
+  if (key instanceof URL) return new KeySet(key, library);
+  return {
+    verify: (token, rules) => library.jwtVerify(token, key as KeyObject | Uint8Array, rules),
+    // An application can replace a secret by overwriting its bytes.
+    currentKeys: () => (key instanceof Uint8Array ? sha256(key) : key),
+  };
+}
+
+/** Whether the time is between a verified token's `nbf` and `exp`. The clock may also go back. */
+function isValidNow({ nbf = 0, exp }: JwtClaims, earlyS: number, lateS: number): boolean {
+  const nowS = wallNow() / 1_000;
+  return Number(nbf) <= Math.floor(nowS) + earlyS && nowS < exp! + lateS;
 }
 
 /**

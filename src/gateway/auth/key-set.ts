@@ -16,13 +16,23 @@ const refetchPauseMs = 1_000;
 export class KeySet {
   readonly #jose: typeof jose;
   readonly #keys: ReturnType<typeof jose.createRemoteJWKSet>;
+  /** `jose` stores each set here in the moment when it begins to use it. */
+  readonly #fetched: Partial<jose.ExportedJWKSCache> = {};
   #pause: Promise<void> = Promise.resolve();
   #nextFetch: Promise<void> | undefined;
 
   constructor(url: URL, library: typeof jose) {
     this.#jose = library;
     // During its own cooldown, `jose` would refuse a new key without looking.
-    this.#keys = library.createRemoteJWKSet(url, { cooldownDuration: Infinity });
+    this.#keys = library.createRemoteJWKSet(url, {
+      cooldownDuration: Infinity,
+      [library.jwksCache]: this.#fetched as jose.JWKSCacheInput,
+    });
+  }
+
+  /** Returns the set as it was last fetched, or `undefined` if it is due to be fetched again. */
+  currentKeys(): unknown {
+    return this.#keys.fresh ? this.#fetched.jwks : undefined;
   }
 
   /**
