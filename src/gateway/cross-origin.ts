@@ -3,7 +3,7 @@
  * origins get here. Cookies are permitted, since those origins can already send them over a
  * WebSocket.
  */
-import type { HttpHandler, HttpRequest } from "../transport/http.ts";
+import type { HttpAnswer, HttpHandler, HttpRequest } from "../transport/http.ts";
 import { migrationHeader } from "../views/left-out-text.ts";
 import { degradedHeader } from "./json.ts";
 
@@ -11,30 +11,37 @@ import { degradedHeader } from "./json.ts";
 const maxAgeS = "7200";
 
 export function answeringPages(answer: HttpHandler): HttpHandler {
-  return async (request) => {
+  return (request) => {
     const { origin } = request.headers;
-    if (typeof origin !== "string") return answer(request);
-    const allowed = {
-      "access-control-allow-origin": origin,
-      "access-control-allow-credentials": "true",
-      vary: "origin",
-    };
-    if (isPreflight(request)) {
-      const asked = request.headers["access-control-request-headers"];
-      const headers = {
-        ...allowed,
-        "access-control-allow-methods": "GET, POST",
-        ...(typeof asked === "string" ? { "access-control-allow-headers": asked } : {}),
-        "access-control-max-age": maxAgeS,
-      };
-      return { status: 204, headers, body: "" };
-    }
-    const { status, headers, body } = await answer(request);
-    const exposed = {
-      "access-control-expose-headers": `retry-after, ${degradedHeader}, ${migrationHeader}`,
-    };
-    return { status, headers: { ...headers, ...allowed, ...exposed }, body };
+    return typeof origin === "string" ? answerPage(answer, request, origin) : answer(request);
   };
+}
+
+async function answerPage(
+  answer: HttpHandler,
+  request: HttpRequest,
+  origin: string,
+): Promise<HttpAnswer> {
+  const allowed = {
+    "access-control-allow-origin": origin,
+    "access-control-allow-credentials": "true",
+    vary: "origin",
+  };
+  if (isPreflight(request)) {
+    const asked = request.headers["access-control-request-headers"];
+    const headers = {
+      ...allowed,
+      "access-control-allow-methods": "GET, POST",
+      ...(typeof asked === "string" ? { "access-control-allow-headers": asked } : {}),
+      "access-control-max-age": maxAgeS,
+    };
+    return { status: 204, headers, body: "" };
+  }
+  const { status, headers, body } = await answer(request);
+  const exposed = {
+    "access-control-expose-headers": `retry-after, ${degradedHeader}, ${migrationHeader}`,
+  };
+  return { status, headers: Object.assign({}, headers, allowed, exposed), body };
 }
 
 /** Whether the request is a CORS preflight. */

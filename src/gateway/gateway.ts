@@ -142,11 +142,11 @@ export class Gateway {
     name: string,
     route: (node: LatticeNode, request: AdmittedRequest) => ReturnType<Route>,
   ): void {
-    this.router.add(name, (request) => {
+    this.router.add(name, ({ http, path, query }) => {
       const node = this.#started;
-      const principal = principalOf(node.access, request.http);
-      if (!(principal instanceof Promise)) return route(node, { ...request, principal });
-      return principal.then((known) => route(node, { ...request, principal: known }));
+      const principal = principalOf(node.access, http);
+      if (!(principal instanceof Promise)) return route(node, { http, path, query, principal });
+      return principal.then((known) => route(node, { http, path, query, principal: known }));
     });
   }
 }

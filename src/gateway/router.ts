@@ -57,7 +57,7 @@ export class Router {
       const queryAt = target.indexOf("?");
       const path = queryAt < 0 ? target : target.slice(0, queryAt);
       const query = queryAt < 0 ? "" : target.slice(queryAt + 1);
-      return await route({ http, path: path.split("/").slice(2).map(decodePart), query });
+      return await route({ http, path: laterParts(path), query });
     } catch (error) {
       if (!(error instanceof LatticeError)) this.#failed(error);
       else if (error.retryable && acceptsEvents(http)) return retryAnswer(error);
@@ -79,6 +79,7 @@ export class Router {
  * @throws HttpProblem 405 for any other method
  */
 export function checkMethod({ http: { method } }: RoutedRequest, ...allowed: string[]): void {
+  if (allowed.includes(method)) return;
   const known = allowed.includes("GET") ? [...allowed, "HEAD"] : allowed;
   if (known.includes(method)) return;
   const allow = known.join(", ");
@@ -88,6 +89,17 @@ export function checkMethod({ http: { method } }: RoutedRequest, ...allowed: str
 /** Returns the first segment of a path: `fn` for `/fn/cart/ann?x`. */
 function firstPart(target: string): string {
   return /^\/([^/?]*)/.exec(target)?.[1] ?? "";
+}
+
+/** Returns the decoded segments of a path after the first. This is much faster than `split`. */
+function laterParts(path: string): string[] {
+  const parts: string[] = [];
+  for (let from = path.indexOf("/", 1); from >= 0;) {
+    const to = path.indexOf("/", from + 1);
+    parts.push(decodePart(path.slice(from + 1, to < 0 ? path.length : to)));
+    from = to;
+  }
+  return parts;
 }
 
 export function decodePart(part: string): string {

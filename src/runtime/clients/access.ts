@@ -5,7 +5,7 @@
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { checkPrincipal, permissions, type Principal } from "../../model/principal.ts";
-import type { Platform } from "../../platform/platform.ts";
+import type { Platform, Timer } from "../../platform/platform.ts";
 import type { HttpHeaders } from "../../transport/http.ts";
 import { RefusalLog } from "../links/refusal-log.ts";
 
@@ -110,17 +110,24 @@ export class Access {
   }
 
   #ask(authenticate: Authenticate, credentials: Credentials): ReturnType<Authenticate> {
+    const answer = Promise.resolve(authenticate(credentials));
     return new Promise((resolve, reject) => {
-      const timer = this.#platform.timers.after(patienceMs, () => {
-        const message = `who you are was not found out in ${patienceMs} ms: try again`;
-        reject(new LatticeError("unavailable", message, { retryAfterMs: patienceMs }));
-      });
-      Promise.resolve()
-        .then(() => authenticate(credentials))
-        .then(resolve, reject)
-        .finally(() => {
-          timer.cancel();
+      let timer: Timer | undefined;
+      let isOver = false;
+      const end = (): void => {
+        isOver = true;
+        timer?.cancel();
+      };
+      answer.then(resolve, reject);
+      answer.then(end, end);
+      // Most answers are ready at once, and need no timer.
+      void Promise.resolve().then(() => {
+        if (isOver) return;
+        timer = this.#platform.timers.after(patienceMs, () => {
+          const message = `who you are was not found out in ${patienceMs} ms: try again`;
+          reject(new LatticeError("unavailable", message, { retryAfterMs: patienceMs }));
         });
+      });
     });
   }
 }

@@ -26,7 +26,7 @@ export async function answerExchange(
   if (typeof body === "string" || ArrayBuffer.isView(body)) {
     // RFC 9110, 8.6: a 204 has no length.
     if (status === 204) response.writeHead(status, headers);
-    else response.writeHead(status, { ...headers, "content-length": Buffer.byteLength(body) });
+    else response.writeHead(status, withLength(headers, body));
     response.end(request.method === "HEAD" ? undefined : body);
     // Without a listener, Node.js ends a connection whose time is up.
     if (response.writableLength > 0) response.setTimeout(stuckMsDefault);
@@ -48,6 +48,13 @@ export async function answerExchange(
     // The client disconnected, which is how most streams end. `pipeline` has closed the source.
     response.destroy();
   }
+}
+
+function withLength(headers: HttpHeaders, body: string | Uint8Array): HttpHeaders {
+  // V8 is many times slower at adding a property to an object that was made by a spread.
+  const all: Record<string, HttpHeaders[string]> = Object.assign({}, headers);
+  all["content-length"] = String(Buffer.byteLength(body));
+  return all;
 }
 
 class IncomingRequest implements HttpRequest {

@@ -155,7 +155,7 @@ function limitUnfinished(
   });
   const finish = ({ socket }: { readonly socket: Socket }): void => {
     // With TLS this is another object for the same connection.
-    unfinished.delete(peerOf(socket));
+    if (unfinished.size > 0) unfinished.delete(peerOf(socket));
   };
   for (const speaker of speakers) {
     speaker.on("request", finish);
