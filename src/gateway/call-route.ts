@@ -10,12 +10,14 @@ import { bodyText } from "../transport/http-body.ts";
 import type { HttpAnswer } from "../transport/http.ts";
 import { demand, type AdmittedRequest } from "./authorization.ts";
 import { callOptionsOf } from "./call-headers.ts";
-import { inputOf, inputOfQuery, replyAnswer } from "./json.ts";
+import { inputOf, inputOfQuery, textAnswer } from "./json.ts";
 import { checkMethod } from "./router.ts";
 import { refuseIfStale } from "./stale-request.ts";
 
 /** The untyped handle of a function that is known only by name. */
-type Operations = Readonly<Record<string, (input?: unknown) => Promise<Reply<unknown>>>> & {
+type Operations = Readonly<
+  Record<string, (input?: unknown) => Promise<Reply<string | undefined>>>
+> & {
   with(options: CallOptions): Operations;
 };
 
@@ -35,9 +37,11 @@ export async function answerCall(node: LatticeNode, request: AdmittedRequest): P
   const handle = node.get(functionName, key, {
     isUnconnected: true,
     principal: principal.id,
+    wantsJson: true,
   }) as unknown as Operations;
   const options = callOptionsOf(http.headers);
-  const called = handle.with({ ...options, reply: "full" });
+  const called = options === undefined ? handle : handle.with(options);
   if (options !== undefined) refuseIfStale(node.parts.calls, http, options);
-  return replyAnswer(await called[operation]!(input));
+  const { value, degraded } = await called[operation]!(input);
+  return textAnswer(value, degraded);
 }

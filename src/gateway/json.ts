@@ -3,13 +3,13 @@ import type { Reply } from "../definition/calling/reply.ts";
 import { checkJsonNumbers } from "../codec/json-numbers.ts";
 import { valueFromJson, valueToJson } from "../codec/value-json.ts";
 import { LatticeError } from "../model/error.ts";
+import { checkValue } from "../model/value-check.ts";
 import type { Value } from "../model/value.ts";
 import type { HttpAnswer } from "../transport/http.ts";
 
 /** Returns a value as a JSON response, or 204 for `undefined`, which JSON cannot express. */
 export function jsonAnswer(value: unknown): HttpAnswer {
-  if (value === undefined) return { status: 204, headers: {}, body: "" };
-  return { status: 200, headers: jsonHeaders, body: JSON.stringify(valueToJson(value as Value)) };
+  return replyAnswer({ value, degraded: false });
 }
 
 /** The header that marks an answer which was given without a majority of the key's owners. */
@@ -20,13 +20,23 @@ export function replyAnswer({
   value,
   degraded,
 }: Pick<Reply<unknown>, "value" | "degraded">): HttpAnswer {
-  const answer = jsonAnswer(value);
-  return degraded
-    ? { ...answer, headers: { ...answer.headers, [degradedHeader]: "true" } }
-    : answer;
+  const json = value === undefined ? undefined : JSON.stringify(valueToJson(value as Value));
+  return textAnswer(json, degraded);
+}
+
+/** Answers like `replyAnswer`, with a result that is JSON text already. */
+export function textAnswer(json: string | undefined, degraded: boolean): HttpAnswer {
+  const headers = json === undefined ? {} : jsonHeaders;
+  return {
+    status: json === undefined ? 204 : 200,
+    headers: degraded ? { ...headers, [degradedHeader]: "true" } : headers,
+    body: json ?? "",
+  };
 }
 
 const jsonHeaders = Object.freeze({ "content-type": "application/json" });
+/** Matches the start of `"$bytes"` in JSON text, however it is spelled. */
+const mayHaveBytes = /"(\$|\\u0024)/;
 
 /**
  * Parses a call's JSON input. An empty text gives `undefined`.
@@ -43,7 +53,7 @@ export function inputOf(text: string): Value | undefined {
     throw new LatticeError("invalid_argument", `the input is not JSON: ${why}`, { cause: error });
   }
   checkJsonNumbers(text);
-  return valueFromJson(json, "input");
+  return mayHaveBytes.test(text) ? valueFromJson(json, "input") : checkValue(json, "input");
 }
 
 /**

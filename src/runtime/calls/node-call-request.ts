@@ -3,6 +3,7 @@ import type { LatticeError } from "../../model/error.ts";
 import type { CallName, CallMetadata } from "../../model/call-metadata.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { LogPosition, SeenPosition } from "../../model/log-position.ts";
+import type { Value } from "../../model/value.ts";
 
 /**
  * The issuer of the sequence numbers by which calls are deduplicated. All its calls with a number
@@ -44,6 +45,8 @@ export interface NodeCallRequest {
   readonly isRetry: boolean;
   /** The session that the call belongs to, if any. */
   readonly session: CallSession | undefined;
+  /** Makes the caller's own form of a plain result, such as a copy, if the call runs on this node. */
+  readonly take?: (result: Value) => Value;
 }
 
 /** Lets a call read and advance the log positions that its session has seen. */
@@ -54,7 +57,10 @@ export interface CallSession {
 
 export interface NodeCallSuccess {
   readonly type: "ok";
+  /** The encoded result, which may be left empty if there is `taken`. */
   readonly value: Uint8Array;
+  /** What the request's `take` has returned, if it was called. */
+  readonly taken: Value | undefined;
   readonly degraded: boolean;
   readonly copies: number;
   readonly synced: boolean;

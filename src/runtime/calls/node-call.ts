@@ -7,9 +7,10 @@ import type { CallMetadata } from "../../model/call-metadata.ts";
 import { LatticeError, ofCall, withDetails } from "../../model/error.ts";
 import { callId, type NodeId, type PartitionId } from "../../model/ids.ts";
 import type { LogPosition } from "../../model/log-position.ts";
+import type { Value } from "../../model/value.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
 import type { TurnOutcome } from "../turns/ports.ts";
-import type { SubmittedTurn, TurnRequest } from "../turns/turn-request.ts";
+import type { PlainValues, SubmittedTurn, TurnRequest } from "../turns/turn-request.ts";
 import { notInWheel, type WheelEntry } from "../../platform/deadline-wheel.ts";
 import type { Timer, Timers } from "../../platform/platform.ts";
 import type { AttemptFailure, Call, CallEngine } from "../../routing/call-engine.ts";
@@ -77,7 +78,9 @@ export interface NodeCallOwner {
   settled(call: NodeCall): void;
 }
 
-export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, TurnRequest {
+export class NodeCall
+  implements Call<NodeCall, NodeId>, Attempt, WheelEntry, TurnRequest, PlainValues
+{
   /** Whether any attempt was sent. If so, the call may take effect even after it is cancelled. */
   wasSent = false;
   attempts: CallProgress | undefined = undefined;
@@ -109,6 +112,8 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
   readonly trigger = undefined;
   arrivedAt = 0;
   seen: LogPosition | undefined = undefined;
+  readonly plain: PlainValues | undefined;
+  resultBytes = 0;
   startedAt: number;
 
   readonly #request: NodeCallRequest;
@@ -120,6 +125,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
   /** Whether an attempt is currently running on this node. */
   #isLocal = false;
   #localTurn: CallUnderWay | undefined;
+  #taken: Value | undefined;
   #wait: Timer | undefined;
   /** The error with which the call was cancelled, kept while its attempt is being stopped. */
   #givenUp: LatticeError | undefined;
@@ -141,6 +147,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
     this.operation = request.operation;
     this.input = request.input;
     this.retry = request.isRetry;
+    this.plain = request.take === undefined ? undefined : this;
     this.startedAt = owner.now();
   }
 
@@ -235,6 +242,9 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
 
   #submit(): void {
     this.#isLocal = true;
+    // An earlier attempt may have failed after it had a result.
+    this.#taken = undefined;
+    this.resultBytes = 0;
     this.arrivedAt = this.#owner.now();
     const isOfSeveral = this.isQuery && typeof this.metadata.readFrom === "number";
     const turn =
@@ -293,6 +303,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
     this.#settle({
       type: "ok",
       value: message.value,
+      taken: undefined,
       degraded: this.degradedAllowed || (message.flags & replyFlags.degraded) !== 0,
       copies: message.copies,
       synced: (message.flags & replyFlags.synced) !== 0,
@@ -308,6 +319,11 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
     this.#ended({ code: "link_lost", indeterminate: true, retryAfterMs: 0 });
   }
 
+  takeResult(result: Value, bytes: number): void {
+    this.#taken = this.#request.take?.(result);
+    this.resultBytes = bytes;
+  }
+
   // Handles the outcome of an attempt that ran as a turn on this node.
   settle(outcome: TurnOutcome): void {
     this.#isLocal = false;
@@ -318,6 +334,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
         this.#settle({
           type: "ok",
           value: outcome.value,
+          taken: this.#taken,
           degraded: this.degradedAllowed || outcome.degraded,
           copies: outcome.copies,
           synced: outcome.synced,

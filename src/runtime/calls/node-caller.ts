@@ -2,7 +2,8 @@
  * Drives the call engine for this node's own calls. Each attempt runs locally if this node is the
  * key's primary, and is otherwise sent to the primary.
  */
-import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
+import { encodeValue } from "../../codec/value-bytes.ts";
+import { valueToJson } from "../../codec/value-json.ts";
 import { checkStatelessCall } from "../../definition/calling/call-options.ts";
 import {
   createHandle,
@@ -14,6 +15,7 @@ import { chainDeadlineMs } from "../../definition/calling/pipe.ts";
 import type { Reply } from "../../definition/calling/reply.ts";
 import type { AnyFunction } from "../../definition/function-definition.ts";
 import { isInternalName } from "../registry/internal-name.ts";
+import { plainCopy, resultOf } from "../turns/plain-result.ts";
 import type { Ask, AskEnd, AskRequest, Calls } from "../turns/ports.ts";
 import { internalOperation } from "../registry/internal-operation.ts";
 import type { Registry, RegisteredOperation } from "../registry/registry.ts";
@@ -54,6 +56,7 @@ import type { CallUnderWay } from "./served-call.ts";
 
 /** The default timeout of internal operations, which have no function to take a deadline from. */
 const changeTimeoutMs = 10_000;
+const noBehalf: Behalf = {};
 const noNumbers: Numbers = { settled: 0 };
 
 export interface NodeCallerOptions {
@@ -124,7 +127,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
    * Creates a typed handle for an entity, like a client's.
    * @param behalf the principal and session for which the handle makes its calls
    */
-  handle<F extends AnyFunction>(functionName: string, key: string, behalf: Behalf = {}): Handle<F> {
+  handle<F extends AnyFunction>(functionName: string, key: string, behalf = noBehalf): Handle<F> {
     checkKey(key);
     const registered = this.#options.registry.find(functionName);
     const { tracer } = this.#options.platform;
@@ -185,6 +188,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
       numbers: isNamed ? request : this.engine,
       isRetry: false,
       session: noteSeen === undefined ? undefined : { seenOf: unseen, note: noteSeen },
+      take: plainCopy,
     });
   }
 
@@ -205,9 +209,9 @@ export class NodeCaller implements Calls, NodeCallOwner {
       const { registry } = this.#options;
       const call = { functionName, key, operation, input, options: { timeoutMs } };
       const internal = internalOperation(registry, functionName, noop, operation);
-      this.#make(call, internal, { input, isProtected }, (end) => {
+      this.#make(call, internal, { input, isProtected, behalf: noBehalf }, (end) => {
         if (end.type === "failed") reject(end.error);
-        else resolve(valueOf(end.value));
+        else resolve(resultOf(end));
       });
     });
   }
@@ -313,21 +317,17 @@ export class NodeCaller implements Calls, NodeCallOwner {
       const input = checkOptionalValue(call.input, "input");
       if (isStateless) checkStatelessCall(functionName, options);
       const isProtected = !operation.isQuery && !isStateless;
-      const { session, principal, isUnconnected, repeatsForMs } = behalf;
-      this.#make(
-        call,
-        operation,
-        { input, isProtected, session, principal, isUnconnected, repeatsForMs },
-        (end) => {
-          if (end.type === "failed") reject(end.error);
-          else resolve(options.reply === "full" ? this.#replyOf(end) : valueOf(end.value));
-        },
-      );
+      this.#make(call, operation, { input, isProtected, behalf }, (end) => {
+        if (end.type === "failed") reject(end.error);
+        else if (behalf.wantsJson === true) resolve(this.#replyOf(end, jsonOf(end)));
+        else resolve(options.reply === "full" ? this.#replyOf(end, resultOf(end)) : resultOf(end));
+      });
     });
   }
 
-  #replyOf({ value, degraded, copies, synced, node, hops, seen }: NodeCallSuccess): Reply<unknown> {
-    const full = { value: valueOf(value), degraded, copies, synced, node, hops };
+  #replyOf(end: NodeCallSuccess, value: unknown): Reply<unknown> {
+    const { degraded, copies, synced, node, hops, seen } = end;
+    const full = { value, degraded, copies, synced, node, hops };
     if (seen === undefined) return full;
     return { ...full, token: tokenOf(this.#options.partitionCount, seen) };
   }
@@ -335,10 +335,11 @@ export class NodeCaller implements Calls, NodeCallOwner {
   #make(
     call: HandleCall,
     { name: operation, isQuery, function: { settings } }: RegisteredOperation,
-    { input, isProtected, session, principal = "", isUnconnected, repeatsForMs = 0 }: CallParts,
+    { input, isProtected, behalf }: CallParts,
     done: (end: NodeCallEnd) => void,
   ): void {
     const { functionName, key, options } = call;
+    const { session, principal = "", isUnconnected, repeatsForMs = 0 } = behalf;
     const timeoutMs =
       options.timeoutMs ?? chainDeadlineMs(settings.deadlineMs, call, this.#deadlineMsOf);
     const idempotencyKey = isProtected ? options.idempotencyKey : "";
@@ -365,6 +366,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
       isOrdered: options.ordered,
       isRetry: false,
       session,
+      take: behalf.wantsJson === true ? JSON.stringify : plainCopy,
     });
   }
 
@@ -425,9 +427,12 @@ export interface Behalf {
   readonly isUnconnected?: boolean | undefined;
   /** The extra time for which calls with an idempotency key are remembered. @default 0 */
   readonly repeatsForMs?: number | undefined;
+  /** Whether calls resolve with a full `Reply` whose value, unless `undefined`, is JSON text. */
+  readonly wantsJson?: boolean | undefined;
 }
 
-interface CallParts extends Behalf {
+interface CallParts {
+  readonly behalf: Behalf;
   /** The call's input, already validated. */
   readonly input: Value | undefined;
   /** Whether the call is deduplicated, so that it cannot take effect twice. */
@@ -457,6 +462,8 @@ function unseen(): undefined {
   return undefined;
 }
 
-function valueOf(bytes: Uint8Array): Value | undefined {
-  return bytes.length === 0 ? undefined : decodeValue(bytes);
+/** Returns the result of a call that `wantsJson`. A result that was taken is JSON text already. */
+function jsonOf(end: NodeCallSuccess): Value | undefined {
+  const result = resultOf(end);
+  return result === end.taken ? result : JSON.stringify(valueToJson(result as Value));
 }

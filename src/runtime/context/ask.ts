@@ -14,6 +14,7 @@ import { checkOptionalValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
 import { chainFrom } from "./call-chain.ts";
 import { isInternalName } from "../registry/internal-name.ts";
+import { resultOf } from "../turns/plain-result.ts";
 import type { AskRequest } from "../turns/ports.ts";
 import { isUnattended } from "../turns/turn-request.ts";
 import type { Turn } from "../turns/turn.ts";
@@ -55,7 +56,7 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
       turn.resume(() => {
         try {
           turn.checkActive();
-          resolve(end.value.length === 0 ? undefined : services.values.decode(end.value));
+          resolve(resultOf(end));
         } catch (error) {
           reject(error, { isHarmless: turn.isRevoked });
         }

@@ -8,6 +8,7 @@ import type { PartitionId } from "../../model/ids.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { LogPosition, SeenPosition } from "../../model/log-position.ts";
 import type { HybridTime } from "../../model/time.ts";
+import type { Value } from "../../model/value.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import type { EntityAddress, OpenEntity } from "./entity-address.ts";
 
@@ -123,8 +124,8 @@ export interface Ask {
 }
 
 export type AskEnd =
-  /** The encoded result; empty for `undefined`. */
-  | { readonly type: "ok"; readonly value: Uint8Array }
+  /** The result is `taken`, if that is defined. Otherwise it is encoded, or empty for `undefined`. */
+  | { readonly type: "ok"; readonly value: Uint8Array; readonly taken: Value | undefined }
   | { readonly type: "failed"; readonly error: LatticeError };
 
 export interface AskRequest {

@@ -52,23 +52,26 @@ export interface TurnRequest {
   readonly isRemote?: boolean;
   /** Identifies the connection of the client that made the call, if it is connected to this node. */
   readonly connection?: object | undefined;
-  /** If present, the input and result of a query pass through it, and are not encoded. */
-  readonly plain?: PlainValues;
+  /** If present, the input and result may pass through it instead of being decoded. */
+  readonly plain?: PlainValues | undefined;
 }
 
-/** Exchanges a query's input and result with a caller in this process. */
+/** Exchanges a call's input and result with a caller in this process. */
 export interface PlainValues {
-  /** Returns the input, for the query to keep. Called only if there is one. */
-  copyInput(): Value;
-  /** Receives the result, which still belongs to the query. It counts only if the turn succeeds. */
-  takeResult(result: Value): void;
-  /** The size that the result would have if it were encoded. */
+  /** Returns the input, for the operation to keep. Called only if there is one. */
+  copyInput?(): Value;
+  /**
+   * Receives a plain result (see `plain-result.ts`), which still belongs to the operation. It counts
+   * only if the turn succeeds. Any other result arrives encoded, in the turn's outcome.
+   */
+  takeResult(result: Value, bytes: number): void;
+  /** The `bytes` that came with the result, which is the size of its encoding; otherwise 0. */
   readonly resultBytes: number;
 }
 
 /** The size of the result that a turn has answered with. */
 export function resultBytesOf({ plain }: TurnRequest, outcome: TurnOutcome): number {
-  return outcome.type === "ok" ? (plain?.resultBytes ?? outcome.value.length) : 0;
+  return outcome.type === "ok" ? Math.max(plain?.resultBytes ?? 0, outcome.value.length) : 0;
 }
 
 /** Calls that run one after another, each without waiting for the copies of the one before. */

@@ -14,7 +14,7 @@ import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import type { SeenPosition } from "../../model/log-position.ts";
 import { hybridTimeToMs, type HybridTime } from "../../model/time.ts";
-import { checkOptionalValue } from "../../model/value-check.ts";
+import { checkValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
 import type { Logger } from "../../platform/platform.ts";
 import type { StateCommit } from "../../state/commit.ts";
@@ -25,6 +25,7 @@ import type { HookLists, Prelude } from "../hooks.ts";
 import { isFinal } from "../outbox/redelivery.ts";
 import { isLocalRefusal, markIfDeliberate } from "./deliberate-refusal.ts";
 import type { OpenEntity } from "./entity-address.ts";
+import { plainBytes } from "./plain-result.ts";
 import type { Confirmation, TurnOutcome } from "./ports.ts";
 import { comesUntil, failsUntil } from "./retention.ts";
 import type { Change, Transactions } from "./transaction.ts";
@@ -270,7 +271,7 @@ export class TurnRunner {
       const value =
         input.length === 0
           ? undefined
-          : (turn.request.plain?.copyInput() ?? this.#services.values.decode(input));
+          : (turn.request.plain?.copyInput?.() ?? this.#services.values.decode(input));
       return schema === undefined ? value : applySchema(schema, value);
     } catch (error) {
       throw refusalOf(turn, error);
@@ -310,11 +311,10 @@ export class TurnRunner {
   #encodeResult(turn: Turn, result: unknown): Uint8Array {
     if (result === undefined) return noBytes;
     try {
-      const value = checkOptionalValue(result, "result") as Value;
-      const { plain } = turn.request;
-      plain?.takeResult(value);
-      const bytes = plain === undefined ? this.#services.values.encode(value) : noBytes;
-      if ((plain?.resultBytes ?? bytes.length) <= limits.clientPayloadBytesMax) return bytes;
+      // A handler's result is encoded in any case, because it is kept for retries.
+      if (passPlain(turn, result) && turn.operation.isQuery) return noBytes;
+      const bytes = this.#services.values.encode(checkValue(result, "result"));
+      if (bytes.length <= limits.clientPayloadBytesMax) return bytes;
     } catch (error) {
       throw refusalOf(turn, error);
     }
@@ -501,6 +501,15 @@ export class TurnRunner {
 
 const unconfirmed =
   "it ran, but too few copies confirmed it in time: its outcome is unknown; a protected retry is safe";
+
+/** Passes a plain result to a caller in this process. Returns false for other results or callers. */
+function passPlain({ request: { plain } }: Turn, result: unknown): boolean {
+  if (plain === undefined) return false;
+  const bytes = plainBytes(result);
+  if (bytes > limits.clientPayloadBytesMax) return false;
+  plain.takeResult(result as Value, bytes);
+  return true;
+}
 
 function runOperation({ operation, span }: Turn, context: TurnContext, input: unknown): unknown {
   if (span === undefined) return operation.run(context, input);

@@ -1,14 +1,10 @@
 /** Pages, `queryMany`, and the searches that functions make. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { z } from "zod";
-import { encodeValue } from "../../../src/codec/value-bytes.ts";
 import { crdt, defineFunction, handler, internal, type Searcher } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
-import { measuredCopy } from "../../../src/features/search/pages/measured-copy.ts";
 import type { Grant } from "../../../src/model/principal.ts";
-import { checkValue } from "../../../src/model/value-check.ts";
 import { drivenClient } from "../../../src/testing/driven-client.ts";
 import {
   SimulatedCluster,
@@ -196,24 +192,6 @@ test("callers and queries in one process get their own copies, and are metered",
   const before = stats();
   await node.queryMany("post", keysTo(2), "text", 9);
   assert.deepEqual([stats().calls - before.calls, stats().bytesOut - before.bytesOut], [2, 20]);
-});
-
-test("a value is measured as long as its encoding", () => {
-  const long = [15, 16, 31, 32, 255, 256, 65_536].flatMap((n) => [
-    "x".repeat(n),
-    upTo(n),
-    new Uint8Array(n),
-  ]);
-  for (const given of [
-    ...long,
-    2 ** 32,
-    ...fc.sample(fc.jsonValue({ stringUnit: "grapheme" }), { seed: 1, numRuns: 200 }),
-  ]) {
-    const value = checkValue(given, "value");
-    const size = { bytes: 0 };
-    assert.deepEqual(measuredCopy(value, size), value);
-    assert.equal(size.bytes, encodeValue(value).length);
-  }
 });
 
 test("large results end a page early", async () => {

@@ -14,6 +14,7 @@ import type { NodeRequest, Requester, RequestName } from "../../../runtime/opera
 import type { RegisteredFunction, Registry } from "../../../runtime/registry/registry.ts";
 import type { EntityAddress } from "../../../runtime/turns/entity-address.ts";
 import type { TurnOutcome } from "../../../runtime/turns/ports.ts";
+import { plainCopy } from "../../../runtime/turns/plain-result.ts";
 import type { PlainValues, TurnRequest } from "../../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../../runtime/turns/turn.ts";
 import { copyOf } from "../../../state/drafts/copies.ts";
@@ -21,7 +22,6 @@ import type { Entity } from "../../../state/entity.ts";
 import { valuesOf } from "../indexed-values.ts";
 import { queryOf } from "../query-of.ts";
 import { matches, type Query } from "../query/query.ts";
-import { measuredCopy } from "./measured-copy.ts";
 
 export const batchOperation: RequestName<Batch, readonly KeyOutcome[]> = "(queries)";
 /** How many queries of a batch run at once. It bounds the work that a full page wastes. */
@@ -203,15 +203,20 @@ class KeyQuery implements TurnRequest, PlainValues {
     return copyOf(this.#value as Value);
   }
 
-  takeResult(result: Value): void {
-    const size = { bytes: 0 };
-    this.outcome = { type: "ok", result: measuredCopy(result, size), bytes: size.bytes };
-    this.resultBytes = size.bytes;
+  takeResult(result: Value, bytes: number): void {
+    this.outcome = { type: "ok", result: plainCopy(result), bytes };
+    this.resultBytes = bytes;
   }
 
   settle(outcome: TurnOutcome): void {
     // Only handlers have other outcomes than these two.
     if (outcome.type === "failed") this.outcome = failureOf(outcome.error);
+    else if (outcome.type === "ok" && outcome.value.length > 0)
+      this.outcome = {
+        type: "ok",
+        result: decodeValue(outcome.value),
+        bytes: outcome.value.length,
+      };
     else this.outcome ??= { type: "ok", bytes: 0 };
     this.#ended();
   }
