@@ -11,6 +11,7 @@ import type { Entity } from "../state/entity.ts";
 import type { Message } from "../wire/messages.ts";
 import type { ConnectedClient } from "./clients/connected-client.ts";
 import { contextClass, type ContextMember } from "./context/turn-context.ts";
+import { HookChain } from "./hook-chain.ts";
 import type { Keeper } from "./keeper.ts";
 import { Operations, type InternalOperation } from "./operations.ts";
 import type { EntityAddress } from "./turns/entity-address.ts";
@@ -279,15 +280,15 @@ export class HookLists {
   readonly operations = new Operations();
   readonly context = contextClass();
   readonly beforeTurns: Callbacks["beforeTurns"][] = [];
-  readonly admit: Callbacks["admit"][] = [];
-  readonly beforeHandler: Callbacks["beforeHandler"][] = [];
-  readonly beforeCommit: Callbacks["beforeCommit"][] = [];
+  readonly admit = new HookChain<Callbacks["admit"]>("admit", "until an answer");
+  readonly beforeHandler = new HookChain<Callbacks["beforeHandler"]>("beforeHandler");
+  readonly beforeCommit = new HookChain<Callbacks["beforeCommit"]>("beforeCommit");
   readonly afterTurn: Callbacks["afterTurn"][] = [];
-  readonly onSettled: Callbacks["onSettled"][] = [];
+  readonly onSettled = new HookChain<Callbacks["onSettled"]>("onSettled");
   readonly onSpent: Callbacks["onSpent"][] = [];
   readonly onTimed: Callbacks["onTimed"][] = [];
   readonly onCharge: Callbacks["onCharge"][] = [];
-  readonly onCommit: Callbacks["onCommit"][] = [];
+  readonly onCommit = new HookChain<Callbacks["onCommit"]>("onCommit");
   readonly onPartition: Callbacks["onPartition"][] = [];
   readonly onDormant: Callbacks["onDormant"][] = [];
   readonly wakeAt: Callbacks["wakeAt"][] = [];
@@ -315,7 +316,7 @@ export class HookLists {
     this.aroundHandler ??= hooks.aroundHandler;
     this.keeper ??= hooks.keeper;
     for (const name of callbackNames) {
-      if (hooks[name] !== undefined) (this[name] as unknown[]).push(hooks[name]);
+      if (hooks[name] !== undefined) (this[name] as { push(hook: unknown): void }).push(hooks[name]);
     }
   }
 

@@ -45,8 +45,8 @@ export class FailedMigrations {
   }
 
   forget(name: EntityName): void {
-    this.#failed.delete(name);
-    this.#passed.delete(name);
+    if (this.#failed.size > 0) this.#failed.delete(name);
+    if (this.#passed.size > 0) this.#passed.delete(name);
   }
 
   forgetPartition(partition: PartitionId): void {

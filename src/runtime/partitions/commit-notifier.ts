@@ -56,7 +56,7 @@ export class CommitNotifier {
 
   /** Runs the `onCommit` hooks for one entity, given in its visible state. */
   tell(partition: PartitionId, entity: Entity, cause: CommitCause): void {
-    for (const onCommit of this.#options.hooks.onCommit) onCommit(partition, entity, cause);
+    this.#options.hooks.onCommit.run(partition, entity, cause);
   }
 
   /**

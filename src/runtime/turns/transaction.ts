@@ -85,7 +85,7 @@ export class Transactions {
    */
   finish(turn: Turn, own: StateCommit | undefined): Change | undefined {
     const others = turn.joined!.flatMap((standIn) => {
-      for (const beforeCommit of this.#hooks.beforeCommit) beforeCommit(standIn, noBytes);
+      this.#hooks.beforeCommit.run(standIn, noBytes);
       return standIn.draft!.finish(this.#services.settings) ?? [];
     });
     if (others.length === 0) return own;
@@ -136,7 +136,7 @@ export class Transactions {
     standIn.phase = "running";
     const start = { hybridTime: store.hybridTime(now), isEmpty: admission !== undefined };
     standIn.draft = draftOf(standIn, open, this.#services, start);
-    for (const beforeHandler of this.#hooks.beforeHandler) beforeHandler(standIn, open.entity);
+    this.#hooks.beforeHandler.run(standIn, open.entity);
   }
 }
 

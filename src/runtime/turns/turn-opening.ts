@@ -116,9 +116,5 @@ export function draftOf(
 /** The verdict of the first `admit` hook that has one, or `undefined` if the turn may run as usual. */
 export function admissionOf(turn: Turn, open: OpenEntity, hooks: HookLists): Admission | undefined {
   if (turn.operation.name === deleteOperation) return undefined;
-  for (const admit of hooks.admit) {
-    const admission = admit(turn, open.entity, open.degraded);
-    if (admission !== undefined) return admission;
-  }
-  return undefined;
+  return hooks.admit.run(turn, open.entity, open.degraded);
 }

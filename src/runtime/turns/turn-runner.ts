@@ -243,7 +243,7 @@ export class TurnRunner {
   }
 
   readonly #run = (turn: Turn, entity: Entity): unknown => {
-    for (const beforeHandler of this.#hooks.beforeHandler) beforeHandler(turn, entity);
+    this.#hooks.beforeHandler.run(turn, entity);
     const { operation } = turn;
     if (operation.isInternal) return operation.run(turn.draft, turn);
     const { input: bytes } = turn.relayed ?? turn.request;
@@ -298,7 +298,7 @@ export class TurnRunner {
         const kept = turn.request.metadata.outbox ? noBytes : value;
         draft.recordResult(recordOf(turn, okOutcome(kept, turn.seenByAsks)));
       }
-      for (const beforeCommit of this.#hooks.beforeCommit) beforeCommit(turn, value);
+      this.#hooks.beforeCommit.run(turn, value);
       const own = draft.finish(this.#services.settings);
       commit = turn.joined === undefined ? own : this.#transactions.finish(turn, own);
     } catch (error) {

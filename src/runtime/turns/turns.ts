@@ -690,7 +690,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     if (turn.openId > 0) this.#open.delete(turn.openId);
     this.#wheel.cancel(turn);
     turn.span?.end(outcome);
-    for (const onSettled of this.#hooks.onSettled) onSettled(turn, outcome);
+    this.#hooks.onSettled.run(turn, outcome);
     if (this.holdsAnswer?.(turn, outcome) !== true) turn.request.settle(named(turn, outcome));
   }
 
