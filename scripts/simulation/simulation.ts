@@ -11,6 +11,7 @@ import { chainLimits } from "../../src/features/bucket/saving/next-instant.ts";
 import { rewriteLimits } from "../../src/features/bucket/sweeping/retention.ts";
 import { entityName, type EntityName } from "../../src/model/ids.ts";
 import { recentLimits } from "../../src/replication/copy/recent-commits.ts";
+import { changeLimits } from "../../src/replication/keys/changed-image.ts";
 import type { Entity } from "../../src/state/entity.ts";
 import { treeLimits } from "../../src/state/tables/page.ts";
 import { logSizes } from "../../src/storage/disk-log.ts";
@@ -88,6 +89,8 @@ export async function simulate(
   // In this whole process, a few dozen rows make a deep tree and are replicated like a large table.
   Object.assign(treeLimits, { pageBytes: 128, children: 3 });
   Object.assign(recentLimits, { tableBytesMin: 1, shareMax: Infinity, bytesMax: 4096 });
+  // Even a tiny cold key keeps a few commits on its old image.
+  Object.assign(changeLimits, { shareMax: Infinity, countFactor: 1 / 4 });
   Object.assign(logSizes, { segmentBytes: scenario.segmentBytes ?? usualSegmentBytes });
   // A bucket gets checkpoints and new bases within a few instants.
   Object.assign(chainLimits, { checkpointEvery: 4, checkpointsMax: 6, changeBytesMin: 2_000 });

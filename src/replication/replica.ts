@@ -19,7 +19,7 @@ import { compareTerms, sameTerm, type Term } from "../model/term.ts";
 import type { DiskState } from "../wire/messages.ts";
 import type { Commit, Owners, PartitionMessage, Standing } from "../wire/replication-messages.ts";
 import { Copy } from "./copy/copy.ts";
-import { evict, pack, passivate } from "./copy/eviction.ts";
+import { checkpoint, evict, fold, pack, passivate } from "./copy/eviction.ts";
 import type { History } from "./copy/history.ts";
 import { freeze, installSaved, type SavedPart } from "./copy/images.ts";
 import { noMemory, type CopyMemory } from "./keys/copy-memory.ts";
@@ -674,9 +674,26 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return copy ? evict(copy, bytes) : 0;
   }
 
+  /** Frees `changeBytes` by writing about `bytes` of new images, and returns their size. */
+  fold(bytes: number): number {
+    const { copy } = this.#state;
+    return copy ? fold(copy, bytes) : 0;
+  }
+
+  /** Writes about `bytes` of images that shorten the next start, and returns their size. */
+  checkpoint(bytes: number): number {
+    const { copy } = this.#state;
+    return copy ? checkpoint(copy, bytes) : 0;
+  }
+
+  /** Asserts the invariants of the copy's keys. This costs a pass, and is meant for tests. */
+  checkKeys(): void {
+    this.#state.copy?.keys.check();
+  }
+
   /** Gives up the evictions that are under way, because the journal has lost them. */
   abandonEvictions(): void {
-    this.#state.copy?.store.abandonEvictions();
+    this.#state.copy?.store.writeBack.abandon();
   }
 
   /**

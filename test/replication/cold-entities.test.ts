@@ -6,18 +6,20 @@ import { crdt } from "../../src/definition/kinds.ts";
 import type { Chunked } from "../../src/model/chunked.ts";
 import { byteCountOf, bytesOf } from "../../src/model/cold-image.ts";
 import { PlacedImage, type Place, type StoredEntity } from "../../src/replication/keys/cold.ts";
-import { evict, pack } from "../../src/replication/copy/eviction.ts";
+import { checkpoint, evict, fold, pack } from "../../src/replication/copy/eviction.ts";
 import { freeze, lazyImage } from "../../src/replication/copy/images.ts";
 import { Copy } from "../../src/replication/copy/copy.ts";
 import type { JournalEntry, LazyImage } from "../../src/replication/copy/journal.ts";
 import { Replay } from "../../src/replication/copy/replay.ts";
+import { changeLimits } from "../../src/replication/keys/changed-image.ts";
 import { limits } from "../../src/replication/timing.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { packedDigestOf } from "../../src/state/encoding/first-commit.ts";
 import { Entity } from "../../src/state/entity.ts";
 import type { Commit } from "../../src/wire/replication-messages.ts";
+import { lowerLimits } from "./lower-limits.ts";
 
-const shape = { text: crdt.register("") };
+const shape = { text: crdt.register(""), count: crdt.counter() };
 const names = ["a", "b", "c", "d"].map((key) => `note/${key}`);
 
 function emptyCopy(): Copy<Entity> {
@@ -226,7 +228,77 @@ test("a frozen copy shows a cold entity as it was, and keeps only its place", ()
   assert.equal(frozen.glance("note/a")?.digest, digest);
 });
 
-test("no order of changes, evictions, cleaning and snapshots makes a difference", () => {
+/** Makes a small change to `note/a`, which is committed only after it was logged, as in a cluster. */
+function count(copy: Copy<Entity>): void {
+  const entity = copy.loadEntity("note/a")!;
+  const draft = new Draft({ entity, shape, writer: 7, hybridTime: entity.hybridTime + 1 });
+  draft.live.count.add(1);
+  copy.append(draft.finish()!);
+  copy.advance(copy.position + 1, []);
+}
+
+test("a packed entity that was only read is neither encoded nor hashed again", (t) => {
+  const { copy } = filled();
+  pack(copy, Infinity);
+  for (const method of ["encodeChunked", "summary"] as const)
+    t.mock.method(Entity.prototype, method, () => assert.fail(method));
+  copy.loadEntity("note/a");
+  pack(copy, Infinity);
+  assert.equal(copy.keys.memory.packedKeys, 4);
+});
+
+test("a cold entity is written again only after several changes, and a larger one after more", () => {
+  const imageCounts = [20_000, 200_000].map((length) => {
+    const log = new Journaled();
+    log.copy.appendCommitted(writing(log.copy, "note/a", length));
+    for (let round = 0; round < 60; round++) {
+      count(log.copy);
+      log.evictAll();
+      assert.ok(log.copy.keys.isCold("note/a"));
+    }
+    log.copy.appendBarrier();
+    assert.deepEqual(checksums(log.replayed()), checksums(log.copy));
+    return log.images.length;
+  });
+  assert.deepEqual(imageCounts, [4, 2]);
+});
+
+test("cleaning folds the commits from before it, and keeps those that come meanwhile", () => {
+  const [log, { copy: model }] = [filled(), filled()];
+  log.evictAll();
+  for (let half = 0; half < 2; half++) {
+    [log.copy, model].forEach(count);
+    log.evictAll();
+    log.clean();
+  }
+  assert.ok(log.copy.keys.memory.changeBytes > 0);
+  assert.equal(log.copy.loadEntity("note/a")!.stateHash(), model.loadEntity("note/a")!.stateHash());
+});
+
+test("a checkpoint writes each change once, and leaves packed entities in memory", () => {
+  const log = filled();
+  const imageCounts = [true, false, true, false].map((isChanged) => {
+    if (isChanged) count(log.copy);
+    pack(log.copy, Infinity);
+    while (checkpoint(log.copy, 1) > 0);
+    log.sync();
+    return log.images.length;
+  });
+  assert.deepEqual([imageCounts, log.copy.keys.memory.packedKeys], [[4, 4, 5, 5], 4]);
+});
+
+test("a replay applies no commit that a later eviction replaces", (t) => {
+  const log = filled();
+  log.evictAll();
+  for (let round = 0; round < 100; round++) count(log.copy);
+  log.evictAll();
+  t.mock.method(Entity.prototype, "apply", () => assert.fail());
+  log.readCount = 0;
+  assert.deepEqual([log.replayed().digest(), log.readCount], [log.copy.digest(), 0]);
+});
+
+test("no order of changes, evictions, cleaning and snapshots makes a difference", (t) => {
+  lowerLimits(t, changeLimits, { shareMax: Infinity, countFactor: 1 / 4 });
   const step = fc.tuple(fc.nat(999), fc.constantFrom(...names), fc.constantFrom(5, 900, 3_000));
   fc.assert(
     fc.property(fc.array(step, { maxLength: 80, size: "max" }), (steps) => {
@@ -252,15 +324,30 @@ test("no order of changes, evictions, cleaning and snapshots makes a difference"
           () => assert.deepEqual(checksums(copy), checksums(model)),
           () => pack(copy, 10 * size),
           () => evict(copy, size),
+          () => {
+            both((each) => each.appendCommitted(commit));
+            log.evictAll();
+          },
+          () => fold(copy, size),
+          () => checkpoint(copy, size),
+          () =>
+            assert.deepEqual(
+              checksums(Copy.fromImage(Entity, copy.image(undefined))),
+              checksums(model),
+            ),
           () => log.sync(),
           () => log.clean(),
           () => {
             log.unsynced.length = 0;
-            copy.store.abandonEvictions();
+            copy.store.writeBack.abandon();
           },
         ];
         actions[choice % actions.length]!();
+        copy.keys.check();
       }
+      pack(copy, Infinity);
+      assert.deepEqual(checksums(copy), checksums(model));
+      fold(copy, Infinity);
       log.evictAll();
       const { coldKeys, awakeBytes, packedBytes, evictingBytes } = copy.keys.memory;
       assert.deepEqual(

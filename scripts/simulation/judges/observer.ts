@@ -49,6 +49,8 @@ interface PartitionRecord {
 
 /** Nodes learn of a new table one after the other. */
 const tableLooks = 40;
+/** The invariants of the key stores are checked once in this many looks. */
+const keyCheckLooks = 16;
 
 export class Observer {
   readonly #cluster: SimulatedCluster;
@@ -73,6 +75,7 @@ export class Observer {
   readonly retired = new Set<EntityName>();
   /** Processes that were damped after too many restarts. */
   readonly damped = new Set<Life>();
+  #lookCount = 0;
   #ownersSeen: string[] = [];
   #timer: Timer | undefined;
 
@@ -111,6 +114,7 @@ export class Observer {
   /** One look at everything. */
   look(): void {
     const nodes = this.#cluster.running();
+    this.#lookCount += 1;
     this.#watch.look(this.#verdicts.splice(0));
     for (const life of this.#cluster.lives.values()) {
       this.#watchIncarnation(life);
@@ -119,6 +123,7 @@ export class Observer {
     }
     for (const node of nodes) {
       this.#watchBounds(node);
+      if (this.#lookCount % keyCheckLooks === 0) checkKeys(node);
       this.#watchClock(node, this.#learnCommitted(node));
     }
     for (let partition = 0; partition < this.#partitions.length; partition++) {
@@ -285,4 +290,10 @@ export class Observer {
     );
     record.ownerCount = processes.length;
   }
+}
+
+/** A failed assertion counts as a defect of the node (B2). */
+function checkKeys({ parts }: LatticeNode): void {
+  for (const [, replica] of parts.partitions.held())
+    parts.foundation.defects.run(() => replica.checkKeys());
 }

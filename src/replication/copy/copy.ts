@@ -360,7 +360,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    * @param commit the commit that was applied; none if the state was replaced
    */
   #noteChange(name: EntityName, slot: Slot<E>, commit?: Commit): void {
-    this.#store.changed(slot);
+    this.#store.changed(slot, commit);
     this.history.noteChange(name, slot, commit);
   }
 
@@ -477,7 +477,9 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   /** Lets the journal report where it puts an installed image's entities, so that evicting is free. */
   #withPlacers(image: CopyImage): CopyImage {
     if (this.coldJournal === undefined) return image;
-    const entities = image.entities.map((entity) => this.#store.stored(entity.name) ?? entity);
+    const entities = image.entities.map(
+      (entity) => this.#store.snapshot(entity.name)?.load() ?? entity,
+    );
     return { ...image, entities };
   }
 

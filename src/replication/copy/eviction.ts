@@ -21,12 +21,30 @@ export function pack(copy: Copy, bytes: number, users?: Users): number {
  * that the log does not hold yet are written to the journal, and leave memory once that is synced.
  */
 export function evict(copy: Copy, bytes: number): number {
+  return write(copy, "evict", bytes);
+}
+
+/** Frees the commits of changed entities by writing about `bytes` of new images. Returns their size. */
+export function fold(copy: Copy, bytes: number): number {
+  return write(copy, "loadFolded", bytes);
+}
+
+/** Writes about `bytes` of images that shorten the next start, and returns their size. */
+export function checkpoint(copy: Copy, bytes: number): number {
+  return write(copy, "loadCheckpoint", bytes);
+}
+
+function write(
+  copy: Copy,
+  choose: "evict" | "loadFolded" | "loadCheckpoint",
+  bytes: number,
+): number {
   const { coldJournal: journal, committed } = copy;
   // An image that is being written gives its entities places, which saves writing them again.
   if (journal === undefined || journal.hasUnsyncedNews === true) return 0;
   const entities: StoredEntity[] = [];
-  const evicted = copy.store.loadCatalog().evict(bytes, entities);
+  const doneBytes = copy.store.loadCatalog().writeBack[choose](bytes, entities);
   if (entities.length > 0) journal.write({ type: "evicted", committed, entities });
   copy.history.dropCommitsOfCold();
-  return evicted;
+  return doneBytes;
 }

@@ -44,7 +44,7 @@ export type JournalEntry =
       readonly term: Term;
       readonly owners: Owners;
     }
-  /** These entities are about to leave memory. The entry only repeats what the journal holds. */
+  /** Images from which these entities can be read singly. The entry only repeats what the journal holds. */
   | ({ readonly type: "evicted" } & Eviction)
   | { readonly type: "sets-dropped"; readonly position: number }
   /** This process no longer has a copy of the partition. */

@@ -47,6 +47,7 @@ export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
     const { copy } = this;
     if (copy === undefined) return;
     this.#applyHeld();
+    while (copy.store.loadTall());
     copy.isReplaying = false;
     pack(copy, Infinity);
     copy.store.tidy();

@@ -7,6 +7,8 @@ export interface CopyMemory {
   readonly packedBytes: number;
   /** The part of `packedBytes` that leaves memory once the log is synced. */
   readonly evictingBytes: number;
+  /** The part of `packedBytes` that is commits on images in the log. Only folding frees it. */
+  readonly changeBytes: number;
   readonly coldKeys: number;
   /** The size of the cold entities' images in the log. */
   readonly coldBytes: number;
@@ -20,6 +22,7 @@ export const noMemory: CopyMemory = {
   packedKeys: 0,
   packedBytes: 0,
   evictingBytes: 0,
+  changeBytes: 0,
   coldKeys: 0,
   coldBytes: 0,
   indexBytes: 0,

@@ -7,15 +7,23 @@
 import { byteCountOf, bytesOf, isCold } from "../../model/cold-image.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
+import { ChangedImage } from "./changed-image.ts";
 import type { StoredEntity } from "./cold.ts";
 import type { Keys } from "./keys.ts";
 
 /** The estimated memory that a saved entity image takes in addition to its own bytes. */
 const imageOverheadBytes = 200;
 
+/** An entity's state at one moment. */
+export interface Snapshot<E extends ReplicatedEntity<E>> {
+  readonly image: StoredEntity["image"] | ChangedImage<E>;
+  /** The entity for the journal. This folds a changed image. */
+  load(): StoredEntity;
+}
+
 export interface FrozenCopyOptions<E extends ReplicatedEntity<E>> {
   readonly factory: EntityFactory<E>;
-  readonly slots: Keys<E> & { stored(name: EntityName): StoredEntity | undefined };
+  readonly slots: Keys<E> & { snapshot(name: EntityName): Snapshot<E> | undefined };
   /** Whether the copy has received no commit since it was frozen. */
   readonly isCurrent: () => boolean;
   /** Called with the estimated size of each entity image that the frozen copy saves. */
@@ -30,7 +38,7 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
    * is `undefined` if the entity did not exist then, or `takeImages` has already returned it. An
    * entity with tables is kept as a clone, which shares its pages with the original.
    */
-  readonly #images = new Map<EntityName, StoredEntity | { readonly clone: E } | undefined>();
+  readonly #images = new Map<EntityName, Snapshot<E> | { readonly clone: E } | undefined>();
 
   constructor(options: FrozenCopyOptions<E>) {
     this.#options = options;
@@ -54,7 +62,9 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
     const { slots, factory } = this.#options;
     if (!this.#images.has(name)) return slots.loadBriefly(name);
     const saved = this.#images.get(name);
-    return saved && ("clone" in saved ? saved.clone : factory.decode(name, bytesOf(saved.image)));
+    if (saved === undefined || "clone" in saved) return saved?.clone;
+    const { image } = saved;
+    return image instanceof ChangedImage ? image.load() : factory.decode(name, bytesOf(image));
   }
 
   /**
@@ -70,13 +80,13 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
 
   #saved(name: EntityName): StoredEntity | undefined {
     const saved = this.#images.get(name);
-    return saved && "clone" in saved ? { name, image: saved.clone.encodeChunked() } : saved;
+    return saved && "clone" in saved ? { name, image: saved.clone.encodeChunked() } : saved?.load();
   }
 
   #current(name: EntityName): StoredEntity | undefined {
     const { slots } = this.#options;
-    const stored = slots.stored(name);
-    if (stored !== undefined) return stored;
+    const stored = slots.snapshot(name);
+    if (stored !== undefined) return stored.load();
     const image = slots.image(name);
     return image && { name, image };
   }
@@ -88,8 +98,8 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
   preserve(name: EntityName): void {
     if (this.#images.has(name)) return;
     const { slots } = this.#options;
-    // An entity keeps its place if only its call records expire, so it must learn of a new one.
-    const stored = slots.stored(name);
+    // An entity may keep its place through the change, so it must learn of a new one.
+    const stored = slots.snapshot(name);
     if (stored === undefined) this.set(name, slots.loadBriefly(name));
     else this.#save(name, stored);
   }
@@ -102,12 +112,15 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
       return;
     }
     // A view would keep the whole buffer of the encoder alive.
-    this.#save(name, entity && { name, image: entity.encode().slice() });
+    const image = entity?.encode().slice();
+    this.#save(name, image && { image, load: () => ({ name, image }) });
   }
 
-  #save(name: EntityName, saved: StoredEntity | undefined): void {
+  #save(name: EntityName, saved: Snapshot<E> | undefined): void {
     this.#images.set(name, saved);
-    const bytes = saved === undefined || isCold(saved.image) ? 0 : byteCountOf(saved.image);
+    // An awake entity shares the pages of its tables with its image.
+    const sharedBytes = this.#options.slots.peek(name)?.committed?.tableBytes ?? 0;
+    const bytes = saved ? Math.max(0, heldBytesOf(saved.image) - sharedBytes) : 0;
     this.#options.grew(imageOverheadBytes + name.length + bytes);
   }
 
@@ -115,4 +128,9 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
   release(): void {
     this.#options.released();
   }
+}
+
+function heldBytesOf(image: StoredEntity["image"]): number {
+  if (image instanceof ChangedImage) return image.heldBytes;
+  return isCold(image) ? 0 : byteCountOf(image);
 }

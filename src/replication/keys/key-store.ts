@@ -1,7 +1,6 @@
 /**
- * The entities of a partition's copy, by name. An entity is *awake* (objects in a slot), *packed*
- * (bytes in memory) or *cold* (bytes in the log). The last two are *stored*: they have a record in
- * the `PackedStore`, and wake on demand.
+ * Wakes and packs the entities of a partition's copy (`README.md`). Packed and cold entities are
+ * *stored*: they have records in the `PackedStore`, but no slot.
  *
  * Normally only eligible entities are stored, each with its summary. A replay from disk, however,
  * stores any entity's bytes without decoding them, and the store is *unread* until they are
@@ -19,13 +18,16 @@ import type { CallMemory } from "../primary/call-memory.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import { limits } from "../timing.ts";
 import { AwakeSlots } from "./awake-slots.ts";
+import { ChangedImage, mayKeepChanges } from "./changed-image.ts";
 import { decodeImage, PlacedImage, type ColdPort, type Place, type StoredEntity } from "./cold.ts";
 import { addModulo, digestPart, withoutModulo } from "./copy-digest.ts";
 import type { CopyMemory } from "./copy-memory.ts";
-import { FrozenCopy, type FrozenCopyOptions } from "./frozen-copy.ts";
+import { Entries } from "./entries.ts";
+import { FrozenCopy, type FrozenCopyOptions, type Snapshot } from "./frozen-copy.ts";
 import type { Catalog, Keys } from "./keys.ts";
-import { inlineBytesMax, PackedStore, type ImageRecord } from "./packed-store.ts";
+import { flags, inlineBytesMax, type PackedStore } from "./packed-store.ts";
 import { Slot, touchedAfter, type Touched } from "./slot.ts";
+import { WriteBack } from "./write-back.ts";
 
 /**
  * Computes the digest of an entity that consists of this one commit, without building the entity.
@@ -39,12 +41,17 @@ type PackedDigest = (commit: Commit) => number | undefined;
  * overwritten state takes little memory.
  */
 const heightMax = { small: 16, large: 2 };
+/**
+ * With cold keys, a replay stacks up to this much for the time being. An eviction later in the log
+ * often replaces such a *tall* stack, whose commits then need not be applied at all.
+ */
+const tallMax = { height: 8_192, bytes: 16 * 1024 * 1024 };
 /** A replay leaves plain entities up to this size without a summary, as computing one is slow. */
 const plainBytesMax = 512;
 /** The estimated memory of an entity's name and its entry in a map. */
 const nameBytes = 80;
 
-/** What the slots need from their driver. A copy is given these once a replica adopts it. */
+/** What the store needs from its driver. A copy is given these once a replica adopts it. */
 export interface StorePorts {
   cold?: ColdPort | undefined;
   /** Given only to a replay that leaves entities undecoded. */
@@ -57,13 +64,15 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
   readonly #factory: EntityFactory<E>;
   readonly #calls: CallMemory<E>;
   readonly #ports: StorePorts;
-  /** Each entity's slot or, if it is stored, the offset of its record. */
-  readonly #entries = new Map<EntityName, Slot<E> | number>();
+  readonly #entries = new Entries<E>();
+  readonly #byName = this.#entries.byName;
+  readonly writeBack = new WriteBack(this.#entries, (name) => {
+    this.#summarize(name);
+    return this.snapshot(name)!.load();
+  });
+  #tall: Set<EntityName> | undefined = undefined;
   /** No stored entity may be reaped up to this time. */
   #reapableAfter = Infinity;
-  /** The packed entities, oldest first. Only a copy that evicts keeps this list. */
-  #evictable: Set<EntityName> | undefined = undefined;
-  #store = new PackedStore();
   /** The point-in-time views that backups or the journal are reading; usually none. */
   #frozen: readonly FrozenCopy<E>[] | undefined = undefined;
   #lastVersion = 0;
@@ -77,46 +86,50 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
   }
 
   get size(): number {
-    return this.#entries.size;
+    return this.#byName.size;
   }
   get isFrozen(): boolean {
     return this.#frozen !== undefined;
   }
   get memory(): CopyMemory {
-    const { packedBytes, evictingBytes, coldCount, coldBytes, overheadBytes } = this.#store;
+    const { packedBytes, evictingBytes, changeBytes, coldKeys, coldBytes, inlineBytes } =
+      this.#entries.totals;
+    const overheadBytes = Math.max(0, this.#records.bufferBytes - inlineBytes - changeBytes);
     return {
       awakeKeys: this.awake.size,
       awakeBytes: this.awake.bytes,
-      packedKeys: this.size - this.awake.size - coldCount,
+      packedKeys: this.size - this.awake.size - coldKeys,
       packedBytes,
       evictingBytes,
-      coldKeys: coldCount,
+      changeBytes,
+      coldKeys,
       coldBytes,
       indexBytes: this.size * nameBytes + overheadBytes,
     };
   }
-
-  names(): IterableIterator<EntityName> {
-    return this.#entries.keys();
+  get #records(): PackedStore {
+    return this.#entries.records;
   }
 
-  /** The entity's slot. This counts as a use, and wakes a stored entity. */
+  names(): IterableIterator<EntityName> {
+    return this.#byName.keys();
+  }
+
   load(name: EntityName): Slot<E> | undefined {
-    const entry = this.#entries.get(name);
+    const entry = this.#byName.get(name);
     if (typeof entry === "number") return this.#wake(name, entry);
     if (entry !== undefined) entry.idleRounds = 0;
     return entry;
   }
 
-  /** The entity's slot; `undefined` unless it is awake. */
   peek(name: EntityName): Slot<E> | undefined {
-    const entry = this.#entries.get(name);
+    const entry = this.#byName.get(name);
     return typeof entry === "number" ? undefined : entry;
   }
 
   /** Adds the slot of an entity that is not here yet. */
   set(name: EntityName, slot: Slot<E>): void {
-    this.#entries.set(name, slot);
+    this.#byName.set(name, slot);
     this.awake.add(name, slot);
   }
 
@@ -124,24 +137,28 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
   delete(name: EntityName): void {
     const slot = this.peek(name);
     if (slot === undefined) return;
-    this.#entries.delete(name);
+    this.#byName.delete(name);
     this.awake.delete(name, slot);
   }
 
-  /** Notes that the slot's committed state has changed. */
-  changed(slot: Slot<E>): void {
+  /**
+   * Notes that the slot's committed state has changed.
+   * @param commit the commit that was applied; none if the state was replaced
+   */
+  changed(slot: Slot<E>, commit?: Commit): void {
     slot.idleRounds = 0;
-    slot.clean = undefined;
     this.awake.weigh(slot);
+    if (slot.record === undefined) return;
+    if (commit && commit.kind === undefined && this.#mayKeep(slot.record, commit))
+      slot.record = this.#putCommit(commit, slot, slot.record);
+    else this.#entries.dropRecord(slot);
   }
 
-  /** The entity's committed state, for a brief read that does not wake it. */
   loadBriefly(name: EntityName): E | undefined {
-    const entry = this.#entries.get(name);
+    const entry = this.#byName.get(name);
     return typeof entry === "number" ? this.#build(name, entry) : entry?.committed;
   }
 
-  /** The size of the entity's committed state. This does not wake it. */
   loadStateBytes(name: EntityName): number {
     return (this.#knownSummary(name) ?? this.loadBriefly(name))?.stateBytes ?? 0;
   }
@@ -152,14 +169,15 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
    */
   #loadStateHash(name: EntityName): number | undefined {
     const watermark = this.#calls.committed;
-    const entry = this.#entries.get(name);
+    const entry = this.#byName.get(name);
     if (typeof entry !== "number") return entry?.committed?.stateHash(watermark);
-    const known = this.#store.stateHash(entry, watermark);
+    const known = this.#records.stateHash(entry, watermark);
     if (known !== undefined) return known;
     const entity = this.#build(name, entry);
     const interim = { hash: entity.stateHash(watermark), until: entity.nextCallExpiry(watermark) };
-    const cold = this.#coldImage(entry);
-    if (cold !== undefined) this.#put(name, { ...cold, interim }, this.#store.touched(entry));
+    const summary = this.isCold(name) ? this.#records.summary(entry) : undefined;
+    if (summary)
+      this.#entries.update(name, (records) => records.summarize(entry, summary, interim));
     return interim.hash;
   }
 
@@ -201,47 +219,50 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     if (this.#frozen !== undefined) for (const frozen of this.#frozen) frozen.preserve(name);
   }
 
-  /** How many bytes must be decoded to wake the entity. */
   storedBytes(name: EntityName): number {
-    const entry = this.#entries.get(name);
-    return typeof entry === "number" ? this.#store.byteCount(entry) : 0;
+    const entry = this.#byName.get(name);
+    if (typeof entry !== "number") return 0;
+    return this.#records.byteCount(this.#records.base(entry)) + this.#records.stackedBytes(entry);
   }
 
   isCold(name: EntityName): boolean {
-    const entry = this.#entries.get(name);
-    return typeof entry === "number" && this.#store.isCold(entry);
+    const entry = this.#byName.get(name);
+    return typeof entry === "number" && this.#records.is(this.#records.base(entry), flags.cold);
+  }
+
+  placeOf(name: EntityName): Place | undefined {
+    if (!this.isCold(name)) return undefined;
+    return this.#records.place(this.#records.base(this.#entries.recordOf(name)!));
   }
 
   touched(name: EntityName): Touched | undefined {
-    const entry = this.#entries.get(name);
-    return typeof entry === "number" ? this.#store.touched(entry) : entry;
+    const entry = this.#byName.get(name);
+    return typeof entry === "number" ? this.#records.touched(entry) : entry;
   }
 
   /** The entities that may have changed after a position. */
   *touchedAfter(at: StreamPosition): Generator<EntityName> {
-    for (const [name, entry] of this.#entries) {
-      const touched = typeof entry === "number" ? this.#store.touched(entry) : entry;
+    for (const [name, entry] of this.#byName) {
+      const touched = typeof entry === "number" ? this.#records.touched(entry) : entry;
       if (touchedAfter(touched, at)) yield name;
     }
   }
 
   /** The summary of a stored entity, unless a replay has left it without one. */
   #knownSummary(name: EntityName): EntitySummary | undefined {
-    const entry = this.#entries.get(name);
-    return typeof entry === "number" ? this.#store.summary(entry) : undefined;
+    const entry = this.#byName.get(name);
+    return typeof entry === "number" ? this.#records.summary(entry) : undefined;
   }
 
-  /** The summary of a stored entity. The store must have been read. */
   summary(name: EntityName): EntitySummary | undefined {
-    const entry = this.#entries.get(name);
-    if (typeof entry !== "number") return undefined;
-    return this.#store.summary(this.#summarize(name, entry));
+    this.#summarize(name);
+    return this.#knownSummary(name);
   }
 
   /** The summaries of the stored entities, except plain ones that a replay has left without one. */
   *summaries(): Generator<readonly [EntityName, EntitySummary]> {
-    for (const [name, entry] of this.#entries) {
-      const summary = typeof entry === "number" ? this.#store.summary(entry) : undefined;
+    for (const [name, entry] of this.#byName) {
+      const summary = typeof entry === "number" ? this.#records.summary(entry) : undefined;
       if (summary !== undefined) yield [name, summary];
     }
   }
@@ -259,12 +280,14 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     return found;
   }
 
-  /** The entity's committed state, encoded. This neither wakes it nor reads a cold image. */
   image(name: EntityName): ImageEntity["image"] | undefined {
-    const entry = this.#entries.get(name);
-    if (typeof entry !== "number") return entry?.committed?.encodeChunked();
-    if (this.#store.commit(entry) === undefined) return this.#imageAt(entry);
-    return this.#build(name, entry).encodeChunked();
+    const entity = this.peek(name)?.committed;
+    const top = this.#entries.recordOf(name);
+    // Encoding an awake table could read its pages from the disk.
+    if (top === undefined || entity?.tableBytes === 0) return entity?.encodeChunked();
+    if (!this.#records.is(top, flags.commit)) return this.#imageAt(top);
+    const changed = this.#changedImage(name, top);
+    return changed.readsDisk ? changed : changed.read();
   }
 
   /**
@@ -285,29 +308,48 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     return images;
   }
 
-  /** The entity for the journal, if it has a place there or can use one. */
-  stored(name: EntityName): StoredEntity | undefined {
-    const entry = this.#entries.get(name);
-    if (typeof entry === "number") {
-      const summary = this.#store.summary(entry);
-      const placed = this.#placer(name, this.#store.version(entry));
-      return summary && { name, image: this.#imageAt(entry), summary, placed };
+  /** The entity's committed state as it is now, if it has a place in the log or can use one. */
+  snapshot(name: EntityName): Snapshot<E> | undefined {
+    const top = this.#entries.recordOf(name);
+    if (top === undefined) return undefined;
+    const version = this.#records.version(top);
+    const summary = this.#records.summary(top);
+    if (this.#records.height(top) === 0) {
+      if (summary === undefined) return undefined;
+      const image = this.#imageAt(top);
+      const placed = this.#placer(name, version, summary);
+      return { image, load: () => ({ name, image, summary, placed }) };
     }
-    if (entry?.clean === undefined) return undefined;
-    const { version, summary, place } = entry.clean;
-    const image = new PlacedImage(this.#ports.cold!, place);
-    return { name, image, summary, placed: this.#placer(name, version) };
+    const slot = this.peek(name);
+    if (slot?.committed?.mayBePacked === false) {
+      // An image without a summary gives no new place, so the old one must be given up.
+      this.#entries.dropRecord(slot);
+      return undefined;
+    }
+    const image = this.#changedImage(name, top);
+    const load = (): StoredEntity => {
+      const { bytes, summary: folded } = image.load().pack();
+      const placed = this.#placer(name, version, folded, image.readsDisk ? undefined : bytes);
+      return { name, image: bytes, summary: folded, placed };
+    };
+    return { image, load };
   }
 
-  #placer(name: EntityName, version: number): (place: Place) => void {
-    return (place) => {
-      const entry = this.#entries.get(name);
-      if (typeof entry !== "number") {
-        if (entry?.clean?.version === version) entry.clean = { ...entry.clean, place };
-      } else if (this.#store.version(entry) === version) {
-        this.#store.setPlace(entry, place);
-        if (this.#store.evictingBytes === 0) this.compact();
-      }
+  /** @param bytes a folded image, which stays in memory if the one that it replaces is there */
+  #placer(name: EntityName, version: number, summary: EntitySummary, bytes?: Chunked) {
+    return (place: Place): void => {
+      this.#entries.update(name, (records, top) => {
+        const base = records.base(top);
+        assert(version <= records.version(top), "an entity's version never falls");
+        if (version < records.version(base)) return top;
+        if (version === records.version(base) && records.mayBeAt(base, place)) {
+          records.setPlace(base, place);
+          return top;
+        }
+        const kept = records.is(base, flags.cold) ? undefined : bytes;
+        return records.rebase(top, { version, summary, place, bytes: kept });
+      });
+      if (this.#entries.totals.evictingBytes === 0) this.compact();
     };
   }
 
@@ -316,58 +358,42 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
    * a replay may leave out the summary.
    */
   put({ name, image, summary }: ImageEntity, touched: Touched): void {
-    const version = ++this.#lastVersion;
     const contents =
       image instanceof PlacedImage ? { place: image.place } : { bytes: bytesOf(image) };
-    this.#put(name, { version, summary, ...contents }, touched);
+    const entry = this.#byName.get(name);
+    if (typeof entry === "number") {
+      // An unread store computes its sum later, so nothing has to be decoded for it.
+      const old = this.#isUnread
+        ? undefined
+        : (this.#knownSummary(name) ?? this.#build(name, entry));
+      this.#withdraw(name, entry, old?.digest ?? 0);
+      this.#records.free(entry);
+    } else if (entry !== undefined) {
+      this.#entries.dropRecord(entry);
+      this.#close(name, entry);
+    }
+    const record = { version: ++this.#lastVersion, summary, ...contents };
+    this.#add(name, this.#records.putImage(record, touched), summary);
   }
 
   /**
    * Stores an awake entity and invalidates its slot, which must have no pending commits and no
-   * separate `tip`. An entity that was cold and has not changed becomes cold again.
+   * separate `tip`. An entity that has kept its records is not encoded again.
    */
   pack(name: EntityName, slot: Slot<E>): void {
+    const records = this.#records;
     const entity = slot.committed!;
-    const record = slot.clean ?? {
-      version: ++this.#lastVersion,
-      summary: entity.summary(),
-      bytes: entity.encodeChunked(),
-    };
-    this.#put(name, record, slot);
-    if (!this.#isUnread) this.#ports.onPacking?.(name, record.summary, true);
-  }
-
-  /**
-   * Evicts packed entities, oldest first, until they add up to `bytesWanted`. Those without a place
-   * are added to `unplaced`, and leave memory once they have one. The store must have been read.
-   */
-  evict(bytesWanted: number, unplaced: StoredEntity[]): number {
-    let bytes = 0;
-    this.#evictable ??= this.#packedByAge();
-    for (const name of this.#evictable) {
-      if (bytes >= bytesWanted) break;
-      const offset = this.#summarize(name, this.#entries.get(name) as number);
-      this.#evictable.delete(name);
-      bytes += this.#store.byteCount(offset);
-      this.#store.evict(offset);
-      if (!this.#store.isCold(offset)) unplaced.push(this.stored(name)!);
+    let top = slot.record;
+    if (top === undefined || !records.hasSummary(top)) {
+      top =
+        top === undefined
+          ? records.putImage({ version: ++this.#lastVersion, ...entity.pack() }, slot)
+          : records.summarize(top, entity.summary());
     }
-    this.compact();
-    return bytes;
-  }
-
-  /** Makes the entities that still wait for a place evictable again. */
-  abandonEvictions(): void {
-    if (this.#store.evictingBytes === 0) return;
-    for (const [, offset] of this.#records()) this.#store.abandonEviction(offset);
-    this.#evictable = undefined;
-  }
-
-  #packedByAge(): Set<EntityName> {
-    const store = this.#store;
-    const packed = [...this.#records()].filter(([, offset]) => !store.isCold(offset));
-    packed.sort(([, a], [, b]) => store.version(a) - store.version(b));
-    return new Set(packed.map(([name]) => name));
+    const summary = records.summary(top)!;
+    this.#close(name, slot);
+    this.#add(name, records.touch(top, slot), summary);
+    if (!this.#isUnread) this.#ports.onPacking?.(name, summary, true);
   }
 
   /**
@@ -376,24 +402,35 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
    */
   stack(commit: Commit, touched: Touched): boolean {
     const { entity: name, delta } = commit;
-    const entry = this.#entries.get(name);
-    if (typeof entry === "object" || commit.kind !== undefined) return false;
-    const below = typeof entry === "number" ? entry : undefined;
-    const limit = delta.length > inlineBytesMax ? heightMax.large : heightMax.small;
-    if (below !== undefined && this.#store.height(below) >= limit) return false;
-    this.#entries.set(name, this.#store.putCommit(commit, touched, below));
-    this.#isUnread = true;
+    const below = this.#byName.get(name);
+    if (typeof below === "object" || commit.kind !== undefined) return false;
+    if (below !== undefined) {
+      const height = this.#records.height(below) + 1;
+      const limit = delta.length > inlineBytesMax ? heightMax.large : heightMax.small;
+      if (height >= limit && !this.#mayKeep(below, commit)) {
+        const isTooTall = height > tallMax.height || this.storedBytes(name) > tallMax.bytes;
+        if (this.#ports.cold === undefined || isTooTall) return false;
+        (this.#tall ??= new Set()).add(name);
+      }
+      this.#entries.withdraw(name, below);
+    }
+    this.#add(name, this.#putCommit(commit, touched, below), undefined);
     return true;
+  }
+
+  /** Wakes an entity on which a replay has left a tall stack. Returns false if there is none. */
+  loadTall(): boolean {
+    const [name] = this.#tall ?? [];
+    return name !== undefined && this.load(name) !== undefined;
   }
 
   /** Checks the entities that a replay left undecoded, and wakes those that may not be stored. */
   loadCatalog(): this {
     if (!this.#isUnread) return this;
-    const packedDigest = this.#ports.packedDigest!;
     let sum = 0;
-    for (const [name, entry] of this.#entries) {
-      if (typeof entry !== "number") continue;
-      const digest = this.#knownDigest(name, entry, packedDigest) ?? this.#rebuild(name, entry);
+    for (const [name, top] of this.#byName) {
+      if (typeof top !== "number") continue;
+      const digest = this.#knownDigest(name, top) ?? this.#rebuild(name, top);
       if (digest !== undefined) sum = addModulo(sum, digestPart(name, digest));
     }
     this.#storedSum = sum;
@@ -402,58 +439,79 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     return this;
   }
 
-  /** The entity's digest, if its record can stay as it is. */
-  #knownDigest(name: EntityName, offset: number, ofCommit: PackedDigest): number | undefined {
-    const store = this.#store;
-    if (store.hasSummary(offset)) return store.summary(offset)?.digest;
-    if (store.height(offset) > 1 || store.byteCount(offset) > plainBytesMax) return undefined;
-    const commit = store.commit(offset);
-    if (commit !== undefined) return ofCommit({ entity: name, ...commit });
-    const entity = this.#build(name, offset);
+  /** The entity's digest, if its records can stay as they are. */
+  #knownDigest(name: EntityName, top: number): number | undefined {
+    const records = this.#records;
+    if (records.hasSummary(top)) return records.summary(top)?.digest;
+    if (records.height(top) > 0 || records.byteCount(top) > plainBytesMax) return undefined;
+    const [commit] = records.commits(top);
+    if (commit !== undefined) return this.#ports.packedDigest!({ entity: name, ...commit });
+    const entity = this.#build(name, top);
     return entity.isPlain ? entity.digest : undefined;
   }
 
   /** Wakes an entity. If it may be packed, packs it again and returns its digest. */
-  #rebuild(name: EntityName, offset: number): number | undefined {
-    const slot = this.#wake(name, offset);
+  #rebuild(name: EntityName, top: number): number | undefined {
+    const slot = this.#wake(name, top);
     const entity = slot.committed!;
     if (!entity.mayBePacked) return undefined;
     this.pack(name, slot);
     return entity.digest;
   }
 
-  /** Gives a plain entity its summary if it has none, and returns the offset of its record. */
-  #summarize(name: EntityName, offset: number): number {
-    if (this.#store.hasSummary(offset)) return offset;
-    this.pack(name, this.#wake(name, offset));
-    return this.#entries.get(name) as number;
+  /** Gives a stored entity its summary, if a replay has left it without one. */
+  #summarize(name: EntityName): void {
+    const top = this.#byName.get(name);
+    if (typeof top === "number" && !this.#records.hasSummary(top)) this.#rebuild(name, top);
   }
 
-  /** Reclaims the room of freed records, if there is enough of it to pay for a pass. */
   compact(): void {
-    const old = this.#store;
-    if (!old.isSparse) return;
-    this.#store = old.successor();
-    for (const [name, offset] of this.#records()) {
-      this.#entries.set(name, this.#store.take(old, offset));
-    }
+    this.#entries.compact();
   }
 
-  /** Compacts the store, and gives up the room that it has reserved for growth. */
+  /** Compacts the records, and gives up the room that was reserved for more. */
   tidy(): void {
     this.compact();
-    this.#store.trim();
+    this.#records.trim();
   }
 
-  *#records(): Generator<readonly [EntityName, number]> {
-    for (const [name, entry] of this.#entries) if (typeof entry === "number") yield [name, entry];
+  check(): void {
+    this.#entries.check();
+    const stored = [...this.#entries.stored()];
+    assert(stored.length + this.awake.size === this.size, "an entity is either awake or stored");
+    for (const [name, slot] of this.awake) {
+      assert(this.peek(name) === slot, "an awake entity has one slot");
+      const kept = slot.record === undefined ? undefined : this.#records.summary(slot.record);
+      assert(!kept || kept.digest === slot.committed?.digest, "a kept record is up to date");
+    }
+    if (this.#isUnread) return;
+    let sum = 0;
+    for (const [name, top] of stored) {
+      const base = this.#records.base(top);
+      assert(base === top || this.#records.is(base, flags.placed), "commits lie on a placed image");
+      sum = addModulo(sum, digestPart(name, this.#knownDigest(name, top)!));
+    }
+    assert(sum === this.#storedSum, "the digest covers exactly the stored entities");
   }
 
-  #put(name: EntityName, record: ImageRecord, touched: Touched): void {
-    this.#vacate(name);
-    this.#entries.set(name, this.#store.putImage(record, touched));
-    const { summary, bytes } = record;
-    if (bytes !== undefined) this.#evictable?.add(name);
+  /** Whether a stack, with `next` on top if given, may stand in for a new image. */
+  #mayKeep(top: number, next?: Commit): boolean {
+    const records = this.#records;
+    const base = records.base(top);
+    if (!records.is(base, flags.placed)) return false;
+    const bytes = records.stackedBytes(top) + (next?.delta.length ?? 0);
+    return mayKeepChanges(records.byteCount(base), records.height(top) + (next ? 1 : 0), bytes);
+  }
+
+  #putCommit(commit: Commit, touched: Touched, below: number | undefined): number {
+    // The commit raises its entity's version, which later images must exceed.
+    this.#lastVersion += 1;
+    return this.#records.putCommit(commit, touched, below);
+  }
+
+  #add(name: EntityName, top: number, summary: EntitySummary | undefined): void {
+    this.#entries.add(name, top);
+    if (!this.#records.is(top, flags.placed)) this.writeBack.hasNews = true;
     if (summary === undefined) {
       this.#isUnread = true;
       return;
@@ -463,61 +521,62 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     this.#reapableAfter = Math.min(this.#reapableAfter, summary.reapableAfter);
   }
 
-  /** Releases the entity's slot or record, which is about to be replaced. */
-  #vacate(name: EntityName): void {
-    const entry = this.#entries.get(name);
-    if (typeof entry === "number") {
-      // An unread store computes its sum later, so nothing has to be decoded for it.
-      const old = this.#isUnread ? undefined : (this.#knownSummary(name) ?? this.loadBriefly(name));
-      this.#free(name, entry, old?.digest ?? 0);
-    } else if (entry !== undefined) {
-      assert(entry.pending === 0, "only committed state is stored");
-      entry.committed = undefined;
-      entry.endService();
-      this.#calls.note(name, entry);
-      this.awake.delete(name, entry);
-    }
-  }
-
-  #free(name: EntityName, offset: number, digest: number): void {
-    this.#store.free(offset);
-    this.#evictable?.delete(name);
+  #withdraw(name: EntityName, top: number, digest: number): void {
+    this.#entries.withdraw(name, top);
+    this.#tall?.delete(name);
     this.#storedSum = withoutModulo(this.#storedSum, digestPart(name, digest));
   }
 
-  #coldImage(offset: number): Slot<E>["clean"] {
-    const store = this.#store;
-    const summary = store.isCold(offset) ? store.summary(offset) : undefined;
-    return summary && { version: store.version(offset), summary, place: store.place(offset) };
+  /** Invalidates the slot of an entity that is being stored. */
+  #close(name: EntityName, slot: Slot<E>): void {
+    assert(slot.pending === 0, "only committed state is stored");
+    slot.committed = undefined;
+    slot.record = undefined;
+    slot.endService();
+    this.#calls.note(name, slot);
+    this.awake.delete(name, slot);
   }
 
   #imageAt(offset: number): Chunked | PlacedImage {
     return (
-      this.#store.bytes(offset) ?? new PlacedImage(this.#ports.cold!, this.#store.place(offset))
+      this.#records.bytes(offset) ?? new PlacedImage(this.#ports.cold!, this.#records.place(offset))
     );
   }
 
-  #build(name: EntityName, offset: number): E {
-    const commit = this.#store.commit(offset);
-    if (commit === undefined)
-      return decodeImage(this.#factory, name, this.#imageAt(offset), this.#store.summary(offset));
-    const below = this.#store.below(offset);
-    const entity = below === undefined ? this.#factory.create(name) : this.#build(name, below);
-    entity.apply({ entity: name, ...commit });
-    return entity;
+  #changedImage(name: EntityName, top: number): ChangedImage<E> {
+    const records = this.#records;
+    const at = records.base(top);
+    const isImage = !records.is(at, flags.commit);
+    return new ChangedImage({
+      factory: this.#factory,
+      name,
+      base: isImage ? { image: this.#imageAt(at), summary: records.summary(at) } : undefined,
+      commits: records.commits(top),
+      watermark: this.#calls.committed,
+    });
   }
 
-  #wake(name: EntityName, offset: number): Slot<E> {
-    const store = this.#store;
+  #build(name: EntityName, top: number): E {
+    if (this.#records.is(top, flags.commit)) return this.#changedImage(name, top).load();
+    return decodeImage(this.#factory, name, this.#imageAt(top), this.#records.summary(top));
+  }
+
+  #wake(name: EntityName, top: number): Slot<E> {
+    const records = this.#records;
     // Reading comes first, so that a failure leaves the entity as it was.
-    const entity = this.#build(name, offset);
-    const { touchedIn, touchedAt } = store.touched(offset);
+    const entity = this.#build(name, top);
+    const { digest, retryBytes } = entity;
+    const summary = records.summary(top);
+    assert(!summary || summary.digest === digest, "an entity wakes as it was stored");
+    const { touchedIn, touchedAt } = records.touched(top);
     const slot = new Slot<E>(touchedIn, touchedAt);
     slot.committed = entity;
-    const summary = store.summary(offset);
-    slot.clean = this.#coldImage(offset);
-    this.#free(name, offset, entity.digest);
+    this.#withdraw(name, top, digest);
     this.#calls.catchUp(name, slot);
+    // Packing an entity anew is what frees the memory of its expired call records.
+    const isCurrent = summary !== undefined && entity.retryBytes === retryBytes;
+    if (isCurrent || this.#mayKeep(top)) slot.record = records.clear(top, flags.evicting);
+    else records.free(top);
     this.set(name, slot);
     if (summary !== undefined && !this.#isUnread) this.#ports.onPacking?.(name, summary, false);
     return slot;

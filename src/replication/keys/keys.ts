@@ -8,6 +8,7 @@ import type { EntitySummary } from "../../model/entity-summary.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { ImageEntity } from "../../wire/replication-messages.ts";
+import type { Place } from "./cold.ts";
 import type { CopyMemory } from "./copy-memory.ts";
 import type { Slot, Touched } from "./slot.ts";
 
@@ -20,11 +21,15 @@ export interface Keys<E> {
   peek(name: EntityName): Slot<E> | undefined;
   /** Whether loading the entity reads the disk. */
   isCold(name: EntityName): boolean;
+  /** The image that loading a cold entity reads. */
+  placeOf(name: EntityName): Place | undefined;
   /** How many bytes must be decoded to wake the entity. */
   storedBytes(name: EntityName): number;
   touched(name: EntityName): Touched | undefined;
   /** The entity's committed state, encoded. A cold image is read only when its holder asks. */
   image(name: EntityName): ImageEntity["image"] | undefined;
+  /** Asserts the invariants of the store. This costs a pass, and is meant for tests. */
+  check(): void;
 
   /** The entity's slot. This counts as a use, and wakes a packed or cold entity. */
   load(name: EntityName): Slot<E> | undefined;

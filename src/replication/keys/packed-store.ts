@@ -3,14 +3,19 @@
  * several times the memory and burden the garbage collector. A record is identified by its offset.
  *
  *     touched at f64 · touched in u32 · length u32 · flags u8 · summary length u8 ·
- *       an image:  version f64 · address f64 · CRC u32 · summary · interim hash · bytes
- *       a commit:  writer f64 · sequence f64 · below u32 · bytes
+ *       an image:  version f64 · address f64 · CRC u32 ·
+ *       a commit:  writer f64 · sequence f64 · below u32 ·
+ *         on another record, also:  base u32 · height u32 · stacked bytes u32 ·
+ *     summary · interim hash · bytes
+ *
+ * An entity is a stack of records: its *base*, and any commits since. A record's summary describes
+ * the entity up to that record. The base is an image or, after a replay, the entity's first commit.
  *
  * A plain entity's summary is short: digest f64 · hash f64 · hash from f64 · state bytes u32.
  * The bytes are left out if they are large, and so held by reference, or if the entity is cold.
- * Only a replay stores commits: each lies on the record `below` it, or refers to itself if it is
- * the entity's first. Bytes are never overwritten, so views of them stay valid.
+ * Bytes are never overwritten, so views of them stay valid.
  */
+import { assert } from "../../model/assert.ts";
 import { lengthOf, type Chunked } from "../../model/chunked.ts";
 import { noBytes } from "../../model/empty.ts";
 import {
@@ -31,17 +36,16 @@ interface InterimHash {
   readonly until: number;
 }
 
-/** An entity's image, with either its bytes or its place. */
-export interface ImageRecord {
-  /** Tells this image from all others that the copy has stored. */
+/** An entity's image, with its bytes, its place or both. */
+interface ImageRecord {
+  /** Tells this state from all others of the entity. Each commit on the image adds 1. */
   readonly version: number;
   readonly summary: EntitySummary | undefined;
-  readonly interim?: InterimHash;
-  readonly bytes?: Chunked;
+  readonly bytes?: Chunked | undefined;
   readonly place?: Place;
 }
 
-type CommitRecord = Pick<Commit, "writer" | "sequence" | "delta">;
+export type CommitRecord = Pick<Commit, "writer" | "sequence" | "delta">;
 
 const at = {
   term: 8,
@@ -54,32 +58,40 @@ const at = {
   writer: 18,
   sequence: 26,
   below: 34,
-  summary: 38,
+  base: 38,
+  height: 42,
+  stackedBytes: 46,
 } as const;
+const headerBytes = { base: 38, stacked: 50 };
 const shortSummaryBytes = 28;
 const interimBytes = 16;
-const flags = { commit: 1, inline: 2, placed: 4, cold: 8, evicting: 16 } as const;
+export const flags = {
+  commit: 1,
+  /** The record lies on another. */
+  stacked: 2,
+  inline: 4,
+  /** The log holds the image, synced. */
+  placed: 8,
+  /** Only the log holds the image. */
+  cold: 16,
+  /** An image of the entity up to this record is on its way to the log. */
+  writing: 32,
+  /** The image leaves memory as soon as it has a place. */
+  evicting: 64,
+} as const;
 /** Larger contents get an array of their own, which costs about 250 bytes but is never moved. */
 export const inlineBytesMax = 2048;
 
 export class PackedStore {
-  /** The size of the images and commits that are in memory. */
-  packedBytes = 0;
-  /** The part of `packedBytes` that leaves memory as soon as it has a place. */
-  evictingBytes = 0;
-  coldCount = 0;
-  coldBytes = 0;
   #terms: Term[] = [];
   #bytes: Uint8Array = noBytes;
   #view = new DataView(this.#bytes.buffer);
   #end = 0;
   #freedBytes = 0;
-  #inlineBytes = 0;
   readonly #large = new Map<number, Chunked>();
 
-  /** The memory that the store takes in addition to `packedBytes`. */
-  get overheadBytes(): number {
-    return this.#bytes.length - this.#inlineBytes;
+  get bufferBytes(): number {
+    return this.#bytes.length;
   }
 
   /** Whether so much of the buffer has been freed that compacting is worthwhile. */
@@ -87,38 +99,60 @@ export class PackedStore {
     return this.#freedBytes > this.#end / 4;
   }
 
-  putImage({ version, summary, interim, bytes, place }: ImageRecord, touched: Touched): number {
-    const isShort = summary !== undefined && isPlain(summary);
-    const ownBytes = summary === undefined ? 0 : isShort ? shortSummaryBytes : summaryBytes;
-    const offset = this.#put(touched, ownBytes + (interim ? interimBytes : 0), bytes);
-    if (summary !== undefined)
-      (isShort ? writeShortSummary : writeSummary)(this.#view, offset + at.summary, summary);
-    if (interim !== undefined) {
-      this.#view.setFloat64(offset + at.summary + ownBytes, interim.hash);
-      this.#view.setFloat64(offset + at.summary + ownBytes + 8, interim.until);
-    }
+  putImage({ version, summary, bytes, place }: ImageRecord, touched: Touched): number {
+    const offset = this.#put(0, summary ? lengthOfSummary(summary) : 0, bytes);
+    if (summary !== undefined) this.#writeSummary(offset, summary);
     this.#view.setFloat64(offset + at.version, version);
     if (place !== undefined) this.setPlace(offset, place);
+    return this.touch(offset, touched);
+  }
+
+  /** @param below the entity's top record, to which the commit applies */
+  putCommit({ writer, sequence, delta }: CommitRecord, touched: Touched, below?: number): number {
+    const offset = this.#put(flags.commit | (below === undefined ? 0 : flags.stacked), 0, delta);
+    this.#view.setFloat64(offset + at.writer, writer);
+    this.#view.setFloat64(offset + at.sequence, sequence);
+    if (below !== undefined) this.#layOn(below, offset);
+    return this.touch(offset, touched);
+  }
+
+  /** Replaces a top record with one that has this summary, and returns its offset. */
+  summarize(top: number, summary: EntitySummary, interim?: InterimHash): number {
+    const length = lengthOfSummary(summary) + (interim ? interimBytes : 0);
+    const offset = this.#put(this.#bytes[top + at.flags]!, length, this.bytes(top));
+    this.#bytes.copyWithin(offset, top, this.#summaryStart(top));
+    this.#bytes[offset + at.summaryLength] = length;
+    this.#writeSummary(offset, summary);
+    if (interim !== undefined) {
+      const start = this.#summaryEnd(offset) - interimBytes;
+      this.#view.setFloat64(start, interim.hash);
+      this.#view.setFloat64(start + 8, interim.until);
+    }
+    this.#freeOne(top);
     return offset;
   }
 
-  /** @param below the entity's previous record, to which the commit applies */
-  putCommit({ writer, sequence, delta }: CommitRecord, touched: Touched, below?: number): number {
-    const offset = this.#put(touched, 0, delta);
-    this.#bytes[offset + at.flags]! |= flags.commit;
-    this.#view.setFloat64(offset + at.writer, writer);
-    this.#view.setFloat64(offset + at.sequence, sequence);
-    this.#view.setUint32(offset + at.below, below ?? offset);
-    return offset;
+  /** Replaces the records up to the image's version with that image, and returns the top record. */
+  rebase(top: number, image: ImageRecord): number {
+    const later = this.#stack(top);
+    const folded = later.splice(0, image.version - this.version(later[0]!) + 1);
+    let below = this.putImage(image, this.touched(top));
+    for (const offset of folded) this.#freeOne(offset);
+    for (const offset of later) below = this.#layOn(below, offset);
+    return below;
   }
 
   /** Frees a record and those below it. */
-  free(offset: number): void {
-    this.#count(offset, -1);
-    this.#freedBytes += this.#sizeOf(offset);
-    this.#large.delete(offset);
-    const below = this.below(offset);
-    if (below !== undefined) this.free(below);
+  free(top: number): void {
+    for (const offset of this.#stack(top)) this.#freeOne(offset);
+  }
+
+  touch(offset: number, { touchedIn, touchedAt }: Touched): number {
+    let term = this.#terms.lastIndexOf(touchedIn);
+    if (term < 0) term = this.#terms.push(touchedIn) - 1;
+    this.#view.setFloat64(offset, touchedAt);
+    this.#view.setUint32(offset + at.term, term);
+    return offset;
   }
 
   touched(offset: number): Touched {
@@ -132,7 +166,7 @@ export class PackedStore {
 
   /** The record's contents; `undefined` if they are only in the log. */
   bytes(offset: number): Chunked | undefined {
-    if (!this.#is(offset, flags.inline)) return this.#large.get(offset);
+    if (!this.is(offset, flags.inline)) return this.#large.get(offset);
     const start = this.#summaryEnd(offset);
     return this.#bytes.subarray(start, start + this.byteCount(offset));
   }
@@ -145,7 +179,7 @@ export class PackedStore {
     const length = this.#bytes[offset + at.summaryLength]!;
     if (length === 0) return undefined;
     const read = length < summaryBytes ? readShortSummary : readSummary;
-    return read(this.#view, offset + at.summary);
+    return read(this.#view, this.#summaryStart(offset));
   }
 
   /** The entity's `stateHash` at a watermark, if the record tells it. */
@@ -154,72 +188,88 @@ export class PackedStore {
     if (summary !== undefined && watermark >= summary.hashFrom) return summary.hash;
     const ownBytes = this.#bytes[offset + at.summaryLength]! - interimBytes;
     if (ownBytes !== shortSummaryBytes && ownBytes !== summaryBytes) return undefined;
-    const start = offset + at.summary + ownBytes;
+    const start = this.#summaryStart(offset) + ownBytes;
     return watermark <= this.#view.getFloat64(start + 8) ? this.#view.getFloat64(start) : undefined;
   }
 
-  /** The version of an image; 0 for a commit. */
+  /** The version of the entity up to this record; 0 if its base is no image. */
   version(offset: number): number {
-    return this.#is(offset, flags.commit) ? 0 : this.#view.getFloat64(offset + at.version);
+    const base = this.base(offset);
+    if (this.is(base, flags.commit)) return 0;
+    return this.#view.getFloat64(base + at.version) + this.height(offset);
   }
 
-  /** The record's commit; `undefined` if it holds an image. */
-  commit(offset: number): CommitRecord | undefined {
-    if (!this.#is(offset, flags.commit)) return undefined;
-    return {
-      writer: this.#view.getFloat64(offset + at.writer),
-      sequence: this.#view.getFloat64(offset + at.sequence),
-      delta: this.bytes(offset) as Uint8Array,
-    };
+  /** The commits in a stack, oldest first. */
+  commits(top: number): CommitRecord[] {
+    return this.#stack(top)
+      .filter((offset) => this.is(offset, flags.commit))
+      .map((offset) => ({
+        writer: this.#view.getFloat64(offset + at.writer),
+        sequence: this.#view.getFloat64(offset + at.sequence),
+        delta: this.bytes(offset) as Uint8Array,
+      }));
   }
 
-  below(offset: number): number | undefined {
-    if (!this.#is(offset, flags.commit)) return undefined;
-    const below = this.#view.getUint32(offset + at.below);
-    return below === offset ? undefined : below;
+  base(top: number): number {
+    return this.is(top, flags.stacked) ? this.#view.getUint32(top + at.base) : top;
   }
 
-  /** The number of records that make up the entity at `offset`. */
-  height(offset: number): number {
-    const below = this.below(offset);
-    return below === undefined ? 1 : 1 + this.height(below);
+  /** The number of records on the base. */
+  height(top: number): number {
+    return this.is(top, flags.stacked) ? this.#view.getUint32(top + at.height) : 0;
   }
 
-  isCold(offset: number): boolean {
-    return this.#is(offset, flags.cold);
+  /** The size of the records on the base, without their summaries. */
+  stackedBytes(top: number): number {
+    return this.is(top, flags.stacked) ? this.#view.getUint32(top + at.stackedBytes) : 0;
   }
 
-  /** Where the image lies in the log. The record must be cold. */
+  is(offset: number, flag: number): boolean {
+    return (this.#bytes[offset + at.flags]! & flag) !== 0;
+  }
+
+  mark(offset: number, flag: number): number {
+    this.#bytes[offset + at.flags]! |= flag;
+    return offset;
+  }
+
+  clear(offset: number, flag: number): number {
+    this.#bytes[offset + at.flags]! &= ~flag;
+    return offset;
+  }
+
+  /** Where the image lies in the log. The record must be placed. */
   place(offset: number): Place {
     const address = this.#view.getFloat64(offset + at.address);
     const crc = this.#view.getUint32(offset + at.crc);
     return { address, byteCount: this.byteCount(offset), crc };
   }
 
+  /** Whether a place may hold this image. Two folds of one version can differ in their call records. */
+  mayBeAt(offset: number, { byteCount, crc }: Place): boolean {
+    if (!this.is(offset, flags.placed)) return true;
+    return byteCount === this.byteCount(offset) && crc === this.#view.getUint32(offset + at.crc);
+  }
+
   /** Notes where the image lies in the log, and completes its eviction if one is under way. */
   setPlace(offset: number, { address, byteCount, crc }: Place): void {
     this.#view.setFloat64(offset + at.address, address);
     this.#view.setUint32(offset + at.crc, crc);
-    this.#count(offset, -1);
     this.#view.setUint32(offset + at.length, byteCount);
-    this.#bytes[offset + at.flags]! |= flags.placed;
-    this.#count(offset, 1);
-    if (this.#is(offset, flags.evicting)) this.evict(offset);
+    this.clear(offset, flags.writing);
+    this.mark(offset, flags.placed);
+    if (this.is(offset, flags.evicting)) this.evict(offset);
   }
 
   /** Drops the bytes of an image: now if it has a place, and otherwise when it gets one. */
   evict(offset: number): void {
-    if (!this.#is(offset, flags.placed)) {
-      this.#setFlags(offset, this.#bytes[offset + at.flags]! | flags.evicting);
+    if (!this.is(offset, flags.placed)) {
+      this.mark(offset, flags.evicting);
       return;
     }
-    if (this.#is(offset, flags.inline)) this.#freedBytes += this.byteCount(offset);
+    if (this.is(offset, flags.inline)) this.#freedBytes += this.byteCount(offset);
     this.#large.delete(offset);
-    this.#setFlags(offset, flags.placed | flags.cold);
-  }
-
-  abandonEviction(offset: number): void {
-    this.#setFlags(offset, this.#bytes[offset + at.flags]! & ~flags.evicting);
+    this.#bytes[offset + at.flags] = flags.placed | flags.cold;
   }
 
   /** Shrinks the buffer to its contents. */
@@ -236,64 +286,86 @@ export class PackedStore {
   }
 
   /** Copies a record and those below it from this store's predecessor, and returns its new offset. */
-  take(old: PackedStore, from: number): number {
-    const oldBelow = old.below(from);
-    const below = oldBelow === undefined ? undefined : this.take(old, oldBelow);
-    const size = old.#sizeOf(from);
-    const offset = this.#allocate(size);
-    this.#bytes.set(old.#bytes.subarray(from, from + size), offset);
-    if (this.#is(offset, flags.commit)) this.#view.setUint32(offset + at.below, below ?? offset);
-    const large = old.#large.get(from);
-    if (large !== undefined) this.#large.set(offset, large);
-    this.#count(offset, 1);
+  take(old: PackedStore, top: number): number {
+    let below: number | undefined;
+    for (const from of old.#stack(top)) {
+      const size = old.#sizeOf(from);
+      const offset = this.#allocate(size);
+      this.#bytes.set(old.#bytes.subarray(from, from + size), offset);
+      const large = old.#large.get(from);
+      if (large !== undefined) this.#large.set(offset, large);
+      below = below === undefined ? offset : this.#layOn(below, offset);
+    }
+    return below!;
+  }
+
+  /** Asserts that these stacks are sound, and that the store holds nothing else. */
+  check(tops: readonly number[]): void {
+    let bytes = this.#freedBytes;
+    for (const offset of tops.flatMap((top) => this.#stack(top))) {
+      const is = (flag: number): boolean => this.is(offset, flag);
+      bytes += this.#sizeOf(offset);
+      assert(is(flags.cold) === (this.bytes(offset) === undefined), "only cold bytes are missing");
+      assert(!is(flags.cold) || is(flags.placed), "a cold image has a place");
+      assert(!is(flags.placed) || this.hasSummary(offset), "a placed image has a summary");
+      assert(!is(flags.evicting) || is(flags.writing), "an eviction waits only for a write");
+    }
+    assert(bytes === this.#end, "every record is either freed or belongs to one entity");
+  }
+
+  /** The offsets of a stack's records, from its base up. */
+  #stack(top: number): number[] {
+    const offsets = [top];
+    for (let offset = top; this.is(offset, flags.stacked); offsets.push(offset))
+      offset = this.#view.getUint32(offset + at.below);
+    return offsets.reverse();
+  }
+
+  #layOn(below: number, offset: number): number {
+    const bytes = this.stackedBytes(below) + headerBytes.stacked + this.byteCount(offset);
+    this.#view.setUint32(offset + at.below, below);
+    this.#view.setUint32(offset + at.base, this.base(below));
+    this.#view.setUint32(offset + at.height, this.height(below) + 1);
+    this.#view.setUint32(offset + at.stackedBytes, bytes);
     return offset;
   }
 
-  #put({ touchedIn, touchedAt }: Touched, summaryLength: number, bytes?: Chunked): number {
+  #put(bits: number, summaryLength: number, bytes: Chunked | undefined): number {
     const isInline = bytes instanceof Uint8Array && bytes.length <= inlineBytesMax;
-    const offset = this.#allocate(at.summary + summaryLength + (isInline ? bytes.length : 0));
-    let term = this.#terms.lastIndexOf(touchedIn);
-    if (term < 0) term = this.#terms.push(touchedIn) - 1;
-    this.#view.setFloat64(offset, touchedAt);
-    this.#view.setUint32(offset + at.term, term);
+    const offset = this.#allocate(
+      lengthOfHeader(bits) + summaryLength + (isInline ? bytes.length : 0),
+    );
     this.#view.setUint32(offset + at.length, lengthOf(bytes ?? noBytes));
+    this.#bytes[offset + at.flags] = bits;
     this.#bytes[offset + at.summaryLength] = summaryLength;
     if (isInline) {
-      this.#bytes[offset + at.flags] = flags.inline;
+      this.mark(offset, flags.inline);
       this.#bytes.set(bytes, this.#summaryEnd(offset));
-    } else if (bytes === undefined) this.#bytes[offset + at.flags] = flags.cold;
+    } else if (bytes === undefined) this.mark(offset, flags.cold);
     else this.#large.set(offset, bytes instanceof Uint8Array ? owned(bytes) : bytes.map(owned));
-    this.#count(offset, 1);
     return offset;
   }
 
-  #is(offset: number, flag: number): boolean {
-    return (this.#bytes[offset + at.flags]! & flag) !== 0;
+  #freeOne(offset: number): void {
+    this.#freedBytes += this.#sizeOf(offset);
+    this.#large.delete(offset);
   }
 
-  #setFlags(offset: number, value: number): void {
-    this.#count(offset, -1);
-    this.#bytes[offset + at.flags] = value;
-    this.#count(offset, 1);
+  #writeSummary(offset: number, summary: EntitySummary): void {
+    const isShort = this.#bytes[offset + at.summaryLength]! < summaryBytes;
+    (isShort ? writeShortSummary : writeSummary)(this.#view, this.#summaryStart(offset), summary);
   }
 
-  /** Adds a record to the totals, or subtracts it. */
-  #count(offset: number, sign: 1 | -1): void {
-    const bytes = sign * this.byteCount(offset);
-    if (this.isCold(offset)) {
-      this.coldCount += sign;
-      this.coldBytes += bytes;
-    } else this.packedBytes += bytes;
-    if (this.#is(offset, flags.inline)) this.#inlineBytes += bytes;
-    if (this.#is(offset, flags.evicting)) this.evictingBytes += bytes;
+  #summaryStart(offset: number): number {
+    return offset + lengthOfHeader(this.#bytes[offset + at.flags]!);
   }
 
   #summaryEnd(offset: number): number {
-    return offset + at.summary + this.#bytes[offset + at.summaryLength]!;
+    return this.#summaryStart(offset) + this.#bytes[offset + at.summaryLength]!;
   }
 
   #sizeOf(offset: number): number {
-    const inlineBytes = this.#is(offset, flags.inline) ? this.byteCount(offset) : 0;
+    const inlineBytes = this.is(offset, flags.inline) ? this.byteCount(offset) : 0;
     return this.#summaryEnd(offset) - offset + inlineBytes;
   }
 
@@ -317,8 +389,13 @@ const rareFields = (Object.keys(blankSummary) as (keyof EntitySummary)[]).filter
   (field) => !["digest", "hash", "hashFrom", "stateBytes"].includes(field),
 );
 
-function isPlain(summary: EntitySummary): boolean {
-  return rareFields.every((field) => summary[field] === blankSummary[field]);
+function lengthOfHeader(bits: number): number {
+  return (bits & flags.stacked) === 0 ? headerBytes.base : headerBytes.stacked;
+}
+
+function lengthOfSummary(summary: EntitySummary): number {
+  const isPlain = rareFields.every((field) => summary[field] === blankSummary[field]);
+  return isPlain ? shortSummaryBytes : summaryBytes;
 }
 
 function writeShortSummary(view: DataView, start: number, summary: EntitySummary): void {

@@ -4,11 +4,9 @@
  * replaced. This keeps the path from a key to its state short. With ten thousand keys in a thousand
  * partitions, memory access is most of the cost of a call.
  */
-import type { EntitySummary } from "../../model/entity-summary.ts";
 import type { WriterId } from "../../model/ids.ts";
 import { compareTerms, type Term } from "../../model/term.ts";
 import type { Commit, StreamPosition } from "../../wire/replication-messages.ts";
-import type { Place } from "./cold.ts";
 
 /** The part of a primary's `Leadership` that an entity's slot uses. */
 export interface Service<E> {
@@ -33,13 +31,6 @@ export interface Touched {
 export function touchedAfter({ touchedIn, touchedAt }: Touched, at: StreamPosition): boolean {
   const order = compareTerms(touchedIn, at.synced);
   return order > 0 || (order === 0 && touchedAt > at.position);
-}
-
-/** The image in the log from which a cold entity was woken. */
-interface CleanImage {
-  readonly version: number;
-  readonly summary: EntitySummary;
-  readonly place: Place;
 }
 
 export class Slot<E> {
@@ -74,8 +65,8 @@ export class Slot<E> {
   idleRounds = 0;
   /** The estimated memory of the entity, as `AwakeSlots` last counted it. */
   heapBytes = 0;
-  /** Set while the log holds the committed state, so that the entity can go cold without a write. */
-  clean: CleanImage | undefined = undefined;
+  /** The top record in the `PackedStore`, for as long as the records hold the committed state. */
+  record: number | undefined = undefined;
   touchedIn: Term;
   touchedAt: number;
   #leadership: Service<E> | undefined = undefined;

@@ -24,7 +24,7 @@ async function run(options: ProofOptions): Promise<Verdict> {
     plant?.change(
       "src/replication/keys/key-store.ts",
       "slot.committed = entity;",
-      "slot.committed = store.isCold(offset) ? this.#factory.create(name) : entity;",
+      "slot.committed = this.isCold(name) ? this.#factory.create(name) : entity;",
     );
     await using cluster = await DurableCluster.start({
       functionsFile: "test/proof/load/cold-keys/functions.ts",

@@ -1,0 +1,137 @@
+/**
+ * Maps each entity's name to its slot or record, and keeps the totals and queues that follow from
+ * the records. Those leave out the record that an awake entity keeps.
+ */
+import { assert } from "../../model/assert.ts";
+import type { EntityName } from "../../model/ids.ts";
+import { flags, PackedStore } from "./packed-store.ts";
+import type { Slot } from "./slot.ts";
+
+/** `CopyMemory` explains these figures. */
+class Totals {
+  packedBytes = 0;
+  evictingBytes = 0;
+  changeBytes = 0;
+  coldKeys = 0;
+  coldBytes = 0;
+  /** The part of `packedBytes` that lies in the buffer of the records. */
+  inlineBytes = 0;
+
+  add(records: PackedStore, top: number, sign: 1 | -1): void {
+    const base = records.base(top);
+    const baseBytes = sign * records.byteCount(base);
+    const commitBytes = sign * records.stackedBytes(top);
+    if (records.is(base, flags.cold)) {
+      this.coldKeys += sign;
+      this.coldBytes += baseBytes;
+    } else this.packedBytes += baseBytes;
+    if (records.is(base, flags.evicting)) this.evictingBytes += baseBytes;
+    if (records.is(base, flags.inline)) this.inlineBytes += baseBytes;
+    this.packedBytes += commitBytes;
+    if (records.is(top, flags.writing)) this.evictingBytes += commitBytes;
+    else if (records.is(base, flags.placed)) this.changeBytes += commitBytes;
+  }
+}
+
+export class Entries<E> {
+  /** Each entity's slot or, if it is stored, the offset of its top record. */
+  readonly byName = new Map<EntityName, Slot<E> | number>();
+  readonly totals = new Totals();
+  /** The stored entities that count in `changeBytes`, least recently used first. */
+  readonly changed = new Set<EntityName>();
+  /** Compacting replaces this store, and changes all offsets. */
+  records = new PackedStore();
+  #evictable: Set<EntityName> | undefined = undefined;
+
+  /** The packed entities, least recently used first. Only a copy that evicts keeps this list. */
+  get evictable(): ReadonlySet<EntityName> {
+    if (this.#evictable !== undefined) return this.#evictable;
+    const packed = [...this.stored()].filter(([, top]) => this.#isEvictable(top));
+    packed.sort(([, a], [, b]) => this.records.version(a) - this.records.version(b));
+    return (this.#evictable = new Set(packed.map(([name]) => name)));
+  }
+
+  *stored(): Generator<readonly [EntityName, number]> {
+    for (const [name, entry] of this.byName) if (typeof entry === "number") yield [name, entry];
+  }
+
+  /** The top record of an entity, whether it is stored or awake. */
+  recordOf(name: EntityName): number | undefined {
+    const entry = this.byName.get(name);
+    return typeof entry === "number" ? entry : entry?.record;
+  }
+
+  /** Makes an entity that is missing or awake a stored one. */
+  add(name: EntityName, top: number): void {
+    this.byName.set(name, top);
+    this.totals.add(this.records, top, 1);
+    if (this.#evictable) include(this.#evictable, name, this.#isEvictable(top));
+    include(this.changed, name, this.#isChanged(top));
+  }
+
+  /** Stops counting a stored entity, whose entry is about to be replaced. */
+  withdraw(name: EntityName, top: number): void {
+    this.totals.add(this.records, top, -1);
+    this.#evictable?.delete(name);
+    this.changed.delete(name);
+  }
+
+  /** Changes an entity's records, if it has any. `change` returns the new top record. */
+  update(name: EntityName, change: (records: PackedStore, top: number) => number): void {
+    const entry = this.byName.get(name);
+    if (typeof entry === "number") {
+      this.totals.add(this.records, entry, -1);
+      this.add(name, change(this.records, entry));
+    } else if (entry?.record !== undefined) entry.record = change(this.records, entry.record);
+  }
+
+  dropRecord(slot: Slot<E>): void {
+    if (slot.record !== undefined) this.records.free(slot.record);
+    slot.record = undefined;
+  }
+
+  /** Reclaims the room of freed records, if there is enough of it to pay for a pass. */
+  compact(): void {
+    const old = this.records;
+    if (!old.isSparse) return;
+    this.records = old.successor();
+    for (const [name, entry] of this.byName) {
+      if (typeof entry === "number") this.byName.set(name, this.records.take(old, entry));
+      else if (entry.record !== undefined) entry.record = this.records.take(old, entry.record);
+    }
+  }
+
+  /** Asserts that the totals, the queues and the buffer agree with the entries. */
+  check(): void {
+    const totals = new Totals();
+    for (const [, top] of this.stored()) totals.add(this.records, top, 1);
+    assert(JSON.stringify(totals) === JSON.stringify(this.totals), "the totals match the records");
+    this.#checkQueue(this.changed, (top) => this.#isChanged(top));
+    if (this.#evictable) this.#checkQueue(this.#evictable, (top) => this.#isEvictable(top));
+    this.records.check([...this.byName.keys()].flatMap((name) => this.recordOf(name) ?? []));
+  }
+
+  #checkQueue(queue: ReadonlySet<EntityName>, belongs: (top: number) => boolean): void {
+    const due = [...this.stored()].filter(([, top]) => belongs(top));
+    const isSame = due.length === queue.size && due.every(([name]) => queue.has(name));
+    assert(isSame, "a queue holds exactly the entities that belong in it");
+  }
+
+  #isEvictable(top: number): boolean {
+    const base = this.records.base(top);
+    return !this.records.is(base, flags.cold) && !this.records.is(base, flags.evicting);
+  }
+
+  #isChanged(top: number): boolean {
+    const base = this.records.base(top);
+    return (
+      base !== top && this.records.is(base, flags.placed) && !this.records.is(top, flags.writing)
+    );
+  }
+}
+
+/** An entity that is in the queue already keeps its turn. */
+function include(queue: Set<EntityName>, name: EntityName, belongs: boolean): void {
+  if (belongs) queue.add(name);
+  else if (queue.size > 0) queue.delete(name);
+}
