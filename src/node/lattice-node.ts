@@ -483,7 +483,8 @@ export class LatticeNode {
     // A node that leads after it has left refuses the others' elections, and each refusal starts more.
     partitions.stop();
     cluster.announceLeft();
-    await this.#pause(farewellMs);
+    const hasTime = (): boolean => clock.now() < until && !this.#parts.isStopped;
+    await Promise.all([this.#pause(farewellMs), partitions.checkpoints.leave(hasTime)]);
     await this.stop();
   }
 

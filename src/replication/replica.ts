@@ -25,6 +25,7 @@ import { freeze, installSaved, type SavedPart } from "./copy/images.ts";
 import { noMemory, type CopyMemory } from "./keys/copy-memory.ts";
 import type { Aging } from "./keys/awake-slots.ts";
 import { putBack, type Users } from "./keys/packing.ts";
+import type { Folding } from "./keys/write-back.ts";
 import type { FrozenCopy } from "./keys/frozen-copy.ts";
 import { Salvage } from "./copy/salvage.ts";
 import type { ReplicationEffect, Role, Serving } from "./effect.ts";
@@ -419,6 +420,11 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#state.copy?.keys.isCold(name) ?? false;
   }
 
+  /** Whether the entity is cold, or was woken from there and can go back without a write. */
+  isBackedByLog(name: EntityName): boolean {
+    return this.#state.copy?.keys.isBackedByLog(name) ?? false;
+  }
+
   get memory(): CopyMemory {
     return this.#state.copy?.keys.memory ?? noMemory;
   }
@@ -675,9 +681,9 @@ export class Replica<E extends ReplicatedEntity<E>> {
   }
 
   /** Frees `changeBytes` by writing about `bytes` of new images, and returns their size. */
-  fold(bytes: number): number {
+  fold(bytes: number, which: Folding): number {
     const { copy } = this.#state;
-    return copy ? fold(copy, bytes) : 0;
+    return copy ? fold(copy, bytes, which) : 0;
   }
 
   /** Writes about `bytes` of images that shorten the next start, and returns their size. */

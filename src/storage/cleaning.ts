@@ -119,9 +119,10 @@ export class Cleaning {
 
   /**
    * Discards the images that a crash left unfinished, after the log has been read. Their partitions
-   * get new images first.
+   * get new images first. The changes that were read earn nothing, having been paid for before.
    */
   abandonImages(): void {
+    this.#earned = 0;
     for (const kept of [...this.#kept.values()]) {
       if (kept.partBytes === undefined) this.#moveToEnd(kept);
       else {

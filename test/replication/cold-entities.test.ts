@@ -17,7 +17,7 @@ import { Draft } from "../../src/state/draft.ts";
 import { packedDigestOf } from "../../src/state/encoding/first-commit.ts";
 import { Entity } from "../../src/state/entity.ts";
 import type { Commit } from "../../src/wire/replication-messages.ts";
-import { lowerLimits } from "./lower-limits.ts";
+import { lowerLimits } from "../features/bucket/lower-limits.ts";
 
 const shape = { text: crdt.register(""), count: crdt.counter() };
 const names = ["a", "b", "c", "d"].map((key) => `note/${key}`);
@@ -328,7 +328,7 @@ test("no order of changes, evictions, cleaning and snapshots makes a difference"
             both((each) => each.appendCommitted(commit));
             log.evictAll();
           },
-          () => fold(copy, size),
+          () => fold(copy, size, "cheap"),
           () => checkpoint(copy, size),
           () =>
             assert.deepEqual(
@@ -347,7 +347,7 @@ test("no order of changes, evictions, cleaning and snapshots makes a difference"
       }
       pack(copy, Infinity);
       assert.deepEqual(checksums(copy), checksums(model));
-      fold(copy, Infinity);
+      fold(copy, Infinity, "any");
       log.evictAll();
       const { coldKeys, awakeBytes, packedBytes, evictingBytes } = copy.keys.memory;
       assert.deepEqual(

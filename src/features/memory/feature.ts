@@ -64,8 +64,8 @@ function refusalOfNewKey(turn: Turn, entity: Entity, { memory }: Runtime): Admis
 /** Refuses to change a key that came from the disk, if it could neither go back nor stay in memory. */
 function refusalOfColdKey(turn: Turn, { memory, partitions }: Runtime): Admission | undefined {
   if (memory.level !== "full" || !partitions.budget.isExhausted) return undefined;
-  const slot = partitions.replica(turn.request.address.partition)?.peek(turn.name);
-  if (!turn.operation.mayCreate || slot?.clean === undefined) return undefined;
+  const replica = partitions.replica(turn.request.address.partition);
+  if (!turn.operation.mayCreate || replica?.isBackedByLog(turn.name) !== true) return undefined;
   const why =
     "the node is short of memory and cannot write to its disk, so cold keys are read-only";
   const text = `${why}; ${nothing}: free up space on the disk, or repair it`;

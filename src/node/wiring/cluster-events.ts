@@ -39,6 +39,7 @@ export function clusterEvents(parts: NodeParts): ClusterEvents {
       parts.clockWatch.look();
       parts.memory.look();
       parts.partitions.intake.look();
+      parts.partitions.checkpoints.look();
       forgetPeers(parts);
       forgetFunctions(parts);
     },

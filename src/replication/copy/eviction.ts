@@ -2,6 +2,8 @@
 import type { StoredEntity } from "../keys/cold.ts";
 import type { Aging } from "../keys/awake-slots.ts";
 import { packIdle, packLeastUsed, type Users } from "../keys/packing.ts";
+import type { Folding, WriteBack } from "../keys/write-back.ts";
+import type { AnyEntity } from "../replicated-entity.ts";
 import type { Copy } from "./copy.ts";
 
 /** Packs some of the entities that have not been used since they last aged, and returns how many. */
@@ -21,29 +23,28 @@ export function pack(copy: Copy, bytes: number, users?: Users): number {
  * that the log does not hold yet are written to the journal, and leave memory once that is synced.
  */
 export function evict(copy: Copy, bytes: number): number {
-  return write(copy, "evict", bytes);
+  return write(copy, (from, out) => from.evict(bytes, out));
 }
 
 /** Frees the commits of changed entities by writing about `bytes` of new images. Returns their size. */
-export function fold(copy: Copy, bytes: number): number {
-  return write(copy, "loadFolded", bytes);
+export function fold(copy: Copy, bytes: number, which: Folding): number {
+  return write(copy, (from, out) => from.loadFolded(bytes, which, out));
 }
 
 /** Writes about `bytes` of images that shorten the next start, and returns their size. */
 export function checkpoint(copy: Copy, bytes: number): number {
-  return write(copy, "loadCheckpoint", bytes);
+  return write(copy, (from, out) => from.loadCheckpoint(bytes, out));
 }
 
 function write(
   copy: Copy,
-  choose: "evict" | "loadFolded" | "loadCheckpoint",
-  bytes: number,
+  choose: (from: WriteBack<AnyEntity>, out: StoredEntity[]) => number,
 ): number {
   const { coldJournal: journal, committed } = copy;
   // An image that is being written gives its entities places, which saves writing them again.
   if (journal === undefined || journal.hasUnsyncedNews === true) return 0;
   const entities: StoredEntity[] = [];
-  const doneBytes = copy.store.loadCatalog().writeBack[choose](bytes, entities);
+  const doneBytes = choose(copy.store.loadCatalog().writeBack, entities);
   if (entities.length > 0) journal.write({ type: "evicted", committed, entities });
   copy.history.dropCommitsOfCold();
   return doneBytes;

@@ -1,10 +1,9 @@
 /** The state of a stored entity that is an older image plus the commits since. */
 import type { Chunked } from "../../model/chunked.ts";
 import { byteCountOf, isCold, type ColdImage } from "../../model/cold-image.ts";
-import type { EntitySummary } from "../../model/entity-summary.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
-import { decodeImage } from "./cold.ts";
+import { decodeImage, type OwnImage } from "./cold.ts";
 import type { CommitRecord } from "./packed-store.ts";
 
 /** Copies need not agree on these limits, so simulations change them to suit small entities. */
@@ -32,9 +31,7 @@ interface Parts<E> {
   readonly factory: EntityFactory<E>;
   readonly name: EntityName;
   /** The older image. Only a replay leaves an entity without one. */
-  readonly base:
-    | { readonly image: Chunked | ColdImage; readonly summary: EntitySummary | undefined }
-    | undefined;
+  readonly base: OwnImage | undefined;
   readonly commits: readonly CommitRecord[];
   /** Call records that expired before this time are left out of the new image. */
   readonly watermark: number;
@@ -68,11 +65,9 @@ export class ChangedImage<E extends ReplicatedEntity<E>> implements ColdImage {
     return this.load().encodeChunked();
   }
 
-  load(): E {
+  load(onGrowth?: () => void): E {
     const { factory, name, base, commits, watermark } = this.#parts;
-    const entity = base
-      ? decodeImage(factory, name, base.image, base.summary)
-      : factory.create(name);
+    const entity = base ? decodeImage(factory, base, onGrowth) : factory.create(name);
     for (const commit of commits) entity.apply({ entity: name, ...commit });
     if (entity.retryBytes > 0) entity.expireCalls(watermark);
     return entity;

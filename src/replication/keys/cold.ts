@@ -49,12 +49,17 @@ export class PlacedImage implements ColdImage {
   }
 }
 
-/** Decodes an image that this node has stored. The summary, if any, is that of the image. */
+/** An image that this node has stored, with the summary of that very image. */
+export interface OwnImage {
+  readonly name: EntityName;
+  readonly image: Chunked | ColdImage;
+  readonly summary: EntitySummary | undefined;
+}
+
+/** @param onGrowth called whenever more of the entity's tables has come into memory */
 export function decodeImage<E>(
   factory: EntityFactory<E>,
-  name: EntityName,
-  image: Chunked | ColdImage,
-  summary: EntitySummary | undefined,
+  { name, image, summary }: OwnImage,
   onGrowth?: () => void,
 ): E {
   const options = { stateBytes: summary?.stateBytes };

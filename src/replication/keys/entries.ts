@@ -43,11 +43,10 @@ export class Entries<E> {
   records = new PackedStore();
   #evictable: Set<EntityName> | undefined = undefined;
 
-  /** The packed entities, least recently used first. Only a copy that evicts keeps this list. */
-  get evictable(): ReadonlySet<EntityName> {
+  /** The packed entities, least recently used first. The list is kept from the first call on. */
+  listEvictable(): ReadonlySet<EntityName> {
     if (this.#evictable !== undefined) return this.#evictable;
     const packed = [...this.stored()].filter(([, top]) => this.#isEvictable(top));
-    packed.sort(([, a], [, b]) => this.records.version(a) - this.records.version(b));
     return (this.#evictable = new Set(packed.map(([name]) => name)));
   }
 

@@ -226,8 +226,12 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
   }
 
   isCold(name: EntityName): boolean {
-    const entry = this.#byName.get(name);
-    return typeof entry === "number" && this.#records.is(this.#records.base(entry), flags.cold);
+    return this.peek(name) === undefined && this.isBackedByLog(name);
+  }
+
+  isBackedByLog(name: EntityName): boolean {
+    const top = this.#entries.recordOf(name);
+    return top !== undefined && this.#records.is(this.#records.base(top), flags.cold);
   }
 
   placeOf(name: EntityName): Place | undefined {
@@ -317,7 +321,7 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     if (this.#records.height(top) === 0) {
       if (summary === undefined) return undefined;
       const image = this.#imageAt(top);
-      const placed = this.#placer(name, version, summary);
+      const placed = this.#placer(name, version);
       return { image, load: () => ({ name, image, summary, placed }) };
     }
     const slot = this.peek(name);
@@ -335,8 +339,12 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     return { image, load };
   }
 
-  /** @param bytes a folded image, which stays in memory if the one that it replaces is there */
-  #placer(name: EntityName, version: number, summary: EntitySummary, bytes?: Chunked) {
+  /**
+   * Returns the callback that gives one version of an entity its place.
+   * @param folded the summary of an image into which commits were folded
+   * @param bytes that image, which stays in memory if the one that it replaces is there
+   */
+  #placer(name: EntityName, version: number, folded?: EntitySummary, bytes?: Chunked) {
     return (place: Place): void => {
       this.#entries.update(name, (records, top) => {
         const base = records.base(top);
@@ -347,6 +355,7 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
           return top;
         }
         const kept = records.is(base, flags.cold) ? undefined : bytes;
+        const summary = folded ?? records.summary(base);
         return records.rebase(top, { version, summary, place, bytes: kept });
       });
       if (this.#entries.totals.evictingBytes === 0) this.compact();
@@ -392,6 +401,8 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     }
     const summary = records.summary(top)!;
     this.#close(name, slot);
+    // Only a copy that can evict pays for remembering the order.
+    if (this.#ports.cold !== undefined) this.#entries.listEvictable();
     this.#add(name, records.touch(top, slot), summary);
     if (!this.#isUnread) this.#ports.onPacking?.(name, summary, true);
   }
@@ -550,21 +561,27 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     return new ChangedImage({
       factory: this.#factory,
       name,
-      base: isImage ? { image: this.#imageAt(at), summary: records.summary(at) } : undefined,
+      base: isImage ? { name, image: this.#imageAt(at), summary: records.summary(at) } : undefined,
       commits: records.commits(top),
       watermark: this.#calls.committed,
     });
   }
 
-  #build(name: EntityName, top: number): E {
-    if (this.#records.is(top, flags.commit)) return this.#changedImage(name, top).load();
-    return decodeImage(this.#factory, name, this.#imageAt(top), this.#records.summary(top));
+  #build(name: EntityName, top: number, onGrowth?: () => void): E {
+    if (this.#records.is(top, flags.commit)) return this.#changedImage(name, top).load(onGrowth);
+    const own = { name, image: this.#imageAt(top), summary: this.#records.summary(top) };
+    return decodeImage(this.#factory, own, onGrowth);
+  }
+
+  #reweigh(name: EntityName): void {
+    const slot = this.peek(name);
+    if (slot !== undefined) this.awake.weigh(slot);
   }
 
   #wake(name: EntityName, top: number): Slot<E> {
     const records = this.#records;
     // Reading comes first, so that a failure leaves the entity as it was.
-    const entity = this.#build(name, top);
+    const entity = this.#build(name, top, () => this.#reweigh(name));
     const { digest, retryBytes } = entity;
     const summary = records.summary(top);
     assert(!summary || summary.digest === digest, "an entity wakes as it was stored");

@@ -21,6 +21,8 @@ export interface Keys<E> {
   peek(name: EntityName): Slot<E> | undefined;
   /** Whether loading the entity reads the disk. */
   isCold(name: EntityName): boolean;
+  /** Whether the entity is cold, or was woken from there and can go back without a write. */
+  isBackedByLog(name: EntityName): boolean;
   /** The image that loading a cold entity reads. */
   placeOf(name: EntityName): Place | undefined;
   /** How many bytes must be decoded to wake the entity. */

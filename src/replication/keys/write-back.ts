@@ -13,6 +13,8 @@ const checkpointBytesMin = 512;
 /** Folding is cheap if it writes at most this much for each commit. */
 const bytesPerCommitMax = 32 * 1024;
 
+export type Folding = "cheap" | "any";
+
 export class WriteBack<E> {
   readonly #entries: Entries<E>;
   readonly #loadImage: (name: EntityName) => StoredEntity;
@@ -30,7 +32,7 @@ export class WriteBack<E> {
   evict(bytesWanted: number, out: StoredEntity[]): number {
     const entries = this.#entries;
     let bytes = 0;
-    for (const name of entries.evictable) {
+    for (const name of entries.listEvictable()) {
       if (bytes >= bytesWanted) break;
       if (this.#isUnwritten(entries.recordOf(name)!)) this.#write(name, out);
       entries.update(name, (records, top) => {
@@ -43,15 +45,13 @@ export class WriteBack<E> {
     return bytes;
   }
 
-  /** Folds changed entities, cheap ones first, until `bytesMax` are written. */
-  loadFolded(bytesMax: number, out: StoredEntity[]): number {
+  /** Folds changed entities, oldest first, until `bytesMax` are written. */
+  loadFolded(bytesMax: number, which: Folding, out: StoredEntity[]): number {
     let bytes = 0;
-    for (const takesAny of [false, true]) {
-      for (const name of this.#entries.changed) {
-        if (bytes >= bytesMax) break;
-        if (takesAny || this.#isCheapToFold(this.#entries.recordOf(name)!))
-          bytes += this.#write(name, out);
-      }
+    for (const name of this.#entries.changed) {
+      if (bytes >= bytesMax) break;
+      if (which === "any" || this.#isCheapToFold(this.#entries.recordOf(name)!))
+        bytes += this.#write(name, out);
     }
     return bytes;
   }

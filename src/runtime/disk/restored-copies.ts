@@ -1,7 +1,7 @@
 /** Rebuilds all copies of a starting node from its log records, within the node's memory. */
 import { LatticeError } from "../../model/error.ts";
 import { nodeOf, type NodeId, type PartitionId } from "../../model/ids.ts";
-import { sharesAtStart } from "../../model/memory-shares.ts";
+import { memoryShares, sharesAtStart } from "../../model/memory-shares.ts";
 import type { Folder } from "../../platform/folder.ts";
 import { letOthersRun } from "../../platform/pause.ts";
 import type { NodePlatform } from "../../platform/platform.ts";
@@ -25,6 +25,7 @@ export class RestoredCopies {
   readonly #partitions = new Map<PartitionId, PartitionRecords>();
   #batchBytes = 0;
   #awakeBytes = 0;
+  #packedBytes = 0;
 
   /** @param images the address at which each partition's last complete, full image begins */
   constructor(images: ReadonlyMap<PartitionId, number>, options: RestoreOptions) {
@@ -88,24 +89,33 @@ export class RestoredCopies {
     const { replay } = records;
     const ownBytes = (): number => replay.copy?.keys.memory.awakeBytes ?? 0;
     const otherBytes = this.#awakeBytes - ownBytes();
-    const { awakeBytes: bytesMax } = keyBudgetOf(this.#options.platform.heapBytesMax);
+    const packedBytes = (): number => replay.copy?.keys.memory.packedBytes ?? 0;
+    const otherPackedBytes = this.#packedBytes - packedBytes();
+    const { platform } = this.#options;
+    const { awakeBytes: bytesMax } = keyBudgetOf(platform.heapBytesMax);
+    // Commits may stay unapplied in the memory that the keys will have later.
+    const mayStack = (): boolean =>
+      complete === undefined &&
+      otherBytes + otherPackedBytes + packedBytes() <= memoryShares.keys * platform.heapBytesMax;
     try {
-      await records.apply(() => letOthersRun(this.#options.platform));
+      await records.apply(() => letOthersRun(platform));
       // Packing more often than once a batch would decode a busy key again and again.
-      if (replay.copy) pack(replay.copy, otherBytes + ownBytes() - bytesMax);
+      while (replay.copy !== undefined) {
+        pack(replay.copy, otherBytes + ownBytes() - bytesMax);
+        if (mayStack() || !replay.copy.store.loadTall()) break;
+        await letOthersRun(platform);
+      }
       complete?.(replay);
     } catch (cause) {
       throw this.#unreadable(partition, cause);
     }
     this.#awakeBytes = otherBytes + ownBytes();
+    this.#packedBytes = otherPackedBytes + packedBytes();
   }
 
   #checkRoom(): void {
     const { folder, platform } = this.#options;
-    let keyBytes = this.#awakeBytes;
-    for (const { replay } of this.#partitions.values())
-      keyBytes += replay.copy?.keys.memory.packedBytes ?? 0;
-    if (!isOverfull(platform, () => keyBytes)) return;
+    if (!isOverfull(platform, () => this.#awakeBytes + this.#packedBytes)) return;
     throw new LatticeError(
       "failed_precondition",
       `the data folder ${folder.path} holds more keys than fit in memory: start this node with ` +

@@ -16,7 +16,7 @@ import { sliceMs } from "../scheduler/time-slice.ts";
 import { KeyTotals } from "./key-totals.ts";
 import type { MemoryWatch } from "./memory-watch.ts";
 
-type Keys = Pick<Replica<Entity>, "memory" | "pack" | "evict">;
+type Keys = Pick<Replica<Entity>, "memory" | "pack" | "evict" | "fold">;
 type KeyMemory = Keys["memory"];
 
 interface Budget {
@@ -34,6 +34,15 @@ const crowdedShare = { budget: 1 / 4, memory: 1 / 2 };
 const visitShare = 1 / 8;
 /** The fraction of their budget that keys keep while memory is scarce. */
 const scarceShare = 1 / 4;
+/**
+ * The fractions of the budget for packed keys that commits on old images may take. Above the first,
+ * keys that are cheap to rewrite are folded, and above the second, any.
+ */
+const changeShares = { cheap: 1 / 8, any: 1 / 4 };
+/** A partition writes about this much of folded images before it is the next one's turn. */
+const foldedAtOnceBytes = 32 * 1024;
+/** With `evictAlways`, commits get their share of this, so that some are kept and some folded. */
+const eagerPackedBytes = 64_000;
 /** Writers are slowed down once this many bytes, or half the budget, wait for the disk. */
 const backlogBytesMax = 32 * 1024 * 1024;
 /** The fraction of memory in use at which a node that cannot evict stops, if its keys keep growing. */
@@ -78,6 +87,7 @@ export class KeyBudget {
   readonly #options: KeyBudgetOptions;
   readonly #awake: Tier;
   readonly #packed: Tier;
+  readonly #changed: Record<keyof typeof changeShares, Tier>;
   /** The size of the packed keys when memory ran out, or `undefined` unless `isExhausted`. */
   #exhaustedBytes: number | undefined = undefined;
   #borrower: { readonly bytes: number } = { bytes: 0 };
@@ -95,9 +105,16 @@ export class KeyBudget {
     );
     this.#packed = new Tier(
       node,
-      (memory) => memory.packedBytes - memory.evictingBytes,
+      (memory) => memory.packedBytes - memory.evictingBytes - memory.changeBytes,
       (keys, bytes) => keys.evict(bytes),
     );
+    const changed = (which: keyof typeof changeShares): Tier =>
+      new Tier(
+        node,
+        (memory) => memory.changeBytes,
+        (keys) => this.#foldSome(keys, which),
+      );
+    this.#changed = { cheap: changed("cheap"), any: changed("any") };
   }
 
   /** Whether the awake keys did not fit easily at the last step. */
@@ -161,14 +178,37 @@ export class KeyBudget {
     if (disk?.mayEvict !== true) return packsMore;
     // Evicting fills the disk's backlog, so a large excess has to leave bit by bit.
     if (disk.backlogBytes > backlogBytesMax) return packsMore;
+    return this.#evict(packedBytes) || packsMore;
+  }
+
+  #evict(packedBytes: number): boolean {
     // Packed keys wait for a write at most, so they are never stuck.
     this.#packed.stuckBytes = 0;
-    return this.#packed.shrinkTo(packedBytes) || packsMore;
+    const foldsMore = this.#fold(packedBytes || eagerPackedBytes);
+    const imageBytes = Math.max(0, packedBytes - this.totals.sum.changeBytes);
+    return this.#packed.shrinkTo(imageBytes) || foldsMore;
+  }
+
+  #fold(packedBytes: number): boolean {
+    const { cheap, any } = this.#changed;
+    any.stuckBytes = 0;
+    return (
+      cheap.shrinkTo(changeShares.cheap * packedBytes) ||
+      any.shrinkTo(changeShares.any * packedBytes)
+    );
+  }
+
+  /** Folds a few keys unless the disk is behind, and returns how many bytes that will free. */
+  #foldSome(keys: Keys, which: keyof typeof changeShares): number {
+    const before = keys.memory.changeBytes;
+    if (!this.isDiskBehind) keys.fold(foldedAtOnceBytes, which);
+    return before - keys.memory.changeBytes;
   }
 
   /** Lets the next step look again at keys that could not be freed before. */
   retry(): void {
     this.#awake.stuckBytes = 0;
+    this.#changed.cheap.stuckBytes = 0;
   }
 
   /**

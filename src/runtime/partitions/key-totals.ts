@@ -1,7 +1,7 @@
 /**
  * Running totals of the memory that a node's keys take. Reading them asks only the partitions that
  * were touched since the last time, instead of all thousand. The end of an eviction touches nothing,
- * as it does not change `packedBytes - evictingBytes`; other figures show it within a round.
+ * as it does not change what is left to evict; other figures show it within a round.
  */
 import type { PartitionId } from "../../model/ids.ts";
 import { noMemory, type CopyMemory } from "../../replication/keys/copy-memory.ts";

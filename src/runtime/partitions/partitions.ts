@@ -37,6 +37,7 @@ import { CopyRounds } from "./copy-rounds.ts";
 import { ParsedState } from "./parsed-state.ts";
 import { Incoming } from "./incoming.ts";
 import { Intake, type IntakeOptions } from "./intake.ts";
+import { Checkpoints } from "./checkpoints.ts";
 import { KeyBudget, type KeyBudgetOptions } from "./key-budget.ts";
 import { KeyPacker } from "./key-packer.ts";
 import { Outgoing } from "./outgoing.ts";
@@ -106,6 +107,7 @@ const noNames: readonly EntityName[] = Object.freeze([]);
 export class Partitions implements Serving {
   readonly parsed: ParsedState;
   readonly budget: KeyBudget;
+  readonly checkpoints: Checkpoints;
   readonly intake: Intake;
   readonly #options: PartitionsOptions;
   readonly #replicas: (Replica<Entity> | undefined)[];
@@ -145,6 +147,14 @@ export class Partitions implements Serving {
     this.#packer = new KeyPacker({ ...keys, timers, budget });
     const coldKeys = memory.disk !== undefined;
     this.budget = budget;
+    this.checkpoints = new Checkpoints({
+      ...memory,
+      platform,
+      replicas: this.#replicas,
+      totals: budget.totals,
+      isBusy,
+      defects,
+    });
     this.intake = new Intake({ ...memory, clock, timers, defects, budget, coldKeys, buggify });
     this.#ticks = new ReplicaTicks({
       clock: platform.clock,
