@@ -11,6 +11,8 @@ import { Entity } from "../../../src/state/entity.ts";
 import { logSizes } from "../../../src/storage/disk-log.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { damage, filesIn } from "./stored-files.ts";
+import { changeLimits } from "../../../src/replication/keys/changed-image.ts";
+import { lowerLimits } from "../../features/bucket/lower-limits.ts";
 
 const keyBytes = 50_000;
 const file = defineFunction({
@@ -118,7 +120,8 @@ test("keys may be read, changed and evicted while images overtake each other", a
   await checkAll(3);
 });
 
-test("reading cold keys writes nothing, and changing them keeps the log bounded", async (t) => {
+test("reading cold keys writes nothing, and rewriting them keeps the log bounded", async (t) => {
+  lowerLimits(t, changeLimits, { bytesMax: 0 });
   const { time, parts, disk, coldCount, touchAll, checkAll } = await filled(t);
   const written = () => parts().foundation.disk!.figures.syncedBytes;
   const before = written();
@@ -136,7 +139,29 @@ test("reading cold keys writes nothing, and changing them keeps the log bounded"
   assert.ok(amplification > 1 && amplification < 2, `each byte was written ${amplification} times`);
 });
 
+test("small changes write no images, and survive a failed disk and a power cut", async (t) => {
+  const { cluster, time, start, parts, disk, coldCount, touchAll, checkAll } = await filled(t);
+  const written = () => parts().foundation.disk!.figures.syncedBytes;
+  const before = written();
+  await touchAll();
+  await time.sleep(1_000);
+  assert.ok(written() - before < keyBytes, `${written() - before} bytes`);
+  disk.problem = "ENOSPC";
+  await touchAll();
+  await time.sleep(1_000);
+  assert.equal(coldCount(), keys.length);
+  disk.problem = undefined;
+  await time.sleep(10_000);
+  assert.equal(disk.root.find("log-1"), undefined);
+  await touchAll();
+  await time.sleep(1_000);
+  cluster.powerOff("a");
+  await start("a");
+  await checkAll(3);
+});
+
 test("on a full disk, cold keys stay readable, and changed keys stay in memory until there is room", async (t) => {
+  lowerLimits(t, changeLimits, { bytesMax: 0 });
   const { cluster, time, start, parts, disk, coldCount, touchAll, checkAll } = await filled(t);
   // The changes fit, but not their evictions.
   disk.bytesMax = disk.root.byteCount + dataBytes / 2;

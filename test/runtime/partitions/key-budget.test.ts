@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
+import { Entity } from "../../../src/state/entity.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 const functions = {
@@ -173,5 +174,41 @@ test("a follower with a full disk stops and says why, before changes overrun its
   const node = cluster.life("a").node!;
   const visits = await time.settled(Promise.all(keys.map((key) => note(key).visit())));
   assert.deepEqual(new Set(visits), new Set([1]));
+  await time.settled(Promise.all(keys.map((key) => note(key).write(textOf("new")))));
   assert.match(String(node.failure), /memory is full of changed keys that its disk does not take/);
 });
+
+test("the commits on cold keys stay within their share of the budget", async () => {
+  const { time, note, parts, fill } = await start(["a"]);
+  await fill();
+  for (const count of [1, 2]) {
+    const visits = await time.settled(Promise.all(keys.map((key) => note(key).visit())));
+    assert.deepEqual(new Set(visits), new Set([count]));
+  }
+  await time.sleep(2_000);
+  const bytes = parts("a").partitions.budget.total("changeBytes");
+  assert.ok(bytes > 0 && bytes <= keyBudgetBytes / 8, `${bytes} bytes`);
+});
+
+for (const end of ["has left", "was idle before a power cut"]) {
+  test(`a node that ${end} starts without applying commits or writing images`, async (t) => {
+    const { cluster, time, note, parts, fill, checkAll } = await start(["a"]);
+    const written = (): number => parts("a").foundation.disk!.figures.syncedBytes;
+    await fill();
+    await time.settled(note("k0").visit());
+    if (end === "has left") await time.settled(cluster.life("a").node!.leave());
+    else {
+      await time.sleep(180_000);
+      const before = written();
+      await time.sleep(60_000);
+      assert.equal(written(), before);
+    }
+    cluster.powerOff("a");
+    const apply = t.mock.method(Entity.prototype, "apply");
+    cluster.start("a", { join: [] });
+    await time.sleep(30_000);
+    assert.equal(apply.mock.callCount(), 0);
+    assert.ok(written() < keyBytes, `${written()} bytes`);
+    await checkAll();
+  });
+}
