@@ -33,6 +33,8 @@ export interface ReplicaOptions<E extends ReplicatedEntity<E>> {
   readonly journal?: Journal;
   /** Reads back what the journal wrote. Without it, no entity leaves memory. */
   readonly cold?: ColdPort;
+  /** Called when an awake entity has read pages of a table. It must not use the replica. */
+  readonly onGrowth?: (bytes: number) => void;
   /**
    * Called when an awake entity is packed, and when a packed or cold one wakes. It is not called for
    * the entities of an installed image, and must not use the replica.

@@ -86,8 +86,9 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /** Sets the journal to which every further change of this copy is written. */
-  keepIn(journal: Journal | undefined, { cold, onPacking }: StorePorts = {}): void {
+  keepIn(journal: Journal | undefined, { cold, onGrowth, onPacking }: StorePorts = {}): void {
     if (cold !== undefined) this.#ports.cold = cold;
+    this.#ports.onGrowth = onGrowth;
     this.#ports.onPacking = onPacking;
     this.#journal = journal;
   }

@@ -54,6 +54,7 @@ const nameBytes = 80;
 /** What the store needs from its driver. A copy is given these once a replica adopts it. */
 export interface StorePorts {
   cold?: ColdPort | undefined;
+  onGrowth?: ((bytes: number) => void) | undefined;
   /** Given only to a replay that leaves entities undecoded. */
   packedDigest?: PackedDigest | undefined;
   onPacking?: ((name: EntityName, summary: EntitySummary, isPacked: boolean) => void) | undefined;
@@ -575,7 +576,10 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
 
   #reweigh(name: EntityName): void {
     const slot = this.peek(name);
-    if (slot !== undefined) this.awake.weigh(slot);
+    if (slot === undefined) return;
+    const before = slot.heapBytes;
+    this.awake.weigh(slot);
+    if (slot.heapBytes > before) this.#ports.onGrowth?.(slot.heapBytes - before);
   }
 
   #wake(name: EntityName, top: number): Slot<E> {

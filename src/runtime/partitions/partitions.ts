@@ -669,6 +669,10 @@ export class Partitions implements Serving {
       replicas: this.#options.replicas,
       ...(disk && { journal: disk.journalOf(partition) }),
       ...(disk?.cold && { cold: disk.cold }),
+      onGrowth: (bytes) => {
+        this.budget.totals.touch(partition);
+        this.intake.charge(bytes);
+      },
       onPacking: (name, summary, isPacked) => {
         this.budget.totals.touch(partition);
         if (!isPacked) this.#packer.woke(partition, name);

@@ -94,11 +94,12 @@ test("a call reads only the pages that it uses, also after a restart", async (t)
 });
 
 test("pages count as memory once they are read", async (t) => {
-  const { replica } = await coldChat(t);
+  const { parts, replica } = await coldChat(t);
+  const awakeBytes = () => parts().partitions.budget.totals.sum.awakeBytes;
   const entity = replica().committedEntity(name)!;
-  assert.ok(replica().memory.awakeBytes < tableBytes / 20);
+  assert.ok(awakeBytes() < tableBytes / 20);
   entity.encode();
-  assert.ok(replica().memory.awakeBytes > tableBytes);
+  assert.ok(awakeBytes() > tableBytes);
 });
 
 test("unread pages follow their image through cleaning", async (t) => {
