@@ -29,7 +29,7 @@ export function targetTable(targets: readonly JudgedTarget[]): Table {
       name,
       says,
       value === undefined ? "" : number(value),
-      spread === undefined || spread[0] === spread[1] ? "" : spread.map(number).join(" – "),
+      spread?.map(number).join(" – ") ?? "",
       wanted,
       reason ?? verdict,
     ]),
