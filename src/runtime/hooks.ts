@@ -316,7 +316,8 @@ export class HookLists {
     this.aroundHandler ??= hooks.aroundHandler;
     this.keeper ??= hooks.keeper;
     for (const name of callbackNames) {
-      if (hooks[name] !== undefined) (this[name] as { push(hook: unknown): void }).push(hooks[name]);
+      if (hooks[name] !== undefined)
+        (this[name] as { push(hook: unknown): void }).push(hooks[name]);
     }
   }
 
