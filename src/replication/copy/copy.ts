@@ -158,7 +158,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
   /** Reads a few fields to pull this object into the CPU cache. The result has no meaning. */
   prefetch(): number {
-    return this.calls.retryBytes + this.#logHead + this.#synced.number + this.#committed;
+    const parts = this.calls.retryBytes + this.history.tableBytesMax + this.#store.awake.bytes;
+    return parts + this.#logHead + this.#synced.number + this.#committed;
   }
   /** The entity's known-committed state. The caller must not change it. */
   loadEntity(name: EntityName): E | undefined {
