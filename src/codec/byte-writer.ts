@@ -53,6 +53,11 @@ export class ByteWriter {
     return taken;
   }
 
+  /** Everything written since the last `take`, as a view that later writes may overwrite. */
+  peek(): Uint8Array {
+    return this.#chunk.subarray(this.#start, this.#end);
+  }
+
   /** Keeps the first `length` bytes written since the last `take`, and drops the rest. */
   truncate(length: number): void {
     this.#end = this.#start + length;

@@ -50,7 +50,7 @@ const pastBits = { stays: 1, left: 2 } as const;
 /**
  * Encodes a whole entity.
  * @param hashAt selects the canonical form for hashing, which omits call records that expired
- *   before this time
+ *   before this time. Hash the result at once, because the next image overwrites it.
  */
 export function writeImage(
   parts: StoredParts,
@@ -64,7 +64,7 @@ export function writeImage(
 export function writeChunks(parts: StoredParts, hashAt?: number, encoded?: EncodedValues): Chunked {
   const canonical = hashAt !== undefined;
   const writer = output;
-  // Discard what an earlier failure may have left.
+  // Discard what a hash or a failure may have left.
   writer.truncate(0);
   const writing: Writing = { writer, pairs: parts.context.pairs, canonical, encoded, rows: [] };
   writer.u8(imageVersion);
@@ -76,6 +76,7 @@ export function writeChunks(parts: StoredParts, hashAt?: number, encoded?: Encod
   if (parts.feedIfAny !== undefined) fields.push(...parts.feedIfAny.entries(canonical));
   writeFields(writing, fields);
   writeEnvelope(writer, parts, hashAt);
+  if (canonical) return writer.peek();
   const head = writer.take();
   if (writing.rows.length === 0) return head;
   writer.u8(pagedVersion);
