@@ -134,6 +134,8 @@ export interface Scenario {
     Buggify,
     | "damping"
     | "evictAlways"
+    | "excerptLingerMs"
+    | "fetchAlways"
     | "keyBudgetBytes"
     | "imagePieceBytes"
     | "snapshotsUnderWayMax"
@@ -258,7 +260,7 @@ function withDisks(scenario: Scenario): Scenario {
     hasDisks: true,
     coldKeys,
     segmentBytes: random() < 0.2 ? undefined : 2 ** (11 + randomBelow(random, 5)),
-    buggify: coldKeys ? { ...buggify, ...drawEviction(random) } : buggify,
+    buggify: coldKeys ? { ...buggify, ...drawEviction(random), ...drawReading(random) } : buggify,
     faults: [...faults, "wipe", "storm", ...diskFaults],
     acksOneShare: 0,
     acksAllShare: 0,
@@ -267,6 +269,10 @@ function withDisks(scenario: Scenario): Scenario {
 
 function drawEviction(random: Random): Scenario["buggify"] {
   return random() < 0.8 ? { evictAlways: true } : { evictAlways: false, keyBudgetBytes: 64_000 };
+}
+
+function drawReading(random: Random): Scenario["buggify"] {
+  return { fetchAlways: random() < 0.5, excerptLingerMs: 200 };
 }
 
 function drawScenario(seed: number): Scenario {

@@ -24,6 +24,8 @@ export interface Folder {
   makeFolder(path: string): Promise<void>;
   /** Creates a file for appending. Rejects with `EEXIST` if it already exists. */
   create(path: string): Promise<AppendedFile>;
+  /** Appends to a file without a sync, and creates it if it is missing. Resolves to its new size. */
+  append(path: string, bytes: Uint8Array): Promise<number>;
   /**
    * Reads a file into `into`, starting at `position`. Resolves to the number of bytes read, which
    * falls short only at the end of the file.

@@ -38,6 +38,10 @@ export interface Buggify {
   readonly packsEarly?: boolean | undefined;
   /** The memory that keys may take before they are packed and evicted. */
   readonly keyBudgetBytes?: number | undefined;
+  /** Fetches cold keys ahead of their turns, as on a slow disk. */
+  readonly fetchAlways?: boolean | undefined;
+  /** How long the excerpts of indexed keys wait before they are written. */
+  readonly excerptLingerMs?: number | undefined;
   /** How long a deleted entity is remembered. */
   readonly tombstoneMs?: number | undefined;
   /** How long an expired entity is kept before it is deleted. */

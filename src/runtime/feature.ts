@@ -44,8 +44,8 @@ export interface Runtime extends TurnServices {
   readonly boot: BootId;
   /** The boot id of the last process that used this node's data folder, if any. */
   readonly previousBoot: BootId | undefined;
-  /** The record that the node keeps about itself in its data folder, if it has one. */
-  readonly disk: Pick<NodeDisk, "owner" | "note" | "ownerSynced" | "failure"> | undefined;
+  /** The node's data folder, if it has one: its record about itself, and caches. */
+  readonly disk: Pick<NodeDisk, "owner" | "note" | "ownerSynced" | "failure" | "openCache"> | undefined;
   /**
    * Returns the cluster's time in milliseconds, like `ctx.now`. All nodes share this clock, so a
    * time stays meaningful after the primary changes.

@@ -109,6 +109,11 @@ interface Callbacks {
     summary: EntitySummary,
     isDormant: boolean,
   ) => void;
+  /**
+   * Called on every owner with the committed state of a key that has changed and is being packed.
+   * This runs inside replication, so it must not use the replica. It may follow the node's stop.
+   */
+  readonly onPacked: (partition: PartitionId, entity: Entity) => void;
   /** The cluster time by which `onCommit` must announce a packed key, or `Infinity`. */
   readonly wakeAt: (name: EntityName, summary: EntitySummary) => number;
   /** Like `wakeAt`, for housekeeping, for which a sleeping node need not be woken. */
@@ -261,6 +266,7 @@ const callbackNames: readonly (keyof Callbacks)[] = [
   "onCommit",
   "onPartition",
   "onDormant",
+  "onPacked",
   "wakeAt",
   "upkeepAt",
   "onNode",
@@ -291,6 +297,7 @@ export class HookLists {
   readonly onCommit = new HookChain<Callbacks["onCommit"]>("onCommit");
   readonly onPartition: Callbacks["onPartition"][] = [];
   readonly onDormant: Callbacks["onDormant"][] = [];
+  readonly onPacked: Callbacks["onPacked"][] = [];
   readonly wakeAt: Callbacks["wakeAt"][] = [];
   readonly upkeepAt: Callbacks["upkeepAt"][] = [];
   readonly onNode: Callbacks["onNode"][] = [];

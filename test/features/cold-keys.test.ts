@@ -175,6 +175,7 @@ describe("searches of cold keys", () => {
     const target = {
       partition: 0,
       expiring: new SortedList<PartitionIndex>(),
+      excerpts: { *of() {}, save: () => undefined },
       store: () => undefined,
     };
     const before = readCount();

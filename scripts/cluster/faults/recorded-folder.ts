@@ -56,6 +56,12 @@ export class RecordedFolder implements Folder {
     };
   }
 
+  async append(place: string, bytes: Uint8Array): Promise<number> {
+    const size = await this.#folder.append(place, bytes);
+    if (size === bytes.length) this.#held.addFile(path.join(this.path, place), place);
+    return size;
+  }
+
   read(place: string, position: number, into: Uint8Array): Promise<number> {
     return this.#folder.read(place, position, into);
   }

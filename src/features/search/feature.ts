@@ -62,10 +62,14 @@ export const searchFeature = (runtime: Runtime) => {
       indexes.changed(partition, name);
       live.changedKeys.add(name);
     },
+    onPacked: (partition, entity) => indexes.packed(partition, entity),
     onPartition: (partition) => indexes.reset(partition),
     onNode: ({ type }) => {
       if (type === "reloaded" || type === "clock-set") indexes.rebuild();
-      else if (type === "stopped") own.stop();
+      else if (type === "stopped") {
+        own.stop();
+        indexes.close();
+      }
     },
     reports: { indexGaps: () => indexes.gaps() },
     stats: (names) =>

@@ -4,6 +4,8 @@ import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { logThrown } from "../../runtime/turns/turn-failures.ts";
+import type { Entity } from "../../state/entity.ts";
+import type { Excerpts } from "./excerpts.ts";
 import type { IndexStats } from "./index-stats.ts";
 import { indexNamesOf, type Computed } from "./indexed-values.ts";
 import { PartitionIndex } from "./partition-index.ts";
@@ -43,6 +45,7 @@ export class FunctionIndex {
   /** The index's recent changes. They are recorded only once a search has been watched. */
   log: ChangeLog | undefined;
   readonly #runtime: Runtime;
+  readonly #excerpts: Excerpts;
   readonly #onWork: (index: FunctionIndex) => void;
   /** The keys that have no row in `table`, with the reason as their only value. */
   readonly #failed = new IndexTable(["reason"]);
@@ -63,11 +66,13 @@ export class FunctionIndex {
   constructor(
     runtime: Runtime,
     registered: RegisteredFunction,
+    excerpts: Excerpts,
     onWork: (index: FunctionIndex) => void,
   ) {
     this.registered = registered;
     this.table = new IndexTable(indexNamesOf(registered));
     this.#runtime = runtime;
+    this.#excerpts = excerpts;
     this.#onWork = onWork;
   }
 
@@ -91,6 +96,7 @@ export class FunctionIndex {
       const index = new PartitionIndex(this.registered, partitions.replica(partition)!, {
         partition,
         expiring: this.#expiring,
+        excerpts: this.#excerpts,
         store: (key, computed) => this.#store(partition, key, computed),
       });
       this.#led.set(partition, index);
@@ -113,6 +119,12 @@ export class FunctionIndex {
     this.#noteBehind(index);
   }
 
+  /** Saves the excerpt of a key that is being packed, and indexes the key if it is marked. */
+  packed(partition: PartitionId, entity: Entity): void {
+    this.#excerpts.save(partition, entity);
+    this.#led.get(partition)?.packed(entity, this.#runtime.expiryNow());
+  }
+
   /** Marks the keys that could not be indexed for another try. */
   retryFailed(): void {
     for (let at = 0; at < this.#failed.size; at++) {
@@ -127,8 +139,9 @@ export class FunctionIndex {
     const hasExpired = this.#noteExpired(now);
     const [index] = this.#behind;
     const count = index?.update(now, most) ?? 0;
-    // The partition goes to the back of the queue, so that a busy one cannot starve the others.
-    if (index && this.#behind.delete(index) && !index.isCurrent) this.#behind.add(index);
+    // Partitions are built one at a time, which bounds their memory. A built one goes to the back
+    // of the queue, so that a busy one cannot starve the others.
+    if (index?.isBuilt && this.#behind.delete(index) && !index.isCurrent) this.#behind.add(index);
     if (this.#lost.size > 0) this.#sweep();
     if (hasExpired || this.#behind.size + this.#lost.size > 0) this.#onWork(this);
     return count + Math.sign(this.#lost.size);

@@ -1,8 +1,10 @@
 /** Computes a key's indexed values by running its function's `index` on the committed state. */
 import type { IndexValue, LeftOutKey } from "../../definition/search.ts";
+import { isSharedKind } from "../../model/documents.ts";
 import { limits } from "../../model/limits.ts";
 import { checkValue } from "../../model/value-check.ts";
 import { Draft } from "../../state/draft.ts";
+import type { Excerpt } from "../../state/encoding/excerpt.ts";
 import type { Entity } from "../../state/entity.ts";
 import { migrate, migrationSite } from "../migration/migration.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
@@ -38,9 +40,42 @@ export function computeValues(entity: Entity, registered: RegisteredFunction): C
   }
 }
 
+const notInExcerpt = new Error("this field is not loaded yet; the index will run again with it");
+
+/**
+ * Computes indexed values from an excerpt. Returns `undefined` if that takes the whole entity:
+ * it needs migrating, or the index fails or touches anything that the excerpt lacks.
+ */
+export function computeFromExcerpt(
+  { entity, omitted, version }: Excerpt,
+  registered: RegisteredFunction,
+): Computed | undefined {
+  const { shape, code, userCode } = registered;
+  if (code.migrates && version < code.version) return undefined;
+  let missCount = 0;
+  const checked = (name: string | symbol): string => {
+    const isField = typeof name === "string" && Object.hasOwn(shape, name);
+    if (isField && !omitted.includes(name) && !isSharedKind(shape[name]!.kind)) return name;
+    // The index might catch the error.
+    missCount += 1;
+    throw notInExcerpt;
+  };
+  const view = new Proxy(new Draft({ entity, shape, writer: 0, hybridTime: 0 }).view, {
+    get: (state, name): unknown => state[checked(name)],
+    getOwnPropertyDescriptor: (state, name) => Reflect.getOwnPropertyDescriptor(state, checked(name)),
+  });
+  try {
+    const site = { entity: entity.name, operation: "[index]" };
+    const computed = userCode.run(site, () => valuesOf({ view }, registered));
+    return missCount === 0 ? computed : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
 /** Runs the named functions of the index on a migrated draft. Throws what they throw. */
 export function valuesOf(
-  draft: Draft,
+  draft: Pick<Draft, "view">,
   { definition: { index = {} } }: RegisteredFunction,
   names: readonly string[] = Object.keys(index),
 ): Omit<Row, "key"> {

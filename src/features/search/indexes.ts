@@ -18,6 +18,7 @@ import { shareOf } from "./query/page.ts";
 import { sliceMs } from "../../runtime/scheduler/time-slice.ts";
 import type { KeysQuery } from "./query/query.ts";
 import type { Entity } from "../../state/entity.ts";
+import { Excerpts } from "./excerpts.ts";
 import { FunctionIndex, type Reading } from "./function-index.ts";
 import { visibleUntil } from "./partition-index.ts";
 import { hasTag } from "./shares.ts";
@@ -40,9 +41,11 @@ export class Indexes {
   readonly #indexed = new Map<string, FunctionIndex>();
   readonly #lists = new Map<string, Map<PartitionId, KeyList>>();
   readonly #due: PacedScan<FunctionIndex>;
+  readonly #excerpts: Excerpts;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
+    this.#excerpts = new Excerpts(runtime);
     this.#due = new PacedScan(runtime.scheduler, pace, this.#update);
     runtime.registry.userCode.onRelease.push(() => {
       for (const index of this.#indexed.values()) index.retryFailed();
@@ -53,12 +56,13 @@ export class Indexes {
   /** Rebuilds all indexes, after the definitions have changed or the cluster's clock was set. */
   rebuild(): void {
     const { registry, routes } = this.#runtime;
-    for (const index of this.#indexed.values()) index.close();
+    this.close();
     this.#indexed.clear();
     this.#due.clear();
     for (const registered of registry.names.map((name) => registry.find(name))) {
       if (indexNamesOf(registered).length === 0) continue;
-      this.#indexed.set(registered.name, new FunctionIndex(this.#runtime, registered, this.#queue));
+      const index = new FunctionIndex(this.#runtime, registered, this.#excerpts, this.#queue);
+      this.#indexed.set(registered.name, index);
     }
     for (let partition = 0; partition < routes.partitionCount; partition++) this.reset(partition);
   }
@@ -70,6 +74,18 @@ export class Indexes {
   reset(partition: PartitionId): void {
     for (const lists of this.#lists.values()) lists.delete(partition);
     for (const index of this.#indexed.values()) index.reset(partition);
+    if (this.#indexed.size > 0) this.#excerpts.dropIfEmpty(partition);
+  }
+
+  /** Ends all indexing. Excerpts are still saved. */
+  close(): void {
+    for (const index of this.#indexed.values()) index.close();
+  }
+
+  /** Takes what indexes need from a changed key now, because later that may take a read. */
+  packed(partition: PartitionId, entity: Entity): void {
+    if (this.#indexed.size === 0) return;
+    this.#indexed.get(entity.name.slice(0, entity.name.indexOf("/")))?.packed(partition, entity);
   }
 
   /** Marks an entity for reindexing after a commit. */

@@ -1,9 +1,11 @@
 /** Feeds the index of a function with the committed state of its keys in one partition. */
-import { computeValues, type Computed } from "./indexed-values.ts";
+import type { Excerpts, StoredExcerpt } from "./excerpts.ts";
+import { computeFromExcerpt, computeValues, type Computed } from "./indexed-values.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { SortedList } from "./query/sorted-list.ts";
+import { readExcerpt } from "../../state/encoding/excerpt.ts";
 import type { Entity } from "../../state/entity.ts";
 
 /** Decoding this many bytes of a packed key takes about as long as indexing a key. */
@@ -13,7 +15,15 @@ interface IndexTarget {
   readonly partition: PartitionId;
   /** The list in which the partition keeps itself under the time at which its next key expires. */
   readonly expiring: SortedList<PartitionIndex>;
+  readonly excerpts: Pick<Excerpts, "of" | "save">;
   store(key: string, computed: Computed): void;
+}
+
+/** The initial build visits the partition's excerpts, and then the keys that had none. */
+interface Build {
+  readonly excerpts: Iterator<StoredExcerpt | undefined, void>;
+  readonly excerpted: Set<EntityName>;
+  readonly names: Iterator<EntityName>;
 }
 
 export class PartitionIndex {
@@ -24,11 +34,7 @@ export class PartitionIndex {
   readonly #target: IndexTarget;
   /** The prefix of the function's entity names: `function/`. */
   readonly #start: string;
-  /**
-   * The partition's entity names that the initial build has yet to visit, or `undefined` once it is
-   * complete.
-   */
-  #unseen: Iterator<EntityName> | undefined;
+  #build: Build | undefined;
   readonly #stale = new Set<EntityName>();
   readonly #expiring = new Map<EntityName, number>();
   #nextExpiryAt = Infinity;
@@ -39,11 +45,15 @@ export class PartitionIndex {
     this.#replica = replica;
     this.#target = target;
     this.#start = `${registered.name}/`;
-    this.#unseen = replica.entityNames()[Symbol.iterator]();
+    this.#build = {
+      excerpts: target.excerpts.of(target.partition, this.#start),
+      excerpted: new Set(),
+      names: replica.entityNames()[Symbol.iterator](),
+    };
   }
 
   get isBuilt(): boolean {
-    return this.#unseen === undefined;
+    return this.#build === undefined;
   }
 
   get isCurrent(): boolean {
@@ -54,9 +64,14 @@ export class PartitionIndex {
     this.#stale.add(name);
   }
 
+  /** Indexes a changed key that is being packed, without using the replica. */
+  packed(entity: Entity, now: number): void {
+    if (this.#stale.has(entity.name)) this.#index(entity, now);
+  }
+
   /** Gives up all remaining work. */
   close(): void {
-    this.#unseen = undefined;
+    this.#build = undefined;
     this.#stale.clear();
     this.#expireAt(Infinity);
   }
@@ -76,11 +91,7 @@ export class PartitionIndex {
    */
   update(now: number, most: number): number {
     let count = 0;
-    for (; this.#unseen !== undefined && count < most; count++) {
-      const next = this.#unseen.next();
-      if (next.done === true) this.#unseen = undefined;
-      else if (next.value.startsWith(this.#start)) count += this.#compute(next.value, now);
-    }
+    while (this.#build !== undefined && count < most) count += 1 + this.#buildNext(this.#build, now);
     for (const name of this.#stale) {
       if (count >= most) break;
       count += 1 + this.#compute(name, now);
@@ -88,24 +99,56 @@ export class PartitionIndex {
     return count;
   }
 
-  /** Indexes one key, and returns the extra work of decoding it, in keys. */
-  #compute(name: EntityName, now: number): number {
-    const replica = this.#replica;
-    const hasExpired = this.#expiring.delete(name) && visibleUntil(replica, name) <= now;
-    // A failed read must not pass for a failure of the user's index, so it is not caught.
-    const entity = hasExpired ? undefined : replica.glance(name);
-    this.#stale.delete(name);
-    const key = name.slice(this.#start.length);
-    this.#target.store(key, entity ? this.#valuesOf(entity, now) : {});
-    return hasExpired ? 0 : Math.floor(replica.storedBytes(name) / bytesPerKey);
+  /** Takes one step of the build, and returns its extra work like `#compute`. */
+  #buildNext({ excerpts, excerpted, names }: Build, now: number): number {
+    const { done, value: excerpt } = excerpts.next();
+    if (done !== true) {
+      if (excerpt === undefined || excerpted.has(excerpt.name)) return 0;
+      excerpted.add(excerpt.name);
+      return this.#computeFrom(excerpt, now);
+    }
+    const next = names.next();
+    if (next.done === true) this.#build = undefined;
+    else if (next.value.startsWith(this.#start) && !excerpted.has(next.value))
+      return this.#compute(next.value, now, { savesExcerpt: true });
+    return 0;
   }
 
-  #valuesOf(entity: Entity, now: number): Computed {
-    if (entity.hasExpired(now)) return {};
-    const { name, expireAt = Infinity } = entity;
+  #computeFrom({ name, bytes }: StoredExcerpt, now: number): number {
+    const until = visibleUntil(this.#replica, name);
+    const computed = until > now && computeFromExcerpt(readExcerpt(name, bytes), this.#function);
+    if (!computed) return this.#compute(name, now);
+    this.#store(name, computed, until);
+    return 0;
+  }
+
+  /** Indexes one key, and returns the extra work of decoding it, in keys. */
+  #compute(name: EntityName, now: number, { savesExcerpt = false } = {}): number {
+    const replica = this.#replica;
+    const mayBeGone = this.#expiring.has(name) || replica.isCold(name);
+    const isGone = mayBeGone && visibleUntil(replica, name) <= now;
+    // A failed read must not pass for a failure of the user's index, so it is not caught.
+    const entity = isGone ? undefined : replica.glance(name);
+    if (entity === undefined) {
+      this.#store(name, {});
+      return 0;
+    }
+    if (savesExcerpt) this.#target.excerpts.save(this.#target.partition, entity);
+    this.#index(entity, now);
+    return Math.floor(replica.storedBytes(name) / bytesPerKey);
+  }
+
+  #index(entity: Entity, now: number): void {
+    if (entity.hasExpired(now)) this.#store(entity.name, {});
+    else this.#store(entity.name, computeValues(entity, this.#function), entity.expireAt);
+  }
+
+  #store(name: EntityName, computed: Computed, expireAt = Infinity): void {
+    this.#stale.delete(name);
     if (expireAt < Infinity) this.#expiring.set(name, expireAt);
+    else this.#expiring.delete(name);
     if (expireAt < this.#nextExpiryAt) this.#expireAt(expireAt);
-    return computeValues(entity, this.#function);
+    this.#target.store(name.slice(this.#start.length), computed);
   }
 
   /** Marks the expired keys for reindexing, because no commit announces them. */

@@ -72,6 +72,16 @@ class NodeFolder implements Folder {
     return new NodeFile(await open(this.#at(file), createFlags));
   }
 
+  async append(file: string, bytes: Uint8Array): Promise<number> {
+    const handle = await open(this.#at(file), "a");
+    try {
+      await handle.appendFile(bytes);
+      return (await handle.stat()).size;
+    } finally {
+      await handle.close();
+    }
+  }
+
   async read(file: string, position: number, into: Uint8Array): Promise<number> {
     const handle = await open(this.#at(file), "r");
     try {

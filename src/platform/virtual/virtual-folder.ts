@@ -58,6 +58,15 @@ export class VirtualFolder implements Folder {
     });
   }
 
+  async append(path: string, bytes: Uint8Array): Promise<number> {
+    const file = await this.#change(() => {
+      if (this.#disk.root.find(path) === undefined) this.#add(path, new StoredFile());
+      return this.#file(path);
+    });
+    await this.#write(file, [bytes]);
+    return file.byteCount;
+  }
+
   read(path: string, position: number, into: Uint8Array): Promise<number> {
     return this.#look(() => this.readSync(path, position, into));
   }

@@ -11,6 +11,7 @@ import type { Timer } from "../../platform/platform.ts";
 import type { Journal } from "../../replication/copy/journal.ts";
 import type { Replay } from "../../replication/copy/replay.ts";
 import type { Entity } from "../../state/entity.ts";
+import { CacheFiles, type CacheOptions } from "../../storage/cache-files.ts";
 import { DiskLog, type LogFigures } from "../../storage/disk-log.ts";
 import { isFull } from "../../storage/failure.ts";
 import { discardLog } from "../../storage/log-folders.ts";
@@ -75,6 +76,7 @@ export class NodeDisk {
   readonly #reader: ColdReader;
   readonly #places: PendingPlaces;
   readonly #host: JournalHost;
+  readonly #caches: CacheFiles[] = [];
   #replays = new Map<PartitionId, Replay<Entity>>();
   /** The journals that are waiting to be notified of a sync. */
   #asking: PartitionJournal[] = [];
@@ -306,6 +308,14 @@ export class NodeDisk {
     return this.#syncedMark >= mark && this.failure === undefined;
   }
 
+  /** Opens files that spare the node reads of cold keys; `undefined` without `coldKeys`. */
+  openCache(options: CacheOptions): CacheFiles | undefined {
+    if (!this.#host.hasColdKeys) return undefined;
+    const { folder, platform } = this.#options;
+    this.#caches.push(new CacheFiles(folder, platform.timers, options));
+    return this.#caches.at(-1);
+  }
+
   journalOf(partition: PartitionId): Journal {
     return new PartitionJournal(partition, this.#host, this.#firstMark);
   }
@@ -323,6 +333,7 @@ export class NodeDisk {
     this.#restartTimer?.cancel();
     this.#imageTimer?.cancel();
     await this.#pacer.close();
+    for (const cache of this.#caches) await cache.close();
     await this.#log.close();
   }
 

@@ -12,7 +12,7 @@ import type { Value } from "../../model/value.ts";
 import { entriesOf, linkedCell, type CellEntry, type EntryFields } from "../crdt/cell-entry.ts";
 import { noToken } from "../crdt/copy-on-write.ts";
 import { linked, runsOf, type RunFields } from "../crdt/counter-run.ts";
-import { asCounter, DictNode, type StateNode } from "../crdt/dict-node.ts";
+import { asCounter, DictNode, keyBytes, nodeBytes, type StateNode } from "../crdt/dict-node.ts";
 import type { LeafType } from "../crdt/field-tag.ts";
 import { LayeredMap } from "../crdt/layered-map.ts";
 import { valueBytes } from "../crdt/stored-value.ts";
@@ -116,6 +116,20 @@ class LazyCell implements CellEntry {
   get encoded(): Uint8Array | undefined {
     return this.#value === undefined ? this.#source.subarray(this.#start, this.#end) : undefined;
   }
+}
+
+/** A node's estimated size, or any number above `max` if it is larger or a table. It decodes nothing. */
+export function bytesUpTo(node: StateNode, max: number): number {
+  if (node instanceof LazyCell) return node.encoded?.length ?? node.bytes;
+  if (node.type === "table") return max + 1;
+  if (node.type !== "dict") return nodeBytes(node);
+  if (node.encoded !== undefined) return node.encoded.bytes.length;
+  let bytes = 0;
+  for (const [key, child] of node.children) {
+    bytes += keyBytes(key) + bytesUpTo(child, max - bytes);
+    if (bytes > max) break;
+  }
+  return bytes;
 }
 
 /** Encodes any node but a table. */

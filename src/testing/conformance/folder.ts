@@ -71,6 +71,14 @@ function contentNow(folder: Folder, path: string, position = 0): string {
 
 const fileCases: readonly FolderCase[] = [
   {
+    name: "append creates a file or extends it, and returns its size",
+    async run(folder) {
+      assert.equal(await folder.append("a", text("one")), "one".length);
+      assert.equal(await folder.append("a", text("two")), "onetwo".length);
+      assert.equal(contentNow(folder, "a"), "onetwo");
+    },
+  },
+  {
     name: "a synchronous read follows appends, renames and removals",
     async run(folder) {
       const file = await folder.create("a");
