@@ -114,6 +114,7 @@ function mechanismTotals(
     add("late commits refused", counts.lateCommits);
     add("copies sent in pieces", partitions.cutImageCount);
     const cold = node.parts.foundation.disk?.cold ?? { readCount: 0, branchCount: 0 };
+    add("cold keys fetched ahead", node.parts.foundation.disk?.cold?.ahead.takenCount ?? 0);
     add("cold keys read", cold.readCount - cold.branchCount);
     add("cold pages read", cold.branchCount);
     add("clocks told to be wrong", clockWatch.toldCount);

@@ -27,6 +27,7 @@ const mechanisms = [
   "fork commits merged",
   "tombstones reaped",
   "cold keys read",
+  "cold keys fetched ahead",
   "cold pages read",
   "entities with retired writers",
   "nodes damped after restarts",

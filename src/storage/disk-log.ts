@@ -278,6 +278,14 @@ export class DiskLog {
   }
 
   /**
+   * Like `readSync`, but does not block. It resolves to `undefined` after any failure, because
+   * cleaning may delete the file meanwhile.
+   */
+  tryRead(address: number, byteCount: number, crc: number): Promise<Uint8Array | undefined> {
+    return this.#synced.tryRead(address, byteCount, crc);
+  }
+
+  /**
    * Keeps all records readable that the log holds now or later, until the returned function is
    * called. The log only grows meanwhile.
    */

@@ -80,9 +80,7 @@ export class SyncedSegments {
   }
 
   readSync(address: number, byteCount: number, crc: number): Uint8Array {
-    const segment = this.#segmentAt(address);
-    const path = `${segment.log}/${segment.name}`;
-    const position = segmentHeaderBytes + groupHeaderBytes + address - segment.address;
+    const { path, position } = this.#locate(address);
     const bytes = new Uint8Array(byteCount);
     try {
       if (this.#folder.readSync(path, position, bytes) < byteCount)
@@ -92,6 +90,17 @@ export class SyncedSegments {
       throw readFailure(`${this.#folder.path}/${path}`, position, error);
     }
     return bytes;
+  }
+
+  async tryRead(address: number, byteCount: number, crc: number): Promise<Uint8Array | undefined> {
+    try {
+      const { path, position } = this.#locate(address);
+      const bytes = new Uint8Array(byteCount);
+      const count = await this.#folder.read(path, position, bytes);
+      return count === byteCount && crc32(bytes) === crc ? bytes : undefined;
+    } catch {
+      return undefined;
+    }
   }
 
   /** Keeps every segment that is not yet retired, until the returned function is called. */
@@ -138,6 +147,12 @@ export class SyncedSegments {
       this.#segments = this.#segments.filter(({ address }) => address >= below);
       await remove();
     }
+  }
+
+  #locate(address: number): { readonly path: string; readonly position: number } {
+    const segment = this.#segmentAt(address);
+    const position = segmentHeaderBytes + groupHeaderBytes + address - segment.address;
+    return { path: `${segment.log}/${segment.name}`, position };
   }
 
   #segmentAt(address: number): SyncedSegment {

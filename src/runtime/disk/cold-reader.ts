@@ -6,6 +6,7 @@ import type { Clock, Platform } from "../../platform/platform.ts";
 import type { ColdPort, Place } from "../../replication/keys/cold.ts";
 import type { DiskLog } from "../../storage/disk-log.ts";
 import { PagedImages } from "./paged-images.ts";
+import { ReadAhead } from "./read-ahead.ts";
 
 /** The moving average of the read times covers about this many reads. */
 const recentReadCount = 1_000;
@@ -15,7 +16,9 @@ export class ColdReader implements ColdPort {
   readonly #clock: Clock;
   readonly #onFailed: (error: LatticeError) => void;
   readonly paged: PagedImages;
-  #totalMs = 0;
+  readonly ahead: ReadAhead;
+  /** How long reads have blocked the event loop in all. */
+  blockedMs = 0;
   #recentMs = 0;
   readCount = 0;
   readBytes = 0;
@@ -31,6 +34,7 @@ export class ColdReader implements ColdPort {
     this.#log = log;
     this.#clock = platform.clock;
     this.#onFailed = onFailed;
+    this.ahead = new ReadAhead(log);
     this.paged = new PagedImages({
       read: (place) => this.read(place),
       preload: ({ address, byteCount, crc }) => log.readSync(address, byteCount, crc),
@@ -43,10 +47,21 @@ export class ColdReader implements ColdPort {
   }
 
   get times() {
-    return { count: this.readCount, totalMs: this.#totalMs, recentMs: this.#recentMs };
+    return { count: this.readCount, totalMs: this.blockedMs, recentMs: this.#recentMs };
   }
 
-  read({ address, byteCount, crc }: Place): Uint8Array {
+  /** Fetches what waking the entity at `place` will read. See `ReadAhead.fetch`. */
+  fetch(place: Place): Promise<void> | undefined {
+    return this.ahead.fetch(this.paged.headOf(place));
+  }
+
+  read(place: Place): Uint8Array {
+    this.readCount += 1;
+    this.readBytes += place.byteCount;
+    return this.ahead.take(place) ?? this.#readNow(place);
+  }
+
+  #readNow({ address, byteCount, crc }: Place): Uint8Array {
     const startedAt = this.#clock.now();
     try {
       return this.#log.readSync(address, byteCount, crc);
@@ -67,9 +82,9 @@ export class ColdReader implements ColdPort {
   }
 
   #note(byteCount: number, ms: number): void {
-    this.readCount += 1;
-    this.readBytes += byteCount;
-    this.#totalMs += ms;
-    this.#recentMs += (ms - this.#recentMs) / Math.min(this.readCount, recentReadCount);
+    const blockedCount = this.readCount - this.ahead.takenCount;
+    this.ahead.measured(byteCount, ms);
+    this.blockedMs += ms;
+    this.#recentMs += (ms - this.#recentMs) / Math.min(blockedCount, recentReadCount);
   }
 }

@@ -65,6 +65,10 @@ export class EntityStore implements Store {
     return open;
   }
 
+  fetch({ partition, name }: EntityAddress): Promise<void> | undefined {
+    return this.#partitions.fetch(partition, name);
+  }
+
   openCopy(address: EntityAddress, seen: LogPosition | undefined): OpenEntity | undefined {
     const replica = this.#partitions.replica(address.partition);
     if (replica?.reads.canRead(seen) !== true) return undefined;

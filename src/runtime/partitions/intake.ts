@@ -2,9 +2,9 @@
  * Paces the work that fills a node's memory: commits, waking keys and arriving copies. After each
  * slice of such work, the node brings its keys back within their budget (`key-budget.ts`).
  *
- * With `coldKeys`, calls and replication wait between slices, in their order. That bounds the cold
- * reads in one turn of the event loop. While this node or another is behind, calls wait longer
- * (backpressure), but never indefinitely, so one stalled disk cannot stop the cluster.
+ * With `coldKeys`, calls and replication wait between slices, in their order. That bounds how long
+ * cold reads block one turn of the event loop. While this node or another is behind, calls wait
+ * longer (backpressure), but never indefinitely, so one stalled disk cannot stop the cluster.
  */
 import type { EntityName, NodeId } from "../../model/ids.ts";
 import type { Clock, Timers } from "../../platform/platform.ts";
@@ -12,15 +12,18 @@ import type { Replica } from "../../replication/replica.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { Buggify } from "../buggify.ts";
 import type { Defects } from "../diagnostics/defects.ts";
+import type { ColdReader } from "../disk/cold-reader.ts";
 import type { KeyBudget } from "./key-budget.ts";
 
 const sliceBytesMax = 1024 * 1024;
 /** What waking or creating a key counts as, besides its bytes. So a slice has at most 256 reads. */
 const wakeBytes = 4 * 1024;
+/** A slice also ends once cold reads have blocked for this long. */
+const sliceReadMs = 2;
 /** The longest time that calls wait between two slices. */
 const holdMsMax = 200;
 const pollMs = 2;
-/** A follower is behind once replication has been waiting here for this many slices in a row. */
+/** A follower is behind once replication has been waiting here for this many full slices in a row. */
 const lateSlicesMax = 4;
 
 /** The bytes to charge for opening a key. An awake key is free. */
@@ -34,7 +37,8 @@ export interface IntakeOptions {
   readonly timers: Timers;
   readonly defects: Pick<Defects, "run">;
   readonly budget: Pick<KeyBudget, "step" | "retry" | "isDiskBehind">;
-  readonly coldKeys: boolean;
+  /** The reader of cold keys; `undefined` without `coldKeys`. */
+  readonly cold: Pick<ColdReader, "blockedMs"> | undefined;
   /** Makes calls wait, and returns the function that resumes them. */
   readonly pauseCalls: () => () => void;
   /** Tells the other nodes that `isBehind` has changed. */
@@ -51,6 +55,9 @@ export class Intake {
   #waiting: { readonly from: NodeId; readonly deliver: () => void }[] = [];
   #hold: { readonly resume: () => void; readonly endsAt: number } | undefined = undefined;
   #spentBytes = 0;
+  #hasReadEnough = false;
+  /** The value of `cold.blockedMs` at which the slice ends. */
+  #readsEndMs = Infinity;
   #lateSlices = 0;
   #isDue = false;
   #isBehind = false;
@@ -60,6 +67,7 @@ export class Intake {
     this.#options = options;
     this.#sliceBytes = Math.min(sliceBytesMax, Math.max(4 * wakeBytes, keyBudgetBytes / 8));
     this.#isEager = evictAlways;
+    this.#beginSlice();
   }
 
   /** Whether this node takes in data faster than it can apply and store it. */
@@ -69,15 +77,17 @@ export class Intake {
 
   /** Whether a replication message has to be passed to `postpone`. */
   get mustWait(): boolean {
-    return this.#waiting.length > 0 || (this.#options.coldKeys && this.#isSpent);
+    return this.#waiting.length > 0 || (this.#options.cold !== undefined && this.#isSpent);
   }
 
   get #isSpent(): boolean {
-    return this.#spentBytes >= this.#sliceBytes;
+    return this.#hasReadEnough || this.#spentBytes >= this.#sliceBytes;
   }
 
   /** Counts work towards the current slice. */
   charge(bytes: number): void {
+    const { cold } = this.#options;
+    if (cold !== undefined) this.#hasReadEnough = cold.blockedMs >= this.#readsEndMs;
     this.#spentBytes += bytes;
     if (this.#isSpent) this.#endSlice();
     else if (this.#isEager) this.#schedule();
@@ -115,9 +125,15 @@ export class Intake {
     if (!this.#isDue) this.#betweenSlices();
   }
 
+  #beginSlice(): void {
+    this.#spentBytes = 0;
+    this.#hasReadEnough = false;
+    this.#readsEndMs = (this.#options.cold?.blockedMs ?? Infinity) + sliceReadMs;
+  }
+
   #endSlice(): void {
-    const { coldKeys, pauseCalls, clock } = this.#options;
-    if (coldKeys || this.#othersBehind.size > 0) {
+    const { cold, pauseCalls, clock } = this.#options;
+    if (cold !== undefined || this.#othersBehind.size > 0) {
       this.#hold ??= { resume: pauseCalls(), endsAt: clock.now() + holdMsMax };
     }
     this.#schedule();
@@ -150,9 +166,10 @@ export class Intake {
   }
 
   #deliverSlice(): void {
-    this.#spentBytes = 0;
+    this.#beginSlice();
     while (this.#waiting.length > 0 && !this.#isSpent) this.#deliverNext();
-    this.#lateSlices = this.#waiting.length > 0 ? this.#lateSlices + 1 : 0;
+    const fullness = Math.min(1, this.#spentBytes / this.#sliceBytes);
+    this.#lateSlices = this.#waiting.length > 0 ? this.#lateSlices + fullness : 0;
   }
 
   #deliverNext(): void {
@@ -172,7 +189,7 @@ export class Intake {
     if (shouldWait && this.#options.clock.now() < hold.endsAt) return;
     this.#hold = undefined;
     // Calls get a slice of their own, or replication could starve them.
-    this.#spentBytes = 0;
+    this.#beginSlice();
     hold.resume();
   }
 }

@@ -145,7 +145,7 @@ export class Partitions implements Serving {
     const keys = { clock, replicas: this.#replicas, isBusy, buggify };
     const budget = new KeyBudget({ ...memory, ...keys, heapBytesMax });
     this.#packer = new KeyPacker({ ...keys, timers, budget });
-    const coldKeys = memory.disk !== undefined;
+    const cold = options.disk?.cold;
     this.budget = budget;
     this.checkpoints = new Checkpoints({
       ...memory,
@@ -155,7 +155,7 @@ export class Partitions implements Serving {
       isBusy,
       defects,
     });
-    this.intake = new Intake({ ...memory, clock, timers, defects, budget, coldKeys, buggify });
+    this.intake = new Intake({ ...memory, clock, timers, defects, budget, cold, buggify });
     this.#ticks = new ReplicaTicks({
       clock: platform.clock,
       timers: platform.timers,
@@ -376,6 +376,15 @@ export class Partitions implements Serving {
     const entity = replica?.visibleEntity(name);
     if (entity !== undefined) this.parsed.note(entity);
     return { entity, degraded };
+  }
+
+  /** Implements `Store.fetch`. */
+  fetch(partition: PartitionId, name: EntityName): Promise<void> | undefined {
+    const { disk, buggify } = this.#options;
+    const cold = disk?.cold;
+    if (cold === undefined || !(cold.ahead.isSlow || buggify?.fetchAlways)) return undefined;
+    const place = this.replica(partition)?.placeOf(name);
+    return place && cold.fetch(place);
   }
 
   receive(from: ProcessId, message: ReplicationMessage): void {

@@ -21,6 +21,11 @@ export interface Store {
    */
   open(address: EntityAddress): OpenEntity | undefined;
   /**
+   * Starts to read an entity if opening it would wait for a slow disk, and otherwise returns
+   * `undefined`. The promise never rejects.
+   */
+  fetch?(address: EntityAddress): Promise<void> | undefined;
+  /**
    * Opens the committed state in this follower's copy, for a query that any owner can answer.
    * Returns `undefined` if this node leads the entity, or has no usable copy that has reached log
    * position `seen`.

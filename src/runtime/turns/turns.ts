@@ -29,6 +29,7 @@ import { AsyncCost } from "./async-cost.ts";
 import { Backlog, heapBytesOf } from "./backlog.ts";
 import { EntityQueue } from "./entity-queue.ts";
 import type { EntityAddress } from "./entity-address.ts";
+import { FetchWaits } from "./fetch-waits.ts";
 import type { Confirmation, TurnOutcome } from "./ports.ts";
 import type { RegisteredOperation } from "../registry/registry.ts";
 import { isInternalName } from "../registry/internal-name.ts";
@@ -88,6 +89,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   #pauseCount = 0;
   readonly #slice: TimeSlice;
   readonly #backlog = new Backlog();
+  readonly #fetchWaits: FetchWaits;
   readonly #shedding = new Shedding();
   readonly #asyncCosts = new WeakMap<RegisteredOperation, AsyncCost>();
 
@@ -100,6 +102,13 @@ export class Turns implements TurnWatcher, TurnEnds {
       for (const beforeTurns of hooks.beforeTurns) beforeTurns();
     };
     this.#slice = new TimeSlice(clock, timers, () => this.#takeUp(), onOpened);
+    this.#fetchWaits = new FetchWaits(services.store, {
+      held: (turn) => this.#watchWaiting(turn, this.#now()),
+      released: (turns) => {
+        for (const turn of turns) this.#backlog.add(turn);
+        if (!this.#isBusy && !this.#isStopped) this.#takeUp();
+      },
+    });
     this.transactions = new Transactions(services, hooks, {
       turnOf: (request, operation) => this.#turnOf(request, operation),
       holderOf: (name) => this.#queues.get(name)?.running,
@@ -378,6 +387,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   #arrive(turn: Turn): void {
+    if (this.#fetchWaits.hold(turn)) return;
     const { arrivedAt } = turn.request;
     // Calls that arrive together share `arrivedAt`, but the meter has read the clock since.
     const now = Math.max(arrivedAt, this.meter.freeAt);
@@ -403,10 +413,14 @@ export class Turns implements TurnWatcher, TurnEnds {
       this.settle(turn, failed(refusal));
       return;
     }
-    if (isUnattended(turn.request)) this.#noteOpen(turn);
-    else this.#watch(turn, now);
+    this.#watchWaiting(turn, now);
     this.#backlog.add(turn);
     if (!this.#isBusy) this.#takeUp();
+  }
+
+  #watchWaiting(turn: Turn, now: number): void {
+    if (isUnattended(turn.request)) this.#noteOpen(turn);
+    else this.#watch(turn, now);
   }
 
   #backlogRefusal(turn: Turn, now: number): LatticeError | undefined {
