@@ -22,6 +22,7 @@ import { Copy } from "./copy/copy.ts";
 import { checkpoint, evict, fold, pack, passivate } from "./copy/eviction.ts";
 import type { History } from "./copy/history.ts";
 import { freeze, installSaved, type SavedPart } from "./copy/images.ts";
+import type { Place } from "./keys/cold.ts";
 import { noMemory, type CopyMemory } from "./keys/copy-memory.ts";
 import type { Aging } from "./keys/awake-slots.ts";
 import { putBack, type Users } from "./keys/packing.ts";
@@ -423,6 +424,11 @@ export class Replica<E extends ReplicatedEntity<E>> {
   /** Whether the entity is cold, or was woken from there and can go back without a write. */
   isBackedByLog(name: EntityName): boolean {
     return this.#state.copy?.keys.isBackedByLog(name) ?? false;
+  }
+
+  /** Where the image of a cold entity lies. */
+  placeOf(name: EntityName): Place | undefined {
+    return this.#state.copy?.keys.placeOf(name);
   }
 
   get memory(): CopyMemory {

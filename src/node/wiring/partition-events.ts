@@ -21,6 +21,9 @@ export function partitionEvents(parts: NodeParts): PartitionEvents {
       if (isPacked) parts.commits.dormantKeys.packed(partition, name, summary);
       else parts.commits.dormantKeys.unpacked(partition, name, summary);
     },
+    packedChange: (partition, entity) => {
+      for (const onPacked of parts.hooks.onPacked) onPacked(partition, entity);
+    },
     replaced: (partition) => {
       parts.commits.reset(partition);
     },

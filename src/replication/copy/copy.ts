@@ -43,7 +43,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   readonly history: History<E>;
   readonly calls = new CallMemory<E>();
   #journal: Journal | undefined;
-  readonly #ports: StorePorts = {};
+  readonly #ports: StorePorts<E> = {};
   #genesis: string;
   #store: KeyStore<E>;
   /** Set during a replay from disk, in which the entities of images stay undecoded. */
@@ -76,7 +76,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   static fromImage<E extends ReplicatedEntity<E>>(
     factory: EntityFactory<E>,
     image: CopyImage,
-    ports: StorePorts = {},
+    ports: StorePorts<E> = {},
   ): Copy<E> {
     const copy = new Copy(factory, image.genesis, image.synced, image.synced.process);
     Object.assign(copy.#ports, ports);
@@ -86,10 +86,11 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /** Sets the journal to which every further change of this copy is written. */
-  keepIn(journal: Journal | undefined, { cold, onGrowth, onPacking }: StorePorts = {}): void {
+  keepIn(journal: Journal | undefined, { cold, onGrowth, onPacking, onPackedChange }: StorePorts<E> = {}): void {
     if (cold !== undefined) this.#ports.cold = cold;
     this.#ports.onGrowth = onGrowth;
     this.#ports.onPacking = onPacking;
+    this.#ports.onPackedChange = onPackedChange;
     this.#journal = journal;
   }
 

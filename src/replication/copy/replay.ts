@@ -19,7 +19,7 @@ export interface Restored<E extends ReplicatedEntity<E>> {
 /** Rebuilds a partition's copy from its journal entries. */
 export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
   readonly #factory: EntityFactory<E>;
-  readonly #ports: StorePorts;
+  readonly #ports: StorePorts<E>;
   /**
    * Positions that wait for a later entry to say that they are committed. A commit that enters the
    * copy's log wakes its entity, whereas a committed one can stay undecoded.
@@ -29,7 +29,7 @@ export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
   promised: Term | undefined;
 
   /** With `ports.packedDigest`, entities stay undecoded where possible, and `end` must be called. */
-  constructor(factory: EntityFactory<E>, ports: StorePorts = {}) {
+  constructor(factory: EntityFactory<E>, ports: StorePorts<E> = {}) {
     this.#factory = factory;
     this.#ports = ports;
   }

@@ -52,19 +52,20 @@ const plainBytesMax = 512;
 const nameBytes = 80;
 
 /** What the store needs from its driver. A copy is given these once a replica adopts it. */
-export interface StorePorts {
+export interface StorePorts<E> {
   cold?: ColdPort | undefined;
   onGrowth?: ((bytes: number) => void) | undefined;
   /** Given only to a replay that leaves entities undecoded. */
   packedDigest?: PackedDigest | undefined;
   onPacking?: ((name: EntityName, summary: EntitySummary, isPacked: boolean) => void) | undefined;
+  onPackedChange?: ((entity: E) => void) | undefined;
 }
 
 export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog<E> {
   readonly awake = new AwakeSlots<E>();
   readonly #factory: EntityFactory<E>;
   readonly #calls: CallMemory<E>;
-  readonly #ports: StorePorts;
+  readonly #ports: StorePorts<E>;
   readonly #entries = new Entries<E>();
   readonly #byName = this.#entries.byName;
   readonly writeBack = new WriteBack(this.#entries, (name) => {
@@ -80,7 +81,7 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
   #storedSum = 0;
   #isUnread = false;
 
-  constructor(factory: EntityFactory<E>, calls: CallMemory<E>, ports: StorePorts) {
+  constructor(factory: EntityFactory<E>, calls: CallMemory<E>, ports: StorePorts<E>) {
     this.#factory = factory;
     this.#calls = calls;
     this.#ports = ports;
@@ -395,6 +396,7 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     const entity = slot.committed!;
     let top = slot.record;
     if (top === undefined || !records.hasSummary(top)) {
+      this.#ports.onPackedChange?.(entity);
       top =
         top === undefined
           ? records.putImage({ version: ++this.#lastVersion, ...entity.pack() }, slot)

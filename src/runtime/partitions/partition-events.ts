@@ -27,6 +27,8 @@ export interface PartitionEvents {
     summary: EntitySummary,
     isPacked: boolean,
   ): void;
+  /** Called from inside a replica just before an entity that has changed is packed. */
+  packedChange(partition: PartitionId, entity: Entity): void;
   ownersChanged(partition: PartitionId): void;
   /** Called with news of the changes that were made in degraded service. */
   fork(partition: PartitionId, news: ForkNews): void;

@@ -687,6 +687,7 @@ export class Partitions implements Serving {
         if (!isPacked) this.#packer.woke(partition, name);
         this.#options.events.packing(partition, name, summary, isPacked);
       },
+      onPackedChange: (entity) => this.#options.events.packedChange(partition, entity),
       flow: {
         isSending: (to) => this.#isSending(to, partition),
         mayInvite: (to, isWhole) => this.#snapshots.mayInvite(to, partition, isWhole),
