@@ -1,4 +1,6 @@
 /** What a run did, in numbers that can be added up over runs and sent between processes. */
+import { searchFeature } from "../../src/features/search/feature.ts";
+import type { LatticeNode } from "../../src/node/lattice-node.ts";
 import { timersFeature } from "../../src/features/timers/feature.ts";
 import type { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
 import type { Faults } from "./faults/faults.ts";
@@ -114,10 +116,17 @@ function mechanismTotals(
     add("late commits refused", counts.lateCommits);
     add("copies sent in pieces", partitions.cutImageCount);
     const cold = node.parts.foundation.disk?.cold ?? { readCount: 0, branchCount: 0 };
-    add("cold keys fetched ahead", node.parts.foundation.disk?.cold?.ahead.takenCount ?? 0);
+    for (const [name, count] of sparedReadsOf(node)) add(name, count);
     add("cold keys read", cold.readCount - cold.branchCount);
     add("cold pages read", cold.branchCount);
     add("clocks told to be wrong", clockWatch.toldCount);
   }
   return totals;
+}
+
+function sparedReadsOf({ parts }: LatticeNode): [string, number][] {
+  return [
+    ["cold keys fetched ahead", parts.foundation.disk?.cold?.ahead.takenCount ?? 0],
+    ["excerpts used", parts.feature(searchFeature)?.excerpts.foundCount ?? 0],
+  ];
 }

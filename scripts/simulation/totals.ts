@@ -28,6 +28,7 @@ const mechanisms = [
   "tombstones reaped",
   "cold keys read",
   "cold keys fetched ahead",
+  "excerpts used",
   "cold pages read",
   "entities with retired writers",
   "nodes damped after restarts",

@@ -26,6 +26,8 @@ export interface StoredExcerpt {
 export class Excerpts {
   readonly #runtime: Runtime;
   readonly #files;
+  /** How many current excerpts builds have found. */
+  foundCount = 0;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -54,8 +56,11 @@ export class Excerpts {
    * other record it yields `undefined`, so that the caller can pause.
    */
   *of(partition: PartitionId, prefix: string): Generator<StoredExcerpt | undefined, void> {
-    for (const record of this.#files?.records(partition) ?? [])
-      yield this.#ifCurrent(partition, record, prefix);
+    for (const record of this.#files?.records(partition) ?? []) {
+      const excerpt = this.#ifCurrent(partition, record, prefix);
+      if (excerpt !== undefined) this.foundCount += 1;
+      yield excerpt;
+    }
   }
 
   /** Frees the disk space of a partition if this node has none of its keys. */

@@ -31,6 +31,7 @@ export const searchFeature = (runtime: Runtime) => {
   watches.addRunner(searchOperation, (selection) => live.run(selection), bindWatcher);
   return {
     own,
+    excerpts: indexes.excerpts,
     forStep: (step: SearchingStep) => stepSearcher(runtime, own, step),
     context: searchContext(runtime, own),
     operations: {
@@ -77,5 +78,5 @@ export const searchFeature = (runtime: Runtime) => {
         const index = indexes.statsOf(name);
         return index ? { index } : {};
       }),
-  } satisfies Hooks & Record<"own" | "forStep", unknown>;
+  } satisfies Hooks & Record<"own" | "excerpts" | "forStep", unknown>;
 };

@@ -41,11 +41,11 @@ export class Indexes {
   readonly #indexed = new Map<string, FunctionIndex>();
   readonly #lists = new Map<string, Map<PartitionId, KeyList>>();
   readonly #due: PacedScan<FunctionIndex>;
-  readonly #excerpts: Excerpts;
+  readonly excerpts: Excerpts;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
-    this.#excerpts = new Excerpts(runtime);
+    this.excerpts = new Excerpts(runtime);
     this.#due = new PacedScan(runtime.scheduler, pace, this.#update);
     runtime.registry.userCode.onRelease.push(() => {
       for (const index of this.#indexed.values()) index.retryFailed();
@@ -61,7 +61,7 @@ export class Indexes {
     this.#due.clear();
     for (const registered of registry.names.map((name) => registry.find(name))) {
       if (indexNamesOf(registered).length === 0) continue;
-      const index = new FunctionIndex(this.#runtime, registered, this.#excerpts, this.#queue);
+      const index = new FunctionIndex(this.#runtime, registered, this.excerpts, this.#queue);
       this.#indexed.set(registered.name, index);
     }
     for (let partition = 0; partition < routes.partitionCount; partition++) this.reset(partition);
@@ -74,7 +74,7 @@ export class Indexes {
   reset(partition: PartitionId): void {
     for (const lists of this.#lists.values()) lists.delete(partition);
     for (const index of this.#indexed.values()) index.reset(partition);
-    if (this.#indexed.size > 0) this.#excerpts.dropIfEmpty(partition);
+    if (this.#indexed.size > 0) this.excerpts.dropIfEmpty(partition);
   }
 
   /** Ends all indexing. Excerpts are still saved. */
