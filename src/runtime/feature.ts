@@ -45,7 +45,8 @@ export interface Runtime extends TurnServices {
   /** The boot id of the last process that used this node's data folder, if any. */
   readonly previousBoot: BootId | undefined;
   /** The node's data folder, if it has one: its record about itself, and caches. */
-  readonly disk: Pick<NodeDisk, "owner" | "note" | "ownerSynced" | "failure" | "openCache"> | undefined;
+  readonly disk:
+    Pick<NodeDisk, "owner" | "note" | "ownerSynced" | "failure" | "openCache"> | undefined;
   /**
    * Returns the cluster's time in milliseconds, like `ctx.now`. All nodes share this clock, so a
    * time stays meaningful after the primary changes.

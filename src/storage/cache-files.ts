@@ -150,7 +150,7 @@ export class CacheFiles {
 
   /** Yields a file's records up to the first damaged one, and returns whether there was none. */
   *#stored(partition: PartitionId): Generator<Uint8Array, boolean> {
-    for (let position = 0; ; ) {
+    for (let position = 0; ;) {
       const window = this.#read(partition, position);
       const reader = new ByteReader(window);
       let end = 0;

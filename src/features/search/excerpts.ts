@@ -69,7 +69,11 @@ export class Excerpts {
     if (count === 0) this.#files?.tidy(partition);
   }
 
-  #ifCurrent(partition: PartitionId, record: Uint8Array, prefix: string): StoredExcerpt | undefined {
+  #ifCurrent(
+    partition: PartitionId,
+    record: Uint8Array,
+    prefix: string,
+  ): StoredExcerpt | undefined {
     const replica = this.#runtime.partitions.replica(partition);
     const reader = new ByteReader(record);
     if (replica === undefined || reader.u8() !== layout) return undefined;

@@ -62,7 +62,8 @@ export function computeFromExcerpt(
   };
   const view = new Proxy(new Draft({ entity, shape, writer: 0, hybridTime: 0 }).view, {
     get: (state, name): unknown => state[checked(name)],
-    getOwnPropertyDescriptor: (state, name) => Reflect.getOwnPropertyDescriptor(state, checked(name)),
+    getOwnPropertyDescriptor: (state, name) =>
+      Reflect.getOwnPropertyDescriptor(state, checked(name)),
   });
   try {
     const site = { entity: entity.name, operation: "[index]" };

@@ -91,7 +91,8 @@ export class PartitionIndex {
    */
   update(now: number, most: number): number {
     let count = 0;
-    while (this.#build !== undefined && count < most) count += 1 + this.#buildNext(this.#build, now);
+    while (this.#build !== undefined && count < most)
+      count += 1 + this.#buildNext(this.#build, now);
     for (const name of this.#stale) {
       if (count >= most) break;
       count += 1 + this.#compute(name, now);

@@ -86,7 +86,10 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /** Sets the journal to which every further change of this copy is written. */
-  keepIn(journal: Journal | undefined, { cold, onGrowth, onPacking, onPackedChange }: StorePorts<E> = {}): void {
+  keepIn(
+    journal: Journal | undefined,
+    { cold, onGrowth, onPacking, onPackedChange }: StorePorts<E> = {},
+  ): void {
     if (cold !== undefined) this.#ports.cold = cold;
     this.#ports.onGrowth = onGrowth;
     this.#ports.onPacking = onPacking;

@@ -52,7 +52,8 @@ export class ReadAhead {
    * never rejects: the blocking read that follows a failure reports it.
    */
   fetch(place: Place): Promise<void> | undefined {
-    const hasRoom = this.#runningCount < runningCountMax && this.#runningBytes + place.byteCount <= bytesMax;
+    const hasRoom =
+      this.#runningCount < runningCountMax && this.#runningBytes + place.byteCount <= bytesMax;
     if (!hasRoom || this.#ready.has(place.address)) return undefined;
     return ++this.#askedCount % probeEvery === 0 ? undefined : this.#read(place);
   }
