@@ -142,7 +142,10 @@ test("missed commits take the place of a table, unless the receiver's copy does 
     [0, 2, true],
   );
   behind.install(image);
-  assert.equal(behind.loadEntity("vault/k")!.stateHash(), primary.loadEntity("vault/k")!.stateHash());
+  assert.equal(
+    behind.loadEntity("vault/k")!.stateHash(),
+    primary.loadEntity("vault/k")!.stateHash(),
+  );
   diverged.appendBarrier();
   assert.deepEqual([canInstall(diverged, image), basisFor(diverged, image)], [false, undefined]);
 });
