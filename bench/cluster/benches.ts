@@ -372,7 +372,7 @@ export const clusterBenches: readonly ClusterBench[] = [
   {
     name: "memory",
     title: "What a counter takes that nobody calls, 1 node",
-    subjects: ["latticework"],
+    subjects: ["latticework-resting"],
     references: [],
     loads: [weighed],
     targets: [
@@ -380,7 +380,7 @@ export const clusterBenches: readonly ClusterBench[] = [
         name: "memory",
         says: "bytes of an idle counter beyond key and value",
         measured: "bytesPerKey",
-        of: ["latticework", weighed],
+        of: ["latticework-resting", weighed],
         atMost: 400,
       },
     ],

@@ -34,7 +34,7 @@ const worker = defineFunction({
     fail: (ctx) => void ctx.start("fail"),
   },
 });
-const functions = { worker };
+export const functions = { worker };
 type Functions = typeof functions;
 
 /** A call is a whole task, on a key that has no other. */

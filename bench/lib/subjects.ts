@@ -4,6 +4,7 @@ import type { Subject } from "./subject.ts";
 import type { Version } from "./versions.ts";
 
 const product = () => import("../cluster/latticework.ts");
+const weighed = () => import("../cluster/weighed.ts");
 const tasks = () => import("../cluster/tasks.ts");
 const copies = async (options: Copies) => (await import("../cluster/copies.ts")).copies(options);
 const stream = () => import("../cluster/stream.ts");
@@ -41,7 +42,8 @@ const subjects = {
   "latticework-replicated-composing": [3, async () => (await product()).replicatedComposing],
   "latticework-stepping": [3, async () => (await tasks()).stepping(3)],
   "latticework-listing": [1, async () => (await tasks()).listing],
-  "latticework-sleeping": [1, async () => (await tasks()).sleeping],
+  "latticework-sleeping": [1, async () => (await weighed()).sleepers],
+  "latticework-resting": [1, async () => (await weighed()).counters],
   "latticework-stream": [1, async () => (await stream()).streaming(1)],
   "latticework-replicated-stream": [3, async () => (await stream()).streaming(3)],
   "latticework-bank-by-transact": [3, async () => (await transfers()).bank("transact")],

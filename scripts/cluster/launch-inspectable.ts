@@ -34,6 +34,8 @@ export interface Inspected {
   readonly damping?: boolean;
   /** As if the upgrade from this cluster format were not finished. @default the newest */
   readonly format?: 8 | undefined;
+  /** Whether it packs idle keys after half a minute even if they fit easily. @default false */
+  readonly packsEarly?: boolean;
   /** Writes down what of its data folder would outlast a power cut. @default nowhere */
   readonly powerRecord?: RecordedFolderOptions | undefined;
 }
@@ -41,14 +43,21 @@ export interface Inspected {
 /** @throws LatticeError as `startNode` does, and `invalid_argument` for so many partitions */
 export async function launchInspectable(
   options: NodeOptions,
-  { ways, partitionCount = defaultPartitionCount, damping = true, format, powerRecord }: Inspected,
+  {
+    ways,
+    partitionCount = defaultPartitionCount,
+    damping = true,
+    format,
+    packsEarly,
+    powerRecord,
+  }: Inspected,
 ): Promise<LatticeNode> {
   checkPartitionCount(partitionCount);
   const rules = damping ? dampingRules : { ...dampingRules, restartsMin: restartsMax + 1 };
   const settings = {
     ...checkNodeOptions(options),
     partitionCount,
-    buggify: { damping: rules, ...(format && { format }) },
+    buggify: { damping: rules, packsEarly, ...(format && { format }) },
   };
   const { logger = "info" } = options;
   const platform = nodePlatform(typeof logger === "string" ? { logLevel: logger } : { logger });
