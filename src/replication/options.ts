@@ -41,7 +41,7 @@ export interface ReplicaOptions<E extends ReplicatedEntity<E>> {
    */
   readonly onPacking?: (name: EntityName, summary: EntitySummary, isPacked: boolean) => void;
   /** Called just before an entity that has changed is packed. It must not use the replica. */
-  readonly onPackedChange?: (entity: E) => void;
+  onPackedChange?(this: void, entity: E): void;
   /**
    * Disables the steady-state fast path, so that tests can check that both paths behave the same.
    * @default false

@@ -66,7 +66,7 @@ export function computeFromExcerpt(
       Reflect.getOwnPropertyDescriptor(state, checked(name)),
   });
   try {
-    const site = { entity: entity.name, operation: "[index]" };
+    const site = { entity: entity.name, operation: "[index]" } as const;
     const computed = userCode.run(site, () => valuesOf({ view }, registered));
     return missCount === 0 ? computed : undefined;
   } catch {

@@ -93,7 +93,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     if (cold !== undefined) this.#ports.cold = cold;
     this.#ports.onGrowth = onGrowth;
     this.#ports.onPacking = onPacking;
-    this.#ports.onPackedChange = onPackedChange;
+    if (onPackedChange !== undefined) this.#ports.onPackedChange = onPackedChange;
     this.#journal = journal;
   }
 

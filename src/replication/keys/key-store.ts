@@ -58,7 +58,7 @@ export interface StorePorts<E> {
   /** Given only to a replay that leaves entities undecoded. */
   packedDigest?: PackedDigest | undefined;
   onPacking?: ((name: EntityName, summary: EntitySummary, isPacked: boolean) => void) | undefined;
-  onPackedChange?: ((entity: E) => void) | undefined;
+  onPackedChange?(this: void, entity: E): void;
 }
 
 export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog<E> {
