@@ -14,6 +14,7 @@ import { AllowedOrigins } from "../transport/origins.ts";
 import { demand, principalOf, type AdmittedRequest } from "./authorization.ts";
 import { answerAdmin, permissionFor } from "./admin/admin-route.ts";
 import { answerExports } from "./admin/forwarded-export.ts";
+import { batchingCalls } from "./call-batches.ts";
 import { answerCall } from "./call-route.ts";
 import { HangUps } from "./hang-ups.ts";
 import { ConsoleRoute } from "./console-route.ts";
@@ -44,7 +45,7 @@ export class Gateway {
     this.router = new Router((error) => {
       platform.logger.error("a defect: a request could not be answered", { error });
     });
-    this.#answerPages = answeringPages(this.router.answer);
+    this.#answerPages = batchingCalls(answeringPages(this.router.answer), platform.timers);
     this.#answerPassedOn = this.#guarded([]);
     this.#yjs = new YjsRoute(platform);
     const watches = new WatchRoute(platform);
