@@ -53,9 +53,9 @@ async function filled(ids = ["a"], buggify: Buggify = {}) {
   await time.sleep(200_000);
   const readCount = () =>
     cluster.running().reduce((sum, { parts }) => sum + parts.foundation.disk!.coldReadCount, 0);
-  async function total() {
+  function total() {
     const searcher = searcherOf<typeof functions>(node().reader);
-    return (await time.settled(searcher.total("order", { sum: "value" }))).sum;
+    return time.settled(searcher.total("order", { sum: "value" }).then(({ sum }) => sum));
   }
   async function restart(version = 2) {
     cluster.crash("a");

@@ -82,8 +82,12 @@ test("slow reads end a slice early, but do not make a follower count as behind",
   const { clock, timers } = time.node("a");
   const cold = { blockedMs: 0 };
   let sliceCount = 0;
+  const run = (work: () => void): boolean => {
+    work();
+    return true;
+  };
   const intake = new Intake({
-    ...{ clock, timers, cold, defects: { run: (work) => work() } },
+    ...{ clock, timers, cold, defects: { run } },
     budget: { step: () => ++sliceCount < 0, retry: () => undefined, isDiskBehind: false },
     pauseCalls: () => () => undefined,
     announce: () => assert.fail("it is behind"),
