@@ -9,11 +9,14 @@ import { LatticeError, type Functions } from "latticework";
 import { launchInspectable } from "../../../scripts/cluster/launch-inspectable.ts";
 import { patienceMs } from "../../../scripts/cluster/patience.ts";
 import { until } from "../../../scripts/cluster/until.ts";
+import { searcherOf } from "../../../src/client/searcher.ts";
+import { searchFeature } from "../../../src/features/search/feature.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import type { StateEntry } from "../../../src/features/backup/state-entry.ts";
 import { collect } from "../../support/collect.ts";
 import { hasFreshDocument } from "./events-and-texts/fill.ts";
 import * as events from "./events-and-texts/functions.ts";
+import * as excerpts from "./excerpts/functions.ts";
 import { filledThing } from "./filled-thing.ts";
 import { functionsThat, partitionCount } from "./functions.ts";
 import * as migrations from "./migrations/functions.ts";
@@ -77,6 +80,20 @@ test("keys keep their versions in data folders of format-4", async (t) => {
   const nodes = await open(t, "migrations/format-4", migrations.functionsThat({ isOpen: true }));
   assert.equal(await migrations.itemOf(nodes, "migrated").price(), 301);
   assert.equal(await migrations.itemOf(nodes, "untouched").price(), 300);
+});
+
+test("excerpts and a changed cold table are used from data folders of format-4", async (t) => {
+  const functions = excerpts.functionsThat();
+  const nodes = await open(t, "excerpts/format-4", functions);
+  const searcher = searcherOf<typeof functions>(nodes[0]!.reader);
+  const { sum } = await searcher.total("room", { sum: "said", timeoutMs: patienceMs });
+  const long = excerpts.roomOf(nodes, "long");
+  assert.deepEqual(
+    [sum, await long.read(0), await long.read(100)],
+    [103, "message 0", "message 100"],
+  );
+  assert.ok(nodes.some(({ parts }) => parts.feature(searchFeature)!.excerpts.foundCount > 0));
+  assert.ok(nodes.some(({ parts }) => parts.foundation.disk!.cold!.branchCount > 0));
 });
 
 for (const format of eventFormats) {
@@ -172,7 +189,7 @@ async function open(t: TestContext, from: string, functions: Functions): Promise
   const start = async (id: string, join: readonly string[]): Promise<string> => {
     const dataDir = path.join(folder, id);
     const options = { functions, dataDir, join, listen: { port: 0 }, logger: "silent" } as const;
-    const coldKeys = from.startsWith("cold-keys");
+    const coldKeys = /^(cold-keys|excerpts)/.test(from);
     const node = await launchInspectable(
       { ...options, coldKeys },
       { ways: new Map(), partitionCount },

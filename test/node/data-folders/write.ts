@@ -2,7 +2,8 @@
  * Writes what the disks of a cluster of two hold after a power cut:
  * `node --import tsx test/node/data-folders/write.ts format-4`, and the same with
  * `events-and-texts/format-4`, `tables/format-4`, `tasks/format-4`, `sinks/format-4`, `unique/format-4`,
- * `migrations/format-4`, `cold-keys/format-4`, `task-outcomes/format-4` and `transactions/format-4`.
+ * `migrations/format-4`, `cold-keys/format-4`, `excerpts/format-4`, `task-outcomes/format-4`
+ * and `transactions/format-4`.
  * Every format that was released has its folders, which are never written again. Compress large
  * files with `gzip` afterwards.
  */
@@ -16,6 +17,7 @@ import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { fill } from "./events-and-texts/fill.ts";
 import { functionsThat as eventFunctionsThat } from "./events-and-texts/functions.ts";
+import * as excerpts from "./excerpts/functions.ts";
 import { functionsThat, partitionCount, type Known } from "./functions.ts";
 import * as migrations from "./migrations/functions.ts";
 import * as sinks from "./sinks/functions.ts";
@@ -43,6 +45,7 @@ const samples = {
   sinks,
   migrations,
   unique,
+  excerpts,
 };
 const sample = samples[path.dirname(format) as keyof typeof samples];
 const folder = mkdtempSync(path.join(tmpdir(), "data-folders-"));
@@ -59,7 +62,7 @@ for (const [index, nodeId] of ids.entries()) {
   const functions = sample.functionsThat({ isOpen: false });
   const join = addresses.slice(0, index);
   const options = { ...place, functions, nodeId, dataDir, join, acks: "durable" } as const;
-  const coldKeys = sample.fill === fillCold;
+  const coldKeys = sample.fill === fillCold || sample.fill === excerpts.fill;
   nodes.push(await launchInspectable({ ...options, coldKeys }, { ways, partitionCount }));
 }
 await until("both have all copies", 30_000, () =>
