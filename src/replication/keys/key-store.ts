@@ -25,7 +25,13 @@ import type { CopyMemory } from "./copy-memory.ts";
 import { Entries } from "./entries.ts";
 import { FrozenCopy, type FrozenCopyOptions, type Snapshot } from "./frozen-copy.ts";
 import type { Catalog, Keys } from "./keys.ts";
-import { flags, inlineBytesMax, type PackedStore } from "./packed-store.ts";
+import {
+  flags,
+  inlineBytesMax,
+  ownedCommit,
+  type CommitRecord,
+  type PackedStore,
+} from "./packed-store.ts";
 import { Slot, touchedAfter, type Touched } from "./slot.ts";
 import { WriteBack } from "./write-back.ts";
 
@@ -152,7 +158,7 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     this.awake.weigh(slot);
     if (slot.record === undefined) return;
     if (commit && commit.kind === undefined && this.#mayKeep(slot.record, commit))
-      slot.record = this.#putCommit(commit, slot, slot.record);
+      slot.record = this.#putCommit(ownedCommit(commit), slot, slot.record);
     else this.#entries.dropRecord(slot);
   }
 
@@ -517,7 +523,7 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     return mayKeepChanges(records.byteCount(base), records.height(top) + (next ? 1 : 0), bytes);
   }
 
-  #putCommit(commit: Commit, touched: Touched, below: number | undefined): number {
+  #putCommit(commit: CommitRecord, touched: Touched, below: number | undefined): number {
     // The commit raises its entity's version, which later images must exceed.
     this.#lastVersion += 1;
     return this.#records.putCommit(commit, touched, below);

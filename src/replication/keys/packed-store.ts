@@ -100,14 +100,21 @@ export class PackedStore {
   }
 
   putImage({ version, summary, bytes, place }: ImageRecord, touched: Touched): number {
-    const offset = this.#put(0, summary ? lengthOfSummary(summary) : 0, bytes);
+    const offset = this.#put(
+      0,
+      summary ? lengthOfSummary(summary) : 0,
+      bytes && ownedIfLarge(bytes),
+    );
     if (summary !== undefined) this.#writeSummary(offset, summary);
     this.#view.setFloat64(offset + at.version, version);
     if (place !== undefined) this.setPlace(offset, place);
     return this.touch(offset, touched);
   }
 
-  /** @param below the entity's top record, to which the commit applies */
+  /**
+   * Stores a commit. A large delta is kept by reference.
+   * @param below the entity's top record, to which the commit applies
+   */
   putCommit({ writer, sequence, delta }: CommitRecord, touched: Touched, below?: number): number {
     const offset = this.#put(flags.commit | (below === undefined ? 0 : flags.stacked), 0, delta);
     this.#view.setFloat64(offset + at.writer, writer);
@@ -342,7 +349,7 @@ export class PackedStore {
       this.mark(offset, flags.inline);
       this.#bytes.set(bytes, this.#summaryEnd(offset));
     } else if (bytes === undefined) this.mark(offset, flags.cold);
-    else this.#large.set(offset, bytes instanceof Uint8Array ? owned(bytes) : bytes.map(owned));
+    else this.#large.set(offset, bytes);
     return offset;
   }
 
@@ -413,6 +420,17 @@ function readShortSummary(view: DataView, start: number): EntitySummary {
     hashFrom: view.getFloat64(start + 16),
     stateBytes: view.getUint32(start + 24),
   };
+}
+
+/** Returns a commit that may be stored, even if its delta is a view of a larger message. */
+export function ownedCommit({ writer, sequence, delta }: CommitRecord): CommitRecord {
+  return { writer, sequence, delta: ownedIfLarge(delta) as Uint8Array };
+}
+
+/** Makes bytes safe to store. Small ones are copied into the store's buffer in any case. */
+function ownedIfLarge(bytes: Chunked): Chunked {
+  if (!(bytes instanceof Uint8Array)) return bytes.map(owned);
+  return bytes.length > inlineBytesMax ? owned(bytes) : bytes;
 }
 
 /** Copies a view, which would otherwise keep its whole buffer alive. */

@@ -58,11 +58,16 @@ export class PartitionRecords {
   add(bytes: Uint8Array, address: number): void {
     if (address < this.#from) return;
     const record = decodeStored(bytes, address) ?? decodePart(bytes);
-    if (record === undefined) {
-      this.#writer.raw(bytes);
-      if (this.#writer.length > pieceBytes) this.#pieces.push(this.#writer.take());
-    } else if (record.type === "stored" || record.type === "evicted") this.#addStored(record);
+    if (record === undefined) this.#addEntry(bytes);
+    else if (record.type === "stored" || record.type === "evicted") this.#addStored(record);
     else this.#addPart(record, address);
+  }
+
+  #addEntry(bytes: Uint8Array): void {
+    // A large commit gets memory of its own, which the copy can then keep without copying it.
+    if (bytes.length > pieceBytes) this.#pieces.push(this.#writer.take(), new Uint8Array(bytes));
+    else this.#writer.raw(bytes);
+    if (this.#writer.length > pieceBytes) this.#pieces.push(this.#writer.take());
   }
 
   #addStored(record: StoredRecord): void {
