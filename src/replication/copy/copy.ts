@@ -23,6 +23,7 @@ import type {
 import { withDelta } from "../../wire/transaction.ts";
 import { KeyStore, type StorePorts } from "../keys/key-store.ts";
 import type { Keys } from "../keys/keys.ts";
+import type { ReplayedCommit } from "../keys/packed-store.ts";
 import { Slot, touchedAfter } from "../keys/slot.ts";
 import { withoutCommittedSets, withoutSetsUpTo } from "../owner-sets.ts";
 import { CallMemory } from "../primary/call-memory.ts";
@@ -290,17 +291,15 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.#journal?.write({ type: "sets-dropped", position: upTo });
   }
 
-  /** Like `appendCommitted` during a replay, but leaves the entity undecoded if it can. */
-  appendUndecoded(commit: Commit): void {
+  /** Like `appendCommitted`, but leaves the entity undecoded. Returns false if it cannot. */
+  tryAppendUndecoded(commit: ReplayedCommit): boolean {
     const touched = { touchedIn: this.#synced, touchedAt: this.#position + 1 };
-    if (!this.#store.stack(commit, touched)) {
-      this.appendCommitted(commit);
-      return;
-    }
+    if (!this.isReplaying || !this.#store.stack(commit, touched)) return false;
     this.history.latest = touched;
     this.history.dropCommits(commit.entity);
     this.#position++;
     this.#committed = this.#position + 1;
+    return true;
   }
 
   #note(

@@ -1,6 +1,9 @@
 /** Replaying any prefix of a journal yields a copy that this process once had (rule 22). */
 import { assert } from "../../model/assert.ts";
+import { isCold } from "../../model/cold-image.ts";
 import { compareTerms, type Term } from "../../model/term.ts";
+import type { Commit } from "../../wire/replication-messages.ts";
+import type { ReplayedCommit } from "../keys/packed-store.ts";
 import type { Eviction } from "../keys/cold.ts";
 import type { StorePorts } from "../keys/key-store.ts";
 import { Copy } from "./copy.ts";
@@ -8,7 +11,10 @@ import { pack } from "./eviction.ts";
 import type { ImageEntry, JournalEntry } from "./journal.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 
-type Position = Extract<JournalEntry, { readonly type: "position" }>;
+interface Position extends Omit<Extract<JournalEntry, { readonly type: "position" }>, "commit"> {
+  readonly commit: ReplayedCommit | undefined;
+}
+export type ReplayedEntry = Exclude<JournalEntry, Position> | Position;
 
 /** The copy and the promised term of one partition, as read from disk. */
 export interface Restored<E extends ReplicatedEntity<E>> {
@@ -34,7 +40,7 @@ export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
     this.#ports = ports;
   }
 
-  take(entry: JournalEntry): void {
+  take(entry: ReplayedEntry): void {
     if (entry.type === "position") this.#held.push(entry);
     if ("committed" in entry) this.#applyCommitted(entry.committed);
     const mayWait = entry.type === "position" || entry.type === "evicted";
@@ -47,7 +53,7 @@ export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
     const { copy } = this;
     if (copy === undefined) return;
     this.#applyHeld();
-    while (copy.store.loadTall());
+    copy.store.loadStacks();
     copy.isReplaying = false;
     pack(copy, Infinity);
     copy.store.tidy();
@@ -62,8 +68,7 @@ export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
       const entry = this.#held.shift()!;
       const { commit } = entry;
       if (commit === undefined || commit.parts !== undefined) append(copy, entry);
-      else if (copy.isReplaying) copy.appendUndecoded(commit);
-      else copy.appendCommitted(commit);
+      else if (!copy.tryAppendUndecoded(commit)) copy.appendCommitted(loaded(commit));
     }
     if (count > copy.committed) copy.advance(count, []);
   }
@@ -110,10 +115,14 @@ export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
 }
 
 function append(copy: Copy, { commit, owners, watermark }: Position): void {
-  if (commit !== undefined) copy.append(commit);
+  if (commit !== undefined) copy.append(loaded(commit));
   else if (owners !== undefined) copy.appendOwners(owners);
   else if (watermark !== undefined) copy.appendWatermark(watermark);
   else copy.appendBarrier();
+}
+
+function loaded(commit: ReplayedCommit): Commit {
+  return (isCold(commit.delta) ? { ...commit, delta: commit.delta.read() } : commit) as Commit;
 }
 
 /** Replaces entities with the images that an eviction wrote at this point of the journal. */

@@ -8,7 +8,7 @@
  */
 import { assert } from "../../model/assert.ts";
 import type { Chunked } from "../../model/chunked.ts";
-import { bytesOf } from "../../model/cold-image.ts";
+import { byteCountOf, bytesOf } from "../../model/cold-image.ts";
 import type { EntitySummary } from "../../model/entity-summary.ts";
 import { hashText } from "../../model/hash-text.ts";
 import type { EntityName } from "../../model/ids.ts";
@@ -29,8 +29,9 @@ import {
   flags,
   inlineBytesMax,
   ownedCommit,
-  type CommitRecord,
+  type NewCommit,
   type PackedStore,
+  type ReplayedCommit,
 } from "./packed-store.ts";
 import { Slot, touchedAfter, type Touched } from "./slot.ts";
 import { WriteBack } from "./write-back.ts";
@@ -420,13 +421,13 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
    * Stores an entity's next commit without decoding it, during a replay. Returns false if the caller
    * has to apply it instead.
    */
-  stack(commit: Commit, touched: Touched): boolean {
+  stack(commit: ReplayedCommit, touched: Touched): boolean {
     const { entity: name, delta } = commit;
     const below = this.#byName.get(name);
     if (typeof below === "object" || commit.kind !== undefined) return false;
     if (below !== undefined) {
       const height = this.#records.height(below) + 1;
-      const limit = delta.length > inlineBytesMax ? heightMax.large : heightMax.small;
+      const limit = byteCountOf(delta) > inlineBytesMax ? heightMax.large : heightMax.small;
       if (height >= limit && !this.#mayKeep(below, commit)) {
         const isTooTall = height > tallMax.height || this.storedBytes(name) > tallMax.bytes;
         if (this.#ports.cold === undefined || isTooTall) return false;
@@ -442,6 +443,12 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
   loadTall(): boolean {
     const [name] = this.#tall ?? [];
     return name !== undefined && this.load(name) !== undefined;
+  }
+
+  /** Ends a replay: applies the tall stacks, and reads the deltas of the others. */
+  loadStacks(): void {
+    while (this.loadTall());
+    this.#records.loadDeltas();
   }
 
   /** Checks the entities that a replay left undecoded, and wakes those that may not be stored. */
@@ -515,15 +522,15 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
   }
 
   /** Whether a stack, with `next` on top if given, may stand in for a new image. */
-  #mayKeep(top: number, next?: Commit): boolean {
+  #mayKeep(top: number, next?: NewCommit): boolean {
     const records = this.#records;
     const base = records.base(top);
     if (!records.is(base, flags.placed)) return false;
-    const bytes = records.stackedBytes(top) + (next?.delta.length ?? 0);
+    const bytes = records.stackedBytes(top) + (next ? byteCountOf(next.delta) : 0);
     return mayKeepChanges(records.byteCount(base), records.height(top) + (next ? 1 : 0), bytes);
   }
 
-  #putCommit(commit: CommitRecord, touched: Touched, below: number | undefined): number {
+  #putCommit(commit: NewCommit, touched: Touched, below: number | undefined): number {
     // The commit raises its entity's version, which later images must exceed.
     this.#lastVersion += 1;
     return this.#records.putCommit(commit, touched, below);

@@ -16,7 +16,8 @@
  * Bytes are never overwritten, so views of them stay valid.
  */
 import { assert } from "../../model/assert.ts";
-import { lengthOf, type Chunked } from "../../model/chunked.ts";
+import type { Chunked } from "../../model/chunked.ts";
+import { byteCountOf, isCold, type ColdImage } from "../../model/cold-image.ts";
 import { noBytes } from "../../model/empty.ts";
 import {
   blankSummary,
@@ -46,6 +47,12 @@ interface ImageRecord {
 }
 
 export type CommitRecord = Pick<Commit, "writer" | "sequence" | "delta">;
+
+/** A commit that is being replayed, whose delta may still be in the log only. */
+export interface ReplayedCommit extends Omit<Commit, "delta"> {
+  readonly delta: Uint8Array | ColdImage;
+}
+export type NewCommit = Pick<ReplayedCommit, keyof CommitRecord>;
 
 const at = {
   term: 8,
@@ -88,7 +95,7 @@ export class PackedStore {
   #view = new DataView(this.#bytes.buffer);
   #end = 0;
   #freedBytes = 0;
-  readonly #large = new Map<number, Chunked>();
+  readonly #large = new Map<number, Chunked | ColdImage>();
 
   get bufferBytes(): number {
     return this.#bytes.length;
@@ -115,7 +122,7 @@ export class PackedStore {
    * Stores a commit. A large delta is kept by reference.
    * @param below the entity's top record, to which the commit applies
    */
-  putCommit({ writer, sequence, delta }: CommitRecord, touched: Touched, below?: number): number {
+  putCommit({ writer, sequence, delta }: NewCommit, touched: Touched, below?: number): number {
     const offset = this.#put(flags.commit | (below === undefined ? 0 : flags.stacked), 0, delta);
     this.#view.setFloat64(offset + at.writer, writer);
     this.#view.setFloat64(offset + at.sequence, sequence);
@@ -173,9 +180,20 @@ export class PackedStore {
 
   /** The record's contents; `undefined` if they are only in the log. */
   bytes(offset: number): Chunked | undefined {
-    if (!this.is(offset, flags.inline)) return this.#large.get(offset);
+    if (!this.is(offset, flags.inline)) return this.#loadLarge(offset);
     const start = this.#summaryEnd(offset);
     return this.#bytes.subarray(start, start + this.byteCount(offset));
+  }
+
+  /** Reads the deltas that a replay has left in the log, where cleaning would not keep them. */
+  loadDeltas(): void {
+    for (const offset of this.#large.keys()) this.#loadLarge(offset);
+  }
+
+  #loadLarge(offset: number): Chunked | undefined {
+    let bytes = this.#large.get(offset);
+    if (bytes !== undefined && isCold(bytes)) this.#large.set(offset, (bytes = bytes.read()));
+    return bytes;
   }
 
   hasSummary(offset: number): boolean {
@@ -337,12 +355,12 @@ export class PackedStore {
     return offset;
   }
 
-  #put(bits: number, summaryLength: number, bytes: Chunked | undefined): number {
+  #put(bits: number, summaryLength: number, bytes: Chunked | ColdImage | undefined): number {
     const isInline = bytes instanceof Uint8Array && bytes.length <= inlineBytesMax;
     const offset = this.#allocate(
       lengthOfHeader(bits) + summaryLength + (isInline ? bytes.length : 0),
     );
-    this.#view.setUint32(offset + at.length, lengthOf(bytes ?? noBytes));
+    this.#view.setUint32(offset + at.length, byteCountOf(bytes ?? noBytes));
     this.#bytes[offset + at.flags] = bits;
     this.#bytes[offset + at.summaryLength] = summaryLength;
     if (isInline) {

@@ -4,9 +4,11 @@
  * as bytes (`replication/keys/key-store.ts`), and cold ones stay in the log.
  */
 import { ByteWriter } from "../../codec/byte-writer.ts";
+import { isCold } from "../../model/cold-image.ts";
 import { PlacedImage } from "../../replication/keys/cold.ts";
+import { inlineBytesMax } from "../../replication/keys/packed-store.ts";
 import type { JournalEntry } from "../../replication/copy/journal.ts";
-import { Replay } from "../../replication/copy/replay.ts";
+import { Replay, type ReplayedEntry } from "../../replication/copy/replay.ts";
 import { Entity } from "../../state/entity.ts";
 import { packedDigestOf } from "../../state/encoding/first-commit.ts";
 import { directoryOf } from "../../state/encoding/page-directory.ts";
@@ -33,7 +35,7 @@ export class PartitionRecords {
   readonly #cold: ColdReader | undefined;
   readonly #writer = new ByteWriter();
   /** The entries that wait to be applied, most of them still encoded. */
-  readonly #pieces: (Uint8Array | JournalEntry)[] = [];
+  readonly #pieces: (Uint8Array | ReplayedEntry)[] = [];
   /** The entry whose parts are being joined. */
   #begun: { readonly head: LongEntry; readonly contents: JoinedContents } | undefined;
 
@@ -58,16 +60,21 @@ export class PartitionRecords {
   add(bytes: Uint8Array, address: number): void {
     if (address < this.#from) return;
     const record = decodeStored(bytes, address) ?? decodePart(bytes);
-    if (record === undefined) this.#addEntry(bytes);
+    if (record === undefined) this.#addEntry(bytes, address);
     else if (record.type === "stored" || record.type === "evicted") this.#addStored(record);
     else this.#addPart(record, address);
   }
 
-  #addEntry(bytes: Uint8Array): void {
+  #addEntry(bytes: Uint8Array, address: number): void {
+    if (bytes.length <= pieceBytes) {
+      this.#writer.raw(bytes);
+      if (this.#writer.length > pieceBytes) this.#pieces.push(this.#writer.take());
+      return;
+    }
+    if (this.#writer.length > 0) this.#pieces.push(this.#writer.take());
+    const unread = this.#cold && leftInLog(bytes, address, this.#cold);
     // A large commit gets memory of its own, which the copy can then keep without copying it.
-    if (bytes.length > pieceBytes) this.#pieces.push(this.#writer.take(), new Uint8Array(bytes));
-    else this.#writer.raw(bytes);
-    if (this.#writer.length > pieceBytes) this.#pieces.push(this.#writer.take());
+    this.#pieces.push(unread ?? new Uint8Array(bytes));
   }
 
   #addStored(record: StoredRecord): void {
@@ -114,7 +121,7 @@ export class PartitionRecords {
     for (const piece of [...this.#pieces.splice(0), this.#writer.take()]) {
       if (piece instanceof Uint8Array) decodeEntries(piece, take);
       else take(piece);
-      bytes += piece instanceof Uint8Array ? piece.length : stepBytes;
+      bytes += workOf(piece);
       if (bytes < stepBytes) continue;
       bytes = 0;
       await pause();
@@ -125,4 +132,35 @@ export class PartitionRecords {
 
 function isFullImage(entry: LongEntry): boolean {
   return entry.type === "image" && entry.image.from === undefined;
+}
+
+/**
+ * If a record is one ordinary commit, returns it with its delta left in the log. With cold keys, a
+ * later image replaces most large commits, so copying them would only make garbage.
+ */
+function leftInLog(
+  record: Uint8Array,
+  address: number,
+  cold: ColdReader,
+): ReplayedEntry | undefined {
+  const entries: JournalEntry[] = [];
+  decodeEntries(record, (entry) => entries.push(entry));
+  const [entry] = entries;
+  if (entries.length > 1 || entry?.type !== "position") return undefined;
+  const { commit } = entry;
+  if (commit === undefined || commit.kind !== undefined) return undefined;
+  const { byteOffset, length: byteCount } = commit.delta;
+  if (byteCount <= inlineBytesMax) return undefined;
+  const place = {
+    address: address + byteOffset - record.byteOffset,
+    byteCount,
+    crc: crcOf([commit.delta]),
+  };
+  return { ...entry, commit: { ...commit, delta: new PlacedImage(cold, place) } };
+}
+
+function workOf(piece: Uint8Array | ReplayedEntry): number {
+  if (piece instanceof Uint8Array) return piece.length;
+  const commit = piece.type === "position" ? piece.commit : undefined;
+  return commit && isCold(commit.delta) ? commit.delta.byteCount : stepBytes;
 }

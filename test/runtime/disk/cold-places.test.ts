@@ -16,12 +16,16 @@ import { lowerLimits } from "../../features/bucket/lower-limits.ts";
 
 const keyBytes = 50_000;
 const file = defineFunction({
-  state: { text: crdt.register(""), version: crdt.counter() },
+  state: { text: crdt.register(""), note: crdt.register(""), version: crdt.counter() },
   handlers: {
     put: (ctx) => ctx.state.text.set(`text of ${ctx.key}.`.padEnd(keyBytes)),
+    note: (ctx, text: string) => ctx.state.note.set(text),
     touch: (ctx) => ctx.state.version.add(1),
   },
-  queries: { read: (ctx) => `${ctx.state.text.value.trimEnd()}${ctx.state.version.value}` },
+  queries: {
+    noted: (ctx) => ctx.state.note.value,
+    read: (ctx) => `${ctx.state.text.value.trimEnd()}${ctx.state.version.value}`,
+  },
 });
 const keys = Array.from({ length: 60 }, (_, at) => `k${at}`);
 const dataBytes = keys.length * keyBytes;
@@ -233,5 +237,19 @@ test("no key is evicted until the upgrade is finished", async (t) => {
   await time.settled(finishUpgrade(parts()));
   await time.sleep(3_000);
   assert.equal(coldCount(), keys.length);
+  await checkAll(0);
+});
+
+test("a start reads only those large commits again that no image has replaced", async (t) => {
+  const { cluster, time, start, parts, get, checkAll } = await filled(t);
+  await time.settled(get("k0").note("kept".repeat(1_000)));
+  await time.sleep(1_000);
+  cluster.powerOff("a");
+  await start("a");
+  assert.ok(parts().foundation.disk!.cold!.readBytes < dataBytes / 4);
+  parts().partitions.writeImage(0);
+  parts().foundation.disk!.note({});
+  await time.sleep(1_000);
+  assert.equal(await time.settled(get("k0").noted()), "kept".repeat(1_000));
   await checkAll(0);
 });
