@@ -9,7 +9,7 @@ import { canonicalKey } from "../crdt/canonical-key.ts";
 import { entryGrowth } from "./cell-draft.ts";
 import { seenInCell, winner } from "../crdt/cell-entry.ts";
 import { copyOf } from "./copies.ts";
-import { asCell, asDict, type DictNode } from "../crdt/dict-node.ts";
+import { asCell, asDict, type DictNode, type StateNode } from "../crdt/dict-node.ts";
 import type { DraftNode, Place } from "./draft-node.ts";
 import { guardHandles } from "./field-handle.ts";
 import type { RemoveOperation } from "../operation.ts";
@@ -61,8 +61,7 @@ export class ElementsDraft implements DraftNode {
   }
 
   /** A copy of the value under `key`, which is safe to pass to user code. */
-  copy(key: string, isWritable: boolean): Value | undefined {
-    const stored = this.#stored(key);
+  copy(key: string, isWritable: boolean, stored = this.#stored(key)): Value | undefined {
     if (typeof stored !== "object" || stored === null) return stored;
     if (!isWritable) return copyOf(stored);
     return this.place.copies.ofStored(this.place, key, stored, () => this.#stored(key));
@@ -73,7 +72,7 @@ export class ElementsDraft implements DraftNode {
   }
 
   values(isWritable: boolean): IterableIterator<Value> {
-    return this.#walk((key) => this.copy(key, isWritable));
+    return this.#walk((key, node) => this.copy(key, isWritable, this.#stored(key, node)));
   }
 
   entries(
@@ -89,11 +88,12 @@ export class ElementsDraft implements DraftNode {
    * Reads the committed keys first, then the keys that this turn added.
    * @param read returns `undefined` for a key that has been removed
    */
-  *#walk<T>(read: (key: string) => T | undefined): IterableIterator<T> {
+  *#walk<T>(read: (key: string, node?: StateNode) => T | undefined): IterableIterator<T> {
     this.place.scope.checkReadable();
     const children = this.#committed();
-    for (const key of children?.keys() ?? []) {
-      const item = read(key);
+    for (const entry of children?.entries() ?? []) {
+      // Passing the node saves looking it up again.
+      const item = read(entry[0], this.#committed() === children ? entry[1] : undefined);
       if (item !== undefined) yield item;
     }
     for (const [key, { value }] of this.#changes ?? []) {
@@ -157,10 +157,10 @@ export class ElementsDraft implements DraftNode {
       : new ValueMapHandle(this, isWritable);
   }
 
-  #stored(key: string): Value | undefined {
+  #stored(key: string, node?: StateNode): Value | undefined {
     const change = this.#changes?.get(key);
     if (change !== undefined) return change.value;
-    const cell = asCell(this.#committed()?.get(key));
+    const cell = asCell(node ?? this.#committed()?.get(key));
     return cell === undefined ? undefined : winner(cell).value;
   }
 
