@@ -60,7 +60,7 @@ export interface NodeCallSuccess {
   /** The encoded result, which may be left empty if there is `taken`. */
   readonly value: Uint8Array;
   /** What the request's `take` has returned, if it was called. */
-  readonly taken: Value | undefined;
+  readonly taken?: Value | undefined;
   readonly degraded: boolean;
   readonly copies: number;
   readonly synced: boolean;

@@ -130,7 +130,7 @@ export interface Ask {
 
 export type AskEnd =
   /** The result is `taken`, if that is defined. Otherwise it is encoded, or empty for `undefined`. */
-  | { readonly type: "ok"; readonly value: Uint8Array; readonly taken: Value | undefined }
+  | { readonly type: "ok"; readonly value: Uint8Array; readonly taken?: Value | undefined }
   | { readonly type: "failed"; readonly error: LatticeError };
 
 export interface AskRequest {
