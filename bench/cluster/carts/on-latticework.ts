@@ -1,5 +1,5 @@
 /** Carts in each kind of state that users might choose for them. */
-import { crdt, defineFunction } from "latticework";
+import { type AnyFunction, crdt, defineFunction } from "latticework";
 import { connect } from "latticework/client";
 import { startNode } from "latticework/node";
 import type { Subject } from "../../lib/subject.ts";
@@ -51,7 +51,7 @@ export const byClient: Subject = {
     return (await startNode({ functions, listen: { port: 0 }, logger: "error" })).address;
   },
   async connect(nodes) {
-    const client = await connect({ nodes });
+    const client = await connect<Record<string, AnyFunction>>({ nodes });
     return shopper((kind, key, operation, line) => client.get(kind, key)[operation]!(line));
   },
 };
