@@ -1,7 +1,7 @@
 /** A sliding in-memory window over a file that is read sequentially. */
 import type { Folder } from "../platform/folder.ts";
 
-const windowBytes = 1024 * 1024;
+const windowBytes = 8 * 1024 * 1024;
 
 export interface StoredFile {
   readonly path: string;
@@ -10,7 +10,7 @@ export interface StoredFile {
 
 export class FileWindow {
   readonly #folder: Pick<Folder, "read">;
-  #buffer = Buffer.allocUnsafeSlow(windowBytes);
+  #buffer = Buffer.alloc(0);
   #file: StoredFile = { path: "", bytes: 0 };
   /** The offset in the buffer of the first byte that has not been consumed. */
   #start = 0;
@@ -52,7 +52,8 @@ export class FileWindow {
   async need(count: number): Promise<void> {
     const held = this.bytes;
     if (held.length >= Math.min(count, this.restBytes)) return;
-    const buffer = count > this.#buffer.length ? Buffer.allocUnsafeSlow(count) : this.#buffer;
+    const size = Math.max(count, Math.min(windowBytes, this.restBytes));
+    const buffer = size > this.#buffer.length ? Buffer.allocUnsafeSlow(size) : this.#buffer;
     buffer.set(held);
     const unread = this.#file.bytes - this.#readTo;
     const room = buffer.subarray(held.length, held.length + unread);

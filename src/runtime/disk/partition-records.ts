@@ -26,6 +26,10 @@ import { decodeStored, type StoredRecord } from "./stored-codec.ts";
 const pieceBytes = 2 * 1024;
 /** A replay pauses after this many bytes of entries, and after an eviction or a large image. */
 const stepBytes = 64 * 1024;
+/** The estimated memory of an image whose bytes stay in the log. */
+const placeBytes = 512;
+/** A commit that stays there counts with this share of its size, as a few have to be read after all. */
+const unreadShare = 1 / 4;
 
 export class PartitionRecords {
   readonly replay: Replay<Entity>;
@@ -56,25 +60,29 @@ export class PartitionRecords {
     return this.#pieces.length > 0 || this.#writer.length > 0;
   }
 
-  /** Collects the partition's next record. */
-  add(bytes: Uint8Array, address: number): void {
-    if (address < this.#from) return;
+  /** Collects the partition's next record, and returns about how much memory that takes. */
+  add(bytes: Uint8Array, address: number): number {
+    if (address < this.#from) return 0;
     const record = decodeStored(bytes, address) ?? decodePart(bytes);
-    if (record === undefined) this.#addEntry(bytes, address);
-    else if (record.type === "stored" || record.type === "evicted") this.#addStored(record);
-    else this.#addPart(record, address);
+    if (record === undefined) return this.#addEntry(bytes, address);
+    if (record.type === "stored" || record.type === "evicted") {
+      this.#addStored(record);
+      if (this.#cold !== undefined) return record.entities.length * placeBytes;
+    } else this.#addPart(record, address);
+    return bytes.length;
   }
 
-  #addEntry(bytes: Uint8Array, address: number): void {
+  #addEntry(bytes: Uint8Array, address: number): number {
     if (bytes.length <= pieceBytes) {
       this.#writer.raw(bytes);
       if (this.#writer.length > pieceBytes) this.#pieces.push(this.#writer.take());
-      return;
+      return bytes.length;
     }
     if (this.#writer.length > 0) this.#pieces.push(this.#writer.take());
     const unread = this.#cold && leftInLog(bytes, address, this.#cold);
     // A large commit gets memory of its own, which the copy can then keep without copying it.
     this.#pieces.push(unread ?? new Uint8Array(bytes));
+    return unread === undefined ? bytes.length : bytes.length * unreadShare;
   }
 
   #addStored(record: StoredRecord): void {

@@ -40,11 +40,10 @@ export class RestoredCopies {
       this.#partitions.set(partition, records);
     }
     try {
-      records.add(bytes, address);
+      this.#batchBytes += records.add(bytes, address);
     } catch (cause) {
       throw this.#unreadable(partition, cause);
     }
-    this.#batchBytes += bytes.length;
   }
 
   /** Applies the records that were added, if they fill a batch. */
