@@ -18,6 +18,7 @@ export interface Service<E> {
   readonly livingCount: number;
   readonly watermark: number;
   readonly durable: number;
+  readonly isAllDurable: boolean;
   commitAlone(slot: Slot<E>, commit: Commit): void;
   prefetch(): number;
 }
@@ -144,6 +145,11 @@ export class Slot<E> {
    */
   get isAlone(): boolean {
     return this.isServed && this.leadership.canCommitLocally && this.leadership.durable === 0;
+  }
+
+  /** Whether this process is the only owner, and its whole copy is committed and on disk. */
+  get isAloneAndDurable(): boolean {
+    return this.isServed && this.leadership.canCommitLocally && this.leadership.isAllDurable;
   }
 
   /** Pulls the objects that a commit needs into the CPU cache. The result has no meaning. */

@@ -185,6 +185,9 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   get isQuiet(): boolean {
     return this.waiters.size === 0 && this.#merges.length === 0 && this.isCommitted;
   }
+  get isAllDurable(): boolean {
+    return this.durable > this.#copy.position;
+  }
   get isCommitted(): boolean {
     return this.#copy.committed > this.#copy.position;
   }

@@ -33,6 +33,7 @@ const readOnly = Object.freeze({
   leadership: {},
 });
 const alone: Confirmation = { type: "ok", copies: 1, synced: false, degraded: false };
+const aloneAndDurable: Confirmation = { ...alone, synced: true };
 
 export interface EntityStoreOptions {
   readonly partitions: Partitions;
@@ -134,6 +135,10 @@ export class EntityStore implements Store {
   confirm(address: EntityAddress, acks: Acks, turn: Confirmed): void {
     if (acks !== "durable" && address.opened?.isAlone === true) {
       turn.confirmed(alone);
+      return;
+    }
+    if (address.opened?.isAloneAndDurable === true) {
+      turn.confirmed(aloneAndDurable);
       return;
     }
     const now = this.#clock.now();

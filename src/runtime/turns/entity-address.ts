@@ -76,6 +76,8 @@ export interface ServedEntity extends OpenEntity {
   readonly isFull: boolean;
   /** Whether answers from this entity need not wait for any other copy or for a disk. */
   readonly isAlone: boolean;
+  /** Whether even a durable read has nothing to wait for. */
+  readonly isAloneAndDurable: boolean;
   /** The estimated memory of the entity's committed state. */
   readonly heapBytes: number;
   /**

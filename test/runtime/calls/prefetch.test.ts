@@ -31,6 +31,7 @@ void test("entities that are no longer served are let alone", () => {
       },
       isFull: false,
       isAlone: false,
+      isAloneAndDurable: false,
       writer: 1,
       usedUp: 0,
       degraded: false,
