@@ -90,5 +90,8 @@ test("its table of files names every file in its folder, and no other", () => {
     recursive: true,
     encoding: "utf8",
   }).filter((file) => file.endsWith(".ts"));
+  const ofKeys = readFileSync(path.join(repositoryRoot, folder, "keys/README.md"), "utf8");
+  for (const [, name] of ofKeys.split("## Files")[1]!.matchAll(/`([^`]+)`/g))
+    named.push(path.join("keys", name!));
   assert.deepEqual(named.sort(), files.sort());
 });

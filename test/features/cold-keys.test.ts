@@ -175,7 +175,12 @@ describe("searches of cold keys", () => {
     const target = {
       partition: 0,
       expiring: new SortedList<PartitionIndex>(),
-      excerpts: { *of() {}, save: () => undefined },
+      excerpts: {
+        *of() {
+          yield undefined;
+        },
+        save: () => undefined,
+      },
       store: () => undefined,
     };
     const before = readCount();

@@ -193,6 +193,7 @@ export function readNode(reading: NodeReading, depth: number, leaf: LeafType): S
     for (let index = 0; index < count; index += 1) runs.push(readRun(reading));
     return linked(runs) ?? malformed("has an empty counter");
   }
+  // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- cells are told by `type`, never by their class
   if (count === 1 && reading.values === "lazy") return new LazyCell(reading);
   const entries: EntryFields[] = [];
   for (let index = 0; index < count; index += 1) entries.push(readEntry(reading));

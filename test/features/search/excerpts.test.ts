@@ -41,8 +41,13 @@ async function filled(ids = ["a"], buggify: Buggify = {}) {
     });
   const functions = { order: release(2) };
   const cluster = await SimulatedCluster.create({
-    ...{ functions, seed: 1, partitionCount: 4, verifyFrames: false },
-    ...{ hasDisks: true, coldKeys: true, buggify: { evictAlways: true, ...buggify } },
+    functions,
+    seed: 1,
+    partitionCount: 4,
+    verifyFrames: false,
+    hasDisks: true,
+    coldKeys: true,
+    buggify: { evictAlways: true, ...buggify },
   });
   const { time } = cluster;
   for (const id of ids) cluster.start(id, { join: id === "a" ? [] : ["a"] });

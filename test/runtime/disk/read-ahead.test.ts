@@ -22,8 +22,13 @@ async function started(keyCount = 1) {
     queries: { count: ({ state }) => state.count.value },
   });
   const cluster = await SimulatedCluster.create({
-    ...{ functions: { item }, seed: 1, partitionCount: 1, verifyFrames: false },
-    ...{ hasDisks: true, coldKeys: true, buggify: { evictAlways: true } },
+    functions: { item },
+    seed: 1,
+    partitionCount: 1,
+    verifyFrames: false,
+    hasDisks: true,
+    coldKeys: true,
+    buggify: { evictAlways: true },
   });
   const { time } = cluster;
   cluster.start("a", { join: [] });
@@ -87,7 +92,10 @@ test("slow reads end a slice early, but do not make a follower count as behind",
     return true;
   };
   const intake = new Intake({
-    ...{ clock, timers, cold, defects: { run } },
+    clock,
+    timers,
+    cold,
+    defects: { run },
     budget: { step: () => ++sliceCount < 0, retry: () => undefined, isDiskBehind: false },
     pauseCalls: () => () => undefined,
     announce: () => assert.fail("it is behind"),

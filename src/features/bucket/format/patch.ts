@@ -68,7 +68,7 @@ export function applyPatch(entity: Entity, patch: Uint8Array): Entity {
   while (reader.remaining > 0) {
     const field = readString(reader);
     const table = asTable(entity.contents.get(field));
-    if (table === undefined || table.hash !== reader.u32())
+    if (table?.hash !== reader.u32())
       throw new MalformedBytes(`the saved rows of ${entity.name} do not fit together`);
     next.contents.put(field, table);
   }
