@@ -119,29 +119,33 @@ export class TableNode {
 
   /** Returns the table with `entry` in the row `key`, in place of what its writer had seen. */
   write(key: string, removal: Removal, entry: EntryFields): TableNode {
-    return this.#withChange(key, (cell) => writeToCell(cell, removal, rawEntry(entry)));
+    const trees = withChange(this.#root, key, (cell) =>
+      writeToCell(cell, removal, rawEntry(entry)),
+    );
+    return new TableNode(trees, this.#unread);
   }
 
   /** Returns the table without the writes to the row `key` that the removing commit had seen. */
   remove(key: string, removal: Removal): TableNode {
-    return this.#withChange(key, (cell) => cell && removeFromCell(cell, removal));
+    const trees = withChange(this.#root, key, (cell) => cell && removeFromCell(cell, removal));
+    return new TableNode(trees, this.#unread);
   }
 
   /** Returns the table with the row `key` as a later copy has it, or lacks it. */
   replace(key: string, cell: RawCell | undefined): TableNode {
-    return this.#withChange(key, () => cell);
+    const trees = withChange(this.#root, key, () => cell);
+    return new TableNode(trees, this.#unread);
   }
 
   /** Returns the table without any of the writes that the removing commit had seen. */
   clear(removal: Removal): TableNode {
     return new TableNode(this.pages().flatMap((page) => clearPage(page, removal)));
   }
+}
 
-  #withChange(key: string, change: RowChange): TableNode {
-    const root = this.#root;
-    if (root === undefined) return new TableNode(pagesOf(encodeRow(key, change(undefined))));
-    return new TableNode(updateTree(root, key, change), this.#unread);
-  }
+function withChange(root: Tree | undefined, key: string, change: RowChange): readonly Tree[] {
+  if (root === undefined) return pagesOf(encodeRow(key, change(undefined)));
+  return updateTree(root, key, change);
 }
 
 /** Applies a removal to a page. Its rows are read only if the summary does not settle the result. */
