@@ -125,9 +125,12 @@ class IncomingRequest implements HttpRequest {
         }
       };
       request.on("data", keep).on("end", finish);
-      request.on("close", () => {
-        if (!request.complete) reject(new LatticeError("cancelled", "the request broke off"));
-      });
+      const closed = (): void => {
+        if (!request.readableEnded) reject(new LatticeError("cancelled", "the request broke off"));
+      };
+      // The peer may have left while `auth` ran.
+      if (request.destroyed) closed();
+      else request.on("close", closed);
     });
   }
 }
