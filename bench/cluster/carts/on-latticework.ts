@@ -52,7 +52,9 @@ export const byClient: Subject = {
   },
   async connect(nodes) {
     const client = await connect<Record<string, AnyFunction>>({ nodes });
-    return shopper((kind, key, operation, line) => client.get(kind, key)[operation]!(line));
+    return shopper((kind, key, operation, line) =>
+      client.get(kind, key)[operation]!(line as never),
+    );
   },
 };
 
