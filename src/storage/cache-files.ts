@@ -10,6 +10,7 @@ import { ByteWriter } from "../codec/byte-writer.ts";
 import { noop } from "../model/empty.ts";
 import type { PartitionId } from "../model/ids.ts";
 import type { Folder } from "../platform/folder.ts";
+import { letOthersRun } from "../platform/pause.ts";
 import type { Timer, Timers } from "../platform/platform.ts";
 
 const headerBytes = 8;
@@ -140,8 +141,7 @@ export class CacheFiles {
         keys.add(key);
         frame(writer, record);
       }
-      if (++count % recordsPerSlice === 0)
-        await new Promise<void>((resolve) => this.#timers.afterPoll(resolve));
+      if (++count % recordsPerSlice === 0) await letOthersRun({ timers: this.#timers });
     }
     this.#compactedBytes.set(partition, writer.length);
     await this.#folder.remove(this.#pathOf(partition)).catch(noop);

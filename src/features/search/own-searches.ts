@@ -9,6 +9,7 @@ import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import type { Value } from "../../model/value.ts";
 import { AbortListeners } from "../../platform/abort-listeners.ts";
+import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Requester } from "../../runtime/operations.ts";
 import { copyOf } from "../../state/drafts/copies.ts";
@@ -102,7 +103,7 @@ export class OwnSearches {
       } catch (error) {
         const { retryable, retryAfterMs = retryMs } = error as LatticeError;
         if (!retryable || platform.clock.now() + 2 * retryAfterMs >= deadlineAt) throw error;
-        await new Promise<void>((resolve) => void scheduler.after(retryAfterMs, resolve));
+        await pause(scheduler, retryAfterMs);
       }
     }
     return undefined;

@@ -3,6 +3,7 @@
  * after its last image, so the node writes images of such keys while it is idle and when it leaves.
  * No data depends on this work, which may end at any point.
  */
+import { pause } from "../../platform/pause.ts";
 import type { NodePlatform } from "../../platform/platform.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -64,7 +65,7 @@ export class Checkpoints {
     for (let partition = 0; partition < replicas.length;) {
       if (disk?.mayEvict !== true || !mayGoOn() || clock.now() >= endsAt) return;
       if (disk.backlogBytes > backlogBytesMax || clock.now() >= pausedAt + sliceMs) {
-        await new Promise<void>((resolve) => void timers.after(1, resolve));
+        await pause(timers, 1);
         pausedAt = clock.now();
       } else if (!this.#visit(partition, visitBytes)) partition++;
     }
