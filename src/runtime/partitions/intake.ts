@@ -23,7 +23,10 @@ const sliceReadMs = 2;
 /** The longest time that calls wait between two slices. */
 const holdMsMax = 200;
 const pollMs = 2;
-/** A follower is behind once replication has been waiting here for this many full slices in a row. */
+/**
+ * A follower is behind once replication has been waiting here for this many full slices in a row,
+ * or once the waiting messages would fill that many.
+ */
 const lateSlicesMax = 4;
 
 /** The bytes to charge for opening a key. An awake key is free. */
@@ -46,13 +49,20 @@ export interface IntakeOptions {
   readonly buggify?: Pick<Buggify, "evictAlways" | "keyBudgetBytes"> | undefined;
 }
 
+interface Postponed {
+  readonly from: NodeId;
+  readonly bytes: number;
+  readonly deliver: () => void;
+}
+
 export class Intake {
   readonly #options: IntakeOptions;
   readonly #sliceBytes: number;
   readonly #isEager: boolean;
   readonly #othersBehind = new Set<NodeId>();
   /** The replication messages that wait for a slice. */
-  #waiting: { readonly from: NodeId; readonly deliver: () => void }[] = [];
+  #waiting: Postponed[] = [];
+  #waitingBytes = 0;
   #hold: { readonly resume: () => void; readonly endsAt: number } | undefined = undefined;
   #spentBytes = 0;
   #hasReadEnough = false;
@@ -94,8 +104,9 @@ export class Intake {
   }
 
   /** Queues the delivery of a replication message for a later slice. */
-  postpone(from: NodeId, deliver: () => void): void {
-    this.#waiting.push({ from, deliver });
+  postpone(from: NodeId, bytes: number, deliver: () => void): void {
+    this.#waiting.push({ from, bytes, deliver });
+    this.#waitingBytes += bytes;
   }
 
   /** Delivers all postponed messages now, before an event that must not overtake them. */
@@ -117,6 +128,7 @@ export class Intake {
   lost(node: NodeId): void {
     this.#othersBehind.delete(node);
     this.#waiting = this.#waiting.filter(({ from }) => from !== node);
+    this.#waitingBytes = this.#waiting.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
   /** Enforces the budget, since keys also wake and become idle without calls. Call it every second. */
@@ -153,7 +165,8 @@ export class Intake {
     const isOverBudget = this.#step();
     if (isOverBudget) this.#schedule();
     else this.#deliverSlice();
-    this.#setBehind(budget.isDiskBehind || this.#lateSlices > lateSlicesMax);
+    const lateSlices = Math.max(this.#lateSlices, this.#waitingBytes / this.#sliceBytes);
+    this.#setBehind(budget.isDiskBehind || lateSlices > lateSlicesMax);
     defects.run(() => this.#resumeCalls(isOverBudget));
     if (this.#isBehind || this.#hold !== undefined) this.#schedule(pollMs);
   };
@@ -173,7 +186,9 @@ export class Intake {
   }
 
   #deliverNext(): void {
-    this.#options.defects.run(this.#waiting.shift()!.deliver);
+    const { bytes, deliver } = this.#waiting.shift()!;
+    this.#waitingBytes -= bytes;
+    this.#options.defects.run(deliver);
   }
 
   #setBehind(isBehind: boolean): void {

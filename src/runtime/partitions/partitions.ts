@@ -32,6 +32,7 @@ import type { RestartRecovery } from "../cluster/restart-recovery.ts";
 import type { Defects } from "../diagnostics/defects.ts";
 import type { NodeDisk } from "../disk/node-disk.ts";
 import { imageBytes } from "./image-contents.ts";
+import { sizeOf } from "./send-queue.ts";
 import { SnapshotFlow } from "./snapshot-flow.ts";
 import { CopyRounds } from "./copy-rounds.ts";
 import { ParsedState } from "./parsed-state.ts";
@@ -390,7 +391,8 @@ export class Partitions implements Serving {
   receive(from: ProcessId, message: ReplicationMessage): void {
     if (this.#isUnopened) return;
     if (this.intake.mustWait) {
-      this.intake.postpone(nodeOf(from), () => {
+      const bytes = message.entries.reduce((sum, entry) => sum + sizeOf(entry.message), 0);
+      this.intake.postpone(nodeOf(from), bytes, () => {
         if (!this.#stopped) this.#incoming.receive(from, message, this.#now());
       });
     } else this.#incoming.receive(from, message, this.#now());

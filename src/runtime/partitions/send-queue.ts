@@ -189,7 +189,7 @@ function isTransfer(item: Held): item is Transfer {
 }
 
 /** Estimates a message's encoded size from the state that it carries. */
-function sizeOf(message: OutgoingEntry["message"]): number {
+export function sizeOf(message: OutgoingEntry["message"]): number {
   switch (message.type) {
     case "delta":
       return entryBytes + (message.commit === undefined ? 0 : deltaBytesOf(message.commit));

@@ -82,7 +82,9 @@ test("a node goes back to blocking reads when those are quick again", async () =
   assert.ok(!ahead.isSlow, "a long read is no sign of a slow disk");
 });
 
-test("slow reads end a slice early, but do not make a follower count as behind", async () => {
+/** Gives a follower 30 messages of this size at once, each of which needs a slow read. */
+async function followSlowly(messageBytes: number) {
+  const announced: boolean[] = [];
   const time = new VirtualTime({ seed: 1 });
   const { clock, timers } = time.node("a");
   const cold = { blockedMs: 0 };
@@ -91,24 +93,33 @@ test("slow reads end a slice early, but do not make a follower count as behind",
     work();
     return true;
   };
-  const intake = new Intake({
+  const intake: Intake = new Intake({
     clock,
     timers,
     cold,
     defects: { run },
     budget: { step: () => ++sliceCount < 0, retry: () => undefined, isDiskBehind: false },
     pauseCalls: () => () => undefined,
-    announce: () => assert.fail("it is behind"),
+    announce: () => announced.push(intake.isBehind),
   });
   const read = (): void => {
     intake.charge(5_000);
     cold.blockedMs += 1;
   };
   for (let count = 0; count < 30; count++) {
-    if (intake.mustWait) intake.postpone("b", read);
+    if (intake.mustWait) intake.postpone("b", messageBytes, read);
     else read();
   }
   assert.equal(cold.blockedMs, 3);
   await time.sleep(100);
   assert.deepEqual([cold.blockedMs, sliceCount >= 9], [30, true]);
+  return announced;
+}
+
+test("slow reads end a slice early, but do not make a follower count as behind", async () => {
+  assert.deepEqual(await followSlowly(5_000), []);
+});
+
+test("a follower is behind while large messages pile up after its slow reads", async () => {
+  assert.deepEqual(await followSlowly(250_000), [true, false]);
 });
