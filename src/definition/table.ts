@@ -1,4 +1,5 @@
 /** The types through which handlers and queries use a `crdt.table()`. */
+import type { Omittable } from "./omittable.ts";
 
 /**
  * The key of a row: a string, a finite number, or an array of up to eight of these, in at most 512
@@ -46,8 +47,24 @@ export interface RowRange<K = RowKey> extends RowConditions<K> {
   readonly limit?: number | undefined;
 }
 
+/** One page of a table's rows. */
+export type RowPage<V, K = RowKey> = {
+  readonly items: readonly { readonly key: K; readonly value: V }[];
+  /** Pass it to `page` for the next page. It is safe in a URL. The last page has none. */
+  readonly cursor?: string;
+};
+
+/** The member that reads a table with cursors, as a search is read. */
+export interface PagedRows<V, K = RowKey> {
+  /**
+   * Returns the rows of a range that follow `cursor`. A page ends early at 512 KiB.
+   * @throws LatticeError `invalid_argument` for a malformed cursor
+   */
+  page(range?: RowRange<K> & { readonly cursor?: string | null | undefined }): RowPage<V, K>;
+}
+
 /** A table as queries see it. Its methods throw `invalid_argument` for an invalid row key. */
-export interface TableView<V, K = RowKey> {
+export interface TableView<V, K = RowKey> extends Omittable<PagedRows<V, K>> {
   get(key: Readonly<K>): V | undefined;
   has(key: Readonly<K>): boolean;
   /**

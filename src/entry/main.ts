@@ -114,6 +114,8 @@ export type {
   RowBound,
   RowConditions,
   RowKey,
+  RowPage,
+  PagedRows,
   RowRange,
   Table,
   TableView,

@@ -5,7 +5,7 @@
  */
 import { utf8Length } from "../../codec/utf8.ts";
 import { encodeValue } from "../../codec/value-bytes.ts";
-import type { RowKey, Table } from "../../definition/table.ts";
+import type { RowKey, RowPage, Table } from "../../definition/table.ts";
 import { DataError } from "../../model/data-error.ts";
 import type { Value } from "../../model/value.ts";
 import { seenInCell, winner, type CellEntry } from "../crdt/cell-entry.ts";
@@ -15,7 +15,14 @@ import { storeValue } from "../crdt/stored-value.ts";
 import type { RemoveOperation } from "../operation.ts";
 import { checkBoundTypes } from "../tables/bound-types.ts";
 import { decodeRowKey, encodeRowKey, tableRefusal } from "../tables/row-key.ts";
-import { parseConditions, parseRange, type Bounds, type Range } from "../tables/row-range.ts";
+import { rowPage } from "../tables/row-page.ts";
+import {
+  parseConditions,
+  parsePage,
+  parseRange,
+  type Bounds,
+  type Range,
+} from "../tables/row-range.ts";
 import { TableNode } from "../tables/table-node.ts";
 import { copyOf } from "./copies.ts";
 import type { DraftNode, Place } from "./draft-node.ts";
@@ -264,6 +271,18 @@ class TableHandle implements Table<Value> {
     const range = parseRange(options, this.#name);
     this.#checkTypes(options, range);
     return draft.range(range, this.#isWritable);
+  }
+
+  page(options?: object): RowPage<Value> {
+    const draft = this.#readable();
+    const range = parsePage(options, this.#name);
+    this.#checkTypes(options, range);
+    const { rows, ...rest } = rowPage(draft.current(), range, this.#name);
+    const items = rows.map(([key, cell]) => ({
+      key: decodeRowKey(key),
+      value: draft.copy(key, this.#isWritable, cell)!,
+    }));
+    return { items, ...rest };
   }
 
   count(conditions?: object): number {

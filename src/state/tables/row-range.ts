@@ -17,6 +17,11 @@ export interface Range extends Bounds {
   readonly limit: number;
 }
 
+export interface PageRange extends Range {
+  /** `""` for the first page. */
+  readonly cursor: string;
+}
+
 type Options = Readonly<Record<string, unknown>>;
 
 export const conditionNames = ["gt", "gte", "lt", "lte", "prefix"] as const;
@@ -43,6 +48,15 @@ export function parseRange(range: unknown, place: string): Range {
   }
   const { from, to } = boundsOf(options, place, descending ? "lt" : "gt");
   return { from, to, descending, limit };
+}
+
+/** Parses the argument of `page`, and fails like `parseConditions`. */
+export function parsePage(page: unknown, place: string): PageRange {
+  const { cursor, ...range } = checkOptions(page, [...rangeNames, "cursor"], place);
+  if (cursor != null && typeof cursor !== "string")
+    throw tableRefusal(place, `cursor must be a string, not ${typeOf(cursor)}`);
+  if (range["limit"] === 0) throw tableRefusal(place, "the limit of a page must be at least 1");
+  return { ...parseRange(range, place), cursor: cursor ?? "" };
 }
 
 function checkOptions(options: unknown, known: readonly string[], place: string): Options {

@@ -3,8 +3,11 @@
  * conditions and grants apply whatever the position is.
  */
 import { invalid } from "../../../definition/checks/options.ts";
+import type { SearchPage } from "../../../definition/search.ts";
+import { spanGrowth } from "../../../model/cursor-span.ts";
 import type { LatticeError } from "../../../model/error.ts";
 import { checkValue } from "../../../model/value-check.ts";
+import { isIndexValue } from "../query/conditions.ts";
 import type { FindQuery } from "../query/query.ts";
 import { sortValue, type Row } from "../query/row.ts";
 
@@ -14,12 +17,27 @@ export function cursorAfter(row: Row, { order = "", descending }: FindQuery): st
   );
 }
 
-/** Returns the `after` option that a cursor stands for. The search validates its value. */
-export function positionOf(cursor: string, { order = "", descending }: FindQuery): unknown {
-  const [name, isDescending, key, value] = partsOf(cursor);
-  if (name === order && isDescending === descending && typeof key === "string")
-    return { key, values: { [order]: value ?? null } };
+/** Returns the `after` option that a cursor stands for. */
+export function positionOf(cursor: string, { order = "", descending }: FindQuery): Row {
+  const [name, isDescending, key, value = null] = partsOf(cursor);
+  if (
+    name === order &&
+    isDescending === descending &&
+    typeof key === "string" &&
+    isIndexValue(value)
+  )
+    return { key, values: { [order]: value } };
   throw invalid("page", "cursor must come from an earlier page of a search in the same order");
+}
+
+/** Drops the matches behind the cursor `to`. If they do not reach it, their first part is returned. */
+export function cutToSpan(found: SearchPage<Row>, to: string, search: FindQuery): SearchPage<Row> {
+  const end = to === "" ? undefined : positionOf(to, search);
+  const side = (row: Row): number => (end ? search.compare(row, end) : -1);
+  const { items, hasMore } = found;
+  return hasMore && side(items.at(-1)!) < 0
+    ? { ...found, items: items.slice(0, Math.ceil(items.length / spanGrowth)) }
+    : { ...found, items: items.filter((row) => side(row) <= 0), hasMore: false };
 }
 
 /** Whether a search was refused for its cursor, which usually comes from a function's caller. */

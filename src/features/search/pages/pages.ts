@@ -3,6 +3,7 @@ import { encodeValue } from "../../../codec/value-bytes.ts";
 import { boolean, checkOptions, invalid, isRecord } from "../../../definition/checks/options.ts";
 import type { Page, SearchInput, SearchPage } from "../../../definition/search.ts";
 import { plainMetadata } from "../../../model/call-metadata.ts";
+import { endsOf, spanGrowth } from "../../../model/cursor-span.ts";
 import { noBytes } from "../../../model/empty.ts";
 import { limits } from "../../../model/limits.ts";
 import type { Value } from "../../../model/value.ts";
@@ -14,7 +15,7 @@ import type { Row } from "../query/row.ts";
 import type { Searches } from "../searches.ts";
 import { checkMayList, checkMayRead } from "./access.ts";
 import { checkQuery, type Batch } from "./batch.ts";
-import { cursorAfter, positionOf } from "./cursor.ts";
+import { cursorAfter, cutToSpan, positionOf } from "./cursor.ts";
 import { gatherResults, type Results } from "./gather-results.ts";
 
 const limitDefault = 100;
@@ -139,23 +140,26 @@ export class Pages {
     };
   }
 
-  #find(
+  async #find(
     request: PageRequest,
     search: FindQuery,
     { cursor, count }: { readonly cursor: string | null | undefined; readonly count: boolean },
   ): Promise<SearchPage<Row>> {
     const { where, options: given } = request.input;
+    const { from, to } = endsOf(cursor ?? "");
+    const limit = given.limit ?? limitDefault;
     const options = {
       ...given,
-      limit: Math.min(given.limit ?? limitDefault, limits.pageItemsMax),
-      ...(cursor ? { after: positionOf(cursor, search), offset: 0 } : {}),
+      limit: Math.min(to === undefined ? limit : limit * spanGrowth, limits.pageItemsMax),
+      ...(from ? { after: positionOf(from, search), offset: 0 } : {}),
       ...(count && { count }),
       brief: runsQuery(request.input),
     };
-    return this.#searches.search({
+    const found = (await this.#searches.search({
       ...request,
       input: { type: "find", where, options },
-    }) as Promise<SearchPage<Row>>;
+    })) as SearchPage<Row>;
+    return to === undefined ? found : cutToSpan(found, to, search);
   }
 
   #batchOf(request: PageRequest, query: string, input: Value | undefined): Omit<Batch, "keys"> {
