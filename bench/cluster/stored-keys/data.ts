@@ -22,11 +22,14 @@ export interface Orders {
   readonly lineCount: number;
 }
 
-/** What a shop holds: 150 MB at full size. */
+/**
+ * What a shop holds: 180 MB at full size. With fewer small orders, half of the time measured for
+ * reading them would be V8 compiling.
+ */
 export function stockOf(isSmoke: boolean) {
   const divisor = isSmoke ? 10 : 1;
   return {
-    small: { name: "2 KB", count: 5_000 / divisor, lineCount: orderLines.length / 10 },
+    small: { name: "2 KB", count: 20_000 / divisor, lineCount: orderLines.length / 10 },
     large: { name: "20 KB", count: 2_500 / divisor, lineCount: orderLines.length },
     chats: { count: 18, rowCount: 5_000 / divisor },
   };

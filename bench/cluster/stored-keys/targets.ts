@@ -27,6 +27,9 @@ const timeAims = {
   "read 2 KB": undefined,
   "change 2 KB": undefined,
 };
+/** Release 0.3.0 decoded every key whole. Reading only what is used aims at this multiple of its speed. */
+const lazyGainMin = 3;
+const lastEagerRelease = "b709d9a";
 const writtenBytesAims = { "change 20 KB": 4_000, "append a row": 100_000 };
 
 export async function measureStoredKeys(isSmoke: boolean): Promise<JudgedTarget[]> {
@@ -49,10 +52,11 @@ export async function compareColdReads(commit: string, isSmoke: boolean): Promis
     return shop.costs;
   };
   const [own, other] = [await costsOf("tree"), await costsOf("baseline")];
+  const limit = commit.startsWith(lastEagerRelease) ? lazyGainMin : 1;
   return Object.entries(own).map(([work, { us }]) => {
     const otherUs = other[work]!.us;
     const says = `${work}: speed by processor time (${time(us)}), beside ${commit} (${time(otherUs)})`;
-    return judgeMedian({ name: coldReadsName, says, limit: 1 }, [otherUs / us]);
+    return judgeMedian({ name: coldReadsName, says, limit }, [otherUs / us]);
   });
 }
 
