@@ -19,7 +19,7 @@ import type { Value } from "../model/value.ts";
 import type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
 import type { NodeEvent } from "../runtime/diagnostics/node-event.ts";
 import { lacksYjs } from "../state/lacks-yjs.ts";
-import { checkFunctions } from "../node/options.ts";
+import { checkFunctions, type NodeOptions } from "../node/options.ts";
 import type { NodeStats, StatsOptions } from "../node/stats.ts";
 import type { NodeStatus } from "../node/status.ts";
 import { isPartitionCount, partitionOf } from "../ring/partition.ts";
@@ -36,6 +36,7 @@ import {
 import { runAtRealPace } from "./real-pace.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulatedNetwork } from "./simulated-network.ts";
+import { awaitOutside, testAuth, testToken } from "./test-auth.ts";
 import { fetchFrom } from "./test-gateway.ts";
 import { TestTasks, whyUnfinished, type StepReplacement } from "./test-tasks.ts";
 import { idleMs, whyBusy } from "./why-busy.ts";
@@ -51,6 +52,11 @@ export interface TestClusterOptions<F extends Functions> {
   readonly replicas?: number | undefined;
   /** Number of partitions, a power of two; few make tests fast. @default 32 */
   readonly partitions?: number | undefined;
+  /**
+   * Authenticates the clients of `connect({ auth })` and the requests of `fetch`, as in `startNode`.
+   * @default every client may do everything, and tokens are ignored
+   */
+  readonly auth?: NodeOptions["auth"];
 }
 
 /** A node of a test cluster. The object stays valid across restarts of the node. */
@@ -128,14 +134,14 @@ export interface RestartOptions {
 }
 
 export interface TestCluster<F extends Functions> extends AsyncDisposable {
-  /** A client that is connected to the initial nodes. */
+  /** A client of the initial nodes. It bypasses `auth`: it has every grant, and no principal. */
   readonly client: Client<F>;
   /** Every node that was ever started, in order. */
   readonly nodes: readonly TestNode<F>[];
   /** The clock of the whole cluster. Its date, `wallNow`, starts at 2026-01-01T00:00:00Z. */
   readonly time: VirtualTime;
   readonly network: SimulatedNetwork;
-  /** Connects another client, for tests with several callers. Fails as `connect` does. */
+  /** Connects another client, as a user if `auth` is a token. Fails as `connect` does. */
   connect(options?: Partial<Omit<ConnectOptions, "nodes">>): Promise<Client<F>>;
   /** Returns the node with this id. @throws LatticeError `not_found` if there is none */
   node(id: string): TestNode<F>;
@@ -232,6 +238,7 @@ const rules = {
   // Nodes check these.
   functions: undefined,
   replicas: undefined,
+  auth: undefined,
   nodes: { ...integer(1, nodesMax), default: 3 },
   seed: { ...integer(0), default: 1 },
   partitions: {
@@ -264,9 +271,10 @@ export async function createTestCluster<F extends Functions>(
 ): Promise<TestCluster<F>> {
   const checked = checkOptions("createTestCluster", options, rules, "{ functions }");
   const { nodes: count, seed, partitions } = checked;
-  const { functions, replicas } = options;
+  const { functions, replicas, auth } = options;
   const tasks = new TestTasks();
-  const cluster = await SimulatedCluster.create({
+  const cluster: SimulatedCluster = await SimulatedCluster.create({
+    auth: typeof auth === "function" ? testAuth(auth, () => cluster.time) : auth,
     buggify: { runStep: tasks.runStep },
     onStart: tasks.observe,
     functions,
@@ -278,7 +286,7 @@ export async function createTestCluster<F extends Functions>(
   for (const id of ids)
     cluster.start(id, { join: ids.slice(0, 1).filter((first) => first !== id) });
   await untilRest(cluster, startLimitMs);
-  const client = await cluster.time.settled(cluster.connect<F>(ids));
+  const client = await cluster.time.settled(cluster.connect<F>(ids, auth && { auth: testToken }));
   const running = new RunningCluster<F>(cluster, client, tasks);
   return asyncDisposable(running, () => running.close());
 }
@@ -310,7 +318,11 @@ class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof 
   }
 
   async connect(options: Partial<Omit<ConnectOptions, "nodes">> = {}): Promise<Client<F>> {
-    const client = this.#cluster.connect<F>([...this.#cluster.lives.keys()], options);
+    const { auth } = options;
+    const client = this.#cluster.connect<F>([...this.#cluster.lives.keys()], {
+      ...options,
+      auth: typeof auth === "function" ? () => awaitOutside(this.time, auth()) : auth,
+    });
     return drivenClient(this.#driver, await this.time.settled(client));
   }
 

@@ -3,4 +3,4 @@
  * globals.
  */
 export { nextTick } from "node:process";
-export { setImmediate, setTimeout } from "node:timers";
+export { clearTimeout, setImmediate, setTimeout } from "node:timers";

@@ -39,7 +39,7 @@ export const anybody: Principal = { id: "", grants: [{ may: permissions }] };
 export const ofNodes: Principal = { id: "", grants: [{ may: permissions }] };
 
 /** The timeout of the application's `auth` function. */
-const patienceMs = 5_000;
+export const patienceMs = 5_000;
 
 export class Access {
   readonly #authenticate: Authenticate | undefined;
@@ -87,7 +87,7 @@ export class Access {
     try {
       const principal = await this.#ask(this.#authenticate, credentials);
       if (principal === undefined) throw refusal(credentials);
-      checkPrincipal(principal);
+      if (principal !== anybody) checkPrincipal(principal);
       if ((principal.expiresAt ?? Infinity) > this.#platform.clock.wallNow()) return principal;
       throw new LatticeError("unauthenticated", "these credentials have expired: get new ones");
     } catch (error) {
