@@ -86,6 +86,11 @@ type Nothing = Record<never, never>;
 /** Infers the names of an object's members, which are known before their types are. */
 // eslint-disable-next-line @typescript-eslint/consistent-indexed-object-style -- `K` is inferred from this form
 type Named<K extends string> = { readonly [Name in K]?: unknown };
+/**
+ * The events `E`, or none if there is nothing to infer them from. Inside `handler(…)` and
+ * `internal(…)`, TypeScript then takes `E` for `never`, and would not infer a `ctx` that contains it.
+ */
+type KnownEvents<E> = [E] extends [never] ? Nothing : E;
 type Reserved = (typeof reservedNames)[number];
 type Clash<H, Q> = (keyof H & (Reserved | keyof Q)) | (keyof Q & Reserved);
 
@@ -210,7 +215,7 @@ export function defineFunction<
     readonly tasks?: T &
       Record<N, unknown> &
       NoInfer<Tasks<E, TaskContext<E, HandlerName | QueryName>>>;
-    readonly handlers: Handlers<S, E, KnownTasks<N, T>> & Named<HandlerName>;
+    readonly handlers: Handlers<S, KnownEvents<E>, KnownTasks<N, T>> & Named<HandlerName>;
     // eslint-disable-next-line @typescript-eslint/no-generated-empty-object-type -- empty only without queries
     readonly queries?: Named<QueryName> | undefined;
   } & ({ readonly events: unknown } | { readonly tasks: unknown }),
