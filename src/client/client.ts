@@ -10,6 +10,7 @@
 import {
   eventStream,
   handleOf,
+  mayWrite,
   type HandleCall,
   type HandleCallee,
   type HandleOf,
@@ -19,6 +20,7 @@ import { checkKey } from "../model/names.ts";
 import { LatticeError } from "../model/error.ts";
 import { asyncDisposable } from "../platform/async-disposable.ts";
 import { AbortListeners } from "../platform/abort-listeners.ts";
+import { awaitWatches } from "../platform/await-watches.ts";
 import type { Platform, Timer } from "../platform/platform.ts";
 import { traced } from "../platform/traced-call.ts";
 import { partitionOf } from "../ring/partition.ts";
@@ -134,7 +136,14 @@ export async function connectWith<F>(
   const close = (): Promise<void> => connection.close();
   await (offline?.start(connection) ?? connection.opened());
   const { watch, lacks } = connection;
-  const source: HandleCallee = { call: (offline ?? connection).call, watch, lacks };
+  const { call: send } = offline ?? connection;
+  const { awaitWatches: awaitsByDefault = false } = options;
+  const call: HandleCallee["call"] = (request) =>
+    (request.options.awaitWatches ?? awaitsByDefault) &&
+    mayWrite(request, connection.table.functions.get(request.functionName))
+      ? awaitWatches(connection, send(request), request.options)
+      : send(request);
+  const source: HandleCallee = { call, watch, lacks };
   const client = {
     ...searcherOf<F>(source),
     get: <N extends keyof F & string>(functionName: N, key: string) => {
@@ -166,6 +175,7 @@ export class Connection implements NodeLinksEvents {
   readonly #settings: ConnectSettings;
   readonly platform: Platform;
   readonly table = new RoutingTable();
+  readonly aborts = new AbortListeners();
   readonly links: NodeLinks;
   readonly #time: ClusterTime;
   readonly #caller: Caller;
@@ -186,7 +196,7 @@ export class Connection implements NodeLinksEvents {
   constructor(settings: ConnectSettings, { platform, transport, onDoubt }: ClientWorld) {
     this.#settings = settings;
     this.platform = platform;
-    const table = this.table;
+    const { table, aborts } = this;
     const { nodes, cluster, direct, protection, session, auth } = settings;
     this.#cluster = cluster;
     const links = new NodeLinks({
@@ -202,7 +212,6 @@ export class Connection implements NodeLinksEvents {
     });
     const partition = (functionName: string, key: string): number =>
       partitionOf(functionName, key, table.partitionCount);
-    const aborts = new AbortListeners();
     this.links = links;
     this.#time = new ClusterTime(platform.clock);
     this.#caller = new Caller({
@@ -229,10 +238,13 @@ export class Connection implements NodeLinksEvents {
     return this.#call;
   }
 
-  readonly watch: HandleCallee["watch"] = (request) =>
-    request.query === eventStream
-      ? { [Symbol.asyncIterator]: () => new EventReader(this, request) }
-      : this.#watches.watch(request);
+  readonly watch: HandleCallee["watch"] = (request) => {
+    const watch = this.#watches.watch(request);
+    if (request.query !== eventStream) return watch;
+    return { ...watch, [Symbol.asyncIterator]: () => new EventReader(this, request) };
+  };
+
+  readonly syncWatches = (): Promise<unknown> => this.#watches.syncAll();
 
   readonly lacks = (functionName: string, operation: string): boolean => {
     const { handlers = [], queries = [] } = this.table.functions.get(functionName) ?? {};
@@ -303,6 +315,9 @@ export class Connection implements NodeLinksEvents {
       case "snapshot":
       case "change":
         this.#watches.changed(link, message);
+        break;
+      case "synced":
+        this.#watches.synced(link, message);
         break;
       case "watch-end":
         this.#watches.ended(link, message);

@@ -43,6 +43,12 @@ export interface ConnectOptions {
    */
   readonly session?: boolean | undefined;
   /**
+   * Calls of handlers settle only once this client's watches include their effects, as with
+   * `.with({ awaitWatches: true })`. It costs a round trip for each call while watches are open.
+   * @default false
+   */
+  readonly awaitWatches?: boolean | undefined;
+  /**
    * The token that authenticates this client, or a function that returns one. The function is
    * called before every connection and before its token expires. Browsers also send their cookies.
    */
@@ -89,6 +95,7 @@ const rules = {
   session: boolean,
   token: undefined,
   offline: undefined,
+  awaitWatches: boolean,
   auth: {
     wanted: "a string, or a function that returns one",
     accepts: (value: unknown): value is string | Credentials =>

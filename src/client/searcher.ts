@@ -8,6 +8,7 @@ import {
   type CallOptions,
 } from "../definition/calling/call-options.ts";
 import type { HandleCallee } from "../definition/calling/handle.ts";
+import type { Watch } from "../definition/calling/watch.ts";
 import { holdersOf } from "./holders.ts";
 import { invalid, isRecord } from "../definition/checks/options.ts";
 import type { KeyResult } from "../definition/pages.ts";
@@ -147,8 +148,9 @@ function reading(search: Search, type: SearchInput["type"], read: unknown): Sear
  * Turns the pages of a watched `find` into lists with a `leftOut` property. A generator would not
  * do, because it cannot be ended while it waits.
  */
-function listsOf(results: AsyncIterable<unknown>): AsyncIterable<unknown> {
+function listsOf(results: Watch<unknown>): Watch<unknown> {
   return {
+    ...results,
     [Symbol.asyncIterator]() {
       const iterator = results[Symbol.asyncIterator]();
       const lists: AsyncIterableIterator<unknown> = {

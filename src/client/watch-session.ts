@@ -8,9 +8,10 @@ import { broadcastsOperation } from "../model/readings.ts";
 import { maxStateDepth, type Value } from "../model/value.ts";
 import type { Timer } from "../platform/platform.ts";
 import { applyDifference, differenceOf } from "../wire/difference.ts";
-import type { ChangeMessage, SnapshotMessage, WatchMessage } from "../wire/messages.ts";
+import type { ChangeMessage, SnapshotMessage } from "../wire/messages.ts";
 import type { LatestValue } from "./latest-value.ts";
 import type { NodeLink } from "./node-link.ts";
+import type { SyncRounds } from "./sync-rounds.ts";
 
 /** The target of a `watch()` subscription. */
 export interface WatchTarget {
@@ -36,6 +37,8 @@ export class WatchSession {
   tried: readonly number[] = [];
   failures = 0;
   retryTimer: Timer | undefined = undefined;
+  /** The state of `sync()`, from its first use on. */
+  syncs: SyncRounds | undefined = undefined;
   readonly #saysDegraded: boolean;
   #version = "";
   #value: Value | undefined;
@@ -49,11 +52,13 @@ export class WatchSession {
   }
 
   /**
-   * The request to subscribe. It states the known version, so that the node only needs to send the
-   * difference.
+   * Subscribes at a node. The request states the known version, so that the node only needs to send
+   * the difference.
    */
-  request(): WatchMessage {
-    return { type: "watch", id: this.id, ...this.target, resume: this.#version };
+  subscribe(link: NodeLink): void {
+    this.link = link;
+    link.send({ type: "watch", id: this.id, ...this.target, resume: this.#version });
+    this.syncs?.restart();
   }
 
   /**

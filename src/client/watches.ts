@@ -4,10 +4,12 @@
  * version. It ends with an error only if other nodes would refuse it too.
  */
 import type { HandleWatch } from "../definition/calling/handle.ts";
+import type { Watch } from "../definition/calling/watch.ts";
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
-import { broadcastsOperation } from "../model/readings.ts";
+import { broadcastsOperation, eventsOperation } from "../model/readings.ts";
 import type { AbortListeners } from "../platform/abort-listeners.ts";
+import { letOthersRun } from "../platform/pause.ts";
 import type { Platform, Timer } from "../platform/platform.ts";
 import { fullJitterMs, type BackOff } from "../model/back-off.ts";
 import type { RoutingTable } from "../routing/routing-table.ts";
@@ -15,6 +17,7 @@ import type {
   CatalogueEntry,
   ChangeMessage,
   SnapshotMessage,
+  SyncedMessage,
   WatchEndMessage,
 } from "../wire/messages.ts";
 import { searchAdvice } from "./call-errors.ts";
@@ -22,6 +25,7 @@ import { catalogueEntry, encodeInput, isQuery } from "./call-preparation.ts";
 import { LatestValue } from "./latest-value.ts";
 import type { NodeLink } from "./node-link.ts";
 import type { NodeLinks } from "./node-links.ts";
+import { SyncRounds } from "./sync-rounds.ts";
 import { WatchSession, type WatchTarget } from "./watch-session.ts";
 
 /** The maximum number of watches per client; a node accepts as many on one connection. */
@@ -56,6 +60,9 @@ export interface WatchesOptions {
 export class Watches {
   readonly #options: WatchesOptions;
   readonly #sessions = new Map<number, WatchSession>();
+  /** The sessions for which calls with `awaitWatches` wait. */
+  readonly #awaited = new Set<WatchSession>();
+  #nextSync: Promise<unknown> | undefined;
   #lastId = 0;
   #isClosed = false;
   #lookTimer: Timer | undefined;
@@ -70,18 +77,44 @@ export class Watches {
   }
 
   /** Returns an iterable for a watch. Each loop over it has a subscription of its own. */
-  readonly watch = (request: HandleWatch): AsyncIterable<unknown> => ({
-    [Symbol.asyncIterator]: () => this.#start(request),
-  });
+  readonly watch = (request: HandleWatch): Watch<unknown> => {
+    const loops = new Set<WatchSession>();
+    return {
+      request,
+      sync: () => this.#sync(loops),
+      [Symbol.asyncIterator]: () => this.#start(request, loops),
+    };
+  };
 
-  #start(request: HandleWatch): AsyncIterator<unknown> {
+  /** Syncs the watches that calls wait for. Calls that are answered together share the work. */
+  syncAll(): Promise<unknown> {
+    return (this.#nextSync ??= Promise.resolve().then(() => {
+      this.#nextSync = undefined;
+      return this.#sync(this.#awaited);
+    }));
+  }
+
+  async #sync(sessions: ReadonlySet<WatchSession>): Promise<boolean> {
+    if (sessions.size === 0) return false;
+    const { platform } = this.#options;
+    const answers = await Promise.all(
+      [...sessions].map((one) => (one.syncs ??= new SyncRounds(one, platform.timers)).request()),
+    );
+    // The values reach their loops first, through however many promises.
+    await letOthersRun(platform);
+    return !answers.includes(false);
+  }
+
+  #start(request: HandleWatch, loops: Set<WatchSession>): AsyncIterator<unknown> {
     const { signal } = request.options;
     let session: WatchSession | undefined;
     let stopListening: (() => void) | undefined;
     const roomBytes = request.query === broadcastsOperation ? limits.broadcastBacklogBytes : 0;
     const values = new LatestValue<unknown>(() => {
       stopListening?.();
-      if (session !== undefined) this.#forget(session);
+      if (session === undefined) return;
+      loops.delete(session);
+      this.#forget(session);
     }, roomBytes);
     try {
       const target = this.#targetOf(request);
@@ -97,6 +130,8 @@ export class Watches {
       });
     }
     this.#sessions.set(session.id, session);
+    loops.add(session);
+    if (isAwaited(request)) this.#awaited.add(session);
     this.#attach(session);
     return values;
   }
@@ -137,8 +172,7 @@ export class Watches {
     const link = this.#options.links.route(session.target.partition, session.tried);
     // Not ready yet: `routesChanged` is called when it is, or when it takes too long.
     if (link?.isReady !== true) return;
-    session.link = link;
-    link.send(session.request());
+    session.subscribe(link);
   }
 
   /** Reroutes the watches that have no node, or are not at their primary. */
@@ -177,8 +211,7 @@ export class Watches {
     if (better?.isReady !== true || !links.isPrimary(partition, better)) return;
     link.send({ type: "unwatch", id: session.id });
     session.tried = [];
-    session.link = better;
-    better.send(session.request());
+    session.subscribe(better);
   }
 
   linkEnded(link: NodeLink): void {
@@ -196,7 +229,12 @@ export class Watches {
   changed(link: NodeLink, message: SnapshotMessage | ChangeMessage): void {
     const session = this.#sessions.get(message.id);
     if (session?.link !== link) return;
-    if (!session.take(message)) link.send(session.request());
+    if (!session.take(message)) session.subscribe(link);
+  }
+
+  synced(link: NodeLink, message: SyncedMessage): void {
+    const session = this.#sessions.get(message.id);
+    if (session?.link === link) session.syncs?.answered(message);
   }
 
   ended(link: NodeLink, end: WatchEndMessage): void {
@@ -229,6 +267,8 @@ export class Watches {
 
   #forget(session: WatchSession): void {
     this.#sessions.delete(session.id);
+    this.#awaited.delete(session);
+    session.syncs?.giveUp();
     session.retryTimer?.cancel();
     if (session.link?.isReady === true) session.link.send({ type: "unwatch", id: session.id });
     session.link = undefined;
@@ -246,6 +286,13 @@ export class Watches {
     this.#takeoverTimer?.cancel();
     for (const session of [...this.#sessions.values()]) session.values.end();
   }
+}
+
+/** Whether calls wait for a watch. Broadcasts and events are streams, and have no current value. */
+function isAwaited({ query, options }: HandleWatch): boolean {
+  return (
+    options.awaitWatches !== false && query !== broadcastsOperation && query !== eventsOperation
+  );
 }
 
 /**

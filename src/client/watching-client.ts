@@ -1,5 +1,4 @@
 /** A client that only reads: nodes use one for their own watches and searches. */
-import type { HandleCallee } from "../definition/calling/handle.ts";
 import { Connection, type ClientWorld } from "./client.ts";
 import { checkConnectOptions } from "./connect-options.ts";
 
@@ -8,8 +7,8 @@ export async function connectToWatch(
   address: string,
   auth: string,
   world: ClientWorld,
-): Promise<Pick<HandleCallee, "call" | "watch"> & { close(): Promise<void> }> {
+): Promise<Pick<Connection, "call" | "watch" | "syncWatches" | "close">> {
   const connection = new Connection(checkConnectOptions({ nodes: [address], auth }), world);
   await connection.opened({ isOwnNode: true });
-  return { call: connection.call, watch: connection.watch, close: () => connection.close() };
+  return connection;
 }

@@ -1,5 +1,6 @@
 /** Types for searching across a function's keys: index declarations, search options and results. */
 import type { Result } from "./calling/operation-types.ts";
+import type { Watch } from "./calling/watch.ts";
 import type { View } from "./kinds.ts";
 import type { Omittable } from "./omittable.ts";
 import type {
@@ -174,7 +175,7 @@ export interface Matches<V> extends AsyncIterable<Match<V>> {
    * Yields the list of all matches, at most 10,000, and a new list whenever they change. Each list
    * has a `leftOut` of its own.
    */
-  watch(): AsyncIterable<readonly Match<V>[] & { readonly leftOut?: LeftOut }>;
+  watch(): Watch<readonly Match<V>[] & { readonly leftOut?: LeftOut }>;
 }
 
 export interface Page<T> {
@@ -190,7 +191,7 @@ export interface Page<T> {
 /** The lazy result of `page`. No request is sent until it is awaited or watched. */
 export interface PendingPage<T> extends Pick<Promise<Page<T>>, "then" | "catch" | "finally"> {
   /** Yields the page, and a new one whenever its matches, their results or the count change. */
-  watch(): AsyncIterable<Page<T>>;
+  watch(): Watch<Page<T>>;
 }
 
 /** The pages of a search in a function with the indexed values `V` and the queries `Q`. */
@@ -221,7 +222,7 @@ export type ManyReader<F, I extends boolean> = Omittable<{
 /** The lazy result of `total`. No request is sent until it is awaited or watched. */
 export interface PendingTotal<G> extends Pick<Promise<Total<G>>, "then" | "catch" | "finally"> {
   /** Yields the current total, and a new one whenever a key included in it changes. */
-  watch(): AsyncIterable<Total<G>>;
+  watch(): Watch<Total<G>>;
 }
 
 /**

@@ -11,7 +11,7 @@ type OptionName = keyof CallOptions;
 
 const ownPrefix = "lattice-";
 /** The call options that have no header, because they affect only the caller's own process. */
-const withoutHeader: readonly OptionName[] = ["signal", "ordered", "reply"];
+const withoutHeader: readonly OptionName[] = ["signal", "ordered", "reply", "awaitWatches"];
 const usual: readonly OptionName[] = ["idempotencyKey", "traceparent"];
 
 const optionOf: ReadonlyMap<string, OptionName> = new Map(

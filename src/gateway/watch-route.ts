@@ -68,7 +68,8 @@ export class WatchRoute {
       options,
       operation === undefined ? "" : principal.id,
     ]);
-    const watch = (): AsyncIterable<unknown> => handle.with(options).watch(operation, input);
+    const watch = (): AsyncIterable<unknown> =>
+      handle.with({ ...options, awaitWatches: false }).watch(operation, input);
     const leave = this.#watches.follow(name, watch, stream);
     const expiry = endWithCredentials(this.#platform, principal, stream);
     stream.onEnd = () => {

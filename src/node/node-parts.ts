@@ -222,8 +222,8 @@ export class NodeParts {
     const self = identity.id;
     this.requests = new NodeRequests({ self, timers, defects, links, attempts, operations });
     const later = { turns: () => this.turns, server: () => this.calls };
-    const { watch } = foundation.watches;
-    this.caller = new NodeCaller({ ...this.#around(), clusterClock, watch, ...later });
+    const { watches } = foundation;
+    this.caller = new NodeCaller({ ...this.#around(), clusterClock, watches, ...later });
     this.turnServices = this.#makeTurnServices();
     this.turns = new Turns(this.turnServices, hooks);
     this.calls = this.#makeCallServer();
@@ -690,7 +690,7 @@ export class NodeParts {
   }
 
   /** Returns the dependencies shared by the components that serve calls and that make them. */
-  #around(): Omit<NodeCallerOptions, "turns" | "clusterClock" | "server" | "watch"> {
+  #around(): Omit<NodeCallerOptions, "turns" | "clusterClock" | "server" | "watches"> {
     return {
       self: this.foundation.identity.id,
       platform: this.foundation.platform,

@@ -4,6 +4,7 @@
  * which connects on first use.
  */
 import type { HandleCallee, HandleWatch } from "../definition/calling/handle.ts";
+import type { Watch } from "../definition/calling/watch.ts";
 import { noop } from "../model/empty.ts";
 import { LatticeError } from "../model/error.ts";
 
@@ -14,6 +15,7 @@ import { LatticeError } from "../model/error.ts";
 export interface WatchingClient {
   readonly call: HandleCallee["call"];
   readonly watch: HandleCallee["watch"];
+  readonly syncWatches: () => Promise<unknown>;
   /** Ends the client's watches at once, and resolves when its connections are closed. */
   close(): Promise<void>;
 }
@@ -41,12 +43,25 @@ export class OwnWatches {
   };
 
   /** Watches a key. Each iteration starts a separate watch, which ends when the node stops. */
-  readonly watch = (request: HandleWatch): AsyncIterable<unknown> => ({
-    [Symbol.asyncIterator]: () => this.#start(request),
-  });
+  readonly watch = (request: HandleWatch): Watch<unknown> => {
+    // All running loops use the same client, because it is kept until the last has ended.
+    let current: { readonly client: WatchingClient; readonly watch: Watch<unknown> } | undefined;
+    const on = (client: WatchingClient): Watch<unknown> => {
+      if (current?.client !== client) current = { client, watch: client.watch(request) };
+      return current.watch;
+    };
+    return {
+      request,
+      sync: async () => (await this.#client?.then((client) => on(client).sync(), noop)) === true,
+      [Symbol.asyncIterator]: () => this.#start(on),
+    };
+  };
 
-  #start(request: HandleWatch): AsyncIterator<unknown> {
-    const begun = this.#connected().then((client) => client.watch(request)[Symbol.asyncIterator]());
+  readonly syncWatches = async (): Promise<unknown> =>
+    this.#client?.then((client) => client.syncWatches(), noop);
+
+  #start(watchOn: (client: WatchingClient) => Watch<unknown>): AsyncIterator<unknown> {
+    const begun = this.#connected().then((client) => watchOn(client)[Symbol.asyncIterator]());
     // The caller of `next()` gets the error.
     begun.catch(noop);
     this.#uses.add(begun);

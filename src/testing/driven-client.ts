@@ -6,6 +6,7 @@ import { loadDocuments, type Client } from "../client/client.ts";
 import { lazily } from "../client/searcher.ts";
 import { createHandle, stageOf, type HandleOf } from "../definition/calling/handle.ts";
 import type { CallOptions } from "../definition/calling/call-options.ts";
+import type { Watch } from "../definition/calling/watch.ts";
 import type { Searcher } from "../definition/search.ts";
 import { checkKey } from "../model/names.ts";
 import { asyncDisposable } from "../platform/async-disposable.ts";
@@ -22,7 +23,7 @@ export interface Driver {
 /** An untyped entity handle, whose operations are known only at run time. */
 interface AnyHandle {
   with(options: CallOptions): AnyHandle;
-  watch(query: string | undefined, input: unknown): AsyncIterable<unknown>;
+  watch(query: string | undefined, input: unknown): Watch<unknown>;
   readonly [operation: string]: unknown;
 }
 
@@ -53,7 +54,7 @@ export function drivenHandle(
     },
     lacks: (_, operation) => stageOf(inner[operation] as () => unknown) === undefined,
     watch: ({ query, input, options }) =>
-      drivenIterable(driver, inner.with(options).watch(query, input)),
+      drivenWatch(driver, inner.with(options).watch(query, input)),
   });
 }
 
@@ -97,7 +98,7 @@ export function drivenSearcher<F, I extends boolean = false>(
         get leftOut() {
           return matches.leftOut;
         },
-        watch: () => drivenIterable(driver, matches.watch()),
+        watch: () => drivenWatch(driver, matches.watch()),
         page: (read) => drivenPending(driver, matches.page(read)),
       };
     },
@@ -107,11 +108,16 @@ export function drivenSearcher<F, I extends boolean = false>(
   };
 }
 
-type Pending<T> = ReturnType<typeof lazily<T>> & { watch(): AsyncIterable<T> };
+type Pending<T> = ReturnType<typeof lazily<T>> & { watch(): Watch<T> };
 
 function drivenPending<T>(driver: Driver, inner: Pending<T>): Pending<T> {
   const result = lazily<T>(() => driver.time.settled(inner.then()));
-  return Object.assign(result, { watch: () => drivenIterable(driver, inner.watch()) });
+  return Object.assign(result, { watch: () => drivenWatch(driver, inner.watch()) });
+}
+
+function drivenWatch<T>(driver: Driver, inner: Watch<T>): Watch<T> {
+  const sync = (): Promise<boolean> => driver.time.settled(inner.sync());
+  return { ...inner, ...drivenIterable(driver, inner), sync };
 }
 
 function drivenIterable<T>(driver: Driver, inner: AsyncIterable<T>): AsyncIterable<T> {

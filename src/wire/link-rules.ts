@@ -47,6 +47,7 @@ const clientMessages: readonly MessageType[] = [
   "cancel",
   "watch",
   "unwatch",
+  "sync",
 ];
 const answersToClients: readonly MessageType[] = [
   "echo",
@@ -60,10 +61,11 @@ const answersToClients: readonly MessageType[] = [
   "snapshot",
   "change",
   "watch-end",
+  "synced",
 ];
 
 /** The protocol version that introduced each newer message between clients and nodes. */
-const newWithClients = { echo: 8, time: 8, credentials: 8, renew: 8 };
+const newWithClients = { echo: 8, time: 8, credentials: 8, renew: 8, sync: 11, synced: 11 };
 /** The protocol version that introduced each newer message between nodes. */
 const newBetweenNodes = { format: 9, generation: 10, behind: 10 };
 

@@ -32,6 +32,8 @@ export type Message =
   | SnapshotMessage
   | ChangeMessage
   | WatchEndMessage
+  | SyncMessage
+  | SyncedMessage
   | DiskMessage
   | FormatMessage
   | GenerationMessage
@@ -452,6 +454,23 @@ export interface WatchMessage {
 export interface UnwatchMessage {
   readonly type: "unwatch";
   readonly id: number;
+}
+
+/** Asks a node to bring a watch up to date with all calls that have been answered. */
+export interface SyncMessage {
+  readonly type: "sync";
+  readonly id: number;
+  /** A number that rises with each such request for the watch. */
+  readonly round: number;
+}
+
+/** Answers a `sync`. It follows the watch's new value, if there is one. */
+export interface SyncedMessage {
+  readonly type: "synced";
+  readonly id: number;
+  readonly round: number;
+  /** Whether the node could make sure that the value includes the calls. */
+  readonly isCurrent: boolean;
 }
 
 export interface SnapshotMessage {

@@ -211,3 +211,35 @@ test("two loops over one handle are two watches", async () => {
   const values = await cluster.time.settled(results);
   assert.deepEqual(values.map((result) => result.value as number).sort(), [1, 2]);
 });
+
+test("a sync is answered only by a round that began after it, and after the last subscription", async () => {
+  const cluster = await FakeCluster.start();
+  const watch = (await cluster.connect()).get("cart", "alice").watch();
+  assert.equal(await watch.sync(), false, "no loop is running");
+  const reader = watch[Symbol.asyncIterator]();
+  const a = cluster.node("a");
+  await cluster.until(() => a.watches.length === 1);
+  const answers: boolean[] = [];
+  const answer = async (round: number): Promise<number> => {
+    a.broadcast({ type: "synced", id: 1, round, isCurrent: true });
+    await cluster.time.sleep(10);
+    return answers.length;
+  };
+  for (let n = 0; n < 3; n++) void watch.sync().then((isCurrent) => answers.push(isCurrent));
+  assert.equal(await answer(1), 1);
+  change(a, ["unknown", "v2"], 1, 2);
+  assert.equal(await answer(2), 1);
+  assert.equal(await answer(3), 3);
+  assert.equal(a.other.length, 3);
+  const last = watch.sync();
+  await reader.return?.();
+  assert.equal(await cluster.time.settled(last, 10), false);
+});
+
+test("a node of the last release is not asked to sync", async () => {
+  const cluster = await FakeCluster.start({ protocol: 10 });
+  const watch = (await cluster.connect()).get("cart", "alice").watch();
+  watch[Symbol.asyncIterator]();
+  assert.equal(await cluster.time.settled(watch.sync(), 100), false);
+  assert.deepEqual(cluster.node("a").other, []);
+});

@@ -34,10 +34,14 @@ function record(names?: { handlers: string[]; queries: string[] }): {
       calls.push(call);
       return Promise.resolve(42);
     },
-    watch: async function* (watch) {
-      watches.push(watch);
-      yield await Promise.resolve({ lines: { tea: 1 } });
-    },
+    watch: (request) => ({
+      request,
+      sync: () => Promise.resolve(true),
+      async *[Symbol.asyncIterator]() {
+        watches.push(request);
+        yield await Promise.resolve({ lines: { tea: 1 } });
+      },
+    }),
     operations: names,
   });
   return { handle, calls, watches };

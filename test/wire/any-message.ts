@@ -368,6 +368,8 @@ const fields: Fields = {
     { principal: text, maxUpdatesPerSecond: count },
   ),
   unwatch: plain({ id: count }),
+  sync: plain({ id: count, round: count }),
+  synced: plain({ id: count, round: count, isCurrent: flag }),
   snapshot: plain({ id: count, version: text, degraded: flag, value: bytes }),
   change: plain({ id: count, base: text, version: text, degraded: flag, difference: bytes }),
   "watch-end": plain({

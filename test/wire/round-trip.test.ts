@@ -264,6 +264,8 @@ test("every message keeps its number", () => {
     "watch-end": 38,
     functions: 39,
     memory: 40,
+    sync: 41,
+    synced: 42,
     membership: 48,
     replication: 49,
     disk: 50,

@@ -54,6 +54,13 @@ export interface CallOptions {
    * @default false
    */
   readonly ordered?: boolean | undefined;
+  /**
+   * A call of a handler settles only once the caller's watches include its effect (see
+   * `Watch.sync`). The wait never fails the call. It ends after 5 s, or with `timeoutMs` or `signal`.
+   * No call waits for a watch whose own handle has `false` here.
+   * @default the client's `awaitWatches`
+   */
+  readonly awaitWatches?: boolean | undefined;
   /** With `"full"`, calls return a `Reply<T>` instead of the bare result. @default "value" */
   readonly reply?: "value" | "full" | undefined;
   /**
@@ -106,6 +113,7 @@ export const callRules = {
     accepts: (value: unknown) => value === null || typeof value === "string",
   },
   maxUpdatesPerSecond: integer(1, 1_000),
+  awaitWatches: boolean,
 };
 
 /**

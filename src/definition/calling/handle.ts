@@ -21,6 +21,7 @@ import { lazyObjects, type LazyMethod } from "./lazy-objects.ts";
 import { losesArguments, tooManyArguments } from "./one-input.ts";
 import type { Arguments, Result } from "./operation-types.ts";
 import type { Reply } from "./reply.ts";
+import type { Watch, WatchRequest } from "./watch.ts";
 
 /**
  * A typed reference for calling one key of the function `F`. If `D` is true, calls return a full
@@ -72,16 +73,13 @@ type HandleWatching<S, Q> =
          * for await (const { count } of client.get("counter", "visits").watch()) console.log(count);
          * ```
          */
-        watch(): AsyncIterable<Plain<S>>;
+        watch(): Watch<Plain<S>>;
         /**
          * Yields the result of a query, and then a new result whenever a change to this key's state
          * alters it. Only the results cross the network. If the query fails, the iteration throws
          * its error.
          */
-        watch<K extends PublicName<Q>>(
-          query: K,
-          ...input: Arguments<Q[K]>
-        ): AsyncIterable<Result<Q[K]>>;
+        watch<K extends PublicName<Q>>(query: K, ...input: Arguments<Q[K]>): Watch<Result<Q[K]>>;
       };
 
 /** The members for reading events, which a handle has only if its function declares any. */
@@ -152,7 +150,7 @@ export interface HandleCallee {
    * Performs a call. Resolves with its result, or with a `Reply` when `options.reply` is "full".
    */
   readonly call: (call: HandleCall) => Promise<unknown>;
-  readonly watch: (watch: HandleWatch) => AsyncIterable<unknown>;
+  readonly watch: (watch: HandleWatch) => Watch<unknown>;
   /**
    * The function's handler and query names, if known. Other names are refused without asking a
    * node.
@@ -182,13 +180,7 @@ export interface HandleCall {
   readonly laterStages?: readonly string[];
 }
 
-export interface HandleWatch {
-  readonly functionName: string;
-  readonly key: string;
-  /** The query whose result is watched; `undefined` for the whole state. */
-  readonly query: string | undefined;
-  /** The input of the watched query, not yet validated. */
-  readonly input: unknown;
+export interface HandleWatch extends WatchRequest {
   /**
    * The id of the authenticated user or service on whose behalf a node runs this watch.
    * @default none
@@ -196,7 +188,6 @@ export interface HandleWatch {
   readonly principal?: string | undefined;
   /** Whether each item is `{ value, degraded }` rather than the value alone. */
   readonly saysDegraded?: boolean;
-  readonly options: CallOptions;
 }
 
 /** The special `query` name that makes a watch yield every event instead of the latest value. */
@@ -320,6 +311,11 @@ function refusal(functionName: string, operation: string, names: OperationNames)
   return () => {
     throw operationNotFound(functionName, operation, names);
   };
+}
+
+/** Whether a call can change state: it runs a handler, or begins a `pipe`. */
+export function mayWrite(call: HandleCall, names: OperationNames | undefined): boolean {
+  return call.laterStages !== undefined || names?.handlers.includes(call.operation) === true;
 }
 
 function knows(names: OperationNames, operation: string): boolean {

@@ -12,6 +12,7 @@ export const watchFeature = (runtime: Runtime) => {
     onMessage: (client, message) => {
       if (message.type === "watch") server.watch(client, message);
       else if (message.type === "unwatch") server.unwatch(client.link, message.id);
+      else if (message.type === "sync") server.sync(client.link, message);
       else return false;
       return true;
     },

@@ -4,19 +4,27 @@
  * sends them whole values.
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
-import type { HandleCallee } from "../../definition/calling/handle.ts";
+import type { HandleCallee, HandleWatch } from "../../definition/calling/handle.ts";
+import type { Watch } from "../../definition/calling/watch.ts";
 import type { LinkId } from "./subscriptions/watcher.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { Value } from "../../model/value.ts";
-import type { SnapshotMessage, WatchEndMessage, WatchMessage } from "../../wire/messages.ts";
+import type {
+  SnapshotMessage,
+  SyncedMessage,
+  WatchEndMessage,
+  WatchMessage,
+} from "../../wire/messages.ts";
 import { SharedWatches, type Follower } from "./shared-watches.ts";
+
+type ForwardedNews = SnapshotMessage | SyncedMessage | WatchEndMessage;
 
 export interface ForwardedWatchesOptions {
   /** A prefix, unique to this process, for the version strings of watched values. */
   readonly tag: string;
   readonly follow: HandleCallee["watch"];
   /** Sends a message to a client. Returns false if the connection is now congested. */
-  send(link: LinkId, message: SnapshotMessage | WatchEndMessage): boolean;
+  send(link: LinkId, message: ForwardedNews): boolean;
 }
 
 /** An encoded value and its version, shared by all its watchers. */
@@ -24,7 +32,7 @@ type Shown = Pick<SnapshotMessage, "version" | "value">;
 
 export class ForwardedWatches {
   readonly #options: ForwardedWatchesOptions;
-  readonly #shared: SharedWatches<Shown>;
+  readonly #shared: SharedWatches<Shown, Watch<unknown>>;
   readonly #links = new Map<LinkId, ForwardingLink>();
   #versions = 0;
 
@@ -54,7 +62,7 @@ export class ForwardedWatches {
       this.#forget(link, id);
     });
     const asked = query ? [field, input.join(), principal] : [];
-    const options = { maxUpdatesPerSecond: message.maxUpdatesPerSecond };
+    const options = { maxUpdatesPerSecond: message.maxUpdatesPerSecond, awaitWatches: false };
     const name = JSON.stringify([functionName, key, options, ...asked]);
     const request = {
       functionName,
@@ -65,7 +73,30 @@ export class ForwardedWatches {
       input: input.length === 0 ? undefined : decodeValue(input),
     };
     on.watches.set(id, follower);
+    this.#follow(follower, name, request);
+  }
+
+  #follow(follower: ForwardedWatch, name: string, request: HandleWatch): void {
+    follower.leave();
+    follower.upstream = name;
     follower.leave = this.#shared.follow(name, () => this.#options.follow(request), follower);
+  }
+
+  /** Resolves with whether this node has a value for a watch that includes all answered calls. */
+  async sync(link: LinkId, id: number): Promise<boolean> {
+    const follower = this.#links.get(link)?.watches.get(id);
+    if (follower === undefined) return false;
+    const { request } = this.#shared.sourceOf(follower.upstream)!;
+    // A sync overrides the rate limit, which must still hold for the other clients.
+    const own = `${link}/${id}`;
+    const isLimited = (request.options.maxUpdatesPerSecond ?? 0) > 0;
+    if (isLimited && follower.upstream !== own) this.#follow(follower, own, request);
+    return this.#shared.sourceOf(follower.upstream)!.sync();
+  }
+
+  /** Sends the answer to a `sync` behind the newest value. */
+  acknowledge(link: LinkId, synced: SyncedMessage): void {
+    this.#links.get(link)?.watches.get(synced.id)?.acknowledge(synced);
   }
 
   unwatch(link: LinkId, id: number): void {
@@ -108,7 +139,7 @@ export class ForwardedWatches {
 interface ForwardingLink {
   readonly watches: Map<number, ForwardedWatch>;
   isBlocked: boolean;
-  send(message: SnapshotMessage | WatchEndMessage): boolean;
+  send(message: ForwardedNews): boolean;
 }
 
 /**
@@ -121,6 +152,9 @@ class ForwardedWatch implements Follower<Shown> {
   /** The version of the value that the client has. */
   #version: string;
   #unsent: Shown | undefined;
+  #synced: SyncedMessage | undefined;
+  /** The name of the shared watch that supplies the values. */
+  upstream = "";
   leave: () => void = () => undefined;
 
   constructor(id: number, version: string, link: ForwardingLink, ended: () => void) {
@@ -135,9 +169,19 @@ class ForwardedWatch implements Follower<Shown> {
     this.goOn();
   }
 
+  acknowledge(synced: SyncedMessage): void {
+    if (synced.round >= (this.#synced?.round ?? 0)) this.#synced = synced;
+    this.goOn();
+  }
+
   goOn(): void {
-    if (this.#unsent === undefined || this.#link.isBlocked) return;
-    const { version, value } = this.#unsent;
+    if (this.#link.isBlocked) return;
+    if (this.#unsent !== undefined) this.#sendValue(this.#unsent);
+    if (this.#synced !== undefined && !this.#link.send(this.#synced)) this.#link.isBlocked = true;
+    this.#synced = undefined;
+  }
+
+  #sendValue({ version, value }: Shown): void {
     this.#unsent = undefined;
     this.#version = version;
     const message = { type: "snapshot", id: this.#id, version, degraded: false, value } as const;

@@ -11,15 +11,16 @@ export interface Follower<T> {
   end(error?: unknown): void;
 }
 
-interface SharedWatch<T> {
+interface SharedWatch<T, S> {
+  readonly source: S;
   readonly followers: Set<Follower<T>>;
   readonly values: AsyncIterator<unknown>;
   newest: { readonly shown: T } | undefined;
 }
 
-export class SharedWatches<T> {
+export class SharedWatches<T, S extends AsyncIterable<unknown> = AsyncIterable<unknown>> {
   readonly #present: (value: unknown) => T;
-  readonly #watches = new Map<string, SharedWatch<T>>();
+  readonly #watches = new Map<string, SharedWatch<T, S>>();
 
   /** @param present converts each watched value to the form that subscribers receive */
   constructor(present: (value: unknown) => T) {
@@ -32,7 +33,7 @@ export class SharedWatches<T> {
    * @param watch starts the watch if it has no followers yet
    * @returns a function that unsubscribes the follower
    */
-  follow(name: string, watch: () => AsyncIterable<unknown>, follower: Follower<T>): () => void {
+  follow(name: string, watch: () => S, follower: Follower<T>): () => void {
     const shared = this.#watches.get(name) ?? this.#begin(name, watch());
     shared.followers.add(follower);
     if (shared.newest !== undefined) follower.show(shared.newest.shown);
@@ -42,10 +43,16 @@ export class SharedWatches<T> {
     };
   }
 
-  #begin(name: string, watched: AsyncIterable<unknown>): SharedWatch<T> {
-    const shared: SharedWatch<T> = {
+  /** Returns the upstream watch of this name, if it has followers. */
+  sourceOf(name: string): S | undefined {
+    return this.#watches.get(name)?.source;
+  }
+
+  #begin(name: string, source: S): SharedWatch<T, S> {
+    const shared: SharedWatch<T, S> = {
       followers: new Set(),
-      values: watched[Symbol.asyncIterator](),
+      source,
+      values: source[Symbol.asyncIterator](),
       newest: undefined,
     };
     this.#watches.set(name, shared);
@@ -53,7 +60,7 @@ export class SharedWatches<T> {
     return shared;
   }
 
-  async #run(name: string, shared: SharedWatch<T>): Promise<void> {
+  async #run(name: string, shared: SharedWatch<T, S>): Promise<void> {
     let failure: unknown;
     try {
       for (;;) {
@@ -70,7 +77,7 @@ export class SharedWatches<T> {
     for (const follower of shared.followers) follower.end(failure);
   }
 
-  #end(name: string, shared: SharedWatch<T>): void {
+  #end(name: string, shared: SharedWatch<T, S>): void {
     if (this.#watches.get(name) === shared) this.#watches.delete(name);
     void shared.values.return?.();
   }

@@ -33,11 +33,14 @@ import { Entity } from "../../state/entity.ts";
 import type {
   ChangeMessage,
   SnapshotMessage,
+  SyncedMessage,
+  SyncMessage,
   WatchEndMessage,
   WatchMessage,
 } from "../../wire/messages.ts";
 import { ofNodes } from "../../runtime/clients/access.ts";
 import { ForwardedWatches } from "./forwarded-watches.ts";
+import { Syncs } from "./syncs.ts";
 import { WatchedExpiry } from "./watched-expiry.ts";
 
 /**
@@ -57,12 +60,13 @@ export type QueryRunner = (selection: Selection) => Promise<QueryOutcome>;
 /** Returns the input with which a principal's watch runs. Watches with equal inputs are shared. */
 export type InputBinder = (input: Uint8Array, principal: Principal) => Uint8Array;
 
-type WatchNews = SnapshotMessage | ChangeMessage | WatchEndMessage;
+type WatchNews = SnapshotMessage | ChangeMessage | SyncedMessage | WatchEndMessage;
 
 export class WatchServer {
   readonly #runtime: Runtime;
   readonly #watchers: Watchers;
   readonly #forwarded: ForwardedWatches;
+  readonly #syncs: Syncs;
   readonly #failedMigrations: FailedMigrations;
   readonly #expiry: WatchedExpiry;
   readonly #runners = new Map<string, QueryRunner>();
@@ -87,6 +91,12 @@ export class WatchServer {
       encode: encodeValue,
       read: (name, field) => this.#read(name, field),
       failed: (error) => defects.note(error),
+    });
+    this.#syncs = new Syncs(runtime, {
+      watchers: this.#watchers,
+      forwarded: this.#forwarded,
+      catchUp: (selection) => this.#catchUp(selection),
+      flushSoon: () => this.#flushSoon(),
     });
   }
 
@@ -113,6 +123,20 @@ export class WatchServer {
     this.#inTurn(() => {
       this.#end(link, id);
     });
+  }
+
+  sync(link: LinkId, message: SyncMessage): void {
+    this.#inTurn(() => {
+      this.#syncs
+        .answer(link, message)
+        .catch((error: unknown) => this.#runtime.defects.note(error));
+    });
+  }
+
+  #catchUp(selection: Selection): Promise<void> | undefined {
+    // A polled search learns of changes too late, so it runs again.
+    if (this.#runners.has(selection.target.field)) this.changed(selection.target.entity);
+    return undefined;
   }
 
   linkClosed(link: LinkId): void {

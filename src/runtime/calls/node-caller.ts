@@ -7,6 +7,7 @@ import { valueToJson } from "../../codec/value-json.ts";
 import { checkStatelessCall } from "../../definition/calling/call-options.ts";
 import {
   createHandle,
+  mayWrite,
   type Handle,
   type HandleCall,
   type HandleCallee,
@@ -31,6 +32,7 @@ import { checkFunctionName, checkKey } from "../../model/names.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
 import { AbortListeners } from "../../platform/abort-listeners.ts";
+import { awaitWatches } from "../../platform/await-watches.ts";
 import { DeadlineWheel } from "../../platform/deadline-wheel.ts";
 import type { Platform, Timers } from "../../platform/platform.ts";
 import { traced } from "../../platform/traced-call.ts";
@@ -72,7 +74,7 @@ export interface NodeCallerOptions {
   readonly attempts: Attempts;
   readonly partitionCount: number;
   readonly clusterClock: Pick<ClusterClock, "isSynchronized" | "read" | "reading">;
-  readonly watch: HandleCallee["watch"];
+  readonly watches: Pick<HandleCallee, "watch"> & { readonly syncWatches: () => Promise<unknown> };
 }
 
 export class NodeCaller implements Calls, NodeCallOwner {
@@ -131,13 +133,19 @@ export class NodeCaller implements Calls, NodeCallOwner {
     checkKey(key);
     const registered = this.#options.registry.find(functionName);
     const { tracer } = this.#options.platform;
-    const call = (made: HandleCall): Promise<unknown> => this.#callFromHandle(made, behalf);
+    const call = (made: HandleCall): Promise<unknown> => {
+      const answer = this.#callFromHandle(made, behalf);
+      if (made.options.awaitWatches !== true || !mayWrite(made, registered)) return answer;
+      const { platform, watches } = this.#options;
+      const caller = { platform, aborts: this.#aborts, syncWatches: watches.syncWatches };
+      return awaitWatches(caller, answer, made.options);
+    };
     return createHandle<F>({
       functionName,
       key,
       operations: registered,
       call: tracer === undefined ? call : traced(tracer, call),
-      watch: (watch) => this.#options.watch({ ...watch, principal: behalf.principal }),
+      watch: (watch) => this.#options.watches.watch({ ...watch, principal: behalf.principal }),
     });
   }
 

@@ -71,6 +71,8 @@ export const sharedLayouts = {
   snapshot: snapshotFields,
   change: changeFields,
   "watch-end": watchEndFields,
+  sync: { id: varint, round: varint },
+  synced: { id: varint, round: varint, isCurrent: bool },
 } satisfies Partial<Layouts>;
 
 export function tableOf(layouts: Partial<Layouts> & Pick<Layouts, "call" | "reply">): Codecs {

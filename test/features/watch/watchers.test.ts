@@ -98,7 +98,7 @@ class Views {
         this.values.set(who, applyDifference(this.values.get(who), difference));
       }
       if (message.type === "watch-end") this.values.delete(who);
-      else this.versions.set(who, message.version);
+      else if (message.type !== "synced") this.versions.set(who, message.version);
     }
     return this;
   }
@@ -536,4 +536,23 @@ test("whatever happens, every watcher holds the newest state once links have dra
     }),
     { numRuns: 500 },
   );
+});
+
+test("a sync is answered behind the result of a run that saw all changes, once the link has room", () => {
+  const { watchers, set } = node();
+  watchers.subscribe(request(1, 1, { target: target({ field: "total", query: true }) }));
+  const selection = watchers.selectionAt(1, 1)!;
+  const flush = () => watchers.flush(0).map((e) => (e.type === "send" ? e.message.type : e.type));
+  const answer = (value: number) =>
+    watchers.answered(selection, { type: "value", reading: { value, degraded: false } }, 0);
+  assert.deepEqual(flush(), ["query"]);
+  set("cart/alice", {});
+  watchers.acknowledge(1, { type: "synced", id: 1, round: 1, isCurrent: true }, selection);
+  answer(1);
+  assert.deepEqual(flush(), ["query"]);
+  answer(2);
+  watchers.needsResync(1);
+  assert.deepEqual(flush(), []);
+  watchers.drained(1);
+  assert.deepEqual(flush(), ["snapshot", "synced"]);
 });

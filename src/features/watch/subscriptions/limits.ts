@@ -6,6 +6,11 @@ const maxWatchersPerNode = 100_000;
 const maxWatchersPerEntity = 10_000;
 /** The maximum number of watches on one connection. A client uses one connection per node. */
 export const maxWatchersPerLink = 1_024;
+/**
+ * The maximum number of `sync` requests in progress on one connection. A client has one for each
+ * watch, and perhaps some for watches that it has just ended.
+ */
+export const maxSyncsPerLink = 2 * maxWatchersPerLink;
 
 /**
  * Returns the reason to refuse another watch of an entity, or `undefined` if the counts are within

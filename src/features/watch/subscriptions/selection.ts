@@ -77,10 +77,10 @@ export class Selection {
   shownRun = 0;
   /** The earliest time to retry a query that could not run, in milliseconds of the node's clock. */
   retryAt = 0;
-  /** The earliest time to send the next update. A watcher's first value is exempt. */
+  /** The earliest time to send the next update. Urgent watchers are exempt. */
   nextUpdateAt = 0;
-  /** Whether any watcher is waiting for its first value. */
-  hasNewWatcher = false;
+  /** Whether any watcher is waiting for its first value or for a sync. */
+  hasUrgentWatcher = false;
   /**
    * The time at which this cached value is dropped because nobody watches it, or 0 while it has
    * watchers.
@@ -107,7 +107,7 @@ export class Selection {
 
   /** The earliest time at which the value may next be computed or sent. */
   get notBeforeAt(): number {
-    return this.hasNewWatcher ? this.retryAt : Math.max(this.retryAt, this.nextUpdateAt);
+    return this.hasUrgentWatcher ? this.retryAt : Math.max(this.retryAt, this.nextUpdateAt);
   }
 
   /**

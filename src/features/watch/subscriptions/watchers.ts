@@ -14,7 +14,12 @@
 import type { ErrorCode } from "../../../model/error.ts";
 import type { EntityName, NodeId, PartitionId } from "../../../model/ids.ts";
 import type { Value } from "../../../model/value.ts";
-import type { ChangeMessage, SnapshotMessage, WatchEndMessage } from "../../../wire/messages.ts";
+import type {
+  ChangeMessage,
+  SnapshotMessage,
+  SyncedMessage,
+  WatchEndMessage,
+} from "../../../wire/messages.ts";
 import { crowding, lingerMs, maxLingering, queryAgainMs } from "./limits.ts";
 import { Selection, selectionKey, type Reading, type SelectionTarget } from "./selection.ts";
 import type { LinkId, Watcher } from "./watcher.ts";
@@ -47,7 +52,7 @@ export type LiveEffect =
   | {
       readonly type: "send";
       readonly link: LinkId;
-      readonly message: SnapshotMessage | ChangeMessage | WatchEndMessage;
+      readonly message: SnapshotMessage | ChangeMessage | SyncedMessage | WatchEndMessage;
     }
   /** Run a watched query on the committed state, and pass its outcome to the `answered` method. */
   | { readonly type: "query"; readonly selection: Selection }
@@ -146,21 +151,45 @@ export class Watchers {
   #enter(
     entity: WatchedEntity,
     target: SelectionTarget,
-    watcher: Omit<Watcher, "fromRun" | "isNew">,
+    watcher: Omit<Watcher, "fromRun" | "isUrgent">,
   ): void {
     const selection = this.#selectionOf(entity, target);
-    const { runCount, isStale } = selection;
-    const fromRun = isStale ? runCount + 1 : runCount;
-    const watch = { ...watcher, selection, fromRun, isNew: true };
+    // A pending sync has caught up only with the selection that the watcher comes from.
+    if (watcher.synced !== undefined) selection.isStale = true;
+    const watch = { ...watcher, selection, fromRun: 0, isUrgent: true };
     this.#watchesOf(watch.link).set(watch.id, watch);
     selection.watchers.add(watch);
-    selection.behind.add(watch);
-    selection.hasNewWatcher = true;
     selection.lingersUntil = 0;
     this.#lingering.delete(selection);
     entity.watcherCount += 1;
     this.#count += 1;
+    this.#hurry(watch);
+  }
+
+  /** Sends a watcher the first value that includes all changes so far, whatever its rate limit. */
+  #hurry(watch: Watch): void {
+    const { selection } = watch;
+    watch.fromRun = selection.isStale ? selection.runCount + 1 : selection.runCount;
+    watch.isUrgent = true;
+    selection.behind.add(watch);
+    selection.hasUrgentWatcher = true;
     this.#due.add(selection);
+  }
+
+  selectionAt(link: LinkId, id: number): Selection | undefined {
+    return this.#links.get(link)?.get(id)?.selection;
+  }
+
+  /**
+   * Queues the answer to a `sync` behind a value that includes all changes reported so far.
+   * @param caughtUp the selection whose changes have been collected
+   */
+  acknowledge(link: LinkId, synced: SyncedMessage, caughtUp: Selection): void {
+    const watch = this.#links.get(link)?.get(synced.id);
+    if (watch === undefined || synced.round < (watch.synced?.round ?? 0)) return;
+    if (watch.selection !== caughtUp) watch.selection.isStale = true;
+    watch.synced = synced;
+    this.#hurry(watch);
   }
 
   /** Ends a watch at the watcher's request; sends nothing. Unknown ids are ignored. */
@@ -323,22 +352,24 @@ export class Watchers {
 
   #deliver(selection: Selection, now: number, effects: LiveEffect[]): void {
     const isEarly = now < selection.nextUpdateAt;
-    const countBefore = effects.length;
-    selection.hasNewWatcher = false;
+    selection.hasUrgentWatcher = false;
     for (const watcher of selection.behind) {
-      if (this.#blocked.has(watcher.link) || (isEarly && !watcher.isNew)) continue;
+      if (this.#blocked.has(watcher.link) || (isEarly && !watcher.isUrgent)) continue;
       if (watcher.fromRun > selection.shownRun) {
-        selection.hasNewWatcher = true;
+        selection.hasUrgentWatcher = true;
         continue;
       }
       selection.behind.delete(watcher);
-      watcher.isNew = false;
-      if (watcher.version === selection.version) continue;
-      effects.push({ type: "send", link: watcher.link, message: selection.messageFor(watcher) });
-      watcher.version = selection.version;
+      watcher.isUrgent = false;
+      const { link, synced } = watcher;
+      if (watcher.version !== selection.version) {
+        effects.push({ type: "send", link, message: selection.messageFor(watcher) });
+        watcher.version = selection.version;
+        if (!isEarly) selection.nextUpdateAt = now + selection.target.minIntervalMs;
+      }
+      if (synced !== undefined) effects.push({ type: "send", link, message: synced });
+      watcher.synced = undefined;
     }
-    if (isEarly || effects.length === countBefore) return;
-    selection.nextUpdateAt = now + selection.target.minIntervalMs;
   }
 
   readonly #newVersion = (): string => `${this.#options.tag}.${(++this.#versions).toString(36)}`;

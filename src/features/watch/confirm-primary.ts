@@ -1,0 +1,16 @@
+/** Makes sure that this node has seen every answered commit of a partition. */
+import type { PartitionId } from "../../model/ids.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+
+/**
+ * Resolves with whether a majority confirms, as for a linearizable read, that this node is still
+ * the primary. If so, `onCommit` has by then reported all commits that were answered before, even
+ * those with `acks: 1`, which are answered before they are visible.
+ */
+export function confirmPrimary({ partitions }: Runtime, partition: PartitionId): Promise<boolean> {
+  return new Promise((resolve) => {
+    if (!partitions.isPrimary(partition)) resolve(false);
+    // Any number of copies up to a majority counts as a majority.
+    else partitions.confirmTerm(partition, 2, { confirmed: ({ type }) => resolve(type === "ok") });
+  });
+}
