@@ -18,6 +18,7 @@ export interface WatchTarget {
   readonly functionName: string;
   readonly key: string;
   readonly partition: number;
+  readonly isStateless: boolean;
   /** The name of the watched query, or "" for the whole state. */
   readonly field: string;
   readonly query: boolean;

@@ -3,11 +3,12 @@
  * can serve it. If that node fails or stops serving it, the watch resumes elsewhere from its last
  * version. It ends with an error only if other nodes would refuse it too.
  */
+import { decodeValue } from "../codec/value-bytes.ts";
 import type { HandleWatch } from "../definition/calling/handle.ts";
 import type { Watch } from "../definition/calling/watch.ts";
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
-import { broadcastsOperation, eventsOperation } from "../model/readings.ts";
+import { broadcastsOperation, eventsOperation, searchOperation } from "../model/readings.ts";
 import type { AbortListeners } from "../platform/abort-listeners.ts";
 import { letOthersRun } from "../platform/pause.ts";
 import type { Platform, Timer } from "../platform/platform.ts";
@@ -151,15 +152,21 @@ export class Watches {
   }
 
   #targetOf({ functionName, key, query, input, principal, options }: HandleWatch): WatchTarget {
-    const entry = catalogueEntry(this.#options.table, functionName);
-    if (entry.stateless) {
+    const { table, platform, partitionOf } = this.#options;
+    const entry = catalogueEntry(table, functionName);
+    if (
+      entry.stateless &&
+      (query === undefined || query === broadcastsOperation || query === searchOperation)
+    ) {
       throw new LatticeError("invalid_argument", `${functionName} has no state to watch`);
     }
     if (query !== undefined && query !== broadcastsOperation) checkQuery(entry, query);
     return {
       functionName,
       key,
-      partition: this.#options.partitionOf(functionName, key),
+      // Any node can serve a function without state, whose watchers may all use one key.
+      partition: partitionOf(functionName, entry.stateless ? String(platform.random()) : key),
+      isStateless: entry.stateless,
       field: query ?? "",
       query: query !== undefined,
       input: encodeInput(entry, query ?? "watch", input),
@@ -310,11 +317,15 @@ function checkQuery(entry: CatalogueEntry, query: unknown): void {
 
 function refusal(target: WatchTarget, end: WatchEndMessage, link: NodeLink): LatticeError {
   const { functionName, key, field } = target;
-  const details = { function: functionName, key };
+  const details = { function: functionName, key, data: end.data && decodeValue(end.data) };
   const what = `${functionName}/${key} ${field === "" ? "watch" : `watch of ${field}`}`;
   if (field === broadcastsOperation && link.protocol < 9) {
     const message = `${what}: ${link.node} runs a release without broadcasts; upgrade it`;
     return new LatticeError("incompatible", message, details);
+  }
+  if (target.isStateless && link.protocol < 11 && end.code === "invalid_argument") {
+    const message = `${what}: upgrade every node, then run \`latticework upgrade finish\``;
+    return new LatticeError("failed_precondition", message, details);
   }
   const advice = searchAdvice(field, end.code, link.protocol);
   return new LatticeError(end.code, `${what}: ${end.message}${advice}`, details);

@@ -45,6 +45,12 @@ export interface FunctionOptions {
    */
   readonly watchState?: boolean | undefined;
   /**
+   * Whether a watched query also runs again when other keys that it has read, or the results of its
+   * searches, change. The queries of a function without state always do.
+   * @default false: it follows only its own key
+   */
+  readonly watchReads?: boolean | undefined;
+  /**
    * An entity expires this many milliseconds after its state last changed, 1 … ten years, and then
    * starts again with empty state. `ctx.expireIn` sets another time.
    * @default never
@@ -81,6 +87,8 @@ export interface FunctionSettings {
    * (`Registry.showsState`).
    */
   readonly watchState: boolean | undefined;
+  /** Whether watched queries follow all that they read; false if absent. */
+  readonly watchReads?: boolean | undefined;
   /** How long an entity lives after its last change; `undefined` means forever. */
   readonly ttlMs: number | undefined;
   readonly cache: boolean;
@@ -127,6 +135,7 @@ const rules = {
   whenSplit: { ...whenSplitRule, default: "serve" },
   deadlineMs: { ...milliseconds(limits.deadlineMsMax), default: limits.deadlineMsDefault },
   watchState: boolean,
+  watchReads: boolean,
   ttlMs: milliseconds(timerDelayMsMax),
   cache: { ...boolean, default: false },
   eventsKept: integer(0, limits.eventsKeptMax),
@@ -147,6 +156,7 @@ export type StatefulOption =
   | "strictAcks"
   | "whenSplit"
   | "watchState"
+  | "watchReads"
   | "ttlMs"
   | "cache"
   | "eventsKept"
@@ -165,6 +175,7 @@ const ofState: readonly (StatefulOption | StatefulPart)[] = [
   "strictAcks",
   "whenSplit",
   "watchState",
+  "watchReads",
   "ttlMs",
   "cache",
   "version",
@@ -181,7 +192,9 @@ export function checkFunctionOptions(options: FunctionOptions): FunctionSettings
     const what = `${early} is not available in this version of latticework: leave it out`;
     throw invalid("defineFunction", what);
   }
-  return checkOptions("defineFunction", options, rules, "{ state, handlers }");
+  const checked = checkOptions("defineFunction", options, rules, "{ state, handlers }");
+  const { watchReads, ...others } = checked;
+  return watchReads === undefined ? others : checked;
 }
 
 /**

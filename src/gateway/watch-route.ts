@@ -33,7 +33,7 @@ import {
 import { inputOfQuery, replyAnswer } from "./json.ts";
 import { checkMethod } from "./router.ts";
 
-/** The methods of a stateful function's handle that are needed to watch it. */
+/** The methods of a function's handle that are needed to watch it. */
 interface Watchable {
   with(options: CallOptions): Watchable;
   watch(query?: string, input?: unknown): AsyncIterable<unknown>;
@@ -132,7 +132,7 @@ async function stateAnswer(
 function watchableOf(node: LatticeNode, request: AdmittedRequest): Watchable {
   const { registry } = node;
   const [functionName = "", key = "", operation] = request.path;
-  if (registry.find(functionName).isStateless) {
+  if (registry.find(functionName).isStateless && operation === undefined) {
     throw new LatticeError("invalid_argument", `${functionName} has no state`);
   }
   if (operation === undefined) registry.checkStateForClients(functionName);

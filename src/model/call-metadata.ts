@@ -61,6 +61,8 @@ export interface CallMetadata {
   readonly chain: readonly EntityName[];
   /** The caller's span as a W3C traceparent; "" for a call without a trace. */
   readonly trace: string;
+  /** The run of a watched query that is repeated when what this call reads changes; "" for none. */
+  readonly readTag: string;
 }
 
 /** The metadata of a top-level call that has default options and is not deduplicated. */
@@ -79,6 +81,7 @@ export const plainMetadata: CallMetadata = Object.freeze({
   ageId: "",
   chain: Object.freeze([]),
   trace: "",
+  readTag: "",
 });
 
 /** The identity of a call, which lets it take effect once however often it is sent. */
@@ -114,6 +117,7 @@ export function metadataOfCall(
     ageId: "",
     chain: plainMetadata.chain,
     trace: options.traceparent ?? "",
+    readTag: "",
   };
 }
 
@@ -142,6 +146,7 @@ export function metadataOfAsk(
     ageId: turn.ageId,
     chain: turn.chain,
     trace: turn.trace,
+    readTag: asking.readTag,
   };
 }
 
@@ -165,6 +170,7 @@ export function metadataOfStage(name: CallName, before: CallMetadata): CallMetad
     ageId: "",
     chain: plainMetadata.chain,
     trace: before.trace,
+    readTag: "",
   };
 }
 
@@ -192,6 +198,7 @@ export function metadataOfSend(
     ageId: "",
     chain: plainMetadata.chain,
     trace: sent.trace ?? "",
+    readTag: "",
   };
 }
 

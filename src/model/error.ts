@@ -114,9 +114,13 @@ function withoutDenial(message: string): string {
  * outcome, and stay unchanged.
  */
 export function afterEffects(error: LatticeError): LatticeError {
-  const { code, retryable, indeterminate } = error;
-  const isCutShort = retryable || code === "deadline_exceeded" || code === "cancelled";
-  return isCutShort && !indeterminate ? withDetails(error, { indeterminate: true }) : error;
+  const isKept = error.indeterminate || !isCutShort(error);
+  return isKept ? error : withDetails(error, { indeterminate: true });
+}
+
+/** Whether an error interrupted its call, rather than being the call's outcome. */
+export function isCutShort({ code, retryable }: LatticeError): boolean {
+  return retryable || code === "deadline_exceeded" || code === "cancelled";
 }
 
 /** Returns the error with the id of its call, unless it has one already. */

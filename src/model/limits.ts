@@ -134,6 +134,8 @@ export const limits = {
   groupsMax: 100_000,
   /** The maximum number of matches of a watched search. */
   watchedMatchesMax: 10_000,
+  /** The most keys and searches that one run of a watched query follows on one node. */
+  watchedReadsMax: 10_000,
   /** The most items of a page, and the most keys in one request of `queryMany`. */
   pageItemsMax: 1_024,
 

@@ -228,6 +228,7 @@ type NodeChange =
   | { readonly type: "draining" }
   /** A link to `node` is up. Messages sent from the hook arrive before any replication message. */
   | { readonly type: "linked"; readonly node: NodeId }
+  | { readonly type: "unlinked"; readonly node: NodeId }
   /**
    * The function definitions were replaced. `releasedAt` is the cluster time of their deploy, if
    * any.

@@ -83,7 +83,7 @@ export interface NodeRequest<Input = unknown> {
 }
 
 /** What users' code learns of its caller, if a request makes it run. */
-export type Requester = Pick<CallMessage["metadata"], "principal" | "chain" | "trace">;
+export type Requester = Pick<CallMessage["metadata"], "principal" | "chain" | "trace" | "readTag">;
 
 /**
  * Builds the entry of `Hooks.operations` that answers the named request. Only nodes may send the

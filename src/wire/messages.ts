@@ -501,4 +501,6 @@ export interface WatchEndMessage {
   readonly code: ErrorCode;
   readonly message: string;
   readonly primary: NodeId;
+  /** The encoded `data` of the error with which a watched query has failed. */
+  readonly data?: Uint8Array;
 }

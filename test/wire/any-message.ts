@@ -306,6 +306,7 @@ const fields: Fields = {
       ageTime: count,
       ageId: text,
       chain: listOf(text),
+      readTag: text,
       trace,
     }),
     received: count,
@@ -372,12 +373,15 @@ const fields: Fields = {
   synced: plain({ id: count, round: count, isCurrent: flag }),
   snapshot: plain({ id: count, version: text, degraded: flag, value: bytes }),
   change: plain({ id: count, base: text, version: text, degraded: flag, difference: bytes }),
-  "watch-end": plain({
-    id: count,
-    code: fc.constantFrom(...errorCodes),
-    message: text,
-    primary: name,
-  }),
+  "watch-end": record<Omit<MessageOf<"watch-end">, "type">>(
+    {
+      id: count,
+      code: fc.constantFrom(...errorCodes),
+      message: text,
+      primary: name,
+    },
+    { data: bytes },
+  ),
   functions: plain({ functions: listOf(plain({ ...listing, internal: listOf(text) })) }),
   membership: plain({ message: membership }),
   replication: plain({

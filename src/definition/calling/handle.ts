@@ -49,10 +49,16 @@ type HandleCalls<M, D, I> = {
   ) => Promise<D extends true ? Reply<Result<M[K]>> : Result<M[K]>>;
 };
 
-/** The members for watching a key, which a handle has only if its function has state. */
+/** The members for watching a key's state and queries. */
 type HandleWatching<S, Q> =
   IsStateless<S> extends true
-    ? unknown
+    ? {
+        /**
+         * Yields the result of a query, and then a new result whenever the keys and searches that it
+         * has read alter it. If the query fails, the iteration throws its error.
+         */
+        watch<K extends PublicName<Q>>(query: K, ...input: Arguments<Q[K]>): Watch<Result<Q[K]>>;
+      }
     : {
         /**
          * Yields the current state and then each new one, as plain values that share unchanged
@@ -76,8 +82,8 @@ type HandleWatching<S, Q> =
         watch(): Watch<Plain<S>>;
         /**
          * Yields the result of a query, and then a new result whenever a change to this key's state
-         * alters it. Only the results cross the network. If the query fails, the iteration throws
-         * its error.
+         * alters it, or with `watchReads` a change to anything that it has read. Only the results
+         * cross the network. If the query fails, the iteration throws its error.
          */
         watch<K extends PublicName<Q>>(query: K, ...input: Arguments<Q[K]>): Watch<Result<Q[K]>>;
       };

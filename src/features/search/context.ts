@@ -43,7 +43,8 @@ export function searchContext(runtime: Runtime, own: OwnSearches): Record<Verb, 
       const chain = chainFrom(turn).map(readable);
       if (chain.length > limits.callDepthMax) throw tooDeep(turn.label);
       const { request, trace, deadlineAt, signal } = turn;
-      const requester = { principal: request.metadata.principal, chain, trace: trace.traceparent };
+      const { principal, readTag } = request.metadata;
+      const requester = { principal, chain, trace: trace.traceparent, readTag };
       return own.call(call, { requester, deadlineAt, signal });
     };
   const lazy = (verb: Verb) => (turn: Turn) =>
@@ -68,7 +69,7 @@ export function stepSearcher(
   { entity, principal, abort }: SearchingStep,
 ): FunctionSearcher {
   const call: HandleCallee["call"] = (search) => {
-    const requester = { principal, chain: [readable(entity)], trace: "" };
+    const requester = { principal, chain: [readable(entity)], trace: "", readTag: "" };
     return own.call(search, { requester, deadlineAt: Infinity, signal: abort.signal });
   };
   return {

@@ -111,7 +111,8 @@ export class OwnSearches {
 }
 
 function ofProcess({ options }: HandleCall): Searching {
-  const requester = { principal: "", chain: plainMetadata.chain, trace: options.traceparent ?? "" };
+  const { principal, chain, readTag } = plainMetadata;
+  const requester = { principal, chain, trace: options.traceparent ?? "", readTag };
   return { requester, deadlineAt: Infinity };
 }
 

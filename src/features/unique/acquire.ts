@@ -32,9 +32,10 @@ export async function acquire(turn: Turn, runtime: Runtime, claims: Claims): Pro
 }
 
 /** Describes the requests of a turn that wait for no handler, and so cannot deadlock. */
-export function askingFor({ name, deadlineAt }: Turn, runtime: Runtime): Asking {
+export function askingFor(turn: Turn, runtime: Runtime): Asking {
+  const { name, deadlineAt } = turn;
   const chain = chainFrom({ name, isStateless: true, request: { metadata: plainMetadata } });
-  return { runtime, deadlineAt, metadata: { chain } };
+  return { runtime, deadlineAt, metadata: { chain, readTag: turn.request.metadata.readTag } };
 }
 
 async function win(turn: Turn, runtime: Runtime, id: string, name: string): Promise<void> {

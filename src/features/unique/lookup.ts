@@ -16,7 +16,10 @@ export function lookUpFor(turn: Turn, runtime: Runtime, id: string): Promise<str
   return new TurnPromise(origin, (resolve, reject) => {
     lookUp(askingFor(turn, runtime), id).then(
       (key) => turn.resume(() => resolve(key)),
-      (error: unknown) => reject(turn.letPass(error)),
+      (error: unknown) => {
+        turn.noteFailedRead(error);
+        reject(turn.letPass(error));
+      },
     );
   });
 }

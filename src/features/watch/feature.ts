@@ -3,12 +3,35 @@
  */
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
+import { answering } from "../../runtime/operations.ts";
+import { anyPartition } from "./subscriptions/watchers.ts";
+import { Interests } from "./tracking/interests.ts";
+import { KeyInterests } from "./tracking/key-interests.ts";
+import { owedOperation, releaseOperation, reportOperation } from "./tracking/requests.ts";
 import { WatchServer } from "./watch-server.ts";
 
 export const watchFeature = (runtime: Runtime) => {
   const server = new WatchServer(runtime);
+  const { tracked } = server;
+  const interests = new Interests(runtime);
+  const keys = new KeyInterests(runtime, interests);
   return {
     server,
+    interests,
+    operations: {
+      ...answering(reportOperation, ({ input }) => tracked.receive(input)),
+      ...answering(owedOperation, ({ input }) => interests.owedTo(input)),
+      ...answering(releaseOperation, ({ input }) => {
+        interests.release(input);
+        return null;
+      }),
+    },
+    admit: (turn, entity) => {
+      const { readTag } = turn.request.metadata;
+      if (readTag !== "" && !turn.isStateless) keys.read(readTag, entity);
+      return undefined;
+    },
+    onSettled: (turn) => keys.settled(turn),
     onMessage: (client, message) => {
       if (message.type === "watch") server.watch(client, message);
       else if (message.type === "unwatch") server.unwatch(client.link, message.id);
@@ -21,10 +44,29 @@ export const watchFeature = (runtime: Runtime) => {
       else server.linkClosed(link);
     },
     onCommit: (_, { name }, cause) => {
-      if (cause !== "takeover") server.changed(name);
+      if (cause === "takeover") return;
+      server.changed(name);
+      keys.changed(name);
     },
     // Watchers resubscribe immediately, and so reach the current primary and code.
-    onPartition: (partition) => server.partitionEnded(partition),
+    onPartition: (partition) => {
+      server.partitionEnded(partition);
+      interests.doubt();
+    },
+    onNode: (event) => {
+      if (event.type === "reloaded") server.partitionEnded(anyPartition);
+      else if (event.type === "clock-set") interests.doubt();
+      else if (event.type === "linked" || event.type === "unlinked") {
+        tracked.doubt.raise();
+        interests.linkChanged(event.node);
+        // A node that was alone may have joined a cluster of an older format.
+        if (runtime.format.current < 11) server.partitionEnded(anyPartition);
+      }
+    },
+    pendingWork: (goal) =>
+      (goal === "settle" || goal === "quiesce") && (tracked.isBusy || interests.isBusy)
+        ? "updates watched queries"
+        : undefined,
     status: () => ({ watches: server.count }),
-  } satisfies Hooks & { server: WatchServer };
+  } satisfies Hooks & { server: WatchServer; interests: Interests };
 };

@@ -15,6 +15,7 @@ import type {
   WatchEndMessage,
   WatchMessage,
 } from "../../wire/messages.ts";
+import { watchFailureOf } from "./query-outcome.ts";
 import { SharedWatches, type Follower } from "./shared-watches.ts";
 
 type ForwardedNews = SnapshotMessage | SyncedMessage | WatchEndMessage;
@@ -190,10 +191,10 @@ class ForwardedWatch implements Follower<Shown> {
 
   end(thrown?: unknown): void {
     this.#ended();
-    const { code, message } =
+    const error =
       thrown instanceof LatticeError
         ? thrown
         : new LatticeError("unavailable", "this node cannot follow it now");
-    this.#link.send({ type: "watch-end", id: this.#id, code, message, primary: "" });
+    this.#link.send({ type: "watch-end", id: this.#id, ...watchFailureOf(error), primary: "" });
   }
 }

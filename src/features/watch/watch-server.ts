@@ -3,8 +3,7 @@
  * ordinary query turns, and updates each watcher once per tick. A client that reads too slowly
  * skips intermediate values.
  */
-import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
-import { noBytes } from "../../model/empty.ts";
+import { encodeValue } from "../../codec/value-bytes.ts";
 import { isSharedKind } from "../../model/documents.ts";
 import { limits } from "../../model/limits.ts";
 import type { Shape } from "../../definition/kinds.ts";
@@ -14,16 +13,20 @@ import type { FailedMigrations } from "../migration/failed-migrations.ts";
 import { migrationFeature } from "../migration/feature.ts";
 import { plainBroughtUp } from "../migration/migration.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
-import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import { logThrown } from "../../runtime/turns/turn-failures.ts";
 import type { SubmittedTurn } from "../../runtime/turns/turn-request.ts";
 import { textIntervalMs } from "./subscriptions/limits.ts";
 import type { Selection } from "./subscriptions/selection.ts";
-import { Watchers, type LiveEffect, type QueryOutcome } from "./subscriptions/watchers.ts";
+import {
+  anyPartition,
+  Watchers,
+  type LiveEffect,
+  type QueryOutcome,
+} from "./subscriptions/watchers.ts";
 import type { LinkId } from "./subscriptions/watcher.ts";
 import { plainMetadata, type CallMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
-import { entityName, type EntityName, type PartitionId } from "../../model/ids.ts";
+import { entityName, splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { checkKey } from "../../model/names.ts";
 import { denial, isGranted, type Principal } from "../../model/principal.ts";
 import type { Value } from "../../model/value.ts";
@@ -41,6 +44,9 @@ import type {
 import { ofNodes } from "../../runtime/clients/access.ts";
 import { ForwardedWatches } from "./forwarded-watches.ts";
 import { Syncs } from "./syncs.ts";
+import { queryOutcome } from "./query-outcome.ts";
+import type { ReadTag } from "./tracking/requests.ts";
+import { TrackedQueries } from "./tracking/tracked-queries.ts";
 import { WatchedExpiry } from "./watched-expiry.ts";
 
 /**
@@ -53,9 +59,9 @@ const arrivalsAtOnce = 64;
 
 /**
  * A function that computes a watched query's result directly, instead of going through the normal
- * execution of queries.
+ * execution of queries. Its reads carry the tag, which is "" until an upgrade is finished.
  */
-export type QueryRunner = (selection: Selection) => Promise<QueryOutcome>;
+export type QueryRunner = (selection: Selection, tag: ReadTag) => Promise<QueryOutcome>;
 
 /** Returns the input with which a principal's watch runs. Watches with equal inputs are shared. */
 export type InputBinder = (input: Uint8Array, principal: Principal) => Uint8Array;
@@ -63,6 +69,7 @@ export type InputBinder = (input: Uint8Array, principal: Principal) => Uint8Arra
 type WatchNews = SnapshotMessage | ChangeMessage | SyncedMessage | WatchEndMessage;
 
 export class WatchServer {
+  readonly tracked: TrackedQueries;
   readonly #runtime: Runtime;
   readonly #watchers: Watchers;
   readonly #forwarded: ForwardedWatches;
@@ -91,6 +98,16 @@ export class WatchServer {
       encode: encodeValue,
       read: (name, field) => this.#read(name, field),
       failed: (error) => defects.note(error),
+      abandoned: (selection) => this.tracked.forget(selection),
+    });
+    this.tracked = new TrackedQueries(runtime, {
+      tag,
+      run: (selection, readTag, done) => this.#runQuery(selection, readTag, done),
+      answered: (selection, outcome) => this.#answered(selection, outcome),
+      invalidate: (selection) => {
+        this.#watchers.invalidate(selection);
+        this.#flushSoon();
+      },
     });
     this.#syncs = new Syncs(runtime, {
       watchers: this.#watchers,
@@ -188,14 +205,16 @@ export class WatchServer {
   }
 
   #subscribe(link: LinkId, message: WatchMessage, who: string, isStaying: boolean): void {
-    const { addresses, partitions, routes } = this.#runtime;
+    const { addresses, partitions, routes, registry } = this.#runtime;
     const { id, functionName, key } = message;
-    const { partition } = addresses.of(functionName, key);
-    if (!partitions.isServing(partition) && isStaying && (message.query || message.field === "")) {
+    const { isStateless } = registry.find(functionName);
+    const partition = isStateless ? anyPartition : addresses.of(functionName, key).partition;
+    const isHere = isStateless || partitions.isServing(partition);
+    if (!isHere && isStaying && (message.query || message.field === "")) {
       this.#forwarded.watch(link, message, who);
       return;
     }
-    if (!partitions.isServing(partition)) {
+    if (!isHere) {
       this.#send(link, {
         type: "watch-end",
         id,
@@ -217,6 +236,8 @@ export class WatchServer {
           field: message.field,
           query: message.query,
           input: message.input,
+          // Without state, a query has to read other keys, which are told its principal.
+          principal: isStateless ? who : undefined,
           minIntervalMs: this.#minIntervalMs(functionName, message),
         },
       }),
@@ -286,13 +307,11 @@ export class WatchServer {
   #checkTarget({ functionName, field, query, input }: WatchMessage): void {
     const { registry, operations } = this.#runtime;
     const { shape, isStateless } = registry.find(functionName);
-    if (isStateless) {
+    if (query && !operations.isForClients(field)) this.#checkQuery(functionName, field);
+    else if (isStateless) {
       throw new LatticeError("invalid_argument", `${functionName} has no state to watch`);
     }
     if (query) {
-      if (!operations.isForClients(field) && !registry.operation(functionName, field).isQuery) {
-        throw new LatticeError("invalid_argument", `${functionName}.${field} is not a query`);
-      }
       if (input.length <= limits.watchInputBytesMax) return;
       const most = `${limits.watchInputBytesMax} bytes`;
       throw new LatticeError("too_large", `the input of a watched query has at most ${most}`);
@@ -300,6 +319,16 @@ export class WatchServer {
     if (field === "" || Object.hasOwn(shape, field)) return;
     const fields = Object.keys(shape).join(", ");
     throw new LatticeError("not_found", `${functionName} has no field ${field}; it has ${fields}`);
+  }
+
+  #checkQuery(functionName: string, name: string): void {
+    const { registry, format } = this.#runtime;
+    const operation = registry.operation(functionName, name);
+    if (!operation.isQuery)
+      throw new LatticeError("invalid_argument", `${functionName}.${name} is not a query`);
+    // A watch stores nothing, so it must not settle the format of a new cluster.
+    if (format.current < 11 && followsReads(operation.function))
+      format.require(11, "a watch that follows other keys");
   }
 
   #minIntervalMs(functionName: string, message: WatchMessage): number {
@@ -376,25 +405,35 @@ export class WatchServer {
   }
 
   #performOne(effect: LiveEffect): void {
-    if (effect.type === "query") this.#runQuery(effect.selection);
+    if (effect.type === "query") this.#startQuery(effect.selection);
     else if (effect.type === "cancel") this.#queries.get(effect.selection)?.cancel();
     else if (!this.#send(effect.link, effect.message)) {
       this.#watchers.needsResync(effect.link);
     }
   }
 
-  #runQuery(selection: Selection): void {
+  #startQuery(selection: Selection): void {
+    const { registry, format } = this.#runtime;
+    const { entity, field } = selection.target;
+    const { functionName } = splitEntityName(entity);
+    selection.isTracked =
+      format.current >= 11 &&
+      (this.#runners.has(field) || followsReads(registry.find(functionName)));
+    if (selection.isTracked) this.tracked.run(selection);
+    else this.#runQuery(selection, "", (outcome) => this.#answered(selection, outcome));
+  }
+
+  #runQuery(selection: Selection, tag: ReadTag, done: (outcome: QueryOutcome) => void): void {
     const { entity, field, input, principal } = selection.target;
     const run = this.#runners.get(field);
     if (run !== undefined) {
-      void run(selection).then((outcome) => {
-        this.#runtime.defects.run(() => this.#answered(selection, outcome));
-      });
+      void run(selection, tag).then((outcome) => this.#runtime.defects.run(() => done(outcome)));
       return;
     }
-    const metadata = watcherMetadata(principal ?? "");
+    const metadata = watcherMetadata(principal ?? "", tag);
     const address = this.#runtime.addresses.ofName(entity);
-    this.#expiry.show(this.#runtime.partitions.visible(address.partition, entity).entity);
+    if (tag === "")
+      this.#expiry.show(this.#runtime.partitions.visible(address.partition, entity).entity);
     const turn = this.#runtime.turns.submitOwn({
       metadata,
       address,
@@ -404,8 +443,7 @@ export class WatchServer {
       settle: (outcome) => {
         this.#queries.delete(selection);
         const isWrong = principal === undefined && metadata.isPersonal;
-        const result = isWrong ? ({ type: "personal" } as const) : queryOutcome(outcome);
-        this.#answered(selection, result);
+        done(isWrong ? { type: "personal" } : queryOutcome(outcome));
       },
     });
     if (selection.isRunning) this.#queries.set(selection, turn);
@@ -421,27 +459,8 @@ export class WatchServer {
   }
 }
 
-function queryOutcome(outcome: TurnOutcome): QueryOutcome {
-  switch (outcome.type) {
-    case "ok":
-      return {
-        type: "value",
-        reading: {
-          value:
-            outcome.value === noBytes || outcome.value.length === 0
-              ? undefined
-              : decodeValue(outcome.value),
-          degraded: outcome.degraded,
-        },
-      };
-    case "failed": {
-      const { code, message, retryable } = outcome.error;
-      return retryable ? { type: "later" } : { type: "failed", code, message };
-    }
-    case "degraded_offered":
-    case "late":
-      return { type: "later" };
-  }
+function followsReads({ isStateless, settings }: RegisteredFunction): boolean {
+  return isStateless || settings.watchReads === true;
 }
 
 /**
@@ -453,9 +472,10 @@ interface WatcherMetadata extends CallMetadata {
   isPersonal: boolean;
 }
 
-function watcherMetadata(principal: string): WatcherMetadata {
+function watcherMetadata(principal: string, readTag: ReadTag): WatcherMetadata {
   return {
     ...plainMetadata,
+    readTag,
     isPersonal: false,
     get principal() {
       this.isPersonal = true;

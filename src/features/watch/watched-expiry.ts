@@ -32,6 +32,12 @@ export class WatchedExpiry {
     return entity;
   }
 
+  forget(name: EntityName): void {
+    const job = this.#jobs.get(name);
+    if (job !== undefined) this.#runtime.scheduler.cancel(job);
+    this.#jobs.delete(name);
+  }
+
   #expired(name: EntityName): void {
     this.#jobs.delete(name);
     this.#changed(name);

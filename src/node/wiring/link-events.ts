@@ -42,6 +42,7 @@ export function linkEvents(parts: NodeParts): LinkEvents {
       parts.callsByPeer.get(peer.id)?.close();
       parts.callsByPeer.delete(peer.id);
       parts.partitions.linkDown(process);
+      parts.hooks.tellNode({ type: "unlinked", node: peer.id });
       // By then, an unanswered re-dial counts as a loss.
       parts.scheduler.after(unansweredRedialMs, () => {
         parts.partitions.peersChanged(process);

@@ -268,9 +268,9 @@ const nodeMadeInside = /[\t\n]/;
 function checkClientCall(call: CallMessage, trusted: string): void {
   const oversized = oversizedInput(call);
   if (oversized !== undefined) throw oversized;
-  const { caller, number, outbox, chain } = call.metadata;
+  const { caller, number, outbox, chain, readTag } = call.metadata;
   if (outbox) throw reserved("the flag `outbox`");
-  if (chain.length > 0) throw reserved("a chain of calls");
+  if (chain.length > 0 || readTag !== "") throw reserved("a chain of calls");
   if (call.piped && isInternalName(call.operation))
     throw reserved(`the operation ${call.operation.slice(0, 64)}`);
   // With the number 0, the caller is an idempotency key, which may be any string.

@@ -58,6 +58,7 @@ export const formatSteps = [
       "searches with in, ne, offset or arrays",
       "smaller uploads to a bucket",
       "unique values",
+      "watched queries that follow other keys",
     ],
   },
 ] as const satisfies readonly Step[];

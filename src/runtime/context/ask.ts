@@ -70,6 +70,7 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
  * to break a deadlock, so it also rolls back the handler's changes, even if the handler catches it.
  */
 export function passOnFailure(turn: Turn, error: LatticeError): LatticeError {
+  turn.noteFailedRead(error);
   const canCommit = !turn.isStateless && !turn.operation.isQuery;
   if (error.code === "aborted" && canCommit) turn.rollBack(error);
   // A timeout is no bug of the handler, so a send or timer is retried rather than set aside.

@@ -11,7 +11,7 @@
 import { stricterAcks, type Acks } from "../../model/acks.ts";
 import type { Trace } from "../../definition/contexts.ts";
 import { callId, type EntityName } from "../../model/ids.ts";
-import { LatticeError } from "../../model/error.ts";
+import { isCutShort, LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { newestPositions, type SeenPosition } from "../../model/log-position.ts";
 import { traceIdOf } from "../../model/traceparent.ts";
@@ -484,6 +484,16 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return this.#extras?.rollback;
   }
 
+  noteFailedRead(error: unknown): void {
+    if (error instanceof LatticeError && (isCutShort(error) || error.indeterminate))
+      this.#open().hasMissedRead = true;
+  }
+
+  /** Whether one of the turn's calls or searches was interrupted, so that another run may differ. */
+  get hasMissedRead(): boolean {
+    return this.#extras?.hasMissedRead === true;
+  }
+
   isRefusal(error: unknown): error is LatticeError {
     return error !== undefined && error === this.#extras?.refusal;
   }
@@ -522,6 +532,7 @@ class TurnExtras {
   endedBecause: LatticeError | undefined = undefined;
   rollback: Rollback | undefined = undefined;
   hadPrelude = false;
+  hasMissedRead = false;
   joined: Turn[] | undefined = undefined;
   relayed: Relayed | undefined = undefined;
   seen: readonly SeenPosition[] | undefined = undefined;

@@ -19,6 +19,7 @@ import {
   milliseconds,
   oneOf,
   prose,
+  since,
   struct,
   text,
   varint,
@@ -49,11 +50,13 @@ const ageIdBytesMax = 256;
  * second call. The paths of calls nested 16 deep still fit.
  */
 const pathBytesMax = 256;
+const readTagBytesMax = 512;
 
 const key = text(keyBytesMax);
 const ageId = text(ageIdBytesMax);
 const path = text(pathBytesMax);
 const chain: Field<readonly string[]> = list(text(entityBytesMax), limits.callDepthMax);
+const readTag = since(11, text(readTagBytesMax), "");
 /** An empty key table, for receivers that do not cache the keys of calls. */
 const noKeys: CallKeys = /* @__PURE__ */ new KeyTable();
 
@@ -125,7 +128,10 @@ export function writeCall(to: Outgoing, call: CallMessage): void {
     bytes.varint(metadata.ageTime);
     ageId.write(to, metadata.ageId);
   }
-  if ((present & parts.chain) !== 0) chain.write(to, metadata.chain);
+  if ((present & parts.chain) !== 0) {
+    chain.write(to, metadata.chain);
+    readTag.write(to, metadata.readTag);
+  }
   if (call.seen !== undefined) logPosition.write(to, call.seen);
   if (metadata.trace !== "") writeTraceparent(bytes, metadata.trace);
   if (metadata.principal !== "") names.write(bytes, metadata.principal);
@@ -138,7 +144,7 @@ function partsOf({ metadata, received, seen }: CallMessage, acks: number): numbe
     present |= parts.protection;
   if (acks !== 0) present |= parts.acks;
   if (metadata.ageTime !== 0 || metadata.ageId !== "") present |= parts.age;
-  if (metadata.chain.length > 0) present |= parts.chain;
+  if (metadata.chain.length > 0 || metadata.readTag !== "") present |= parts.chain;
   if (seen !== undefined) present |= parts.seen;
   if (metadata.trace !== "") present |= parts.trace;
   if (metadata.principal !== "") present |= parts.principal;
@@ -191,6 +197,7 @@ export function readCall(from: Incoming): CallMessage {
       ageId: ageText,
       chain: rare.chain,
       trace: rare.trace,
+      readTag: rare.readTag,
     },
     timeoutMs,
     received: protection.received,
@@ -221,10 +228,12 @@ function readProtection({ agreed, bytes, names }: Incoming, isProtected: boolean
   };
 }
 
-type Rare = Pick<CallMetadata, "chain" | "trace" | "principal"> & Pick<CallMessage, "seen">;
+type Rare = Pick<CallMetadata, "chain" | "readTag" | "trace" | "principal"> &
+  Pick<CallMessage, "seen">;
 
 const nothingRare: Rare = Object.freeze({
   chain: plainMetadata.chain,
+  readTag: "",
   seen: undefined,
   trace: "",
   principal: "",
@@ -233,6 +242,7 @@ const nothingRare: Rare = Object.freeze({
 function readRare(from: Incoming, present: number): Rare {
   return {
     chain: (present & parts.chain) === 0 ? plainMetadata.chain : chain.read(from),
+    readTag: (present & parts.chain) === 0 ? "" : readTag.read(from),
     seen: (present & parts.seen) === 0 ? undefined : logPosition.read(from),
     trace: (present & parts.trace) === 0 ? "" : readTraceparent(from.bytes),
     principal: (present & parts.principal) === 0 ? "" : from.names.read(from.bytes),

@@ -127,4 +127,5 @@ export const watchEndFields: FieldsOf<Omit<WatchEndMessage, "type">> = {
   code: oneOf(errorCodes),
   message: prose,
   primary: name,
+  data: { absent: since(11, optional(view), undefined) },
 };

@@ -167,8 +167,8 @@ export class Pages {
     const { functionName, principal } = request;
     if (principal !== undefined) registry.checkForClients(functionName, query);
     checkQuery(registry, functionName, query);
-    const { chain, trace, principal: id } = request.requester ?? plainMetadata;
-    const requester = { chain, trace, principal: principal?.id ?? id };
+    const { chain, trace, readTag, principal: id } = request.requester ?? plainMetadata;
+    const requester = { chain, trace, readTag, principal: principal?.id ?? id };
     return { query, input: input === undefined ? noBytes : encodeValue(input), requester };
   }
 

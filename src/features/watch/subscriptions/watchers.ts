@@ -11,7 +11,6 @@
  *      snapshot (new, unknown version) │ change (version still remembered)
  * ```
  */
-import type { ErrorCode } from "../../../model/error.ts";
 import type { EntityName, NodeId, PartitionId } from "../../../model/ids.ts";
 import type { Value } from "../../../model/value.ts";
 import type {
@@ -35,7 +34,12 @@ export interface WatchersOptions {
   readonly read: (entity: EntityName, field: string) => Reading;
   /** Reports an unexpected error that was thrown while computing a watched value. */
   readonly failed: (error: unknown) => void;
+  /** Called when a selection has lost its last watcher. */
+  readonly abandoned?: (selection: Selection) => void;
 }
+
+/** The partition of watches of functions without state, which any node serves. */
+export const anyPartition: PartitionId = -1;
 
 export interface WatchRequest {
   readonly link: LinkId;
@@ -66,12 +70,12 @@ export type QueryOutcome =
   /** The query could not run now and will be retried. Watchers are not notified. */
   | { readonly type: "later" }
   /** The query failed with a final error, which ends its watches. */
-  | { readonly type: "failed"; readonly code: ErrorCode; readonly message: string };
+  | ({ readonly type: "failed" } & WatchFailure);
+
+export type WatchFailure = Pick<WatchEndMessage, "code" | "message" | "data">;
 
 /** The reason that a client is given when its watch ends. */
-export interface WatchEnd {
-  readonly code: ErrorCode;
-  readonly message: string;
+export interface WatchEnd extends WatchFailure {
   /** The node that now serves the watched key, or "". */
   readonly primary: NodeId;
 }
@@ -138,7 +142,7 @@ export class Watchers {
   subscribe(request: WatchRequest): readonly LiveEffect[] {
     const { link, id, target } = request;
     const replaced = this.unsubscribe(link, id, 0);
-    const refusal = this.#refusal(link, target.entity);
+    const refusal = this.#refusal(request);
     if (refusal !== undefined) return [...replaced, endOf(link, id, overloaded(refusal))];
     const entity = this.#entityOf(target.entity, request.partition);
     const { principal, resume: version } = request;
@@ -154,6 +158,8 @@ export class Watchers {
     watcher: Omit<Watcher, "fromRun" | "isUrgent">,
   ): void {
     const selection = this.#selectionOf(entity, target);
+    // The news of a change that this watcher knows of may still be on its way from another node.
+    if (selection.isTracked) selection.isStale = true;
     // A pending sync has caught up only with the selection that the watcher comes from.
     if (watcher.synced !== undefined) selection.isStale = true;
     const watch = { ...watcher, selection, fromRun: 0, isUrgent: true };
@@ -234,9 +240,13 @@ export class Watchers {
   changed(name: EntityName): void {
     if (this.#entities.size === 0) return;
     for (const selection of this.#entities.get(name)?.selections.values() ?? []) {
-      selection.isStale = true;
-      if (selection.watchers.size > 0) this.#due.add(selection);
+      this.invalidate(selection);
     }
+  }
+
+  invalidate(selection: Selection): void {
+    selection.isStale = true;
+    if (selection.watchers.size > 0) this.#due.add(selection);
   }
 
   /** Ends a partition's watches and drops their versions, because this node no longer serves it. */
@@ -260,8 +270,8 @@ export class Watchers {
     if (!this.#isKnown(selection)) return [];
     if (outcome.type === "failed") {
       const effects: LiveEffect[] = [];
-      const { code, message } = outcome;
-      this.#endSelection(selection, { code, message, primary: "" }, effects);
+      const { type: _, ...failure } = outcome;
+      this.#endSelection(selection, { ...failure, primary: "" }, effects);
       return effects;
     }
     if (outcome.type === "personal") {
@@ -401,10 +411,10 @@ export class Watchers {
     return this.#entities.get(target.entity)?.selections.get(key) === selection;
   }
 
-  #refusal(link: LinkId, name: EntityName): string | undefined {
+  #refusal({ link, partition, target: { entity: name } }: WatchRequest): string | undefined {
     return crowding(name, {
       node: this.#count,
-      entity: this.#entities.get(name)?.watcherCount ?? 0,
+      entity: partition === anyPartition ? 0 : (this.#entities.get(name)?.watcherCount ?? 0),
       link: this.#links.get(link)?.size ?? 0,
     });
   }
@@ -424,6 +434,7 @@ export class Watchers {
     const entity = this.#entities.get(selection.target.entity);
     if (entity !== undefined) entity.watcherCount -= 1;
     this.#count -= 1;
+    if (selection.watchers.size === 0) this.#options.abandoned?.(selection);
   }
 
   #linger(selection: Selection, now: number): void {
@@ -479,6 +490,6 @@ function overloaded(message: string): WatchEnd {
   return { code: "overloaded", message, primary: "" };
 }
 
-function endOf(link: LinkId, id: number, { code, message, primary }: WatchEnd): LiveEffect {
-  return { type: "send", link, message: { type: "watch-end", id, code, message, primary } };
+function endOf(link: LinkId, id: number, why: WatchEnd): LiveEffect {
+  return { type: "send", link, message: { type: "watch-end", id, ...why } };
 }

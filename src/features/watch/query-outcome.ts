@@ -1,0 +1,21 @@
+/** Converts the end of a watched query's run into what happens to its watches. */
+import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
+import type { LatticeError } from "../../model/error.ts";
+import type { Value } from "../../model/value.ts";
+import type { TurnOutcome } from "../../runtime/turns/ports.ts";
+import type { QueryOutcome, WatchFailure } from "./subscriptions/watchers.ts";
+
+export function queryOutcome(outcome: TurnOutcome): QueryOutcome {
+  if (outcome.type === "failed") return failedOutcome(outcome.error);
+  if (outcome.type !== "ok") return { type: "later" };
+  const value = outcome.value.length === 0 ? undefined : decodeValue(outcome.value);
+  return { type: "value", reading: { value, degraded: outcome.degraded } };
+}
+
+export function failedOutcome(error: LatticeError): QueryOutcome {
+  return error.retryable ? { type: "later" } : { type: "failed", ...watchFailureOf(error) };
+}
+
+export function watchFailureOf({ code, message, data }: LatticeError): WatchFailure {
+  return { code, message, ...(data !== undefined && { data: encodeValue(data as Value) }) };
+}

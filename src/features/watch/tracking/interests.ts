@@ -1,0 +1,170 @@
+/**
+ * The side of read tracking that serves reads. An interest says that a run of a watched query has
+ * read something on this node. Whoever knows what was read fires the run's tag when it changes, and
+ * this class tells the run's host.
+ */
+import type { NodeId } from "../../../model/ids.ts";
+import type { Timer } from "../../../platform/platform.ts";
+import type { Runtime } from "../../../runtime/feature.ts";
+import { isReachable, mayBeAlive } from "./doubt.ts";
+import { Ledger } from "./ledger.ts";
+import {
+  gatherMs,
+  hostOf,
+  reportOperation,
+  requestOptions,
+  type ReadTag,
+  type Report,
+} from "./requests.ts";
+
+/** A node holds one interest for this much of its heap, which is several times what one takes. */
+const heapBytesPerInterest = 2_048;
+/** The pause before a run is repeated whose read has failed. */
+const readAgainMs = 1_000;
+
+interface Host {
+  readonly node: NodeId;
+  readonly ledger: Ledger;
+  /** Whether a report is under way, or waits to be repeated. */
+  isReporting: boolean;
+  timer: Timer | undefined;
+}
+
+export class Interests {
+  readonly #runtime: Runtime;
+  readonly #hosts = new Map<NodeId, Host>();
+  readonly #firingLater = new Set<ReadTag>();
+  readonly #beforeCatchUp: (() => void | Promise<void>)[] = [];
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+  }
+
+  get count(): number {
+    let count = 0;
+    for (const { ledger } of this.#hosts.values()) count += ledger.interestCount;
+    return count;
+  }
+
+  /** Whether a host within reach has yet to learn of a change. */
+  get isBusy(): boolean {
+    const hosts = [...this.#hosts.values()];
+    return hosts.some(({ node, ledger }) => ledger.isUrgent && isReachable(this.#runtime, node));
+  }
+
+  /**
+   * Records an interest, which must happen no later than its read.
+   * @param release is called once, possibly at once, when the interest is no longer needed
+   */
+  add(tag: ReadTag, release: () => void): void {
+    const host = this.#hostOf(tag);
+    host.ledger.add(tag, release);
+    if (this.count * heapBytesPerInterest > this.#runtime.platform.heapBytesMax)
+      host.ledger.fire(tag, "overloaded");
+    this.#plan(host);
+  }
+
+  /** Has a run repeated, and releases all its interests on this node. */
+  fire(tag: ReadTag): void {
+    const host = this.#hostOf(tag);
+    host.ledger.fire(tag, "changed");
+    this.#plan(host);
+  }
+
+  /** Has a run repeated after a pause, because it could not read all that it wanted. */
+  fireLater(tag: ReadTag): void {
+    if (this.#firingLater.has(tag)) return;
+    this.#firingLater.add(tag);
+    const timer = this.#runtime.scheduler.after(readAgainMs, () => this.fire(tag));
+    this.add(tag, () => {
+      timer.cancel();
+      this.#firingLater.delete(tag);
+    });
+  }
+
+  /** Has all runs repeated, because this node cannot tell what has changed. */
+  doubt(): void {
+    for (const host of this.#hosts.values()) {
+      host.ledger.doubt();
+      this.#plan(host);
+    }
+  }
+
+  release(tags: readonly ReadTag[]): void {
+    for (const tag of tags) this.#hosts.get(hostOf(tag))?.ledger.release([tag]);
+    for (const host of this.#hosts.values()) this.#plan(host);
+  }
+
+  linkChanged(node: NodeId): void {
+    const host = this.#hosts.get(node);
+    if (host === undefined) return;
+    host.ledger.reportAgain();
+    this.#plan(host);
+  }
+
+  /** Registers a function that fires the tags of commits which its caller has not examined yet. */
+  beforeCatchUp(examine: () => void | Promise<void>): void {
+    this.#beforeCatchUp.push(examine);
+  }
+
+  /** Returns the report that covers all commits so far. */
+  async owedTo(node: NodeId): Promise<Report> {
+    for (const examine of this.#beforeCatchUp) await examine();
+    for (const tag of this.#firingLater) if (hostOf(tag) === node) this.fire(tag);
+    return (this.#hosts.get(node)?.ledger ?? new Ledger()).report(this.#runtime.self);
+  }
+
+  #hostOf(tag: ReadTag): Host {
+    const node = hostOf(tag);
+    let host = this.#hosts.get(node);
+    if (host === undefined) {
+      host = { node, ledger: new Ledger(), isReporting: false, timer: undefined };
+      this.#hosts.set(node, host);
+    }
+    return host;
+  }
+
+  /** Schedules the next report to a host, or forgets a host for which nothing is left. */
+  #plan(host: Host): void {
+    const { ledger } = host;
+    if (host.isReporting) return;
+    if (ledger.isUrgent) this.#reportSoon(host);
+    else if (ledger.hasNews)
+      host.timer ??= this.#runtime.scheduler.after(gatherMs, () => this.#reportSoon(host));
+    else if (ledger.interestCount === 0) this.#forget(host);
+  }
+
+  #reportSoon(host: Host): void {
+    host.timer?.cancel();
+    host.timer = undefined;
+    host.isReporting = true;
+    this.#runtime.scheduler.defer(() => this.#report(host));
+  }
+
+  #report(host: Host): void {
+    const runtime = this.#runtime;
+    const { node, ledger } = host;
+    const report = ledger.report(runtime.self);
+    runtime.requests
+      .ask(node, reportOperation, report, requestOptions)
+      .then(
+        (over) => {
+          ledger.acknowledged(report, over);
+          host.isReporting = false;
+          this.#plan(host);
+        },
+        () => {
+          // A host that was only taken for dead runs all its queries again when it is linked.
+          if (!isReachable(runtime, node) && !mayBeAlive(runtime, node)) this.#forget(host);
+          else runtime.scheduler.after(gatherMs, () => this.#report(host));
+        },
+      )
+      .catch((error: unknown) => runtime.defects.note(error));
+  }
+
+  #forget({ node, ledger, timer }: Host): void {
+    timer?.cancel();
+    this.#hosts.delete(node);
+    ledger.release();
+  }
+}

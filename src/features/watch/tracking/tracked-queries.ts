@@ -1,0 +1,218 @@
+/**
+ * The host's side of read tracking: gives each run of a watched query a tag, and makes the query's
+ * selection stale when a node reports that tag, or when a report may have been lost.
+ */
+import type { NodeId } from "../../../model/ids.ts";
+import { limits } from "../../../model/limits.ts";
+import type { Timer } from "../../../platform/platform.ts";
+import type { Runtime } from "../../../runtime/feature.ts";
+import type { Selection } from "../subscriptions/selection.ts";
+import type { QueryOutcome } from "../subscriptions/watchers.ts";
+import { Doubt, isReachable } from "./doubt.ts";
+import {
+  gatherMs,
+  owedOperation,
+  readTagOf,
+  releaseOperation,
+  requestOptions,
+  tagsAtOnce,
+  type Cause,
+  type ReadTag,
+  type Report,
+} from "./requests.ts";
+import { RunQueue } from "./run-queue.ts";
+
+/** A query rests for twice as long as it has run, within these bounds. */
+const rest = { factor: 2, minMs: 10, maxMs: 1_000 };
+/** How often a host looks for doubt. After running all queries again, it waits longer. */
+const look = { everyMs: 250, perQueryMs: 2, maxMs: 5_000 };
+/** A watch ends when this many runs in a row time out, with no change of the cluster to blame. */
+const timeoutsMax = 3;
+/** How long `catchUp` waits for a node before it runs the query instead. */
+const owedTimeoutMs = 1_000;
+
+export interface TrackedQueriesOptions {
+  /** A prefix for tags that is unique to this process. */
+  readonly tag: string;
+  run(selection: Selection, tag: ReadTag, done: (outcome: QueryOutcome) => void): void;
+  answered(selection: Selection, outcome: QueryOutcome): void;
+  invalidate(selection: Selection): void;
+}
+
+interface Tracked {
+  readonly selection: Selection;
+  /** The tag of the latest run, or "" once that is known to be stale. */
+  tag: ReadTag;
+  /** The nodes that have reported interests under the tag. */
+  readonly holders: Set<NodeId>;
+  restsUntil: number;
+  timeoutCount: number;
+  refusal: QueryOutcome | undefined;
+}
+
+export class TrackedQueries {
+  readonly doubt: Doubt;
+  readonly #runtime: Runtime;
+  readonly #options: TrackedQueriesOptions;
+  readonly #queue: RunQueue<Tracked>;
+  readonly #bySelection = new Map<Selection, Tracked>();
+  readonly #byTag = new Map<ReadTag, Tracked>();
+  /** The runs that are over, by the node that has yet to be told. */
+  readonly #unreleased = new Map<NodeId, ReadTag[]>();
+  #runCount = 0;
+  #lookTimer: Timer | undefined;
+  /** The latest round of asking all nodes what they owe, and whether it has begun. */
+  #round = Promise.resolve(true);
+  #hasRoundBegun = true;
+
+  constructor(runtime: Runtime, options: TrackedQueriesOptions) {
+    this.#runtime = runtime;
+    this.#options = options;
+    this.doubt = new Doubt(runtime);
+    this.#queue = new RunQueue(runtime.scheduler, (tracked) => {
+      runtime.defects.run(() => this.#begin(tracked));
+    });
+  }
+
+  /** Whether a query is running, or about to. */
+  get isBusy(): boolean {
+    return this.#queue.isBusy || (this.#byTag.size > 0 && this.doubt.isRaised);
+  }
+
+  /** Runs a selection's query when its turn has come. */
+  run(selection: Selection): void {
+    const tracked = this.#bySelection.get(selection) ?? newTracked(selection);
+    this.#bySelection.set(selection, tracked);
+    this.#retire(tracked);
+    this.#queue.add(tracked, tracked.restsUntil - this.#runtime.platform.clock.now());
+  }
+
+  forget(selection: Selection): void {
+    const tracked = this.#bySelection.get(selection);
+    if (tracked === undefined) return;
+    this.#bySelection.delete(selection);
+    this.#queue.delete(tracked);
+    this.#retire(tracked);
+  }
+
+  /** Applies a node's report, and returns those of its held runs that are over. */
+  receive({ from, stale, held, doubtCount }: Report): ReadTag[] {
+    if (doubtCount > 0) this.doubt.raise();
+    for (const [tag, cause] of stale) {
+      const tracked = this.#byTag.get(tag);
+      if (tracked === undefined) continue;
+      tracked.refusal = refusalOf(cause, from);
+      this.#invalidate(tracked);
+    }
+    for (const tag of held) this.#byTag.get(tag)?.holders.add(from);
+    return held.filter((tag) => !this.#byTag.has(tag));
+  }
+
+  /**
+   * Resolves once a selection has been made stale, if a commit that was answered before now may have
+   * changed it. It never rejects. Callers share their requests to the other nodes.
+   */
+  async catchUp(selection: Selection): Promise<void> {
+    if (this.#hasRoundBegun) {
+      this.#hasRoundBegun = false;
+      this.#round = this.#round.then(() => this.#collect());
+    }
+    if (!(await this.#round)) this.#options.invalidate(selection);
+  }
+
+  /** Applies what all nodes owe this one. Returns false if something may be missing. */
+  async #collect(): Promise<boolean> {
+    const { requests, self } = this.#runtime;
+    this.#hasRoundBegun = true;
+    const asked = [self, ...requests.peers].map(async (node) => {
+      const report = await requests.ask(node, owedOperation, self, { timeoutMs: owedTimeoutMs });
+      this.receive(report);
+      return report.stale.length < tagsAtOnce;
+    });
+    const areWhole = await Promise.all(asked).catch(() => [false]);
+    return !areWhole.includes(false) && !this.doubt.exists;
+  }
+
+  #begin(tracked: Tracked): void {
+    const { platform, self, scheduler } = this.#runtime;
+    const { selection } = tracked;
+    const beganAt = platform.clock.now();
+    if (this.#byTag.size === 0) this.doubt.clear();
+    this.#lookTimer ??= scheduler.after(look.everyMs, this.#look);
+    tracked.tag = readTagOf(`${this.#options.tag}.${(++this.#runCount).toString(36)}`, self);
+    this.#byTag.set(tracked.tag, tracked);
+    const done = (outcome: QueryOutcome): void => {
+      const now = platform.clock.now();
+      const restMs = Math.max(rest.minMs, rest.factor * (now - beganAt));
+      tracked.restsUntil = now + Math.min(rest.maxMs, restMs);
+      this.#queue.delete(tracked);
+      const isTimeout = outcome.type === "failed" && outcome.code === "deadline_exceeded";
+      tracked.timeoutCount = isTimeout ? tracked.timeoutCount + 1 : 0;
+      const isRetried = isTimeout && tracked.timeoutCount < timeoutsMax;
+      this.#options.answered(selection, tracked.refusal ?? (isRetried ? later : outcome));
+    };
+    if (tracked.refusal === undefined) this.#options.run(selection, tracked.tag, done);
+    else done(tracked.refusal);
+  }
+
+  readonly #look = (): void => {
+    this.#lookTimer = undefined;
+    if (this.#bySelection.size === 0) return;
+    const doubted = this.doubt.exists ? [...this.#byTag.values()] : [];
+    this.doubt.clear();
+    const delayMs = Math.min(look.maxMs, look.everyMs + look.perQueryMs * doubted.length);
+    this.#lookTimer = this.#runtime.scheduler.after(delayMs, this.#look);
+    for (const tracked of doubted) {
+      tracked.timeoutCount = 0;
+      this.#invalidate(tracked);
+    }
+  };
+
+  #invalidate(tracked: Tracked): void {
+    this.#retire(tracked);
+    this.#options.invalidate(tracked.selection);
+  }
+
+  /** Stops tracking the latest run of a query. */
+  #retire(tracked: Tracked): void {
+    this.#byTag.delete(tracked.tag);
+    for (const node of tracked.holders) this.#releaseLater(node, [tracked.tag]);
+    tracked.holders.clear();
+    tracked.tag = "";
+  }
+
+  #releaseLater(node: NodeId, added: readonly ReadTag[]): void {
+    const { scheduler, requests } = this.#runtime;
+    // With its next link, the node reports again all that it holds.
+    if (!isReachable(this.#runtime, node)) return;
+    const tags = this.#unreleased.get(node) ?? [];
+    tags.push(...added);
+    if (this.#unreleased.has(node)) return;
+    this.#unreleased.set(node, tags);
+    scheduler.after(gatherMs, () => {
+      this.#unreleased.delete(node);
+      while (tags.length > 0) {
+        const some = tags.splice(-tagsAtOnce);
+        const sent = requests.ask(node, releaseOperation, some, requestOptions);
+        sent.catch(() => this.#releaseLater(node, some));
+      }
+    });
+  }
+}
+
+const later: QueryOutcome = { type: "later" };
+
+function newTracked(selection: Selection): Tracked {
+  const holders = new Set<NodeId>();
+  return { selection, tag: "", holders, restsUntil: 0, timeoutCount: 0, refusal: undefined };
+}
+
+function refusalOf(cause: Cause, node: NodeId): QueryOutcome | undefined {
+  if (cause === "changed") return undefined;
+  const message =
+    cause === "too_large"
+      ? `a watched query follows at most ${limits.watchedReadsMax} keys and searches on each ` +
+        "node: read one page at a time, use ctx.total, or call the query instead"
+      : `${node} has no memory to follow more reads: watch less, or use more nodes`;
+  return { type: "failed", code: cause, message };
+}
