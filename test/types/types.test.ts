@@ -9,6 +9,7 @@ import path from "node:path";
 import { test } from "node:test";
 import ts from "typescript";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
+import { definitionsInAnyOrder } from "./any-order.ts";
 
 const host: ts.ParseConfigFileHost = {
   ...ts.sys,
@@ -44,26 +45,22 @@ test("there are type tests", () => {
   assert.ok(files.length > 0);
 });
 
-const program = ts.createProgram(files, options);
-for (const file of files) {
+const planted = path.join(import.meta.dirname, "planted.ts");
+const anyOrder = path.join(import.meta.dirname, "any-order.generated.ts");
+const generated = new Map([
+  [planted, "// @ts-expect-error planted: this is no misuse\nexport const fine: number = 1;\n"],
+  [anyOrder, definitionsInAnyOrder()],
+]);
+const compilerHost = ts.createCompilerHost(options);
+compilerHost.readFile = (name) => generated.get(path.normalize(name)) ?? ts.sys.readFile(name);
+const program = ts.createProgram([...files, ...generated.keys()], options, compilerHost);
+
+for (const file of [...files, anyOrder]) {
   test(`${path.basename(file)} compiles, and every misuse in it does not`, () => {
     assert.deepEqual(complaints(program, file), []);
   });
 }
 
 test("a misuse that compiles would be noticed", () => {
-  const planted = path.join(import.meta.dirname, "planted.test-d.ts");
-  const text = "// @ts-expect-error planted: this is no misuse\nexport const fine: number = 1;\n";
-  const compilerHost = ts.createCompilerHost(options);
-  const { getSourceFile, fileExists, readFile } = compilerHost;
-  const probe = ts.createProgram([planted], options, {
-    ...compilerHost,
-    fileExists: (name) => name === planted || fileExists(name),
-    readFile: (name) => (name === planted ? text : readFile(name)),
-    getSourceFile: (name, languageVersion, ...rest) =>
-      name === planted
-        ? ts.createSourceFile(name, text, languageVersion)
-        : getSourceFile(name, languageVersion, ...rest),
-  });
-  assert.deepEqual(complaints(probe, planted), ["line 1: Unused '@ts-expect-error' directive."]);
+  assert.deepEqual(complaints(program, planted), ["line 1: Unused '@ts-expect-error' directive."]);
 });
