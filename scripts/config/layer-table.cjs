@@ -164,6 +164,11 @@ exports.layers = {
     libraries: ["yjs", "y-protocols"],
   },
   "client/offline": { imports: ["client/documents"], globals: ["globalThis"], libraries: ["idb"] },
+  stores: {
+    imports: ["model", "platform", "definition", "client"],
+    globals: ["setTimeout", "clearTimeout", "queueMicrotask"],
+  },
+  react: { imports: ["model", "client", "stores"], libraries: ["react"] },
   gateway: {
     imports: [
       "model",
@@ -247,6 +252,8 @@ exports.layers = {
       "client",
       "client/documents",
       "client/offline",
+      "stores",
+      "react",
       "gateway",
       "connectors",
       "testing",

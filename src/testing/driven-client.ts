@@ -4,6 +4,7 @@
  */
 import { loadDocuments, type Client } from "../client/client.ts";
 import { lazily } from "../client/searcher.ts";
+import { simulation, type Simulation } from "../client/simulation.ts";
 import { createHandle, stageOf, type HandleOf } from "../definition/calling/handle.ts";
 import type { CallOptions } from "../definition/calling/call-options.ts";
 import type { Watch } from "../definition/calling/watch.ts";
@@ -75,6 +76,7 @@ export function drivenClient<F>(driver: Driver, client: Client<F>): Client<F> {
         close: () => driver.time.settled(close()),
       });
     },
+    [simulation]: { client, timers: driver.time.timers } satisfies Simulation<F>,
     token: () => client.token(),
     status: () => client.status(),
     events: () => drivenIterator(driver, client.events()),

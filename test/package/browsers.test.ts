@@ -1,5 +1,5 @@
 /**
- * The application that `docs/browsers.md` shows, as its users have it: its server is a process, its page
+ * The application that `docs/browsers.md` and `docs/react.md` show, as its users have it: its server is a process, its page
  * is bundled with the packed package, and runs in a real browser.
  */
 import { spawn } from "node:child_process";
@@ -22,6 +22,10 @@ test(
     const project = await Project.create();
     const place = await placeOnFreePorts();
     const folder = writePage(project, "docs/browsers.md", place);
+    writePage(project, "docs/react.md", place);
+    const modules = path.join(repositoryRoot, "node_modules");
+    // The compiler checks only the components that a .ts file imports.
+    project.write("pages/browsers", { "all.ts": 'import "./page.tsx"; import "./posts.tsx";' });
     const types = { jsx: "react-jsx", lib: ["ES2023", "DOM", "DOM.Iterable"] };
     await compile(folder, types);
     await build({
@@ -31,7 +35,9 @@ test(
       bundle: true,
       format: "esm",
       jsx: "automatic",
-      nodePaths: [path.join(repositoryRoot, "node_modules")],
+      nodePaths: [modules],
+      // The hooks and React DOM must share one React.
+      alias: { react: path.join(modules, "react") },
       allowOverwrite: true,
       logLevel: "silent",
     });

@@ -13,6 +13,7 @@ import type { Project } from "./project.ts";
 /** Pages whose code is tested together with that of another page, in that page's folder. */
 const sharedFolders: Readonly<Record<string, string>> = {
   "long-work": "functions",
+  react: "browsers",
   timers: "functions",
   versions: "functions",
   monitoring: "operations",

@@ -1,0 +1,173 @@
+/** Binds the stores to React. */
+import {
+  createContext,
+  createElement,
+  useCallback,
+  useContext,
+  useInsertionEffect,
+  useMemo,
+  useRef,
+  useSyncExternalStore,
+  type ReactElement,
+  type ReactNode,
+} from "react";
+import type { Client } from "../client/client.ts";
+import type { ClientStatus } from "../client/presence.ts";
+import { LatticeError } from "../model/error.ts";
+import { callStore, type CallState } from "../stores/call-store.ts";
+import { connectionStore, disconnected } from "../stores/connection-store.ts";
+import type { Guess } from "../stores/guess.ts";
+import type { LivePage } from "../stores/page-items.ts";
+import { loading } from "../stores/shared-watch.ts";
+import {
+  pagesStore,
+  watchStore,
+  type PagesSource,
+  type PagesState,
+  type WatchSource,
+  type WatchState,
+  type WatchStore,
+} from "../stores/watch-store.ts";
+
+export interface WatchOptions<T> {
+  /** Keeps the last value while the watch for a new input is `loading`. @default false */
+  readonly keepPrevious?: boolean | undefined;
+  /** The value on the server, and while the component's first watch is `loading`. */
+  readonly initial?: T | undefined;
+}
+
+export type WatchResult<T> = WatchState<T> & {
+  /** Starts again after an error. */
+  readonly retry: () => void;
+};
+
+export type PagesResult<P extends LivePage> = WatchResult<P> & {
+  /** The items of all loaded pages; empty while there is no `value`. */
+  readonly items: readonly P["items"][number][];
+  readonly hasMore: boolean;
+  readonly isLoadingMore: boolean;
+  /** Adds a page, unless one is loading or there is none. */
+  readonly loadMore: () => void;
+};
+
+export interface CallResult<A extends unknown[], R> extends CallState {
+  /** Makes the call. It rejects on failure, which need not be handled, as `error` has it. */
+  readonly call: (...args: A) => Promise<R>;
+}
+
+/** The hooks for the functions `F`. They throw `failed_precondition` outside their provider. */
+export interface Hooks<F> {
+  /** Gives the hooks their client: `undefined` on the server, and a new one for each user. */
+  readonly ClientProvider: (props: {
+    readonly client: Client<F> | undefined;
+    readonly children?: ReactNode;
+  }) => ReactElement;
+  readonly useClient: () => Client<F> | undefined;
+  /** Follows the watch that `source` returns. Components with equal watches share one. */
+  readonly useWatch: <T>(
+    source: WatchSource<F, T>,
+    options?: WatchOptions<NoInfer<T>>,
+  ) => WatchResult<T>;
+  /** Follows a list that is loaded a page at a time. */
+  readonly usePages: <P extends LivePage>(
+    source: PagesSource<F, P>,
+    options?: WatchOptions<NoInfer<P>>,
+  ) => PagesResult<P>;
+  /** Wraps a call. The guesses of `optimistic` show until the watches include it, or it fails. */
+  readonly useCall: <A extends unknown[], R>(
+    send: (client: Client<F>, ...args: A) => PromiseLike<R>,
+    options?: NoInfer<{ readonly optimistic?: (guess: Guess<F>, ...args: A) => void }>,
+  ) => CallResult<A, R>;
+  readonly useConnection: () => ClientStatus;
+}
+
+const noItems = Object.freeze([]);
+
+/**
+ * Returns a provider and hooks that are typed for the functions `F`. Call it once, outside any
+ * component. The result holds no data, so a server may use it for all requests.
+ */
+export function createHooks<F>(): Hooks<F> {
+  const context = createContext<Client<F> | undefined | null>(null);
+  const useClient = (): Client<F> | undefined => {
+    const client = useContext(context);
+    if (client !== null) return client;
+    throw new LatticeError("failed_precondition", "put this component inside <ClientProvider>");
+  };
+  return {
+    ClientProvider: ({ client, children }) =>
+      createElement(context.Provider, { value: client ?? undefined }, children),
+    useClient,
+    useWatch<T>(source: WatchSource<F, T>, options?: WatchOptions<T>) {
+      const client = useClient();
+      return useWatchState<T>(client, useStable(client, watchStore(client, source)), options);
+    },
+    usePages(source, options) {
+      const client = useClient();
+      const store = useStable(client, pagesStore(client, source));
+      const state = useWatchState(client, store, options);
+      return {
+        ...state,
+        items: state.value?.items ?? noItems,
+        hasMore: Boolean(state.value?.cursor),
+        isLoadingMore: state.isLoadingMore ?? false,
+        loadMore: store.loadMore,
+      };
+    },
+    useCall: (send, options) => useCallState(useClient(), send, options?.optimistic),
+    useConnection() {
+      const client = useClient();
+      const store = useMemo(() => connectionStore(client), [client]);
+      return useSyncExternalStore(store.subscribe, store.get, () => disconnected);
+    },
+  };
+}
+
+/** Returns the store of an earlier render if it shows the same. */
+function useStable<S extends WatchStore<unknown>>(client: unknown, store: S): S {
+  return useMemo(() => store, [client, store.id]);
+}
+
+function useWatchState<T>(
+  client: unknown,
+  store: WatchStore<PagesState<T>>,
+  { keepPrevious = false, initial }: WatchOptions<T> = {},
+): PagesState<T> & WatchResult<T> {
+  let state = useSyncExternalStore(store.subscribe, store.get, () => loading as PagesState<T>);
+  // What the component last showed, from its first render with a client on.
+  const shown = useRef<{ client: unknown; id: string; value: T | undefined }>(undefined);
+  if (state.status === "loading") {
+    const last = shown.current;
+    if (last === undefined) state = { ...state, value: initial };
+    else if (last.client === client && (keepPrevious || last.id === store.id))
+      state = { ...state, value: last.value };
+  }
+  useInsertionEffect(() => {
+    if (client ?? shown.current) shown.current = { client, id: store.id, value: state.value };
+  });
+  return { ...state, retry: store.retry };
+}
+
+function useCallState<F, A extends unknown[], R>(
+  client: Client<F> | undefined,
+  send: (client: Client<F>, ...args: A) => PromiseLike<R>,
+  optimistic: ((guess: Guess<F>, ...args: A) => void) | undefined,
+): CallResult<A, R> {
+  const store = useMemo(() => callStore(client), [client]);
+  // `call` keeps its identity, yet sees the variables of the latest render.
+  const latest = useRef({ send, optimistic });
+  useInsertionEffect(() => {
+    latest.current = { send, optimistic };
+  });
+  const call = useCallback(
+    (...args: A) => {
+      const { current } = latest;
+      return store.call(
+        (connected) => current.send(connected, ...args),
+        (guess) => current.optimistic?.(guess, ...args),
+      );
+    },
+    [store],
+  );
+  return { ...useSyncExternalStore(store.subscribe, store.get, store.get), call };
+}

@@ -1,0 +1,49 @@
+/** The store for calls with optimistic updates. */
+import type { Client } from "../client/client.ts";
+import { LatticeError } from "../model/error.ts";
+import { changesOf, type Guess } from "./guess.ts";
+import { scopeOf } from "./scope.ts";
+import { Writable, type Store } from "./store.ts";
+
+export interface CallState {
+  /** Whether a call is waiting for its answer. */
+  readonly isPending: boolean;
+  /** The last failure, until the next call begins. A failed call throws a `LatticeError`. */
+  readonly error: (Error & Partial<LatticeError>) | undefined;
+}
+
+export interface CallStore<F> extends Store<CallState> {
+  /**
+   * Calls `send`, and returns its result. The guesses of `optimistic` show at once, until the
+   * watches include the call or it fails. A rejection need not be handled, as `error` has it.
+   */
+  readonly call: <R>(
+    send: (client: Client<F>) => PromiseLike<R>,
+    optimistic?: (guess: Guess<F>) => void,
+  ) => Promise<R>;
+}
+
+/** Returns a store that makes calls. Without a client, they fail with `unavailable`. */
+export function callStore<F>(client: Client<F> | undefined): CallStore<F> {
+  const state = new Writable<CallState>({ isPending: false, error: undefined });
+  let pendingCount = 0;
+  const count = (added: number, error?: unknown): void => {
+    pendingCount += added;
+    state.set({ isPending: pendingCount > 0, error: error as CallState["error"] });
+  };
+  return {
+    get: state.get,
+    subscribe: state.subscribe,
+    call(send, optimistic) {
+      count(1);
+      const result = client
+        ? scopeOf(client).calls.run(() => send(client), changesOf(client, optimistic))
+        : Promise.reject(new LatticeError("unavailable", "there is no client yet: connect first"));
+      result.then(
+        () => count(-1, state.get().error),
+        (error: unknown) => count(-1, error),
+      );
+      return result;
+    },
+  };
+}

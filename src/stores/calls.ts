@@ -1,0 +1,60 @@
+/** Sends the calls of a client's stores in order, and tells its watches how each call goes. */
+import type { Timer } from "../platform/platform.ts";
+import type { FeedTimers } from "./feed.ts";
+import type { Change } from "./guess.ts";
+import { holdMs, type OptimisticCall, type SharedWatch } from "./shared-watch.ts";
+
+export class Calls {
+  /** The calls that some watch may not include yet. */
+  readonly open = new Set<OptimisticCall>();
+  readonly #watches: ReadonlyMap<string, SharedWatch>;
+  readonly #timers: FeedTimers;
+  /** Each function lets one call be sent. */
+  readonly #queue: (() => void)[] = [];
+  #pauseTimer: Timer | undefined;
+
+  constructor(watches: ReadonlyMap<string, SharedWatch>, timers: FeedTimers) {
+    this.#watches = watches;
+    this.#timers = timers;
+  }
+
+  async run<R>(send: () => PromiseLike<R>, changes: readonly Change[]): Promise<R> {
+    const call: OptimisticCall = { changes, stage: "queued" };
+    this.open.add(call);
+    for (const watch of this.#watches.values()) watch.add(call);
+    await new Promise<void>((resolve) => {
+      this.#queue.push(resolve);
+      this.#sendUnlessPaused();
+    });
+    try {
+      call.stage = "sent";
+      const result = await send();
+      call.stage = "answered";
+      void this.#confirm(call);
+      return result;
+    } catch (error) {
+      this.open.delete(call);
+      for (const watch of this.#watches.values()) watch.undo(call);
+      this.#sendUnlessPaused();
+      throw error;
+    }
+  }
+
+  async #confirm(call: OptimisticCall): Promise<void> {
+    await Promise.all([...this.#watches.values()].map((watch) => watch.confirm(call)));
+    this.open.delete(call);
+    this.#sendUnlessPaused();
+  }
+
+  #sendUnlessPaused(): void {
+    if (this.#queue.length > 0 && [...this.#watches.values()].some((watch) => watch.needsPause))
+      this.#pauseTimer ??= this.#timers.after(holdMs, () => this.#send());
+    else this.#send();
+  }
+
+  #send(): void {
+    this.#pauseTimer?.cancel();
+    this.#pauseTimer = undefined;
+    for (const send of this.#queue.splice(0)) send();
+  }
+}

@@ -1,0 +1,117 @@
+/**
+ * The stores for a watch and for live pages. Creating one has no effect, so a component may do it in
+ * every render. Stores with the same id share a `SharedWatch` while they have subscribers.
+ */
+import type { Client } from "../client/client.ts";
+import type { Watch } from "../definition/calling/watch.ts";
+import { invalid } from "../definition/checks/options.ts";
+import type { LatticeError } from "../model/error.ts";
+import { WatchFeed } from "./feed.ts";
+import { valueId } from "./guess.ts";
+import { checkPage, distinct, type LivePage } from "./page-items.ts";
+import { PagesFeed } from "./pages-feed.ts";
+import { scopeOf, type Scope } from "./scope.ts";
+import { loading, SharedWatch, type SharedWatchOptions, type Snapshot } from "./shared-watch.ts";
+import { Writable, type Store } from "./store.ts";
+
+/** What a source returns in order to watch nothing, as in `id && client.get(…).watch()`. */
+export type Skip = undefined | null | false | "" | 0;
+
+export type WatchSource<F, T> = (client: Client<F>) => Watch<T> | Skip;
+
+/** Returns the watch of one page. `cursor` must reach `page()` of a search or a table unchanged. */
+export type PagesSource<F, P> = (client: Client<F>, cursor: string | undefined) => Watch<P> | Skip;
+
+/** The state of a watch. It stays `live` while the client reconnects. Values are frozen. */
+export type WatchState<T> =
+  | { readonly status: "skipped"; readonly value?: undefined; readonly error?: undefined }
+  | { readonly status: "loading"; readonly value?: T | undefined; readonly error?: undefined }
+  | { readonly status: "live"; readonly value: T; readonly error?: undefined }
+  | { readonly status: "error"; readonly value?: undefined; readonly error: LatticeError };
+
+/** The `value` is the first page, with the `items` of all pages, and a `cursor` if more may follow. */
+export type PagesState<P> = WatchState<P> & { readonly isLoadingMore?: boolean };
+
+export interface WatchStore<S> extends Store<S> {
+  /** Equal for those stores of a client that show the same. */
+  readonly id: string;
+  /** Starts again after an error. */
+  readonly retry: () => void;
+}
+
+export interface PagesStore<P> extends WatchStore<PagesState<P>> {
+  /** Adds a page, unless one is loading or there is none. */
+  readonly loadMore: () => void;
+}
+
+const skipped: Snapshot = { status: "skipped" };
+
+/** Returns the store of a watch. Without a client, it is `loading`. @throws what `source` throws */
+export function watchStore<F, T>(
+  client: Client<F> | undefined,
+  source: WatchSource<F, T>,
+): WatchStore<WatchState<T>> {
+  if (client === undefined) return fixedStore<T>(loading);
+  const scope = scopeOf(client);
+  const watch = source(scope.client);
+  if (!watch) return fixedStore<T>(skipped);
+  return sharedStore(scope, "watch", watch, {
+    open: (listener) => new WatchFeed(watch, scope.timers, listener),
+  });
+}
+
+/** Like `watchStore`, for a live list that is loaded a page at a time. */
+export function pagesStore<F, P extends LivePage>(
+  client: Client<F> | undefined,
+  source: PagesSource<F, P>,
+): PagesStore<P> {
+  if (client === undefined) return fixedStore(loading);
+  const scope = scopeOf(client);
+  const first = source(scope.client, undefined);
+  if (!first) return fixedStore(skipped);
+  const open = (cursor: string | undefined) => source(scope.client, cursor) as Watch<P>;
+  return sharedStore(scope, "pages", first, {
+    open: (listener) => new PagesFeed(open, scope.timers, listener),
+    normalize(page: P) {
+      checkPage(page);
+      return { ...page, items: distinct(page.items) };
+    },
+  });
+}
+
+function fixedStore<T>(snapshot: Snapshot): PagesStore<T> {
+  const { get, subscribe } = new Writable(snapshot as PagesState<T>);
+  return { id: snapshot.status, get, subscribe, retry: () => {}, loadMore: () => {} };
+}
+
+function sharedStore<F, T>(
+  { watches, calls, timers }: Scope<F>,
+  kind: "watch" | "pages",
+  { request }: Partial<Watch<T>>,
+  options: Pick<SharedWatchOptions, "open" | "normalize">,
+): PagesStore<T> {
+  if (typeof request !== "object")
+    throw invalid(kind, "the source must return the result of watch()");
+  const id = `${kind} ${request.options.maxUpdatesPerSecond ?? 0} ${valueId(request)}`;
+  return {
+    id,
+    get: () => (watches.get(id)?.state.get() ?? loading) as PagesState<T>,
+    retry: () => watches.get(id)?.start(calls.open),
+    loadMore: () => watches.get(id)?.loadMore(),
+    subscribe(listener) {
+      const watch = watches.get(id) ?? new SharedWatch({ ...options, request, timers });
+      watches.set(id, watch);
+      if (!watch.state.isUsed) watch.start(calls.open);
+      const unsubscribe = watch.state.subscribe(listener as (state: Snapshot) => void);
+      return () => {
+        unsubscribe();
+        // A component that takes another's place subscribes right afterward, and keeps the value.
+        queueMicrotask(() => {
+          if (watch.state.isUsed || watches.get(id) !== watch) return;
+          watches.delete(id);
+          watch.stop();
+        });
+      };
+    },
+  };
+}

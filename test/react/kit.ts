@@ -1,0 +1,6 @@
+/** All that depends on the version of React. `stage.ts` bundles this file once for each. */
+export { createElement, StrictMode, version } from "react";
+export { flushSync } from "react-dom";
+export { createRoot, hydrateRoot } from "react-dom/client";
+export { renderToString } from "react-dom/server";
+export { createHooks } from "../../src/entry/react.ts";
