@@ -41,7 +41,8 @@ export const watchFeature = (runtime: Runtime) => {
     },
     onConnection: ({ link }, event) => {
       if (event === "drained") server.drained(link);
-      else server.linkClosed(link);
+      else if (event === "closed") server.linkClosed(link);
+      else server.principalChanged(link);
     },
     onCommit: (_, { name }, cause) => {
       if (cause === "takeover") return;
