@@ -19,8 +19,10 @@ import {
 
 /** A node holds one interest for this much of its heap, which is several times what one takes. */
 const heapBytesPerInterest = 2_048;
-/** The pause before a run is repeated whose read has failed. */
+/** The pause before a run is repeated whose read has failed, or could not be recorded. */
 const readAgainMs = 1_000;
+const fullWarning =
+  "no memory to follow more reads, so some watched queries run every second: add memory or nodes";
 
 interface Host {
   readonly node: NodeId;
@@ -35,6 +37,7 @@ export class Interests {
   readonly #hosts = new Map<NodeId, Host>();
   readonly #firingLater = new Set<ReadTag>();
   readonly #beforeCatchUp: (() => void | Promise<void>)[] = [];
+  #wasFull = false;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -57,10 +60,20 @@ export class Interests {
    * @param release is called once, possibly at once, when the interest is no longer needed
    */
   add(tag: ReadTag, release: () => void): void {
+    const { heapBytesMax, logger } = this.#runtime.platform;
+    if (this.count * heapBytesPerInterest < heapBytesMax) {
+      this.#hold(tag, release);
+      return;
+    }
+    if (!this.#wasFull) logger.warn(fullWarning);
+    this.#wasFull = true;
+    release();
+    this.fireLater(tag);
+  }
+
+  #hold(tag: ReadTag, release: () => void): void {
     const host = this.#hostOf(tag);
     host.ledger.add(tag, release);
-    if (this.count * heapBytesPerInterest > this.#runtime.platform.heapBytesMax)
-      host.ledger.fire(tag, "overloaded");
     this.#plan(host);
   }
 
@@ -71,12 +84,12 @@ export class Interests {
     this.#plan(host);
   }
 
-  /** Has a run repeated after a pause, because it could not read all that it wanted. */
+  /** Has a run repeated after a pause, because one of its reads is not tracked. */
   fireLater(tag: ReadTag): void {
     if (this.#firingLater.has(tag)) return;
     this.#firingLater.add(tag);
     const timer = this.#runtime.scheduler.after(readAgainMs, () => this.fire(tag));
-    this.add(tag, () => {
+    this.#hold(tag, () => {
       timer.cancel();
       this.#firingLater.delete(tag);
     });

@@ -13,8 +13,8 @@ export function hostOf(tag: ReadTag): NodeId {
   return tag.slice(tag.indexOf("@") + 1);
 }
 
-/** Why a node no longer tracks a run: what it read has changed, or it has met a limit. */
-export type Cause = "changed" | "too_large" | "overloaded";
+/** Why a node no longer tracks a run: what it read has changed, or is too much. */
+export type Cause = "changed" | "too_large";
 
 /** What a node that has served reads owes their host. */
 export interface Report {

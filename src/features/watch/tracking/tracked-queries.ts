@@ -16,7 +16,6 @@ import {
   releaseOperation,
   requestOptions,
   tagsAtOnce,
-  type Cause,
   type ReadTag,
   type Report,
 } from "./requests.ts";
@@ -101,7 +100,7 @@ export class TrackedQueries {
     for (const [tag, cause] of stale) {
       const tracked = this.#byTag.get(tag);
       if (tracked === undefined) continue;
-      tracked.refusal = refusalOf(cause, from);
+      if (cause === "too_large") tracked.refusal = tooLarge;
       this.#invalidate(tracked);
     }
     for (const tag of held) this.#byTag.get(tag)?.holders.add(from);
@@ -201,18 +200,15 @@ export class TrackedQueries {
 }
 
 const later: QueryOutcome = { type: "later" };
+const tooLarge: QueryOutcome = {
+  type: "failed",
+  code: "too_large",
+  message:
+    `a watched query follows at most ${limits.watchedReadsMax} keys and searches on each node: ` +
+    "read one page at a time, use ctx.total, or call the query instead",
+};
 
 function newTracked(selection: Selection): Tracked {
   const holders = new Set<NodeId>();
   return { selection, tag: "", holders, restsUntil: 0, timeoutCount: 0, refusal: undefined };
-}
-
-function refusalOf(cause: Cause, node: NodeId): QueryOutcome | undefined {
-  if (cause === "changed") return undefined;
-  const message =
-    cause === "too_large"
-      ? `a watched query follows at most ${limits.watchedReadsMax} keys and searches on each ` +
-        "node: read one page at a time, use ctx.total, or call the query instead"
-      : `${node} has no memory to follow more reads: watch less, or use more nodes`;
-  return { type: "failed", code: cause, message };
 }
