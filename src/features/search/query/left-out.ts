@@ -54,6 +54,10 @@ function isMetAsNumber({ name, values, meets, expected }: Condition, row: Row): 
   if (values !== undefined || expected[0]?.type !== "number") return false;
   return someElement(
     row.values[name],
-    (value) => typeof value === "string" && /^-?\d+(?:\.\d+)?$/.test(value) && meets(Number(value)),
+    (value) => isNumeral(value) && meets(Number(value)),
   );
+}
+
+export function isNumeral(value: unknown): boolean {
+  return typeof value === "string" && /^-?\d+(?:\.\d+)?$/.test(value);
 }
