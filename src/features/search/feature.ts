@@ -7,11 +7,12 @@ import { answering } from "../../runtime/operations.ts";
 import { watchFeature } from "../watch/feature.ts";
 import { searchContext, stepSearcher, type SearchingStep } from "./context.ts";
 import { Indexes } from "./indexes.ts";
-import { bindWatcher, changesOperation, LiveSearches } from "./live-searches.ts";
+import { bindWatcher, LiveSearches } from "./live-searches.ts";
 import { OwnSearches } from "./own-searches.ts";
 import { checkMayList } from "./pages/access.ts";
 import { batchOperation, runBatch, skipUnlessMatching } from "./pages/batch.ts";
 import { findOf, isPaged, Pages } from "./pages/pages.ts";
+import { changesOperation, PolledSearches } from "./polled-searches.ts";
 import { queryOf } from "./query-of.ts";
 import { scanOperation, Searches } from "./searches.ts";
 
@@ -22,13 +23,17 @@ declare module "../../runtime/hooks.ts" {
 }
 
 export const searchFeature = (runtime: Runtime) => {
-  const watches = runtime.use(watchFeature).server;
+  const { server: watches, interests } = runtime.use(watchFeature);
   const indexes = new Indexes(runtime);
   const searches = new Searches(runtime, indexes);
   const pages = new Pages(runtime, searches);
   const own = new OwnSearches(runtime);
-  const live = new LiveSearches(runtime, indexes, pages, (name) => watches.changed(name));
-  watches.addRunner(searchOperation, (selection) => live.run(selection), bindWatcher);
+  const polled = new PolledSearches(runtime, indexes, (name) => watches.changed(name));
+  const live = new LiveSearches(runtime, pages, polled);
+  watches.addRunner(searchOperation, (selection, tag) => live.run(selection, tag), bindWatcher);
+  interests.beforeCatchUp(async () => {
+    for (const tracked of indexes.tracked) await tracked.catchUp();
+  });
   return {
     own,
     excerpts: indexes.excerpts,
@@ -53,15 +58,17 @@ export const searchFeature = (runtime: Runtime) => {
         },
       },
       ...answering(scanOperation, (request) => searches.scan(request)),
-      ...answering(changesOperation, (request) => live.changes(request)),
+      ...answering(changesOperation, (request) => polled.changes(request)),
       ...answering(batchOperation, (request) => runBatch(runtime, request)),
     },
     beforeHandler: (turn, entity) => skipUnlessMatching(turn, entity, runtime),
-    pendingWork: (goal) => (goal === "sleep" && own.takeUse() ? "is searching" : undefined),
+    pendingWork: (goal) => {
+      if (goal === "sleep") return own.takeUse() ? "is searching" : undefined;
+      const isBehind = goal !== "leave" && indexes.tracked.some(({ isBusy }) => isBusy);
+      return isBehind ? "updates watched searches" : undefined;
+    },
     onCommit: (partition, { name }, cause) => {
-      if (cause !== "commit") return;
-      indexes.changed(partition, name);
-      live.changedKeys.add(name);
+      if (cause === "commit") indexes.changed(partition, name);
     },
     onPacked: (partition, entity) => indexes.packed(partition, entity),
     onPartition: (partition) => indexes.reset(partition),

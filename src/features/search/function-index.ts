@@ -5,6 +5,7 @@ import type { Runtime } from "../../runtime/feature.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { logThrown } from "../../runtime/turns/turn-failures.ts";
 import type { Entity } from "../../state/entity.ts";
+import type { ReadTag } from "../watch/tracking/requests.ts";
 import type { Excerpts } from "./excerpts.ts";
 import type { IndexStats } from "./index-stats.ts";
 import { indexNamesOf, type Computed } from "./indexed-values.ts";
@@ -21,6 +22,7 @@ import { SortedList } from "./query/sorted-list.ts";
 import { spanOf, type Span } from "./query/spans.ts";
 import { searchTable, type Scope } from "./query/table-search.ts";
 import { digestOf, hasTag } from "./shares.ts";
+import { TrackedSearches } from "./tracked-searches.ts";
 
 /** The minimum time between logged failures of an index, which usually fails for many keys at once. */
 const failureLogMs = 10_000;
@@ -42,7 +44,8 @@ interface Coverage extends Scope {
 export class FunctionIndex {
   readonly registered: RegisteredFunction;
   readonly table: IndexTable;
-  /** The index's recent changes. They are recorded only once a search has been watched. */
+  readonly tracked: TrackedSearches;
+  /** The index's recent changes. They are recorded only once a search has been polled for. */
   log: ChangeLog | undefined;
   readonly #runtime: Runtime;
   readonly #excerpts: Excerpts;
@@ -74,6 +77,11 @@ export class FunctionIndex {
     this.#runtime = runtime;
     this.#excerpts = excerpts;
     this.#onWork = onWork;
+    this.tracked = new TrackedSearches(runtime, this);
+  }
+
+  get nextExpiryAt(): number {
+    return this.#expiring.size === 0 ? Infinity : (this.#expiring.valueAt(0) as number);
   }
 
   /** A number that rises whenever a partition may have ceased to be searchable. */
@@ -116,6 +124,7 @@ export class FunctionIndex {
     const index = this.#led.get(partition);
     if (index === undefined) return;
     index.changed(name);
+    this.tracked.changed();
     this.#noteBehind(index);
   }
 
@@ -158,7 +167,11 @@ export class FunctionIndex {
   }
 
   /** Searches those of the partitions that are ready, including all acknowledged changes. */
-  *read(query: FindQuery | TotalQuery, asked: readonly PartitionId[]): Generator<void, Reading> {
+  *read(
+    query: FindQuery | TotalQuery,
+    asked: readonly PartitionId[],
+    tag: ReadTag,
+  ): Generator<void, Reading> {
     yield* this.catchUp();
     const coverage = this.#coverageOf(asked);
     const { left, partitions } = coverage;
@@ -173,7 +186,9 @@ export class FunctionIndex {
       isTagged || (isAll && resetCount === this.#resetCount) ? undefined : coverage;
     this.#reading.push(coverage);
     try {
-      const found = yield* searchTable(this.table, query, scopeNow);
+      const found = yield* tag === ""
+        ? searchTable(this.table, query, scopeNow)
+        : this.#searchTracked(query, scopeNow, tag);
       const leftOut = addLeftOut(found.leftOut, yield* this.#failures(query.prefix, scopeNow));
       return { left, isBuilding, ...found, ...(leftOut && { leftOut }) };
     } finally {
@@ -199,6 +214,28 @@ export class FunctionIndex {
       [...this.#behind].filter(({ isBuilt }) => !isBuilt).length +
       [...this.#lost].filter((partition) => this.#runtime.partitions.isPrimary(partition)).length;
     return { keys, bytes: rowBytes + views.bytes, failures: this.#failed.size, building };
+  }
+
+  *#searchTracked(
+    query: FindQuery | TotalQuery,
+    scopeNow: () => Scope | undefined,
+    tag: ReadTag,
+  ): Generator<void, Found> {
+    const resetCount = this.#resetCount;
+    let until: Row | undefined;
+    try {
+      if (query.type === "total") return yield* searchTable(this.table, query, scopeNow);
+      // One more match tells how far writes matter. Merging drops it again.
+      const found = yield* searchTable(this.table, { ...query, limit: query.limit + 1 }, scopeNow);
+      until = (found.part as Page<Row>).items[query.limit];
+      return found;
+    } finally {
+      // A refusal depends on the rows too, and a query may catch it.
+      this.tracked.add(tag, { query, until });
+      // Partitions may have moved, and keys changed, while the search paused.
+      if (resetCount !== this.#resetCount) this.tracked.touchAll();
+      else if (this.#behind.size > 0) this.tracked.changed();
+    }
   }
 
   *#failures(
@@ -250,7 +287,7 @@ export class FunctionIndex {
 
   /** Marks the expired keys of one partition. Returns false if no partition has any. */
   #noteExpired(now: number): boolean {
-    if (this.#expiring.size === 0 || (this.#expiring.valueAt(0) as number) > now) return false;
+    if (this.nextExpiryAt > now) return false;
     const index = this.#expiring.itemAt(0);
     index.noteExpired(now);
     this.#noteBehind(index);
@@ -272,16 +309,21 @@ export class FunctionIndex {
     for (const partition of swept) if (!this.#hasRowsOf(partition)) this.reset(partition);
   }
 
+  #announce(rows: readonly Row[]): void {
+    this.log?.add(rows);
+    this.tracked.touch(rows);
+  }
+
   #store(
     partition: PartitionId,
     key: string,
     { values, unindexed, reason, error }: Computed,
   ): void {
     const rows = this.table.set(partition, key, values, unindexed);
-    this.log?.add(rows);
+    this.#announce(rows);
     if (this.#failed.set(partition, key, reason && { reason }).length === 0) return;
     // None of the key's values is known, so it concerns every watched search of its prefix.
-    this.log?.add([{ key, values: {}, unindexed: indexNamesOf(this.registered) }]);
+    this.#announce([{ key, values: {}, unindexed: indexNamesOf(this.registered) }]);
     const { clock, logger } = this.#runtime.platform;
     if (error === undefined || clock.now() < this.#failureLoggedAt + failureLogMs) return;
     this.#failureLoggedAt = clock.now();

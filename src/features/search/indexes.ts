@@ -22,6 +22,7 @@ import { Excerpts } from "./excerpts.ts";
 import { FunctionIndex, type Reading } from "./function-index.ts";
 import { visibleUntil } from "./partition-index.ts";
 import { hasTag } from "./shares.ts";
+import type { TrackedSearches } from "./tracked-searches.ts";
 
 /**
  * The pace of background indexing: how many keys are indexed at a time, and the pauses in between.
@@ -51,6 +52,10 @@ export class Indexes {
       for (const index of this.#indexed.values()) index.retryFailed();
     });
     this.rebuild();
+  }
+
+  get tracked(): readonly TrackedSearches[] {
+    return Array.from(this.#indexed.values(), ({ tracked }) => tracked);
   }
 
   /** Rebuilds all indexes, after the definitions have changed or the cluster's clock was set. */

@@ -4,6 +4,7 @@ import type { PartitionId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { NodeRequest } from "../../runtime/operations.ts";
+import type { ReadTag } from "../watch/tracking/requests.ts";
 import type { FunctionIndex, Reading } from "./function-index.ts";
 import type { Indexes } from "./indexes.ts";
 import { pageLimit } from "./query/answer.ts";
@@ -36,9 +37,10 @@ export class Scanner {
     { functionName, isWanted }: NodeRequest,
     query: Query,
     partitions: readonly PartitionId[],
+    tag: ReadTag = "",
   ): Promise<Scanned> {
     const { pacer } = this.#runtime;
-    const steps = this.#steps(functionName, query, partitions);
+    const steps = this.#steps(functionName, query, partitions, tag);
     for (;;) {
       if (pacer.mustWait()) await pacer.wait(functionName);
       const step = isWanted()
@@ -52,6 +54,7 @@ export class Scanner {
     functionName: string,
     query: Query,
     partitions: readonly PartitionId[],
+    tag: ReadTag,
   ): Generator<void, Scanned> {
     const { registry, format } = this.#runtime;
     const { version } = registry.find(functionName).settings;
@@ -67,7 +70,7 @@ export class Scanner {
         : query.needs;
     const index = this.#indexWith(functionName, names);
     const { columns } = index.table;
-    const reading = yield* index.read(this.#limited(query, partitions.length), partitions);
+    const reading = yield* index.read(this.#limited(query, partitions.length), partitions, tag);
     if (format.current < listsSince && names.some((name) => columns.get(name)!.hasArrays))
       format.require(listsSince, "a search by an array");
     const types = expectedTypesOf(query).map((expected) =>

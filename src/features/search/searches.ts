@@ -9,6 +9,8 @@ import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { NodeRequest, RequestName } from "../../runtime/operations.ts";
+import { watchFeature } from "../watch/feature.ts";
+import type { ReadTag } from "../watch/tracking/requests.ts";
 import { answerTo, TotalMerger, type Part } from "./query/answer.ts";
 import { typeMismatch } from "./query/expected-types.ts";
 import { addLeftOut } from "./query/left-out.ts";
@@ -42,6 +44,7 @@ interface Scan {
   readonly search: unknown;
   /** The partitions to search, or their digest (see `Share`). */
   readonly partitions: readonly PartitionId[] | string;
+  readonly readTag?: ReadTag;
 }
 
 interface Gathering {
@@ -77,14 +80,14 @@ export class Searches {
 
   /** Answers another node's request for this node's part of a search. */
   async scan(request: NodeRequest<Scan>): Promise<Scanned | null> {
-    const { search, partitions: asked } = request.input;
+    const { search, partitions: asked, readTag } = request.input;
     const query = queryOf(this.#runtime.registry.find(request.functionName), search);
     const partitions =
       typeof asked === "string"
         ? this.#shares.all.find(({ digest }) => digest === asked)?.partitions
         : asked;
     if (partitions === undefined) return null;
-    const scanned = await this.#scanner.scan(request, query, partitions);
+    const scanned = await this.#scanner.scan(request, query, partitions, readTag);
     // Merging cuts the page to a size that can be sent.
     return query.type === "find" ? { ...scanned, part: merged(query, [scanned]) } : scanned;
   }
@@ -136,6 +139,10 @@ export class Searches {
     if (hasTag(query.prefix) && mismatchIn(gathering))
       gathering = await this.#rounds(request, query, this.#shares.all);
     const mismatch = mismatchIn(gathering);
+    const readTag = request.requester?.readTag;
+    // No node reports when a partition returns, or when the index gains a type.
+    if (readTag && (mismatch !== undefined || gathering.missing.length > 0))
+      this.#runtime.use(watchFeature).interests.fireLater(readTag);
     if (mismatch !== undefined) throw mismatch;
     return gathering;
   }
@@ -168,12 +175,13 @@ export class Searches {
     share: Share,
     timeoutMs: number,
   ): Promise<readonly PartitionId[]> {
+    const { request, query } = gathering;
     const { node, partitions } = share;
     if (node === "") return partitions;
     try {
       const scanned = await (node === this.#runtime.self
-        ? this.#scanner.scan(gathering.request, gathering.query, partitions)
-        : this.#send(gathering.request, share, timeoutMs));
+        ? this.#scanner.scan(request, query, partitions, request.requester?.readTag)
+        : this.#send(request, share, timeoutMs));
       const { left, isBuilding } = scanned;
       if (left.length < partitions.length) gathering.answers.push(scanned);
       if (isBuilding) gathering.problem = `${node} is building the index`;
@@ -196,8 +204,10 @@ export class Searches {
     const isWanted = (): boolean =>
       request.isWanted() && partitions.some((partition) => routes.primaryOf(partition) === node);
     const options = { functionName: request.functionName, timeoutMs, isWanted };
+    const readTag = request.requester?.readTag;
+    const scan = { search: request.input, ...(readTag && { readTag }) };
     const ask = (asked: Scan["partitions"]): Promise<Scanned | null> =>
-      requests.ask(node, scanOperation, { search: request.input, partitions: asked }, options);
+      requests.ask(node, scanOperation, { partitions: asked, ...scan }, options);
     const scanned =
       digest !== undefined && format.speaks(node, listsSince) ? await ask(digest) : null;
     return scanned ?? (await ask(partitions))!;

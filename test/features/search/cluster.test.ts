@@ -167,13 +167,14 @@ describe("total", () => {
       ],
     });
     const next = nextOf(total.watch());
-    await next();
+    assert.ok((await next()).at >= at);
     await cluster.advance(5_000);
     await client.get("order", "small").add({ customer: "ann", amount: 1 });
     await cluster.advance(5_000);
-    assert.ok((await next()).at < at + 5_000);
+    // A needless run would have yielded the old sum, with a new time.
+    const changed = next();
     await client.get("order", "small").add({ customer: "ann", amount: 1 });
-    assert.equal((await next()).sum, 16);
+    assert.equal((await changed).sum, 16);
   });
 
   it("has what both sides of a split wrote, once that has healed", async () => {

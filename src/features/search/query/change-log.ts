@@ -1,6 +1,6 @@
 /**
  * Logs the rows recently added to or removed from one function's index on one node, to find the
- * watched searches that they affect.
+ * polled searches that they affect.
  */
 import type { IndexValue } from "../../../definition/search.ts";
 import { unusableValue } from "./left-out.ts";

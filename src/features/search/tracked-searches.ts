@@ -1,0 +1,100 @@
+/**
+ * The searches that watched queries have made in one index of this node. An index is otherwise
+ * updated at leisure, so this class also has it catch up soon after each commit and expiry.
+ */
+import type { Runtime } from "../../runtime/feature.ts";
+import { newJob } from "../../runtime/scheduler/scheduler.ts";
+import { watchFeature } from "../watch/feature.ts";
+import type { Interests } from "../watch/tracking/interests.ts";
+import type { ReadTag } from "../watch/tracking/requests.ts";
+import { SearchInterests, type SearchInterest } from "./query/interests.ts";
+import type { Row } from "./query/row.ts";
+
+/** How long commits are gathered, so that a busy key is indexed once for many of them. */
+const gatherMs = 10;
+
+interface TrackedIndex {
+  readonly registered: { readonly name: string };
+  /** The cluster time at which the next key expires, or `Infinity`. */
+  readonly nextExpiryAt: number;
+  catchUp(): Iterator<void>;
+}
+
+export class TrackedSearches {
+  readonly #runtime: Runtime;
+  readonly #index: TrackedIndex;
+  readonly #interests: Interests;
+  readonly #searches = new SearchInterests<SearchInterest & { readonly tag: ReadTag }>();
+  readonly #expiry = { ...newJob(() => this.changed()), isUpkeep: true };
+  #hasChanged = false;
+  #isBusy = false;
+
+  constructor(runtime: Runtime, index: TrackedIndex) {
+    this.#runtime = runtime;
+    this.#index = index;
+    this.#interests = runtime.use(watchFeature).interests;
+  }
+
+  /** Whether changes are yet to be examined. */
+  get isBusy(): boolean {
+    return this.#isBusy;
+  }
+
+  /** Records a search, before the index can change again. */
+  add(tag: ReadTag, interest: SearchInterest): void {
+    const search = { tag, ...interest };
+    this.#searches.add(search);
+    this.#awaitExpiry();
+    this.#interests.add(tag, () => {
+      this.#searches.delete(search);
+      if (this.#searches.size === 0) this.#runtime.scheduler.cancel(this.#expiry);
+    });
+  }
+
+  /** Has the searches repeated that these added or removed rows concern. */
+  touch(rows: readonly Row[]): void {
+    if (this.#searches.size === 0) return;
+    for (const row of rows)
+      for (const { tag } of this.#searches.touchedBy(row)) this.#interests.fire(tag);
+  }
+
+  /** Has all searches repeated, because the index cannot tell what has changed. */
+  touchAll(): void {
+    for (const { tag } of this.#searches.all()) this.#interests.fire(tag);
+  }
+
+  /** Notes that the index is behind. */
+  changed(): void {
+    if (this.#searches.size === 0) return;
+    this.#hasChanged = true;
+    if (this.#isBusy) return;
+    this.#isBusy = true;
+    this.#runtime.scheduler.after(gatherMs, () => {
+      this.#hasChanged = false;
+      void this.catchUp().then(() => {
+        this.#isBusy = false;
+        if (this.#hasChanged) this.changed();
+      });
+    });
+  }
+
+  /** Resolves when all commits and expiries so far have touched their searches. Never rejects. */
+  async catchUp(): Promise<void> {
+    const { pacer } = this.#runtime;
+    const steps = this.#index.catchUp();
+    try {
+      while (this.#searches.size > 0 && steps.next().done !== true)
+        if (pacer.mustWait()) await pacer.wait(this.#index.registered.name);
+    } catch {
+      // A cold key could not be read. The searches meet the same error, and report it.
+      this.touchAll();
+    }
+    this.#awaitExpiry();
+  }
+
+  #awaitExpiry(): void {
+    const { nextExpiryAt } = this.#index;
+    if (nextExpiryAt < this.#expiry.dueAt && this.#searches.size > 0 && !this.#runtime.isHeld())
+      this.#runtime.scheduler.at(nextExpiryAt, this.#expiry);
+  }
+}
