@@ -9,6 +9,7 @@ import { bucketBench } from "./cluster/bucket/bench.ts";
 import { coldKeysBench } from "./cluster/cold-keys/bench.ts";
 import { comparisons } from "./cluster/comparisons.ts";
 import { idleBench } from "./cluster/idle/bench.ts";
+import { liveListsBench } from "./cluster/live-lists/bench.ts";
 import { realworldBench } from "./cluster/realworld/bench.ts";
 import { coldReadsName, storedKeysBench } from "./cluster/stored-keys/bench.ts";
 import { tablesBench } from "./cluster/tables-bench.ts";
@@ -186,6 +187,8 @@ async function moreTargets(bench: ClusterBench, options: BenchArguments) {
       return (await import("./cluster/stored-keys/targets.ts")).measureStoredKeys(smoke);
     case coldReadsName:
       return (await import("./cluster/stored-keys/targets.ts")).compareColdReads(against!, smoke);
+    case liveListsBench.name:
+      return (await import("./cluster/live-lists/targets.ts")).measureLiveLists(options, smoke);
     case idleBench.name:
       return (await import("./cluster/idle/targets.ts")).measureIdle(options, smoke);
     default:

@@ -11,6 +11,7 @@ import { coldKeysBench } from "./cold-keys/bench.ts";
 import { copiesBench } from "./copies-bench.ts";
 import { flowBench } from "./flow-bench.ts";
 import { idleBench } from "./idle/bench.ts";
+import { liveListsBench } from "./live-lists/bench.ts";
 import { overloadBench } from "./overload-bench.ts";
 import { durableSteps, inMemory, onDisk } from "./peer-benches.ts";
 import { realworldBench } from "./realworld/bench.ts";
@@ -449,6 +450,7 @@ export const clusterBenches: readonly ClusterBench[] = [
   cartsBench,
   storedKeysBench,
   idleBench,
+  liveListsBench,
   coldKeysBench,
   bucketBench,
   realworldBench,

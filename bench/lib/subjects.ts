@@ -61,6 +61,7 @@ const subjects = {
   "one-busy": [1, busy],
   "three-busy": [3, busy],
   tables: [3, async () => (await import("../cluster/tables.ts")).tables],
+  tracker: [3, async () => (await import("../cluster/live-lists/tracker.ts")).tracker],
   realworld: [1, async () => (await sites()).onLatticework],
   "realworld-postgres": [1, async () => (await sites()).onPostgres],
   orders: [1, async () => (await orders()).orders],
