@@ -5,6 +5,7 @@ import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
 import { answering } from "../../runtime/operations.ts";
 import { anyPartition } from "./subscriptions/watchers.ts";
+import { EarlyAnswers } from "./tracking/early-answers.ts";
 import { Interests } from "./tracking/interests.ts";
 import { KeyInterests } from "./tracking/key-interests.ts";
 import { owedOperation, releaseOperation, reportOperation } from "./tracking/requests.ts";
@@ -15,6 +16,8 @@ export const watchFeature = (runtime: Runtime) => {
   const { tracked } = server;
   const interests = new Interests(runtime);
   const keys = new KeyInterests(runtime, interests);
+  const early = new EarlyAnswers(runtime);
+  interests.beforeCatchUp(() => early.announced());
   return {
     server,
     interests,
@@ -31,7 +34,10 @@ export const watchFeature = (runtime: Runtime) => {
       if (readTag !== "" && !turn.isStateless) keys.read(readTag, entity);
       return undefined;
     },
-    onSettled: (turn) => keys.settled(turn),
+    onSettled: (turn) => {
+      keys.settled(turn);
+      early.settled(turn);
+    },
     onMessage: (client, message) => {
       if (message.type === "watch") server.watch(client, message);
       else if (message.type === "unwatch") server.unwatch(client.link, message.id);

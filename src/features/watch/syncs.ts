@@ -2,6 +2,7 @@
  * Answers `sync`, by which a client learns that a watch includes its calls. The node first catches
  * up with all answered commits, then sends the value if it has changed, and then `synced`.
  */
+import type { PartitionId } from "../../model/ids.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { SyncMessage } from "../../wire/messages.ts";
@@ -16,7 +17,7 @@ export interface SyncsOptions {
   readonly watchers: Watchers;
   readonly forwarded: ForwardedWatches;
   /** Makes a selection stale if answered commits of other keys may have changed it. */
-  readonly catchUp: (selection: Selection) => Promise<void> | undefined;
+  readonly catchUp: (selection: Selection) => Promise<void>;
   readonly flushSoon: () => void;
 }
 
@@ -58,21 +59,29 @@ export class Syncs {
   }
 
   async #catchUp(selection: Selection): Promise<boolean> {
-    const [isCurrent] = await Promise.all([
-      this.#confirmOwnKey(selection),
+    const { addresses, registry } = this.#runtime;
+    const { functionName, partition } = addresses.ofName(selection.target.entity);
+    const [isConfirmed] = await Promise.all([
+      registry.find(functionName).isStateless || this.#confirm(partition),
       this.#options.catchUp(selection),
     ]);
-    return isCurrent;
+    return isConfirmed && !(selection.isTracked && this.#isCutOff());
   }
 
-  /** Tries until the node is confirmed as the watched key's primary, or knows that it is not. */
-  async #confirmOwnKey({ target }: Selection): Promise<boolean> {
-    const { addresses, partitions, scheduler, registry } = this.#runtime;
-    const { functionName, partition } = addresses.ofName(target.entity);
-    if (registry.find(functionName).isStateless) return true;
-    while (partitions.isPrimary(partition)) {
+  /** Tries until this node is confirmed as the primary, or knows that it is not. */
+  async #confirm(partition: PartitionId): Promise<boolean> {
+    while (this.#runtime.partitions.isPrimary(partition)) {
       if (await confirmPrimary(this.#runtime, partition)) return true;
-      await pause(scheduler, queryAgainMs);
+      await pause(this.#runtime.scheduler, queryAgainMs);
+    }
+    return false;
+  }
+
+  /** Whether this node serves keys without a majority, so that a query may read outdated copies. */
+  #isCutOff(): boolean {
+    const { partitions, routes } = this.#runtime;
+    for (let partition = 0; partition < routes.partitionCount; partition++) {
+      if (partitions.replica(partition)?.serving === "degraded") return true;
     }
     return false;
   }

@@ -150,10 +150,10 @@ export class WatchServer {
     });
   }
 
-  #catchUp(selection: Selection): Promise<void> | undefined {
-    // A polled search learns of changes too late, so it runs again.
-    if (this.#runners.has(selection.target.field)) this.changed(selection.target.entity);
-    return undefined;
+  async #catchUp(selection: Selection): Promise<void> {
+    const isPolled = !selection.isTracked && this.#runners.has(selection.target.field);
+    if (selection.isTracked || isPolled) await this.tracked.catchUp(selection);
+    if (isPolled) this.#watchers.invalidate(selection);
   }
 
   /** Has a client subscribe again, so that its watches are authorized and run for who it is now. */

@@ -9,8 +9,12 @@ const score = defineFunction({
   index: { points: (state) => state.points.value },
   handlers: { add: (ctx, points: number) => void ctx.state.points.add(points) },
   deadlineMs: 60_000,
-  queries: { points: (ctx) => ctx.state.points.value, never: () => new Promise<void>(() => undefined) },
+  queries: {
+    points: (ctx) => ctx.state.points.value,
+    never: () => new Promise<void>(() => undefined),
+  },
 });
+let runCount = 0;
 const referee = defineFunction({
   handlers: {
     async award(ctx, key: string) {
@@ -21,7 +25,12 @@ const referee = defineFunction({
       ctx.fail("failed_precondition", "too late");
     },
   },
-  queries: { points: (ctx, key: string) => ctx.get(score, key).points() },
+  queries: {
+    points(ctx, key: string) {
+      runCount += 1;
+      return ctx.get(score, key).points();
+    },
+  },
 });
 const functions = { score, referee };
 type Cluster = TestCluster<typeof functions>;
@@ -72,6 +81,7 @@ for (const [who, connect] of Object.entries(callers)) {
     const query = shown(game.watch("points"));
     const list = shown(client.find("score", {}).watch());
     const page = shown(client.find("score", {}).page({ query: "points" }).watch());
+    const following = shown(client.get("referee", "r").watch("points", key));
     let points = 0;
     for (const acks of [undefined, 1, "all", 1, undefined] as const) {
       const startedAt = cluster.time.now;
@@ -80,6 +90,7 @@ for (const [who, connect] of Object.entries(callers)) {
       const seen = [
         state.at(-1)?.points,
         query.at(-1),
+        following.at(-1),
         list.at(-1)?.[0]?.values.points,
         page.at(-1)?.items[0]?.result,
       ];
@@ -174,4 +185,39 @@ test("the wait for a watch that does not answer ends without failing the call", 
   assert.equal(await secondsOf(game.with({ signal: stop.signal }).add(1)), 1);
   assert.equal(await secondsOf(game.with({ awaitWatches: false }).add(1)), 0);
   assert.equal(await secondsOf(game.points()), 0);
+});
+
+test("a sync does not run a query that no call has touched, and outlasts a frozen node", async () => {
+  await using cluster = await start();
+  const { client, key } = await stay(cluster);
+  const watch = client.get("referee", "r").watch("points", key);
+  const values = shown(watch);
+  await cluster.advance(2_000);
+  const countBefore = runCount;
+  await client.get("score", "other").add(1);
+  assert.equal(await watch.sync(), true);
+  assert.equal(runCount, countBefore);
+
+  const primary = cluster.primaryOf("score", key);
+  const third = cluster.nodes.find((node) => node.id !== primary && node.status().watches === 0)!;
+  cluster.pause(third.id);
+  await client.get("score", key).add(1);
+  assert.deepEqual([await watch.sync(), values], [true, [0, 1]]);
+  cluster.resume(third.id);
+});
+
+test("a node that is cut off does not vouch for a query that reads other keys", async () => {
+  await using cluster = await start();
+  const watch = cluster.client.get("referee", "r").watch("points", "a");
+  const values = shown(watch);
+  await watch.sync();
+  const host = cluster.nodes.find((node) => node.status().watches === 1)!;
+  const others = cluster.nodes.filter((node) => node !== host);
+  cluster.split(
+    [host.id],
+    others.map(({ id }) => id),
+  );
+  await cluster.advance(15_000);
+  await others[0]!.get("score", "a").add(1);
+  assert.equal(await watch.sync(), values.at(-1) === 1);
 });

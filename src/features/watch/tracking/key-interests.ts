@@ -42,8 +42,5 @@ export class KeyInterests {
     const { readTag } = turn.request.metadata;
     // A query may catch the failure of a read that no node has recorded.
     if (readTag !== "" && turn.hasMissedRead) this.#interests.fireLater(readTag);
-    // Such a call is answered before its commit is announced, but queries see it already.
-    if (this.#readers.size > 0 && turn.acks === 1 && turn.answer?.hasCommit === true)
-      for (const { name } of [turn, ...(turn.joined ?? [])]) this.changed(name);
   }
 }

@@ -123,7 +123,8 @@ export class TrackedQueries {
   async #collect(): Promise<boolean> {
     const { requests, self } = this.#runtime;
     this.#hasRoundBegun = true;
-    const asked = [self, ...requests.peers].map(async (node) => {
+    const nodes = [self, ...requests.peers].filter((node) => isReachable(this.#runtime, node));
+    const asked = nodes.map(async (node) => {
       const report = await requests.ask(node, owedOperation, self, { timeoutMs: owedTimeoutMs });
       this.receive(report);
       return report.stale.length < tagsAtOnce;
