@@ -104,13 +104,14 @@ async function perform(verb: Verb, invocation: Invocation): Promise<void> {
   }
 }
 
-function optionOf({ flags, says, isList, isSetting, default: fallback }: VerbOption): Option {
+function optionOf(given: VerbOption): Option {
+  const { flags, says, isList, keepsCommas, isSetting, default: fallback } = given;
   const option = new Option(flags, says);
   if (fallback !== undefined) option.default(isList ? [fallback] : fallback, fallback);
   if (isList) {
     option.argParser((text, before: string[] | undefined) => [
       ...(before === undefined || before === option.defaultValue ? [] : before),
-      ...text.split(","),
+      ...(keepsCommas ? [text] : text.split(",")),
     ]);
   }
   // Switches get no variable: commander takes any value for "yes", even LATTICEWORK_INSECURE=0.

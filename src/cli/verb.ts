@@ -33,6 +33,8 @@ export interface VerbOption {
   readonly default?: string;
   /** Whether the option can be repeated, or given a comma-separated list. */
   readonly isList?: true;
+  /** Whether a comma in a list option is part of the value, as it may be of a key. */
+  readonly keepsCommas?: true;
   /**
    * Whether an environment variable can set the option, as `LATTICEWORK_MIN_NODES` sets
    * `--min-nodes`.

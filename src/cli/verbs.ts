@@ -879,9 +879,11 @@ export const verbs: readonly Verb[] = [
         isList: true,
       },
       { flags: "--keys <prefix>", says: "allow only keys with this prefix", isList: true },
+      { flags: "--exact-key <key>", says: "allow only this whole key; repeatable", isList: true, keepsCommas: true },
     ],
     examples: [
       ["token mint ann", "for use with auth: tokenAuth([…])"],
+      ["token mint u1 --functions user --exact-key u1", "for user/u1, but not user/u17"],
       ["token mint ops --may observe,operate", "for operator commands"],
     ],
     load: () => import("./verbs/token-mint.ts"),

@@ -35,7 +35,7 @@ export type { KnownToken } from "../gateway/auth/token-auth.ts";
 export type { Authenticate, Credentials } from "../runtime/clients/access.ts";
 export type { HttpHeaders } from "../transport/http.ts";
 export type { CertificateSource } from "../transport/node/certificate.ts";
-export type { Grant, Permission, Principal } from "../model/principal.ts";
+export type { ExactKeys, Grant, Permission, Principal } from "../model/principal.ts";
 export type { Session, SessionOptions } from "../definition/calling/session.ts";
 export type { AttachOptions } from "../gateway/attach-options.ts";
 export type { EventStats } from "../features/events/event-stats.ts";

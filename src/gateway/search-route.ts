@@ -19,7 +19,8 @@ import type { LatticeNode } from "../node/lattice-node.ts";
 import { bodyText } from "../transport/http-body.ts";
 import { acceptsEvents, type HttpAnswer } from "../transport/http.ts";
 import type { KeysView, MatchesView } from "../views/views.ts";
-import { demand, type AdmittedRequest } from "./authorization.ts";
+import { checkMayList } from "../model/principal.ts";
+import type { AdmittedRequest } from "./authorization.ts";
 import { callOptionsOf, numberOr } from "./call-headers.ts";
 import { inputOf, jsonAnswer } from "./json.ts";
 import { checkMethod } from "./router.ts";
@@ -101,7 +102,7 @@ function checkSearch(
   }
   // The search itself checks the grant for each key on which it runs a query.
   if (type === "queryMany") return;
-  demand(request, "list", functionName, typeof prefix === "string" ? prefix : "");
+  checkMayList(request.principal, functionName, typeof prefix === "string" ? prefix : "");
 }
 
 async function listKeys(search: Search, given: Parameters): Promise<KeysView> {

@@ -5,12 +5,12 @@
 import { LatticeError } from "./error.ts";
 import { shown } from "./shown.ts";
 
-/** The authenticated identity of a client. */
-export interface Principal {
+/** The authenticated identity of a client. Write `Principal<ExactKeys>` to name exact keys. */
+export interface Principal<Exact extends ExactKeys = never> {
   /** The principal's name, 1 to 256 characters; what functions see as `ctx.caller.principal`. */
   readonly id: string;
   /** What the principal may do. @default call, query and watch everything */
-  readonly grants?: readonly Grant[] | undefined;
+  readonly grants?: readonly Grant<Exact>[] | undefined;
   /**
    * When the client must present new credentials, in milliseconds since the epoch. Clients are
    * asked for them in time.
@@ -19,16 +19,28 @@ export interface Principal {
   readonly expiresAt?: number | undefined;
 }
 
-/** Gives a client permissions, optionally limited to certain functions and keys. */
-export interface Grant {
+/**
+ * Gives a client permissions, optionally limited to certain functions and keys. Write
+ * `Grant<ExactKeys>` to name exact keys: the plain type is for code that reads `keys` as strings.
+ */
+export interface Grant<Exact extends ExactKeys = never> {
   readonly may: Permission | readonly Permission[];
   /**
    * The names of the functions that the grant covers. A trailing `*` matches any suffix.
    * @default all functions
    */
   readonly functions?: string | readonly string[] | undefined;
-  /** The key prefixes that the grant covers. @default all keys */
-  readonly keys?: string | readonly string[] | undefined;
+  /**
+   * The keys that the grant covers. Strings are prefixes, so `"u1"` also covers `u17`, whereas
+   * `{ exact: ["u1"] }` does not.
+   * @default all keys
+   */
+  readonly keys?: string | readonly string[] | Exact | undefined;
+}
+
+/** Whole keys in a grant. They never allow a search, which always covers a prefix. */
+export interface ExactKeys {
+  readonly exact: string | readonly string[];
 }
 
 /**
@@ -52,10 +64,10 @@ const withoutGrants: readonly Permission[] = ["call", "query", "watch"];
 
 /**
  * Whether a principal has a permission for the given function and key. Cluster-wide permissions
- * ignore both.
+ * ignore both. For a prefix, use `isGrantedForPrefix`.
  */
 export function isGranted(
-  { grants }: Principal,
+  { grants }: Principal<ExactKeys>,
   permission: Permission,
   functionName = "",
   key = "",
@@ -66,8 +78,50 @@ export function isGranted(
   return grants.some(
     ({ may, functions, keys }) =>
       includes(may, permission) &&
-      (isOfCluster || (covers(functions, functionName, isNamed) && covers(keys, key, isBegun))),
+      (isOfCluster || (covers(functions, functionName, isNamed) && coversKey(keys, key))),
   );
+}
+
+/** Whether a principal has a permission for every key that begins with `prefix`. */
+export function isGrantedForPrefix(
+  { id, grants }: Principal<ExactKeys>,
+  permission: Permission,
+  functionName: string,
+  prefix: string,
+): boolean {
+  const byPrefix = grants?.map((grant) => (isExact(grant.keys) ? { ...grant, keys: [] } : grant));
+  return isGranted({ id, grants: byPrefix }, permission, functionName, prefix);
+}
+
+/** Checks that a principal may search a prefix. @throws LatticeError `permission_denied` */
+export function checkMayList(principal: Principal, functionName: string, prefix: string): void {
+  if (isGrantedForPrefix(principal, "list", functionName, prefix)) return;
+  throw denial(principal, "list", functionName, `${prefix}*`);
+}
+
+/** Whether `after` has a permission for all the functions and keys for which `before` has it. */
+export function keepsPermission(
+  before: Principal<ExactKeys>,
+  after: Principal<ExactKeys>,
+  permission: Permission,
+): boolean {
+  const isKept = ({ functions = "*", keys = "" }: Grant<ExactKeys>): boolean => {
+    const [has, texts] = isExact(keys) ? [isGranted, keys.exact] : [isGrantedForPrefix, keys];
+    // Taken as a name, a pattern such as `room*` matches only the patterns that include it.
+    return [functions].flat().every((name) => [texts].flat().every((text) => has(after, permission, name, text)));
+  };
+  const { grants = [{ may: withoutGrants }] } = before;
+  return grants.filter(({ may }) => includes(may, permission)).every(isKept);
+}
+
+/** Copies what another node needs of a principal, to which `auth` may have added anything. */
+export function plainPrincipal({ id, grants }: Principal): Principal {
+  return { id, grants: grants?.map(({ may, functions, keys }) => ({ may, functions, keys })) };
+}
+
+/** Whether a grant's `keys` are exact ones. On a node, those of any `Principal` may be. */
+export function isExact(keys: unknown): keys is ExactKeys {
+  return typeof keys === "object" && keys !== null && "exact" in keys;
 }
 
 /** Builds the `permission_denied` error for a principal that lacks a grant. */
@@ -87,6 +141,10 @@ export function denial(
 
 function includes(may: Grant["may"], permission: Permission): boolean {
   return typeof may === "string" ? may === permission : may.includes(permission);
+}
+
+function coversKey(keys: Grant<ExactKeys>["keys"], key: string): boolean {
+  return isExact(keys) ? covers(keys.exact, key, Object.is) : covers(keys, key, isBegun);
 }
 
 function covers(
@@ -133,12 +191,16 @@ function checkGrant(grant: unknown): void {
   if (!(Array.isArray(may) ? may : [may]).every(isPermission)) {
     throw invalid(`may must be of ${permissions.join(", ")}, got ${shown(may)}`);
   }
-  for (const [name, patterns] of Object.entries({ functions, keys })) {
-    const isText = (pattern: unknown): boolean => typeof pattern === "string";
-    if (patterns === undefined || (Array.isArray(patterns) ? patterns : [patterns]).every(isText))
-      continue;
-    throw invalid(`${name} must be a string or a list of strings, got ${shown(patterns)}`);
-  }
+  if (functions !== undefined) checkTexts("functions", functions);
+  if (isExact(keys)) {
+    checkTexts("keys.exact", keys.exact);
+    if (Object.keys(keys).length > 1) throw invalid("keys has more than exact: use two grants");
+  } else if (keys !== undefined) checkTexts("keys", keys, ", or { exact: [...] }");
+}
+
+function checkTexts(name: string, texts: unknown, otherForm = ""): void {
+  if ([texts].flat().every((text) => typeof text === "string")) return;
+  throw invalid(`${name} must be a string or a list of strings${otherForm}, got ${shown(texts)}`);
 }
 
 function record(what: string, value: unknown): Readonly<Record<string, unknown>> {

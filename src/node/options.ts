@@ -12,6 +12,7 @@ import {
   invalid,
   isRecord,
 } from "../definition/checks/options.ts";
+import type { ExactKeys } from "../model/principal.ts";
 import type { Authenticate } from "../runtime/clients/access.ts";
 import type { Buggify } from "../runtime/buggify.ts";
 import { watchdogModes, type Stall, type WatchdogMode } from "../features/quarantine/stall.ts";
@@ -53,7 +54,7 @@ export interface NodeOptions<F extends Functions = Functions>
    * refuses it. `tokenAuth` and `jwtAuth` cover the common cases.
    * @default every client may do everything
    */
-  readonly auth?: Authenticate | undefined;
+  readonly auth?: Authenticate<ExactKeys> | undefined;
   /**
    * The number of nodes that must be alive before a cluster is created. A node is ready once that
    * many are alive and have created their partition replicas.

@@ -1,7 +1,8 @@
 /** Runs the `auth` functions of a test, which may take real time, in a simulated cluster. */
+import type { ExactKeys } from "../model/principal.ts";
 import { clearTimeout, setTimeout } from "../platform/node/unfaked.ts";
 import type { VirtualTime } from "../platform/virtual/virtual-time.ts";
-import { anybody, patienceMs, type Authenticate } from "../runtime/clients/access.ts";
+import { ofTests, patienceMs, type Authenticate } from "../runtime/clients/access.ts";
 
 /** The token of the test cluster's own client, which has every grant and no name. */
 export const testToken = "(the test cluster's own client)";
@@ -9,9 +10,9 @@ export const testToken = "(the test cluster's own client)";
 const sliceMs = 500;
 
 /** Wraps the `auth` of simulated nodes. It admits the test cluster's own client without asking. */
-export function testAuth(auth: Authenticate, time: () => VirtualTime): Authenticate {
+export function testAuth(auth: Authenticate<ExactKeys>, time: () => VirtualTime): Authenticate<ExactKeys> {
   return (credentials) =>
-    credentials.token === testToken ? anybody : awaitOutside(time(), auth(credentials));
+    credentials.token === testToken ? ofTests : awaitOutside(time(), auth(credentials));
 }
 
 /**

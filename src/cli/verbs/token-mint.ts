@@ -3,7 +3,7 @@
  * with.
  */
 import { createHash, randomBytes } from "node:crypto";
-import type { Grant, KnownToken } from "latticework/node";
+import type { ExactKeys, Grant, KnownToken } from "latticework/node";
 import { checkPrincipal } from "../../model/principal.ts";
 import type { Invocation, RunVerb } from "../verb.ts";
 
@@ -13,7 +13,7 @@ export const run: RunVerb = (invocation, terminal) => {
   const [id = ""] = invocation.words;
   const token = randomBytes(tokenBytes).toString("base64url");
   const grants = grantsOf(invocation);
-  const known: KnownToken = {
+  const known: KnownToken<ExactKeys> = {
     id,
     sha256: createHash("sha256").update(token).digest("hex"),
     ...(grants === undefined ? {} : { grants }),
@@ -31,16 +31,15 @@ export const run: RunVerb = (invocation, terminal) => {
  * The grants that the options describe. Without options this is `undefined`, which lets the token
  * call, query and watch everything.
  */
-function grantsOf({ options }: Invocation): readonly Grant[] | undefined {
-  const { may, functions, keys } = options as Readonly<
+function grantsOf({ options }: Invocation): readonly Grant<ExactKeys>[] | undefined {
+  const { may, functions, keys, exactKey } = options as Readonly<
     Record<string, readonly string[] | undefined>
   >;
-  if (may === undefined && functions === undefined && keys === undefined) return undefined;
-  return [
-    {
-      may: (may ?? ["call", "query", "watch"]) as Grant["may"],
-      ...(functions === undefined ? {} : { functions }),
-      ...(keys === undefined ? {} : { keys }),
-    },
-  ];
+  if ((may ?? functions ?? keys ?? exactKey) === undefined) return undefined;
+  const grant = {
+    may: (may ?? ["call", "query", "watch"]) as Grant["may"],
+    ...(functions && { functions }),
+  };
+  const limited = [keys, exactKey && { exact: exactKey }].filter((some) => some !== undefined);
+  return limited.length === 0 ? [grant] : limited.map((some) => ({ ...grant, keys: some }));
 }

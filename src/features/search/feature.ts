@@ -9,7 +9,7 @@ import { searchContext, stepSearcher, type SearchingStep } from "./context.ts";
 import { Indexes } from "./indexes.ts";
 import { bindWatcher, LiveSearches } from "./live-searches.ts";
 import { OwnSearches } from "./own-searches.ts";
-import { checkMayList } from "./pages/access.ts";
+import { checkMayList } from "../../model/principal.ts";
 import { batchOperation, runBatch, skipUnlessMatching } from "./pages/batch.ts";
 import { findOf, isPaged, Pages } from "./pages/pages.ts";
 import { changesOperation, PolledSearches } from "./polled-searches.ts";

@@ -12,7 +12,7 @@ import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { searchOperation } from "../../model/readings.ts";
-import type { Principal } from "../../model/principal.ts";
+import { plainPrincipal, type Principal } from "../../model/principal.ts";
 import { checkValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
 import type { Row } from "./query/row.ts";
@@ -23,11 +23,10 @@ import type { PolledSearches } from "./polled-searches.ts";
 type BoundSearch = SearchInput & { readonly watcher?: Principal };
 
 /** Adds the watcher to a page that runs a query, in place of any that the client has stated. */
-export function bindWatcher(input: Uint8Array, { id, grants }: Principal): Uint8Array {
+export function bindWatcher(input: Uint8Array, principal: Principal): Uint8Array {
   const search: unknown = decodeValue(input);
   if (!isPaged(search)) return input;
-  const plainGrants = grants?.map(({ may, functions, keys }) => ({ may, functions, keys }));
-  const watcher = runsQuery(search) ? { id, grants: plainGrants } : undefined;
+  const watcher = runsQuery(search) ? plainPrincipal(principal) : undefined;
   return encodeValue(checkValue({ ...search, watcher }, "watch"));
 }
 

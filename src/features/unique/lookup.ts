@@ -2,7 +2,7 @@
 import { isRecord } from "../../definition/checks/options.ts";
 import { DataError } from "../../model/data-error.ts";
 import { splitEntityName } from "../../model/ids.ts";
-import { denial, isGranted } from "../../model/principal.ts";
+import { checkMayList } from "../../model/principal.ts";
 import { TurnPromise } from "../../runtime/context/turn-promise.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { InternalOperation } from "../../runtime/operations.ts";
@@ -36,8 +36,7 @@ export function lookupOperation(runtime: Runtime): InternalOperation {
     },
     authorize: ({ functionName, input }, principal) => {
       const { prefix } = checked(values.decode(input));
-      if (isGranted(principal, "list", functionName, prefix)) return;
-      throw denial(principal, "list", functionName, `${prefix}*`);
+      checkMayList(principal, functionName, prefix);
     },
   };
 }

@@ -14,6 +14,7 @@ import { LatticeError } from "../../model/error.ts";
 import type { Job, JobPlan, JobStep, StepResult } from "../../model/job.ts";
 import { limits } from "../../model/limits.ts";
 import { checkFunctionName } from "../../model/names.ts";
+import { denial, isGrantedForPrefix } from "../../model/principal.ts";
 import type { Value } from "../../model/value.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { idOf } from "../../runtime/context/call-id.ts";
@@ -93,7 +94,8 @@ async function checkJob(
   if (action === "migrate") return;
   const { isQuery, schema, permission = "call" } = node.registry.operation(functionName, handler);
   if (isQuery || isInternalName(handler)) throw invalid("job", `${handler} is not a handler`);
-  demand(request, permission, functionName, prefix);
+  if (!isGrantedForPrefix(request.principal, permission, functionName, prefix))
+    throw denial(request.principal, permission, functionName, `${prefix}*`);
   if (schema !== undefined) await applySchema(schema, input);
 }
 

@@ -6,7 +6,7 @@ import type * as jose from "jose";
 import type { JWTVerifyOptions, KeyObject } from "jose";
 import { invalid } from "../../definition/checks/options.ts";
 import { LatticeError } from "../../model/error.ts";
-import type { Grant, Principal } from "../../model/principal.ts";
+import type { ExactKeys, Grant, Principal } from "../../model/principal.ts";
 import type { Authenticate } from "../../runtime/clients/access.ts";
 import { wallNow } from "../../platform/node/real-time.ts";
 import { sha256 } from "../../platform/node/sha256.ts";
@@ -22,7 +22,7 @@ export interface JwtClaims {
   readonly [name: string]: unknown;
 }
 
-export interface JwtOptions {
+export interface JwtOptions<Exact extends ExactKeys = never> {
   /**
    * The key that verifies signatures: the URL of a key set (JWKS), a public key (PEM text, a
    * `CryptoKey` or a `KeyObject`), or a shared secret (bytes, or a string of at least 32 bytes).
@@ -47,7 +47,7 @@ export interface JwtOptions {
    * Maps a verified token's claims to a principal. Return `undefined` to refuse the token.
    * @default `sub` as the id, `grants` as the grants, and `exp` as the expiry
    */
-  readonly principal?: ((claims: JwtClaims) => Principal | undefined) | undefined;
+  readonly principal?: ((claims: JwtClaims) => Principal<Exact> | undefined) | undefined;
 }
 
 const publicAlgorithms = ["RS256", "PS256", "ES256", "EdDSA"];
@@ -66,7 +66,8 @@ interface Verifier {
  * set cannot be fetched, clients get the retryable error `unavailable`.
  * @throws LatticeError `invalid_argument` if an option is invalid
  */
-export function jwtAuth(options: JwtOptions): Authenticate {
+export function jwtAuth(options: JwtOptions<ExactKeys>): Authenticate;
+export function jwtAuth(options: JwtOptions<ExactKeys>): Authenticate<ExactKeys> {
   const key = checkJwtKey(options.key);
   const rules = rulesOf(options, key);
   const lateS = options.clockTolerance ?? 0;
@@ -99,7 +100,7 @@ export function jwtAuth(options: JwtOptions): Authenticate {
 }
 
 function rulesOf(
-  { audience, issuer, algorithms, clockTolerance = earlyToleranceSDefault }: JwtOptions,
+  { audience, issuer, algorithms, clockTolerance = earlyToleranceSDefault }: JwtOptions<ExactKeys>,
   key: JwtKey,
 ): JWTVerifyOptions & { readonly clockTolerance: number } {
   if (!(typeof audience === "string" || Array.isArray(audience))) {

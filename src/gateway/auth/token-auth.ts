@@ -1,11 +1,11 @@
 /** Authentication by opaque tokens, of which only the hashes are kept. */
 import { LatticeError } from "../../model/error.ts";
-import { checkPrincipal, type Principal } from "../../model/principal.ts";
+import { checkPrincipal, type ExactKeys, type Principal } from "../../model/principal.ts";
 import type { Authenticate } from "../../runtime/clients/access.ts";
 import { sha256 } from "../../platform/node/sha256.ts";
 
 /** A principal with the hash of its token, as `latticework token mint` prints them. */
-export interface KnownToken extends Principal {
+export interface KnownToken<Exact extends ExactKeys = never> extends Principal<Exact> {
   /** SHA-256 of the token, as 64 hexadecimal digits. */
   readonly sha256: string;
 }
@@ -15,7 +15,7 @@ export interface KnownToken extends Principal {
  * "ann", sha256: "…" }]) })`.
  * @throws LatticeError `invalid_argument` if a principal or a hash is malformed
  */
-export function tokenAuth(known: readonly KnownToken[]): Authenticate {
+export function tokenAuth(known: readonly KnownToken<ExactKeys>[]): Authenticate {
   const principals = new Map<string, Principal>();
   for (const { sha256: hash, ...principal } of known) {
     checkPrincipal(principal);

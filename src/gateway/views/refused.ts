@@ -16,6 +16,7 @@ import { sum } from "../../views/sum.ts";
 import { refusedPageMax, type RefusedView, type Remark } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
 import { limitOf } from "./page-limit.ts";
+import { principalFor } from "./principal-for.ts";
 import { notReported, survey } from "./survey.ts";
 
 interface Wanted {
@@ -33,11 +34,9 @@ interface Wanted {
  */
 export async function refusedOf(
   node: LatticeNode,
-  { id, grants }: Principal,
+  principal: Principal,
   { sender, after = "", limit: limitText }: Wanted,
 ): Promise<RefusedView> {
-  // Only these fields go to other nodes, because an application's `auth` may have added anything.
-  const principal = { id, grants };
   const visibility = new Visibility(principal, node.registry);
   if (sender.includes("/") && !visibility.seesName(sender)) {
     const { functionName, key } = splitEntityName(sender);
@@ -51,7 +50,7 @@ export async function refusedOf(
     // One extra entry shows whether another page follows.
     limit: limit + 1,
   };
-  const answers = await survey(node, "refusedSends", [JSON.stringify(query)]);
+  const answers = await survey(node, "refusedSends", (to) => [JSON.stringify({ ...query, principal: principalFor(node, to, principal, sender) })]);
   const reports = [...answers.values()];
   const count = sum(reports, (report) => report.count);
   // A misspelt name must not read as good news. A function that was removed may still keep some.

@@ -12,8 +12,7 @@ import { limitOf } from "./page-limit.ts";
 
 /** @throws LatticeError `invalid_argument`; `permission_denied` for a key that may not be listed */
 export function taskQueryOf(node: LatticeNode, request: AdmittedRequest): TaskQuery {
-  // Only these fields go to other nodes, because an application's `auth` may have added anything.
-  const principal = { id: request.principal.id, grants: request.principal.grants };
+  const { principal } = request;
   const target = request.path.slice(1).join("/");
   if (target.includes("/") && !new Visibility(principal, node.registry).seesName(target)) {
     const { functionName, key } = splitEntityName(target);

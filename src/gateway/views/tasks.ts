@@ -14,6 +14,7 @@ import type { Overview } from "../../views/views.ts";
 import { printable } from "../../views/wording.ts";
 import type { AdmittedRequest } from "../authorization.ts";
 import { demandInspection } from "./inspection.ts";
+import { principalFor } from "./principal-for.ts";
 import { notReported, survey } from "./survey.ts";
 import { cursorOf } from "./task-query.ts";
 
@@ -30,8 +31,11 @@ export async function tasksOf(node: LatticeNode, query: TaskQuery): Promise<Task
 /** Like `tasksOf`, but takes any name. */
 export async function gatherTasks(node: LatticeNode, query: TaskQuery): Promise<TasksView> {
   const { limit } = query;
-  // One extra task shows whether another page follows.
-  const answers = await survey(node, "tasks", [JSON.stringify({ ...query, limit: limit + 1 })]);
+  const answers = await survey(node, "tasks", (to) => {
+    const principal = principalFor(node, to, query.principal, query.target);
+    // One extra task shows whether another page follows.
+    return [JSON.stringify({ ...query, principal, limit: limit + 1 })];
+  });
   const reports = [...answers.values()];
   const tally = new TaskTally();
   for (const { kinds, errors } of reports) {
@@ -87,7 +91,7 @@ export async function taskOf(
   demandInspection(node, request, functionName, key);
   // Unlike `node.where`, this also finds the keys of a function that a release has removed.
   const primary = node.parts.routes.primaryOf(node.parts.partitions.partitionOf(entity));
-  const principal = { id: request.principal.id, grants: request.principal.grants };
+  const principal = principalFor(node, primary, request.principal, entity);
   const wanted: WantedTask = { principal, entity, id, onlyFailed };
   const task = await reportOf(node.parts, primary, "task", [JSON.stringify(wanted)]);
   if (task === undefined)

@@ -1,6 +1,6 @@
 /** Builds the view of the cluster's usage by function and principal. */
 import { Tally } from "../../features/usage/tally.ts";
-import { isGranted, type Principal } from "../../model/principal.ts";
+import { isGrantedForPrefix, type Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import type { UsageView } from "../../views/views.ts";
 import { notReported, survey } from "./survey.ts";
@@ -10,7 +10,7 @@ export async function usageOf(node: LatticeNode, asker: Principal): Promise<Usag
   const all = new Tally();
   for (const row of reports.flatMap(([, rows]) => rows!)) {
     // A principal's id is often also a key, so seeing it needs the `list` grant.
-    const isShown = row.principal === "" || isGranted(asker, "list", row.function);
+    const isShown = row.principal === "" || isGrantedForPrefix(asker, "list", row.function, "");
     all.add(row, isShown ? row.principal : "(hidden)");
     if (row.storedBytes > 0) all.of(row.function, "").storedBytes += row.storedBytes;
   }

@@ -4,7 +4,7 @@
  */
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
-import { checkPrincipal, permissions, type Principal } from "../../model/principal.ts";
+import { checkPrincipal, permissions, type ExactKeys, type Principal } from "../../model/principal.ts";
 import type { Platform, Timer } from "../../platform/platform.ts";
 import type { HttpHeaders } from "../../transport/http.ts";
 import { RefusalLog } from "../links/refusal-log.ts";
@@ -26,17 +26,21 @@ export interface Credentials {
  * Returns the principal for a client's credentials, or `undefined` to refuse the client. Throwing
  * refuses it too: the client receives the message of a `LatticeError` with the code
  * `unauthenticated`, and other errors are logged. After a network error, or a retryable
- * `LatticeError` such as `unavailable`, the client is asked to try again.
+ * `LatticeError` such as `unavailable`, the client is asked to try again. Write
+ * `Authenticate<ExactKeys>` if grants name exact keys.
  */
-export type Authenticate = (
+export type Authenticate<Exact extends ExactKeys = never> = (
   credentials: Credentials,
-) => Principal | undefined | Promise<Principal | undefined>;
+) => Principal<Exact> | undefined | Promise<Principal<Exact> | undefined>;
 
 /** The principal of every client when authentication is off. It has all permissions. */
 export const anybody: Principal = { id: "", grants: [{ may: permissions }] };
 
 /** The principal that nodes use for their own watches. It has all permissions. */
 export const ofNodes: Principal = { id: "", grants: [{ may: permissions }] };
+
+/** The principal of a test cluster's own client. It has all permissions. */
+export const ofTests: Principal = { id: "", grants: [{ may: permissions }] };
 
 /** The timeout of the application's `auth` function. */
 export const patienceMs = 5_000;
@@ -87,7 +91,7 @@ export class Access {
     try {
       const principal = await this.#ask(this.#authenticate, credentials);
       if (principal === undefined) throw refusal(credentials);
-      if (principal !== anybody) checkPrincipal(principal);
+      if (principal !== ofTests) checkPrincipal(principal);
       if ((principal.expiresAt ?? Infinity) > this.#platform.clock.wallNow()) return principal;
       throw new LatticeError("unauthenticated", "these credentials have expired: get new ones");
     } catch (error) {

@@ -1,11 +1,6 @@
 /** The grants that a client's searches need. Searches of nodes and functions have no principal. */
 import { denial, isGranted, type Permission, type Principal } from "../../../model/principal.ts";
 
-export function checkMayList(principal: Principal, functionName: string, prefix: string): void {
-  if (!isGranted(principal, "list", functionName, prefix))
-    throw denial(principal, "list", functionName, `${prefix}*`);
-}
-
 export function checkMayRead(
   principal: Principal,
   permission: Permission,
