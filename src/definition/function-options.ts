@@ -40,7 +40,7 @@ export interface FunctionOptions {
   readonly deadlineMs?: number | undefined;
   /**
    * Whether clients can `watch()` the whole state and read its `events()`. If false, they see only
-   * what queries return.
+   * what queries return. Principals with the grants `observe` and `operate` always see the state.
    * @default true, but false if the cluster authenticates clients (`startNode({ auth })`)
    */
   readonly watchState?: boolean | undefined;

@@ -7,7 +7,7 @@ import { mergeCallOptions, noCallOptions } from "../definition/calling/call-opti
 import type { Reply } from "../definition/calling/reply.ts";
 import { quote } from "../definition/checks/known-names.ts";
 import { invalid } from "../definition/checks/options.ts";
-import { checkRowReader } from "../features/rows/feature.ts";
+import { checkStateReader } from "../runtime/clients/state-access.ts";
 import { checkTable } from "../features/rows/read-rows.ts";
 import { limits } from "../model/limits.ts";
 import { rowsOperation } from "../model/readings.ts";
@@ -28,7 +28,7 @@ export function isOfRows({ path }: AdmittedRequest): boolean {
 export async function answerRows(node: LatticeNode, request: AdmittedRequest): Promise<HttpAnswer> {
   checkMethod(request, "GET");
   const [functionName = "", key = "", last = ""] = request.path;
-  checkRowReader(node.registry, { functionName, key }, request.principal);
+  checkStateReader(node.registry, { functionName, key }, request.principal);
   const table = checkTable(node.registry.find(functionName), last.slice(0, -suffix.length));
   const texts = [...new URLSearchParams(request.query)];
   const range = Object.fromEntries(texts.map(([name, text]) => [name, parameterOf(name, text)]));

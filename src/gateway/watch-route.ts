@@ -18,6 +18,7 @@ import { SharedWatches } from "../features/watch/shared-watches.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import { reportOf } from "../node/reports/reports.ts";
 import type { Platform } from "../platform/platform.ts";
+import { checkStateReader } from "../runtime/clients/state-access.ts";
 import type { HttpAnswer } from "../transport/http.ts";
 import { migrationHeader } from "../views/left-out-text.ts";
 import { demand, type AdmittedRequest } from "./authorization.ts";
@@ -135,7 +136,7 @@ function watchableOf(node: LatticeNode, request: AdmittedRequest): Watchable {
   if (registry.find(functionName).isStateless && operation === undefined) {
     throw new LatticeError("invalid_argument", `${functionName} has no state`);
   }
-  if (operation === undefined) registry.checkStateForClients(functionName);
+  if (operation === undefined) checkStateReader(registry, { functionName, key }, request.principal);
   else {
     registry.checkForClients(functionName, operation);
     if (!registry.operation(functionName, operation).isQuery) {
@@ -144,8 +145,8 @@ function watchableOf(node: LatticeNode, request: AdmittedRequest): Watchable {
         `${operation} is a handler: only queries can be followed`,
       );
     }
+    demand(request, "watch", functionName, key);
   }
-  demand(request, "watch", functionName, key);
   return node.get(functionName, key, { principal: request.principal.id });
 }
 

@@ -90,7 +90,7 @@ function State({ target, visitor, bucket }: StateProps) {
   const name = `${target.function}/${target.key}`;
   const path = pathOf("fn", target.function, target.key);
   const asked = useLive(path);
-  // An operator may see pending work even if the state itself is hidden.
+  // Without `auth`, an operator sees pending work even if the state itself is hidden.
   const mayInspect = visitor.mayObserve && (visitor.mayOperate || asked.value !== undefined);
   return (
     <>

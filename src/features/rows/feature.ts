@@ -2,14 +2,11 @@
  * Reads the rows of any table, for the HTTP API, the console and the command line, and checks that
  * the cluster may store the rows that a turn writes.
  */
-import { denial, isGranted, type Principal } from "../../model/principal.ts";
 import { rowsOperation } from "../../model/readings.ts";
-import { ofNodes } from "../../runtime/clients/access.ts";
+import { checkStateReader } from "../../runtime/clients/state-access.ts";
 import type { TurnContext } from "../../runtime/context/turn-context.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
-import type { NamedCall } from "../../runtime/operations.ts";
-import type { Registry } from "../../runtime/registry/registry.ts";
 import { boundWarnings } from "./bound-warnings.ts";
 import { readRows } from "./read-rows.ts";
 import { requireFormatForRows } from "./require-format.ts";
@@ -33,23 +30,8 @@ export function rowsFeature({ registry, format, platform }: Runtime): Hooks {
           schema: undefined,
           quickRuns: 0,
         }),
-        authorize: (call, principal) => checkRowReader(registry, call, principal),
+        authorize: (call, principal) => checkStateReader(registry, call, principal),
       },
     },
   };
-}
-
-/**
- * Checks that a principal may read a key's rows, which takes the same rights as its whole state.
- * @throws LatticeError `permission_denied`
- */
-export function checkRowReader(
-  registry: Registry,
-  { functionName, key }: Pick<NamedCall, "functionName" | "key">,
-  principal: Principal,
-): void {
-  if (!isGranted(principal, "watch", functionName, key)) {
-    throw denial(principal, "watch", functionName, key);
-  }
-  if (principal !== ofNodes) registry.checkStateForClients(functionName);
 }

@@ -42,6 +42,7 @@ import type {
   WatchMessage,
 } from "../../wire/messages.ts";
 import { ofNodes } from "../../runtime/clients/access.ts";
+import { checkStateReader } from "../../runtime/clients/state-access.ts";
 import { ForwardedWatches } from "./forwarded-watches.ts";
 import { Syncs } from "./syncs.ts";
 import { queryOutcome } from "./query-outcome.ts";
@@ -306,13 +307,12 @@ export class WatchServer {
   #checkAccess(message: WatchMessage, principal: Principal): void {
     const { registry, operations } = this.#runtime;
     const { functionName, key, field, query } = message;
-    if (query && operations.isForClients(field)) {
+    if (!query) checkStateReader(registry, message, principal);
+    else if (operations.isForClients(field)) {
       operations.authorize({ ...message, operation: field }, principal);
     } else if (!isGranted(principal, "watch", functionName, key)) {
       throw denial(principal, "watch", functionName, key);
-    } else if (principal === ofNodes) return;
-    else if (query) registry.checkForClients(functionName, field);
-    else registry.checkStateForClients(functionName);
+    } else if (principal !== ofNodes) registry.checkForClients(functionName, field);
   }
 
   #checkTarget({ functionName, field, query, input }: WatchMessage): void {

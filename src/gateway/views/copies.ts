@@ -4,9 +4,10 @@
  */
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { reportOf } from "../../node/reports/reports.ts";
+import { checkStateReader, seesAllState } from "../../runtime/clients/state-access.ts";
 import { changesOf } from "../../views/changes.ts";
 import type { CopyView } from "../../views/views.ts";
-import { demand, type AdmittedRequest } from "../authorization.ts";
+import type { AdmittedRequest } from "../authorization.ts";
 
 /**
  * Reads a key from each of its owners, and reports the differences.
@@ -18,12 +19,12 @@ export async function copiesOf(
   functionName: string,
   key: string,
 ): Promise<readonly CopyView[]> {
-  demand(request, "watch", functionName, key);
-  node.registry.checkStateForClients(functionName);
+  checkStateReader(node.registry, { functionName, key }, request.principal);
+  const words = [functionName, key, String(seesAllState(request.principal))];
   const { primary, owners } = node.where(functionName, key);
   const ids = [...new Set([primary, ...owners])].filter((id) => id !== "");
   const reports = await Promise.all(
-    ids.map((id) => reportOf(node.parts, id, "copy", [functionName, key])),
+    ids.map((id) => reportOf(node.parts, id, "copy", words)),
   );
   const first = reports.find((report) => report !== undefined);
   return ids.map((id, index) => {

@@ -3,8 +3,9 @@ import { isGranted } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { reportOf } from "../../node/reports/reports.ts";
 import { Visibility } from "../../node/reports/visibility.ts";
+import { checkStateReader } from "../../runtime/clients/state-access.ts";
 import type { InspectionView } from "../../views/views.ts";
-import { demand, type AdmittedRequest } from "../authorization.ts";
+import type { AdmittedRequest } from "../authorization.ts";
 
 /**
  * Returns a key's pending work, such as timers, sends and tasks.
@@ -52,6 +53,5 @@ export function demandInspection(
   key: string,
 ): void {
   if (isGranted(request.principal, "operate")) return;
-  demand(request, "watch", functionName, key);
-  node.registry.checkStateForClients(functionName);
+  checkStateReader(node.registry, { functionName, key }, request.principal);
 }

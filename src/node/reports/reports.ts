@@ -123,7 +123,7 @@ function reportersOf(parts: NodeParts, life: Life) {
       [...parts.partitions.held()]
         .filter(([partition]) => parts.partitions.isServing(partition))
         .map(([partition]) => ({ partition, takenAt: history.takenAt.get(partition) })),
-    copy: ([functionName = "", key = ""]: readonly string[]) => copyOf(parts, functionName, key),
+    copy: ([functionName = "", key = "", seesAll]: readonly string[]) => copyOf(parts, functionName, key, seesAll === "true"),
     failures: ([functionName = "", latestCount]: readonly string[]) =>
       failingHandlersOf(parts, functionName, Number(latestCount)),
     refusedSends: ([query = ""]: readonly string[]) =>
@@ -189,10 +189,10 @@ function failingHandlersOf(
     }));
 }
 
-function copyOf(parts: NodeParts, functionName: string, key: string) {
+function copyOf(parts: NodeParts, functionName: string, key: string, seesAllState: boolean) {
   const { partitions, registry, expiryNow } = parts;
   // During a deploy, this node's code may hide state that the asking node's code shows.
-  registry.checkStateForClients(functionName);
+  if (!seesAllState) registry.checkStateForClients(functionName);
   const name = `${functionName}/${key}`;
   const entity = partitions.replica(partitions.partitionOf(name))?.glance(name);
   if (entity === undefined || entity.hasExpired(expiryNow())) {

@@ -228,7 +228,8 @@ export class Registry {
     const advice = queries.length === 0 ? "it has no queries" : `it has ${queries.join(", ")}`;
     throw new LatticeError(
       "permission_denied",
-      `clients cannot watch the whole state of ${functionName}: watch a query; ${advice}`,
+      "without watchState: true, or credentials with the grants observe and operate, " +
+        `clients cannot watch the whole state of ${functionName}: watch a query; ${advice}`,
       { function: functionName },
     );
   }
