@@ -1,5 +1,6 @@
 /** Describes why a command failed: a message, advice, and an exit code for scripts. */
 import { LatticeError, type ErrorCode } from "latticework";
+import { printable } from "../views/wording.ts";
 import { tokenFromEnvironment } from "./credentials.ts";
 import { exitCodes, type ExitCode } from "./exit-codes.ts";
 import type { Terminal } from "./terminal.ts";
@@ -25,12 +26,20 @@ export function reportFailure(error: unknown, terminal: Terminal): ExitCode {
   }
   if (error instanceof LatticeError) {
     say(terminal, error.code, error.message);
+    if (!terminal.isJson) listIssues(error, terminal);
     terminal.next(["explain", error.code]);
     return exitByCode[error.code] ?? exitCodes.failed;
   }
   const { stack, message } = error instanceof Error ? error : new Error(String(error));
   say(terminal, "internal", terminal.isJson ? message : (stack ?? message));
   return exitCodes.failed;
+}
+
+function listIssues({ issues = [] }: LatticeError, terminal: Terminal): void {
+  // The error's message names the first issue.
+  if (issues.length < 2) return;
+  for (const { path, message } of issues)
+    terminal.comment(printable(`  ${["input", ...path].join(".")}: ${message}`));
 }
 
 function say(terminal: Terminal, code: string, message: string): void {

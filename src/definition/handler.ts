@@ -5,7 +5,8 @@
  */
 import { LatticeError } from "../model/error.ts";
 import { isMarkedInternal } from "./internal.ts";
-import type { SchemaIssue, SchemaResult, StandardSchema } from "./checks/standard-schema.ts";
+import { schemaRefusal } from "./checks/schema-refusal.ts";
+import type { SchemaResult, StandardSchema } from "./checks/standard-schema.ts";
 
 /**
  * A handler whose input is validated by a schema. Callers pass `In`, and the handler receives the
@@ -23,7 +24,7 @@ export interface CheckedHandler<C, In, Out, R> {
 
 /**
  * Wraps `run` so that calls are refused with `invalid_argument` unless `schema` accepts their
- * input.
+ * input. The error's `issues` say what is wrong with each field.
  * @throws LatticeError `invalid_argument` if `schema` is not a Standard Schema or `run` is not a
  *   function.
  * @example
@@ -74,7 +75,7 @@ export function schemaOf(operation: unknown): StandardSchema | undefined {
 /**
  * Validates `value` and returns the schema's output, as a promise if the schema is asynchronous.
  * @param name of the value in messages
- * @throws LatticeError `invalid_argument` that names the path of the first issue and their number.
+ * @throws LatticeError `invalid_argument` with the schema's `issues`
  */
 export function applySchema(schema: StandardSchema, value: unknown, name = "input"): unknown {
   const result = schema["~standard"].validate(value);
@@ -84,15 +85,7 @@ export function applySchema(schema: StandardSchema, value: unknown, name = "inpu
 
 function accepted(result: SchemaResult<unknown>, name: string): unknown {
   if (result.issues === undefined) return result.value;
-  const [first] = result.issues;
-  const more = result.issues.length > 1 ? ` (and ${result.issues.length - 1} more)` : "";
-  const issue = first === undefined ? "refused by its schema" : describe(first, name);
-  throw new LatticeError("invalid_argument", `${issue}${more}`);
-}
-
-function describe(issue: SchemaIssue, name: string): string {
-  const path = (issue.path ?? []).map((part) => String(typeof part === "object" ? part.key : part));
-  return `${[name, ...path].join(".")}: ${issue.message}`;
+  throw schemaRefusal(result.issues, name);
 }
 
 /** Whether a value has the shape of a Standard Schema. */

@@ -198,5 +198,5 @@ export type {
   WebhookParts,
   WebhookRequest,
 } from "../definition/webhook.ts";
-export type { ErrorCode, ErrorDetails } from "../model/error.ts";
+export type { ErrorCode, ErrorDetails, InputIssue } from "../model/error.ts";
 export type { Value } from "../model/value.ts";

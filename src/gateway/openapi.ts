@@ -206,7 +206,7 @@ const components = {
         indeterminate: { type: "boolean", description: "The call may have taken effect" },
         retryable: { type: "boolean" },
         retryAfterMs: { type: "number" },
-        data: { description: "What the function added" },
+        data: { description: "What the function added, or the issues that its schema found" },
       },
     },
   },

@@ -39,6 +39,13 @@ export interface ErrorDetails {
   readonly cause?: unknown;
 }
 
+/** One thing that is wrong with the input of a call. */
+export type InputIssue = {
+  /** The names and indexes that lead to the field, such as `["tags", 0]`; none for the whole input. */
+  readonly path: readonly (string | number)[];
+  readonly message: string;
+};
+
 const retryableCodes: ReadonlySet<ErrorCode> = new Set([
   "aborted",
   "overloaded",
@@ -79,6 +86,11 @@ export class LatticeError extends Error {
    */
   readonly call: string | undefined;
   readonly data: unknown;
+  /**
+   * What a schema has found wrong with the input. This is `data.issues`, so `ctx.fail` can report
+   * issues too. A very long list is cut short; `data.issueCount` is its full length.
+   */
+  declare readonly issues?: readonly InputIssue[];
 
   constructor(code: ErrorCode, message: string, details: ErrorDetails = {}) {
     const indeterminate = details.indeterminate ?? code === "indeterminate";
@@ -95,8 +107,14 @@ export class LatticeError extends Error {
     this.key = details.key;
     this.call = details.call;
     this.data = details.data;
+    const { issues } = Object(details.data) as { readonly issues?: unknown };
+    if (Array.isArray(issues) && issues.every(isIssue)) this.issues = issues;
     observer?.(this);
   }
+}
+
+function isIssue(issue: Partial<InputIssue> | null): issue is InputIssue {
+  return Array.isArray(issue?.path) && typeof issue.message === "string";
 }
 
 /**

@@ -10,7 +10,7 @@ import { noBytes } from "../../model/empty.ts";
 import type { Acks } from "../../model/acks.ts";
 import { isThenable } from "../../model/any-realm.ts";
 import { DataError } from "../../model/data-error.ts";
-import { LatticeError } from "../../model/error.ts";
+import { LatticeError, withDetails } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import type { SeenPosition } from "../../model/log-position.ts";
 import { hybridTimeToMs, type HybridTime } from "../../model/time.ts";
@@ -542,7 +542,10 @@ function indeterminate(turn: Turn, message: string): TurnOutcome {
 
 /** Marks an internal error as one that may reach the caller unchanged. */
 function refusalOf(turn: Turn, error: unknown): unknown {
-  return error instanceof LatticeError ? turn.refuse(error) : error;
+  if (!(error instanceof LatticeError)) return error;
+  // The refusal of a send is stored with the key, and its sender has no use for a schema's issues.
+  const { outbox, path } = turn.request.metadata;
+  return turn.refuse(outbox && path === "" ? withDetails(error, { data: undefined }) : error);
 }
 
 function recordOf(turn: Turn, outcome: Outcome): Parameters<Draft["recordResult"]>[0] {
