@@ -104,7 +104,7 @@ function State({ target, visitor, bucket }: StateProps) {
         )}
         {visitor.mayObserve && <a href={linkTo("ring", target)}>Find it on the ring</a>}
       </p>
-      {mayInspect && <MigrationNotice name={name} />}
+      {mayInspect && <Notice name={name} />}
       <Shown asked={asked}>
         {(live) => (
           <>
@@ -125,8 +125,10 @@ function State({ target, visitor, bucket }: StateProps) {
   );
 }
 
-function MigrationNotice({ name }: { readonly name: string }) {
-  const failure = useView("inspect", name).value?.migrationFailure;
+function Notice({ name }: { readonly name: string }) {
+  const { migrationFailure: failure, work } = useView("inspect", name).value ?? {};
+  if (work?.isEmpty)
+    return <p class="notice">This key is empty: it was never written, was deleted or has expired. It shows initial values.</p>;
   return failure ? <p class="notice warning">{migrationFailureText(failure)}</p> : null;
 }
 
