@@ -4,7 +4,7 @@
  */
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
-import type { Principal } from "../../model/principal.ts";
+import { keepsPermission, type Principal } from "../../model/principal.ts";
 import type { Platform, Timer } from "../../platform/platform.ts";
 import type { MessageChannel, MessageHandlers } from "../../transport/message-channel.ts";
 import { closeCodes } from "../../wire/close-codes.ts";
@@ -37,6 +37,7 @@ export interface ClientLoginOptions {
 export class ClientLogin implements MessageHandlers {
   readonly #options: ClientLoginOptions;
   #next: MessageHandlers | undefined;
+  #principal: Principal | undefined;
   #timer: Timer | undefined;
   #isAsked = false;
   #isClosed = false;
@@ -97,6 +98,12 @@ export class ClientLogin implements MessageHandlers {
   }
 
   #known(principal: Principal): void {
+    // Watches are checked only when they begin. A client that connects again begins them anew.
+    if (this.#principal !== undefined && !mayKeepWatches(this.#principal, principal)) {
+      this.#refuse(new LatticeError("unavailable", "your grants have changed: connect again"));
+      return;
+    }
+    this.#principal = principal;
     this.#options.channel.isKnown = true;
     if (this.#next === undefined) this.#next = this.#options.admitted(principal);
     else this.#options.renewed(principal);
@@ -134,4 +141,9 @@ export class ClientLogin implements MessageHandlers {
     channel.send({ type: "refused", code: isKnown ? code : "not_ready", message });
     channel.close(isKnown ? closeCodes.unauthenticated : closeCodes.refused, code);
   }
+}
+
+function mayKeepWatches(before: Principal, after: Principal): boolean {
+  const forWatches = ["watch", "list", "observe", "operate"] as const;
+  return before.id === after.id && forWatches.every((may) => keepsPermission(before, after, may));
 }
