@@ -328,7 +328,9 @@ function refusal(target: WatchTarget, end: WatchEndMessage, link: NodeLink): Lat
     return new LatticeError("failed_precondition", message, details);
   }
   const advice = searchAdvice(field, end.code, link.protocol);
-  return new LatticeError(end.code, `${what}: ${end.message}${advice}`, details);
+  // A node that forwards the watch has named it already.
+  const message = end.message.startsWith(what) ? end.message : `${what}: ${end.message}`;
+  return new LatticeError(end.code, message + advice, details);
 }
 
 /**

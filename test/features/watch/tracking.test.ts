@@ -247,7 +247,11 @@ test("a query that fails ends its watches with its error's data, also through an
   );
   for (const { next } of watches) await next();
   await set("k", "out");
-  const error = { code: "permission_denied", message: /no member/, data: { team: 7 } };
+  const error = {
+    code: "permission_denied",
+    message: /^\S+ watch of guarded: no member$/,
+    data: { team: 7 },
+  };
   for (const { next } of watches) await assert.rejects(next(), error);
 });
 
