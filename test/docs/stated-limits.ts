@@ -88,6 +88,7 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "all strings of such an array": `${count(limits.indexArrayTextMax)} characters`,
   "items in a page": count(limits.pageItemsMax),
   "groups in a total": count(limits.groupsMax),
+  "reads that a watched query follows, per node": count(limits.watchedReadsMax),
   "matches in a watched search": count(limits.watchedMatchesMax),
   "encoded data of an event": bytes(limits.eventBytesMax),
   "events per handler run (128 bytes each, plus data)": bytes(limits.emittedBytesMax),
