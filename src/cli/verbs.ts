@@ -879,7 +879,12 @@ export const verbs: readonly Verb[] = [
         isList: true,
       },
       { flags: "--keys <prefix>", says: "allow only keys with this prefix", isList: true },
-      { flags: "--exact-key <key>", says: "allow only this whole key; repeatable", isList: true, keepsCommas: true },
+      {
+        flags: "--exact-key <key>",
+        says: "allow only this whole key; repeatable",
+        isList: true,
+        keepsCommas: true,
+      },
     ],
     examples: [
       ["token mint ann", "for use with auth: tokenAuth([…])"],

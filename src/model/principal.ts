@@ -108,7 +108,9 @@ export function keepsPermission(
   const isKept = ({ functions = "*", keys = "" }: Grant<ExactKeys>): boolean => {
     const [has, texts] = isExact(keys) ? [isGranted, keys.exact] : [isGrantedForPrefix, keys];
     // Taken as a name, a pattern such as `room*` matches only the patterns that include it.
-    return [functions].flat().every((name) => [texts].flat().every((text) => has(after, permission, name, text)));
+    return [functions]
+      .flat()
+      .every((name) => [texts].flat().every((text) => has(after, permission, name, text)));
   };
   const { grants = [{ may: withoutGrants }] } = before;
   return grants.filter(({ may }) => includes(may, permission)).every(isKept);

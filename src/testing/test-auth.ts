@@ -10,7 +10,10 @@ export const testToken = "(the test cluster's own client)";
 const sliceMs = 500;
 
 /** Wraps the `auth` of simulated nodes. It admits the test cluster's own client without asking. */
-export function testAuth(auth: Authenticate<ExactKeys>, time: () => VirtualTime): Authenticate<ExactKeys> {
+export function testAuth(
+  auth: Authenticate<ExactKeys>,
+  time: () => VirtualTime,
+): Authenticate<ExactKeys> {
   return (credentials) =>
     credentials.token === testToken ? ofTests : awaitOutside(time(), auth(credentials));
 }

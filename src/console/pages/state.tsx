@@ -128,7 +128,12 @@ function State({ target, visitor, bucket }: StateProps) {
 function Notice({ name }: { readonly name: string }) {
   const { migrationFailure: failure, work } = useView("inspect", name).value ?? {};
   if (work?.isEmpty)
-    return <p class="notice">This key is empty: it was never written, was deleted or has expired. It shows initial values.</p>;
+    return (
+      <p class="notice warning">
+        This key is empty: it was never written, was deleted or has expired. It shows initial
+        values.
+      </p>
+    );
   return failure ? <p class="notice warning">{migrationFailureText(failure)}</p> : null;
 }
 

@@ -21,7 +21,9 @@ export function schemaRefusal(found: readonly SchemaIssue[], name: string): Latt
     issues.push(issue);
   }
   const [first] = issues;
-  const what = first ? `${[name, ...first.path].join(".")}: ${first.message}` : "refused by its schema";
+  const what = first
+    ? `${[name, ...first.path].join(".")}: ${first.message}`
+    : "refused by its schema";
   const more = found.length > 1 ? ` (and ${found.length - 1} more)` : "";
   const data = { issues, issueCount: found.length };
   return new LatticeError("invalid_argument", what + more, { data });
@@ -37,5 +39,7 @@ function plainIssue({ path, message }: SchemaIssue): InputIssue {
 }
 
 function plainText(text: PropertyKey): string {
-  return String(text).slice(0, textLengthMax).replace(/\p{Surrogate}/gu, "\uFFFD");
+  return String(text)
+    .slice(0, textLengthMax)
+    .replace(/\p{Surrogate}/gu, "\uFFFD");
 }

@@ -201,7 +201,7 @@ export class WatchServer {
     try {
       checkKey(key);
       this.#checkAccess(message, principal);
-      this.#checkTarget(message);
+      this.#checkTarget(message, principal);
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
       const { code, message: why } = error;
@@ -315,7 +315,7 @@ export class WatchServer {
     } else if (principal !== ofNodes) registry.checkForClients(functionName, field);
   }
 
-  #checkTarget({ functionName, field, query, input }: WatchMessage): void {
+  #checkTarget({ functionName, field, query, input }: WatchMessage, principal: Principal): void {
     const { registry, operations } = this.#runtime;
     const { shape, isStateless } = registry.find(functionName);
     if (query && !operations.isForClients(field)) this.#checkQuery(functionName, field);
@@ -323,7 +323,9 @@ export class WatchServer {
       throw new LatticeError("invalid_argument", `${functionName} has no state to watch`);
     }
     if (query) {
-      if (input.length <= limits.watchInputBytesMax) return;
+      // A node that forwards a watch has checked its size, and may then have added long grants.
+      const isBound = principal === ofNodes && this.#binders.has(field);
+      if (isBound || input.length <= limits.watchInputBytesMax) return;
       const most = `${limits.watchInputBytesMax} bytes`;
       throw new LatticeError("too_large", `the input of a watched query has at most ${most}`);
     }

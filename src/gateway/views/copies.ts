@@ -23,9 +23,7 @@ export async function copiesOf(
   const words = [functionName, key, String(seesAllState(request.principal))];
   const { primary, owners } = node.where(functionName, key);
   const ids = [...new Set([primary, ...owners])].filter((id) => id !== "");
-  const reports = await Promise.all(
-    ids.map((id) => reportOf(node.parts, id, "copy", words)),
-  );
+  const reports = await Promise.all(ids.map((id) => reportOf(node.parts, id, "copy", words)));
   const first = reports.find((report) => report !== undefined);
   return ids.map((id, index) => {
     const role = id === primary ? "primary" : "copy";

@@ -50,7 +50,9 @@ export async function refusedOf(
     // One extra entry shows whether another page follows.
     limit: limit + 1,
   };
-  const answers = await survey(node, "refusedSends", (to) => [JSON.stringify({ ...query, principal: principalFor(node, to, principal, sender) })]);
+  const answers = await survey(node, "refusedSends", (to) => [
+    JSON.stringify({ ...query, principal: principalFor(node, to, principal, sender) }),
+  ]);
   const reports = [...answers.values()];
   const count = sum(reports, (report) => report.count);
   // A misspelt name must not read as good news. A function that was removed may still keep some.

@@ -21,7 +21,12 @@ export async function survey<T extends Topic>(
   words: readonly string[] | ((to: string) => readonly string[]) = [],
 ): Promise<Survey<T>> {
   const asked = membersOf(node).map(async ({ id }) => {
-    const report = await reportOf(node.parts, id, topic, typeof words === "function" ? words(id) : words);
+    const report = await reportOf(
+      node.parts,
+      id,
+      topic,
+      typeof words === "function" ? words(id) : words,
+    );
     return report === undefined ? [] : [[id, report] as const];
   });
   return new Map((await Promise.all(asked)).flat());

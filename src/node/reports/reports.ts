@@ -123,7 +123,8 @@ function reportersOf(parts: NodeParts, life: Life) {
       [...parts.partitions.held()]
         .filter(([partition]) => parts.partitions.isServing(partition))
         .map(([partition]) => ({ partition, takenAt: history.takenAt.get(partition) })),
-    copy: ([functionName = "", key = "", seesAll]: readonly string[]) => copyOf(parts, functionName, key, seesAll === "true"),
+    copy: ([functionName = "", key = "", seesAll]: readonly string[]) =>
+      copyOf(parts, functionName, key, seesAll === "true"),
     failures: ([functionName = "", latestCount]: readonly string[]) =>
       failingHandlersOf(parts, functionName, Number(latestCount)),
     refusedSends: ([query = ""]: readonly string[]) =>

@@ -4,7 +4,12 @@
  */
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
-import { checkPrincipal, permissions, type ExactKeys, type Principal } from "../../model/principal.ts";
+import {
+  checkPrincipal,
+  permissions,
+  type ExactKeys,
+  type Principal,
+} from "../../model/principal.ts";
 import type { Platform, Timer } from "../../platform/platform.ts";
 import type { HttpHeaders } from "../../transport/http.ts";
 import { RefusalLog } from "../links/refusal-log.ts";

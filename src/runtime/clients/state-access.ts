@@ -8,7 +8,9 @@ import { anybody } from "./access.ts";
  * tells operators from users, so `watchState: false` holds for all.
  */
 export function seesAllState(principal: Principal): boolean {
-  return principal !== anybody && isGranted(principal, "operate") && isGranted(principal, "observe");
+  return (
+    principal !== anybody && isGranted(principal, "operate") && isGranted(principal, "observe")
+  );
 }
 
 /** @throws LatticeError `permission_denied` */
