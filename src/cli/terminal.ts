@@ -92,11 +92,11 @@ export class Terminal {
 
   /**
    * Suggests the next command, ready to be pasted.
-   * @param words the arguments after `latticework`
+   * @param words the arguments after `latticework`, or a whole shell command
    * @param before a shell command that must run first
    */
-  next(words: readonly string[], before?: string): void {
-    const command = pasteable(words);
+  next(words: readonly string[] | string, before?: string): void {
+    const command = typeof words === "string" ? words : pasteable(words);
     const whole = before === undefined ? command : `${before} && ${command}`;
     this.comment(`${this.paint("dim", "Next:")} ${whole}`);
   }

@@ -47,8 +47,14 @@ export const verbs: readonly Verb[] = [
     usage: "init <folder>",
     group: "Get started",
     summary: "Create a project with a sample function and a client",
-    options: [{ flags: "--no-install", says: "write the files, but do not install dependencies" }],
-    examples: [["init hello", "then: cd hello"]],
+    options: [
+      { flags: "--template <name>", says: "react: an issue tracker with sign-in and live lists" },
+      { flags: "--no-install", says: "write the files, but do not install dependencies" },
+    ],
+    examples: [
+      ["init hello", "then: cd hello"],
+      ["init tracker --template react", "a web application"],
+    ],
     load: () => import("./init/init.ts"),
   },
   {

@@ -1,6 +1,6 @@
 /** The project that `init` makes. */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { after, test } from "node:test";
@@ -25,4 +25,11 @@ test("a .gitignore that is there already is kept", async () => {
   writeFileSync(path.join(folder, "cloned/.gitignore"), "mine\n");
   assert.equal((await runCli(["init", "cloned", "--no-install"], { cwd: folder })).how, 0);
   assert.equal(read("cloned/.gitignore"), "mine\n");
+});
+
+test("an unknown template is refused before anything is written", async () => {
+  const { how, stderr } = await runCli(["init", "other", "--template", "vue"], { cwd: folder });
+  assert.equal(how, 2);
+  assert.match(stderr, /--template takes react/);
+  assert.ok(!existsSync(path.join(folder, "other")));
 });

@@ -13,6 +13,7 @@ import { mergeCallOptions } from "../../src/definition/calling/call-options.ts";
 import { checkFunctionOptions } from "../../src/definition/function-options.ts";
 import { errorCodes, LatticeError } from "../../src/model/error.ts";
 import type { NodeEvent } from "../../src/runtime/diagnostics/node-event.ts";
+import { reactTemplate } from "../../src/cli/init/react-template.ts";
 import { checkNodeOptions } from "../../src/node/options.ts";
 import { isBroken, linksIn } from "./links.ts";
 import { statedLimits } from "./stated-limits.ts";
@@ -174,6 +175,8 @@ test("docs/operations.md names the flags that latticework start has, and no othe
 
 test("every npm script that a page names exists", () => {
   const { scripts } = JSON.parse(read("package.json")) as { scripts: Record<string, string> };
+  const scriptsOf = (page: string) =>
+    page === "examples/tracker/README.md" ? reactTemplate().scripts : scripts;
   const named = pages.flatMap((page) =>
     [...read(page).matchAll(/npm (?:run ([\w-]+)|(start|test)\b)/g)].map((match) => ({
       page,
@@ -182,7 +185,7 @@ test("every npm script that a page names exists", () => {
   );
   assert.ok(named.length > 20);
   assert.deepEqual(
-    named.filter(({ script }) => scripts[script] === undefined),
+    named.filter(({ page, script }) => scriptsOf(page)[script] === undefined),
     [],
   );
 });

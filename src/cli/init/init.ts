@@ -8,7 +8,8 @@ import { exitCodes } from "../exit-codes.ts";
 import { ownPackage } from "../own-package.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
-import { clientFile, functionsFile, ignoreFile, packageFile, typescriptFile } from "./template.ts";
+import { reactTemplate } from "./react-template.ts";
+import { ignoreFile, plainTemplate, type Template } from "./template.ts";
 
 /** Settings that speed up the install: use cached packages, and skip the audit. */
 const quick = {
@@ -24,40 +25,58 @@ const quick = {
 const tools = ["@types/node", "jiti", "typescript"];
 
 export const run: RunVerb = async ({ words: [name = ""], options }, terminal) => {
+  const template = templateNamed(options["template"]);
   const folder = path.resolve(name);
   mkdirSync(folder, { recursive: true });
   if (readdirSync(folder).some((file) => !file.startsWith("."))) {
     throw new UsageError(`${name} is not empty: choose a new folder`);
   }
-  const { version, dependencies, devDependencies } = ownPackage();
-  const own = { ...devDependencies, ...dependencies };
-  const versions = {
-    dependencies: { latticework: ownSource(folder, version) },
-    devDependencies: Object.fromEntries(tools.map((tool) => [tool, own[tool] ?? "latest"])),
-  };
   const files = {
-    "package.json": packageFile(packageName(folder), versions),
-    "functions.ts": functionsFile,
-    "client.ts": clientFile,
-    "tsconfig.json": typescriptFile,
+    "package.json": packageFile(folder, template),
+    ...template.files,
     // A fresh clone of the user's repository may have one.
     ...(existsSync(path.join(folder, ".gitignore")) ? {} : { ".gitignore": ignoreFile }),
   };
   for (const [file, text] of Object.entries(files)) {
+    mkdirSync(path.dirname(path.join(folder, file)), { recursive: true });
     writeFileSync(path.join(folder, file), text);
     terminal.result({ file: path.join(name, file) }, () => path.join(name, file));
   }
-  const next = ["dev", "functions.ts"];
   const enter = `cd ${quoted(name)}`;
   if (options["install"] === false) {
-    terminal.next(next, `${enter} && npm install`);
+    terminal.next(template.command, `${enter} && npm install`);
     return exitCodes.ok;
   }
   terminal.comment("Installing …");
   if (!(await install(folder))) return exitCodes.failed;
-  terminal.next(next, path.resolve(".") === folder ? undefined : enter);
+  terminal.next(template.command, path.resolve(".") === folder ? undefined : enter);
   return exitCodes.ok;
 };
+
+function templateNamed(name: unknown): Template {
+  if (name === undefined) return plainTemplate();
+  if (name === "react") return reactTemplate();
+  throw new UsageError("--template takes react; leave it out for a plain project");
+}
+
+function packageFile(folder: string, template: Template): string {
+  const { version, dependencies, devDependencies } = ownPackage();
+  const known = { ...devDependencies, ...dependencies, ...template.versions };
+  const withVersions = (names: readonly string[]) =>
+    Object.fromEntries(names.toSorted().map((name) => [name, known[name] ?? "latest"]));
+  const content = {
+    name: packageName(folder),
+    private: true,
+    type: "module",
+    scripts: template.scripts,
+    dependencies: {
+      latticework: ownSource(folder, version),
+      ...withVersions(template.dependencies),
+    },
+    devDependencies: withVersions([...tools, ...template.tools]),
+  };
+  return `${JSON.stringify(content, undefined, 2)}\n`;
+}
 
 /** Turns a folder's name into a valid npm package name. */
 function packageName(folder: string): string {

@@ -1,4 +1,18 @@
 /** The files of a new project. */
+import { pasteable } from "../pasteable.ts";
+
+/** What one kind of project adds to what all have. */
+export interface Template {
+  readonly scripts: Readonly<Record<string, string>>;
+  readonly dependencies: readonly string[];
+  /** The development dependencies. */
+  readonly tools: readonly string[];
+  /** The versions of packages that Latticework does not use itself. */
+  readonly versions?: Readonly<Record<string, string>>;
+  readonly files: Readonly<Record<string, string>>;
+  /** The shell command that runs the project. */
+  readonly command: string;
+}
 
 export const functionsFile = `/** Each key, such as cart/alice, has a state of its own, which lives beside this code. */
 import { crdt, defineFunction } from "latticework";
@@ -55,17 +69,16 @@ dist/
 .env
 `;
 
-/** The `package.json` of a new project. */
-export function packageFile(
-  name: string,
-  versions: Readonly<Record<"dependencies" | "devDependencies", Readonly<Record<string, string>>>>,
-): string {
-  const content = {
-    name,
-    private: true,
-    type: "module",
+export function plainTemplate(): Template {
+  return {
     scripts: { dev: "latticework dev functions.ts", client: "jiti client.ts", build: "tsc" },
-    ...versions,
+    dependencies: [],
+    tools: [],
+    files: {
+      "functions.ts": functionsFile,
+      "client.ts": clientFile,
+      "tsconfig.json": typescriptFile,
+    },
+    command: pasteable(["dev", "functions.ts"]),
   };
-  return `${JSON.stringify(content, undefined, 2)}\n`;
 }

@@ -1,0 +1,36 @@
+/** Small components that several screens use. */
+
+export type Profile = { username: string; name: string };
+
+export function Avatar({ username, name }: Profile) {
+  const hue = Array.from(username).reduce((sum, char) => (sum * 37 + char.charCodeAt(0)) % 360, 0);
+  return (
+    <span className="avatar" style={{ background: `oklch(0.5 0.12 ${hue})` }} aria-hidden>
+      {Array.from(name)[0]}
+    </span>
+  );
+}
+
+/** Stands in for a watch that has no value, because it is loading or has failed. */
+export function Placeholder({ error, retry }: { error?: Error | undefined; retry: () => void }) {
+  if (!error) return <p className="notice loading">Loading…</p>;
+  return (
+    <div className="notice">
+      <p role="alert">{error.message}</p>
+      <button onClick={retry}>Try again</button>
+    </div>
+  );
+}
+
+export function ShowOlder(pages: {
+  hasMore: boolean;
+  isLoadingMore: boolean;
+  loadMore: () => void;
+}) {
+  if (!pages.hasMore) return null;
+  return (
+    <button className="more" onClick={pages.loadMore}>
+      {pages.isLoadingMore ? "Loading…" : "Show older"}
+    </button>
+  );
+}

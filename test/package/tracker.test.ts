@@ -1,0 +1,190 @@
+/**
+ * `init --template react` from the packed package, run by its own scripts and used in Chromium.
+ * `PICTURES=folder` keeps the screenshots.
+ */
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import path from "node:path";
+import { test } from "node:test";
+import { parseEnv } from "node:util";
+import type { Page } from "playwright-core";
+import { patienceMs } from "../../scripts/cluster/patience.ts";
+import { until } from "../../scripts/cluster/until.ts";
+import { Looks } from "../proof/interfaces/console/looks.ts";
+import { visitPage } from "../support/open-page.ts";
+import { requires } from "../support/requires.ts";
+import { runNode, runNpm } from "../support/run-command.ts";
+import { Project } from "./project.ts";
+
+test("two users work in the tracker while a node is killed", requires("chromium"), async (t) => {
+  const project = await Project.create();
+  t.after(() => project.remove());
+  const cwd = await createTracker(project);
+  await using dev = runDev(cwd);
+  const url = await dev.printed(/Local: +(\S+)/);
+  await using open = await visitPage(url);
+  const ann = open.page;
+  const bob = await ann.context().browser()!.newPage();
+  await bob.goto(url);
+  const looks = new Looks(process.env["PICTURES"] ?? project.folder, [
+    { colorScheme: "dark", width: 380 },
+    { colorScheme: "light", width: 1_200 },
+  ]);
+
+  for (const page of [ann, bob]) {
+    page.setDefaultTimeout(patienceMs);
+    await page.getByText("Create an account").click();
+  }
+  await submit(ann, { "Full name": "Ann Lee", Username: "?", Password: "short" });
+  await ann.getByText("at least 10 characters").waitFor();
+  assert.equal(await ann.locator("[aria-invalid=true]").count(), 2);
+  await looks.judge(ann, "sign-up");
+  await submit(ann, { Username: "ann", Password: "a long password" });
+  await submit(bob, { "Full name": "Bob Okafor", Username: "bob", Password: "another password" });
+  await bob.getByText("Hello, Bob").waitFor();
+  await submit(ann, { "Team name": "Website" });
+  await submit(ann, { "New member": "bob" });
+  await bob.getByText("Website").click();
+
+  // Both lists grow beyond their first page.
+  for (let count = 1; count <= 22; count++) await submit(ann, { "New issue": `Task ${count}.` });
+  for (const page of [ann, bob]) await page.getByText("#22 ·").click();
+  for (let count = 1; count <= 11; count++) await submit(bob, { "New comment": `Note ${count}.` });
+  for (const page of [ann, bob]) {
+    await page.getByText("11 comments").waitFor();
+    await page.reload();
+    for (const name of ["Comments", "Issues"])
+      await page.getByRole("region", { name }).getByText("Show older").click();
+    for (const text of ["Task 1.", "Note 1."]) await page.getByText(text).waitFor();
+    await page.evaluate(recordChanges);
+  }
+  await bob.evaluate("scrollTo(0, 500)");
+  const place = async () => (await bob.getByText("Task 12.").boundingBox())!.y;
+  const placeBefore = await place();
+
+  // The team's primary is frozen first, so that it dies with calls under way.
+  const victim = await dev.primaryOf(`team/{${ann.url().split("/").at(-2)!}}`);
+  await submit(ann, { "New issue": "Before the crash" });
+  await bob.getByText("#23 ·").waitFor();
+  process.kill(victim, "SIGSTOP");
+  await submit(ann, { "New issue": "During the crash" });
+  await bob.getByLabel("Status of Task 12.").selectOption("done");
+  await submit(bob, { "New comment": "Still there?" });
+  await ann.getByText("During the crash").waitFor();
+  process.kill(victim, "SIGKILL");
+  await ann.getByLabel("Status of Task 21.").selectOption("started");
+  await submit(ann, { "New comment": "Yes, <b>all</b> of it." });
+  await dev.printed(/(is back)/);
+  await submit(ann, { "New issue": "After the crash" });
+  for (const page of [ann, bob]) {
+    for (const text of ["#25 ·", "13 comments", "Still there?", "<b>all</b>"])
+      await page.getByText(text).waitFor();
+    assert.deepEqual(await page.evaluate("changes.splice(0).sort()"), [
+      "After the crash: absent → open",
+      "Before the crash: absent → open",
+      "During the crash: absent → open",
+      "Still there?: absent → shown",
+      "Task 12.: open → done",
+      "Task 21.: open → started",
+      "Yes, <b>all</b> of it.: absent → shown",
+    ]);
+  }
+  assert.ok(
+    Math.abs((await place()) - placeBefore) < 2,
+    "new rows have moved what Bob was reading",
+  );
+  await looks.judge(ann, "comments");
+  await ann.getByText("Close").click();
+  await ann.getByRole("button", { name: "Done" }).click();
+  await ann.getByText("Task 21.").waitFor({ state: "detached" });
+  assert.deepEqual(await ann.locator(".issues p").allTextContents(), ["Task 12."]);
+  await looks.judge(ann, "members");
+
+  // The removal alone ends the list: nothing else is written.
+  await ann.getByText("Remove").click();
+  await bob.getByText("Website").first().waitFor({ state: "detached" });
+  await bob.getByText("You are not a member").waitFor();
+  assert.equal(await bob.locator("li").count(), 0);
+  await looks.judge(bob, "removed");
+  assert.deepEqual([...looks.axeFaults, ...looks.tooWide], []);
+  assert.deepEqual(
+    open.complaints.filter((text) => !text.startsWith("WebSocket connection")),
+    [],
+  );
+
+  await dev.pressCtrlC();
+  await ann.getByText("Offline").waitFor();
+  await assert.rejects(fetch(url));
+});
+
+/** Records every change of a row that the page ever shows. A double reads "open open". */
+const recordChanges = `{
+  const read = () => Map.groupBy(document.querySelectorAll("li"), (row) => row.querySelector("p").textContent);
+  const describe = (row) => row.querySelector("select")?.value ?? "shown";
+  const states = () => new Map([...read()].map(([text, rows]) => [text, rows.map(describe).join(" ")]));
+  let before = states();
+  window.changes = [];
+  new MutationObserver(() => {
+    const now = states();
+    for (const text of new Set([...before.keys(), ...now.keys()])) {
+      const [from, to] = [before, now].map((rows) => rows.get(text) ?? "absent");
+      if (from !== to) changes.push(text + ": " + from + " → " + to);
+    }
+    before = now;
+  }).observe(document.body, { subtree: true, childList: true, attributes: true, characterData: true });
+}`;
+
+async function submit(page: Page, fields: Record<string, string>): Promise<void> {
+  for (const [label, text] of Object.entries(fields)) await page.getByLabel(label).fill(text);
+  await page.keyboard.press("Enter");
+}
+
+/** Creates the project outside any other, so that it has only the packages that it asks for. */
+async function createTracker({ folder, packed }: Project): Promise<string> {
+  const cwd = path.join(folder, "../tracker");
+  const init = ["init", cwd, "--template", "react", "--no-install"];
+  await runNode(["node_modules/latticework/dist/entry/cli.js", ...init], { cwd: folder });
+  await runNpm(["install", "--prefer-offline", "--no-audit", packed.tarball], { cwd });
+  assert.match(await runNpm(["test"], { cwd }), /pass [1-9]/);
+  await runNpm(["run", "build"], { cwd });
+  return cwd;
+}
+
+/** Runs `npm run dev` in a process group of its own, as a terminal does. */
+function runDev(cwd: string) {
+  const env = { ...process.env, LATTICEWORK_PORT: "0", NO_COLOR: "1" };
+  const child = spawn("npm", ["run", "dev"], { cwd, env, detached: true });
+  let output = "";
+  let isOver = false;
+  // All its processes share standard error, which closes when the last has ended.
+  const closed = once(child, "close").then(() => (isOver = true));
+  for (const stream of [child.stdout, child.stderr])
+    stream.setEncoding("utf8").on("data", (text: string) => (output += text));
+
+  async function printed(pattern: RegExp): Promise<string> {
+    await until(`dev prints ${pattern.source}`, patienceMs, () => isOver || pattern.test(output));
+    return pattern.exec(output)?.[1] ?? assert.fail(output);
+  }
+  return {
+    printed,
+    /** Returns the process id of a key's primary. */
+    async primaryOf(name: string): Promise<number> {
+      const secrets = parseEnv(readFileSync(path.join(cwd, ".env"), "utf8")) as NodeJS.Dict<string>;
+      const headers = { authorization: `Bearer ${secrets["OPERATOR_TOKEN"]!}` };
+      const host = await printed(/ws:\/\/(\S+) +pid/);
+      const response = await fetch(`http://${host}/admin/where/${name}`, { headers });
+      const { primary } = (await response.json()) as { primary: string };
+      return Number(await printed(new RegExp(`${primary} +pid (\\d+)`)));
+    },
+    async pressCtrlC(): Promise<void> {
+      process.kill(-child.pid!, "SIGINT");
+      await until("all processes have ended", patienceMs, () => isOver);
+    },
+    async [Symbol.asyncDispose](): Promise<void> {
+      if (!isOver) process.kill(-child.pid!, "SIGKILL");
+      await closed;
+    },
+  };
+}
