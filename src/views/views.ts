@@ -534,8 +534,6 @@ export interface PendingWork {
   readonly timers: readonly TimerView[];
   /** Set if an import, restore or rewind has begun to write the key, and has not finished. */
   readonly isUnfinished?: true;
-  /** Set if the key was never written, was deleted or has expired. */
-  readonly isEmpty?: true;
   /** The number of events that have yet to become sends to a follower. Absent if there are none. */
   readonly waitingEventCount?: number;
   readonly sendCount: number;

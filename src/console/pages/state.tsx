@@ -1,7 +1,7 @@
 /** The page that lists a function's keys, shows a key's live state and compares its copies. */
 import { migrationFailureText } from "../../views/left-out-text.ts";
 import { copyDifferenceRows, copyRow } from "../../views/rows.ts";
-import type { BucketView, KeysView } from "../../views/views.ts";
+import type { BucketView, CopyView, KeysView } from "../../views/views.ts";
 import type { PageProps } from "../page.ts";
 import { Card } from "../parts/card.tsx";
 import { Choice, ChoiceForm } from "../parts/choice.tsx";
@@ -17,6 +17,7 @@ import { pathOf } from "../requests.ts";
 import { timeText } from "../texts.ts";
 import { useLive } from "../use-live.ts";
 import { seldomMs, usePolled, useView } from "../use-polled.ts";
+import type { Asked } from "../use-source.ts";
 
 interface Target {
   readonly function: string;
@@ -90,8 +91,11 @@ function State({ target, visitor, bucket }: StateProps) {
   const name = `${target.function}/${target.key}`;
   const path = pathOf("fn", target.function, target.key);
   const asked = useLive(path);
-  // Without `auth`, an operator sees pending work even if the state itself is hidden.
+  // An operator may see pending work even if the state itself is hidden.
   const mayInspect = visitor.mayObserve && (visitor.mayOperate || asked.value !== undefined);
+  const showsCopies = visitor.mayObserve && asked.value !== undefined;
+  const copiesPath = pathOf("admin", "copies", target.function, target.key);
+  const copies = usePolled<readonly CopyView[]>(showsCopies ? copiesPath : undefined);
   return (
     <>
       <p class="links">
@@ -104,7 +108,8 @@ function State({ target, visitor, bucket }: StateProps) {
         )}
         {visitor.mayObserve && <a href={linkTo("ring", target)}>Find it on the ring</a>}
       </p>
-      {mayInspect && <Notice name={name} />}
+      {mayInspect && <MigrationNotice name={name} />}
+      <EmptyNotice copies={copies.value} />
       <Shown asked={asked}>
         {(live) => (
           <>
@@ -120,28 +125,36 @@ function State({ target, visitor, bucket }: StateProps) {
         )}
       </Shown>
       {mayInspect && <PendingWorkCard key={name} target={target} mayOperate={visitor.mayOperate} />}
-      {visitor.mayObserve && asked.value !== undefined && <Copies target={target} />}
+      {showsCopies && <Copies name={name} path={copiesPath} asked={copies} />}
     </>
   );
 }
 
-function Notice({ name }: { readonly name: string }) {
-  const { migrationFailure: failure, work } = useView("inspect", name).value ?? {};
-  if (work?.isEmpty)
-    return (
-      <p class="notice warning">
-        This key is empty: it was never written, was deleted or has expired. It shows initial
-        values.
-      </p>
-    );
+function MigrationNotice({ name }: { readonly name: string }) {
+  const failure = useView("inspect", name).value?.migrationFailure;
   return failure ? <p class="notice warning">{migrationFailureText(failure)}</p> : null;
 }
 
-function Copies({ target: { function: name, key } }: { readonly target: Target }) {
+function EmptyNotice({ copies }: { readonly copies: readonly CopyView[] | undefined }) {
+  if (copies?.find(({ role }) => role === "primary")?.held?.stateBytes !== 0) return null;
+  return (
+    <p class="notice warning">
+      This key was never written, was deleted or has expired. These are its initial values.
+    </p>
+  );
+}
+
+interface CopiesProps {
+  readonly name: string;
+  readonly path: string;
+  readonly asked: Asked<readonly CopyView[]>;
+}
+
+function Copies({ name, path, asked }: CopiesProps) {
   return (
     <>
       <Card title="Copies">
-        <Shown asked={useView("copies", name, key)}>
+        <Shown asked={asked}>
           {(copies) => (
             <>
               <Table
@@ -159,10 +172,7 @@ function Copies({ target: { function: name, key } }: { readonly target: Target }
           )}
         </Shown>
       </Card>
-      <Elsewhere
-        words={["state", "diff", `${name}/${key}`]}
-        path={pathOf("admin", "copies", name, key)}
-      />
+      <Elsewhere words={["state", "diff", name]} path={path} />
     </>
   );
 }

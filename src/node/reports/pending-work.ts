@@ -51,7 +51,6 @@ export function pendingWorkOf(parts: NodeParts, name: EntityName): PendingWork {
     })),
     ...waitingEventsOf(entity),
     ...(entity.isReserved && { isUnfinished: true }),
-    ...((hasExpired || entity.stateBytes === 0) && { isEmpty: true }),
     sendCount: outbox.entries.length,
     sends: outbox.entries.slice(0, listedMax).map((send) => sendOf(send, withInput)),
     refusedCount: outbox.failures.shown.length + outbox.parked.sends.count,
