@@ -76,6 +76,7 @@ test("the tests of README and docs pass", async (t) => {
     "tasks/desk",
     "operations/operations",
     "testing/faults",
+    "identity/recipes",
   ]) {
     assert.ok(files.includes(`${page}.test.ts`), page);
   }
