@@ -134,3 +134,12 @@ test("a minted token opens a cluster that wants to know its clients", async () =
   dev.signal("SIGINT");
   await dev.ended;
 });
+
+test("a minted token can name exact keys, commas included, beside prefixes", async () => {
+  const flags = "--may call --exact-key a,b --exact-key c --keys public- --json".split(" ");
+  const { stdout } = await runCli(["token", "mint", "ann", ...flags]);
+  assert.deepEqual((JSON.parse(stdout) as { known: KnownToken }).known.grants, [
+    { may: ["call"], keys: ["public-"] },
+    { may: ["call"], keys: { exact: ["a,b", "c"] } },
+  ]);
+});

@@ -47,7 +47,7 @@ test("everybody may ask for health, and others do what they are granted", async 
     ["POST", "/fn/room/public/whoAmI", [401, 200, 403, 403]],
     ["POST", "/fn/room/public/count", [401, 200, 200, 403]],
     ["POST", "/fn/room/private/count", [401, 200, 403, 403]],
-    ["GET", "/fn/room/public", [401, 200, 200, 403]],
+    ["GET", "/fn/room/public", [401, 200, 200, 200]],
     ["GET", "/fn/room/private/count", [401, 200, 403, 403]],
     ["GET", "/metrics", [401, 403, 403, 200]],
     ["GET", "/openapi.json", [401, 403, 403, 200]],

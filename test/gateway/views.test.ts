@@ -70,7 +70,8 @@ test("each address asks for its grants, and refuses what cannot be", async () =>
   for (const [path, who, status] of [
     ["admin/copies/cart/ann", "ann", 200],
     ["admin/copies/cart/bob", "ann", 403],
-    ["admin/copies/safe/bob", "ops", 403],
+    ["admin/copies/safe/bob", "ops", 200],
+    ["admin/copies/safe/ann", "ann", 403],
     ["admin/copies/crt/bob", "ops", 404],
     ["admin/copies/cart", "ops", 400],
     ["fn/cart?prefix=ann", "ann", 200],

@@ -62,7 +62,8 @@ function statefulParts(): string[] {
   if (random() < 0.6) {
     const task = oneOf(["task", 'task: Pick<TaskContext, "sleep">']);
     parts.push(`tasks: { wait: (${task}, ms: number) => task.sleep("wait", ms) }`);
-    write += 'ctx.start("wait", 1); ((name: Parameters<typeof ctx.start>[0]): "wait" => name)("wait");';
+    write +=
+      'ctx.start("wait", 1); ((name: Parameters<typeof ctx.start>[0]): "wait" => name)("wait");';
   }
   return [...parts, ...operations(write, read)];
 }

@@ -7,6 +7,7 @@ import {
   internal,
   on,
   type Handle,
+  type TaskContext,
   type TaskEnd,
 } from "latticework";
 import * as z from "zod";
@@ -107,4 +108,16 @@ export const follower = defineFunction({
   tasks: { echo: (task, text: string) => task.step("echo", () => text) },
   follows: [on(above.events.part, "hear")],
   handlers: { hear: (ctx, text: string) => ctx.start("echo", text) },
+});
+
+export const checkedFirst = defineFunction({
+  state: {},
+  tasks: { wait: (task: TaskContext, ms: number) => task.sleep("a while", ms) },
+  handlers: {
+    begin: handler(z.string(), (ctx, text) => {
+      ctx.start("wait", text.length);
+      // @ts-expect-error -- the task takes a number
+      ctx.start("wait", text);
+    }),
+  },
 });

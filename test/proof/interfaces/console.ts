@@ -83,7 +83,7 @@ async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
     await signIn(page, who);
     for (const [where, text] of await allSeenBy(page, shop, who)) {
       if (who === "operator" && ofCarts.test(text)) ownCount += 1;
-      if (text.includes(inWallet) || (who !== "operator" && ofCarts.test(text)))
+      if (who !== "operator" && (text.includes(inWallet) || ofCarts.test(text)))
         leaks.push(`${who}: ${where}`);
     }
     if (who === "alice") await looks.judge(page, "refused");

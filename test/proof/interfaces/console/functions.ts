@@ -24,7 +24,7 @@ const cart = defineFunction({
   queries: { count: (ctx) => ctx.state.count.value },
 });
 
-/** No client may see its state, whatever its grants. */
+/** Only those who may export it see its state. */
 const wallet = defineFunction({
   state: { card: crdt.register("") },
   handlers: {
