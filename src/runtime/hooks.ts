@@ -140,11 +140,8 @@ interface Callbacks {
    * the message.
    */
   readonly onMessage: (client: ConnectedClient, message: Message) => boolean;
-  /**
-   * Called when a client's connection has room for messages again, has closed, or has another
-   * principal or other grants after renewing its credentials.
-   */
-  readonly onConnection: (client: ConnectedClient, event: ConnectionEvent) => void;
+  /** Called when a client's connection has room for messages again, or has closed. */
+  readonly onConnection: (client: ConnectedClient, event: "drained" | "closed") => void;
 
   /**
    * The feature's fields of `node.status()`, which must be cheap to compute. Numbers of the same name
@@ -158,8 +155,6 @@ interface Callbacks {
   /** The feature's part of `/metrics`. */
   readonly metrics: () => readonly FeatureMetric[];
 }
-
-export type ConnectionEvent = "drained" | "closed" | "principal-changed";
 
 /** A state that a node reaches only when its features have no pending work. */
 export type Goal =

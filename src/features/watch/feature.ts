@@ -47,8 +47,7 @@ export const watchFeature = (runtime: Runtime) => {
     },
     onConnection: ({ link }, event) => {
       if (event === "drained") server.drained(link);
-      else if (event === "closed") server.linkClosed(link);
-      else server.principalChanged(link);
+      else server.linkClosed(link);
     },
     onCommit: (_, { name }, cause) => {
       if (cause === "takeover") return;

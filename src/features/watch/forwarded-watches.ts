@@ -105,12 +105,8 @@ export class ForwardedWatches {
     this.#forget(link, id);
   }
 
-  idsOf(link: LinkId): number[] {
-    return [...(this.#links.get(link)?.watches.keys() ?? [])];
-  }
-
   linkClosed(link: LinkId): void {
-    for (const id of this.idsOf(link)) this.unwatch(link, id);
+    for (const id of [...(this.#links.get(link)?.watches.keys() ?? [])]) this.unwatch(link, id);
   }
 
   /** Resumes sending on a connection that is no longer congested. */

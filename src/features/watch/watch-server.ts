@@ -157,17 +157,6 @@ export class WatchServer {
     if (isPolled) this.#watchers.invalidate(selection);
   }
 
-  /** Has a client subscribe again, so that its watches are authorized and run for who it is now. */
-  principalChanged(link: LinkId): void {
-    this.#inTurn(() => {
-      for (const id of [...this.#watchers.idsOf(link), ...this.#forwarded.idsOf(link)]) {
-        this.#end(link, id);
-        const message = "your credentials have changed";
-        this.#send(link, { type: "watch-end", id, code: "unavailable", message, primary: "" });
-      }
-    });
-  }
-
   linkClosed(link: LinkId): void {
     this.#inTurn(() => {
       this.#forwarded.linkClosed(link);

@@ -20,7 +20,7 @@ import {
   type TableMessage,
   type WelcomeMessage,
 } from "../../wire/messages.ts";
-import type { ConnectionEvent, HookLists } from "../hooks.ts";
+import type { HookLists } from "../hooks.ts";
 import { anybody, type Access } from "./access.ts";
 import { ClientLogin } from "./client-login.ts";
 import type { CallServer } from "../calls/call-server.ts";
@@ -129,10 +129,7 @@ export class ClientSessions {
           return this.#admit(channel, hello, principal, (made) => (session = made));
         },
         renewed: (principal) => {
-          if (session === undefined) return;
-          const isSame = accessOf(session.principal) === accessOf(principal);
-          become(session, principal);
-          if (!isSame) this.#tell(session, "principal-changed");
+          if (session !== undefined) become(session, principal);
         },
       },
       hello,
@@ -296,13 +293,9 @@ export class ClientSessions {
     this.#tell(session, "closed");
   }
 
-  #tell(session: Session, event: ConnectionEvent): void {
+  #tell(session: Session, event: "drained" | "closed"): void {
     for (const onConnection of this.#options.hooks.onConnection) onConnection(session, event);
   }
-}
-
-function accessOf({ id, grants }: Principal): string {
-  return JSON.stringify([id, grants?.map(({ may, functions, keys }) => [may, functions, keys])]);
 }
 
 function become(session: Session, principal: Principal): void {

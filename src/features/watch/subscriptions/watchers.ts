@@ -216,13 +216,10 @@ export class Watchers {
     return [{ type: "cancel", selection }];
   }
 
-  idsOf(link: LinkId): number[] {
-    return [...(this.#links.get(link)?.keys() ?? [])];
-  }
-
   /** Removes all watches of a closed connection. */
   linkClosed(link: LinkId, now: number): readonly LiveEffect[] {
-    const effects = this.idsOf(link).flatMap((id) => this.unsubscribe(link, id, now));
+    const ids = [...(this.#links.get(link)?.keys() ?? [])];
+    const effects = ids.flatMap((id) => this.unsubscribe(link, id, now));
     this.#blocked.delete(link);
     return effects;
   }
