@@ -56,6 +56,11 @@ const view = defineFunction({
       runs.open -= 1;
       return texts.join();
     },
+    async admitted(ctx, slowKey: string) {
+      const isMember = (await ctx.get(ledger, ctx.key).text()) !== "";
+      await ctx.get(ledger, slowKey).text();
+      return isMember || ctx.fail("permission_denied", "no member");
+    },
     nested(ctx) {
       runs.count += 1;
       return ctx.get(pointer, ctx.key).text();
@@ -174,6 +179,22 @@ test("a commit between a read and the end of its run is not missed", async () =>
   assert.deepEqual([runs.count, runs.open], [1, 1]);
   slow.resume();
   await joined.shows("late,");
+});
+
+test("a watcher does not get the refusal of a run that began before it", async () => {
+  await using stage = await started();
+  const { cluster, client, follow, set } = stage;
+  const key = cluster.keyLedBy("a");
+  const watch = client.get("view", key).watch("admitted", cluster.keyLedBy("b"));
+  const resume = cluster.node("b").parts.turns.pause();
+  const early = follow(watch);
+  await cluster.sleep(50);
+  await set(key, "member");
+  const late = follow(watch);
+  await cluster.sleep(50);
+  resume();
+  await assert.rejects(early.next(), { code: "permission_denied" });
+  assert.equal(await late.next(), true);
 });
 
 test("reads that failed and were caught are followed, even if no node has served them", async () => {

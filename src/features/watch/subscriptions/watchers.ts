@@ -269,10 +269,8 @@ export class Watchers {
     // The watches may have ended while the query ran.
     if (!this.#isKnown(selection)) return [];
     if (outcome.type === "failed") {
-      const effects: LiveEffect[] = [];
       const { type: _, ...failure } = outcome;
-      this.#endSelection(selection, { ...failure, primary: "" }, effects);
-      return effects;
+      return this.#fail(selection, { ...failure, primary: "" });
     }
     if (outcome.type === "personal") {
       this.#divide(selection, now);
@@ -289,6 +287,16 @@ export class Watchers {
     }
     if (selection.watchers.size > 0) this.#due.add(selection);
     return [];
+  }
+
+  /** Ends the watches of a failed query, except those that know of a change since it began. */
+  #fail(selection: Selection, why: WatchEnd): LiveEffect[] {
+    const effects = [...selection.watchers]
+      .filter(({ fromRun }) => fromRun <= selection.runCount)
+      .map((watcher) => this.#endWatch(selection, watcher, why));
+    if (selection.watchers.size === 0) this.#dropSelection(selection);
+    else this.invalidate(selection);
+    return effects;
   }
 
   /**
@@ -449,14 +457,17 @@ export class Watchers {
     }
   }
 
+  #endWatch(selection: Selection, watcher: Watcher, why: WatchEnd): LiveEffect {
+    const watches = this.#links.get(watcher.link);
+    watches?.delete(watcher.id);
+    if (watches?.size === 0) this.#links.delete(watcher.link);
+    this.#remove(selection, watcher);
+    return endOf(watcher.link, watcher.id, why);
+  }
+
   #endSelection(selection: Selection, why: WatchEnd, effects: LiveEffect[]): void {
-    for (const watcher of [...selection.watchers]) {
-      const watches = this.#links.get(watcher.link);
-      watches?.delete(watcher.id);
-      if (watches?.size === 0) this.#links.delete(watcher.link);
-      this.#remove(selection, watcher);
-      effects.push(endOf(watcher.link, watcher.id, why));
-    }
+    for (const watcher of [...selection.watchers])
+      effects.push(this.#endWatch(selection, watcher, why));
     if (selection.isRunning) effects.push({ type: "cancel", selection });
     this.#dropSelection(selection);
   }

@@ -158,13 +158,13 @@ export class TrackedQueries {
   readonly #look = (): void => {
     this.#lookTimer = undefined;
     if (this.#bySelection.size === 0) return;
-    const doubted = this.doubt.exists ? [...this.#byTag.values()] : [];
+    const doubted = this.doubt.exists ? [...this.#bySelection.values()] : [];
     this.doubt.clear();
     const delayMs = Math.min(look.maxMs, look.everyMs + look.perQueryMs * doubted.length);
     this.#lookTimer = this.#runtime.scheduler.after(delayMs, this.#look);
     for (const tracked of doubted) {
       tracked.timeoutCount = 0;
-      this.#invalidate(tracked);
+      if (tracked.tag !== "") this.#invalidate(tracked);
     }
   };
 
