@@ -10,6 +10,7 @@ import { Interests } from "./tracking/interests.ts";
 import { KeyInterests } from "./tracking/key-interests.ts";
 import { owedOperation, releaseOperation, reportOperation } from "./tracking/requests.ts";
 import { WatchServer } from "./watch-server.ts";
+import { forgetPrincipalReads } from "./watcher-metadata.ts";
 
 export const watchFeature = (runtime: Runtime) => {
   const server = new WatchServer(runtime);
@@ -30,6 +31,7 @@ export const watchFeature = (runtime: Runtime) => {
       }),
     },
     admit: (turn, entity) => {
+      if (turn.operation.isQuery) forgetPrincipalReads(turn.request.metadata);
       const { readTag } = turn.request.metadata;
       if (readTag !== "" && !turn.isStateless) keys.read(readTag, entity);
       return undefined;

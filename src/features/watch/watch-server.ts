@@ -24,7 +24,6 @@ import {
   type QueryOutcome,
 } from "./subscriptions/watchers.ts";
 import type { LinkId } from "./subscriptions/watcher.ts";
-import { plainMetadata, type CallMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import { entityName, splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { checkKey } from "../../model/names.ts";
@@ -49,6 +48,7 @@ import { queryOutcome } from "./query-outcome.ts";
 import type { ReadTag } from "./tracking/requests.ts";
 import { TrackedQueries } from "./tracking/tracked-queries.ts";
 import { WatchedExpiry } from "./watched-expiry.ts";
+import { watcherMetadata } from "./watcher-metadata.ts";
 
 /**
  * How many watch messages are sent before yielding. When a node dies, thousands of watches move to
@@ -463,25 +463,4 @@ export class WatchServer {
 
 function followsReads({ isStateless, settings }: RegisteredFunction): boolean {
   return isStateless || settings.watchReads === true;
-}
-
-/**
- * Call metadata that records whether a watched query uses its caller's principal, by reading it or
- * by calling other keys. If it does not, all watchers share one result.
- */
-interface WatcherMetadata extends CallMetadata {
-  /** Whether the query has read its caller's principal. */
-  isPersonal: boolean;
-}
-
-function watcherMetadata(principal: string, readTag: ReadTag): WatcherMetadata {
-  return {
-    ...plainMetadata,
-    readTag,
-    isPersonal: false,
-    get principal() {
-      this.isPersonal = true;
-      return principal;
-    },
-  };
 }

@@ -26,6 +26,7 @@ const ledgerWith = (suffix: string) =>
     },
     queries: {
       text: (ctx) => ctx.state.text.value + "|".repeat(ctx.state.lines.size) + suffix,
+      counted: () => ++runs.count,
       needed: (ctx) => ctx.state.text.value || ctx.fail("not_found", "it is empty"),
       signed: (ctx) => `${ctx.state.text.value} for ${ctx.caller.principal}`,
     },
@@ -336,6 +337,17 @@ test("each principal gets its own result, also after a client has become another
   }
   name = "cleo";
   for (const { next } of others) assert.equal(await next(), "news for cleo");
+});
+
+test("a query that has waited in the backlog is still shared between principals", async () => {
+  await using stage = await started({ auth: ({ token = "" }) => ({ id: token }) }, ["a"]);
+  const { cluster, client, connect, follow } = stage;
+  const clients = [client, await connect({ auth: "ben" })];
+  const resume = cluster.node("a").parts.turns.pause();
+  const watches = clients.map((one) => follow(one.get("ledger", "k").watch("counted")));
+  await cluster.sleep(50);
+  resume();
+  for (const { next } of watches) assert.equal(await next(), 1);
 });
 
 test("until an upgrade is finished, only the watches that follow other keys are refused", async () => {
