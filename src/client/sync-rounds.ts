@@ -3,11 +3,9 @@
  * are made meanwhile share the next, because the node may have begun the current one before them.
  */
 import type { Timers } from "../platform/platform.ts";
-import type { SyncedMessage } from "../wire/messages.ts";
+import { syncTimeoutMs, type SyncedMessage } from "../wire/messages.ts";
 import type { NodeLink } from "./node-link.ts";
 
-/** How long a `sync()` waits for its answer. It is enough for a watch to move after a node died. */
-const syncTimeoutMs = 5_000;
 const syncProtocol = 11;
 
 interface Subscription {

@@ -464,6 +464,9 @@ export interface SyncMessage {
   readonly round: number;
 }
 
+/** How long a client waits for `synced`. It is enough for a watch to move after a node died. */
+export const syncTimeoutMs = 5_000;
+
 /** Answers a `sync`. It follows the watch's new value, if there is one. */
 export interface SyncedMessage {
   readonly type: "synced";

@@ -5,19 +5,21 @@
 import type { PartitionId } from "../../model/ids.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import type { SyncMessage } from "../../wire/messages.ts";
+import { syncTimeoutMs, type SyncMessage } from "../../wire/messages.ts";
 import { confirmPrimary } from "./confirm-primary.ts";
 import type { ForwardedWatches } from "./forwarded-watches.ts";
 import { maxSyncsPerLink, queryAgainMs } from "./subscriptions/limits.ts";
 import type { Selection } from "./subscriptions/selection.ts";
 import type { LinkId } from "./subscriptions/watcher.ts";
 import type { Watchers } from "./subscriptions/watchers.ts";
+import type { TrackedQueries } from "./tracking/tracked-queries.ts";
 
 export interface SyncsOptions {
   readonly watchers: Watchers;
   readonly forwarded: ForwardedWatches;
-  /** Makes a selection stale if answered commits of other keys may have changed it. */
-  readonly catchUp: (selection: Selection) => Promise<void>;
+  readonly tracked: TrackedQueries;
+  /** Whether a selection is a search that learns of changes by polling, as it does during an upgrade. */
+  readonly isPolled: (selection: Selection) => boolean;
   readonly flushSoon: () => void;
 }
 
@@ -26,6 +28,8 @@ export class Syncs {
   readonly #options: SyncsOptions;
   /** How many requests of each connection are catching up. */
   readonly #counts = new Map<LinkId, number>();
+  /** The `#confirmAll` that has not begun yet, and so can be shared. */
+  #nextConfirmation: Promise<boolean> | undefined;
 
   constructor(runtime: Runtime, options: SyncsOptions) {
     this.#runtime = runtime;
@@ -58,31 +62,57 @@ export class Syncs {
     }
   }
 
+  /** Makes a selection stale if an answered commit may have changed it. False means "unsure". */
   async #catchUp(selection: Selection): Promise<boolean> {
     const { addresses, registry } = this.#runtime;
     const { functionName, partition } = addresses.ofName(selection.target.entity);
-    const [isConfirmed] = await Promise.all([
+    const [hasOwnKey, hasReads] = await Promise.all([
       registry.find(functionName).isStateless || this.#confirm(partition),
-      this.#options.catchUp(selection),
+      this.#catchUpReads(selection),
     ]);
-    return isConfirmed && !(selection.isTracked && this.#isCutOff());
+    return hasOwnKey && hasReads;
   }
 
-  /** Tries until this node is confirmed as the primary, or knows that it is not. */
+  async #catchUpReads(selection: Selection): Promise<boolean> {
+    const { tracked, watchers } = this.#options;
+    const { partitions } = this.#runtime;
+    const isPolled = this.#options.isPolled(selection);
+    if (!selection.isTracked && !isPolled) return true;
+    if (!(await tracked.catchUp()) || isPolled) {
+      // Another run settles the doubt, unless this node is on the smaller side of a split.
+      if (!(await this.#confirmAll())) return false;
+      watchers.invalidate(selection);
+    }
+    return this.#served().every((partition) => partitions.isPrimary(partition));
+  }
+
+  /** Resolves with whether all that this node still serves has a majority. */
+  #confirmAll(): Promise<boolean> {
+    const isSound = async (partition: PartitionId): Promise<boolean> =>
+      (await this.#confirm(partition)) || !this.#runtime.partitions.isServing(partition);
+    return (this.#nextConfirmation ??= Promise.resolve().then(async () => {
+      this.#nextConfirmation = undefined;
+      return !(await Promise.all(this.#served().map(isSound))).includes(false);
+    }));
+  }
+
+  /** Tries to confirm this node as the primary for as long as a client waits. */
   async #confirm(partition: PartitionId): Promise<boolean> {
-    while (this.#runtime.partitions.isPrimary(partition)) {
+    const { partitions, platform, scheduler } = this.#runtime;
+    const untilAt = platform.clock.now() + syncTimeoutMs;
+    while (partitions.isPrimary(partition) && platform.clock.now() < untilAt) {
       if (await confirmPrimary(this.#runtime, partition)) return true;
-      await pause(this.#runtime.scheduler, queryAgainMs);
+      await pause(scheduler, queryAgainMs);
     }
     return false;
   }
 
-  /** Whether this node serves keys without a majority, so that a query may read outdated copies. */
-  #isCutOff(): boolean {
+  /** The partitions that this node serves, as primary or degraded. */
+  #served(): PartitionId[] {
     const { partitions, routes } = this.#runtime;
-    for (let partition = 0; partition < routes.partitionCount; partition++) {
-      if (partitions.replica(partition)?.serving === "degraded") return true;
-    }
-    return false;
+    const served: PartitionId[] = [];
+    for (let at = 0; at < routes.partitionCount; at++)
+      if (partitions.isServing(at)) served.push(at);
+    return served;
   }
 }

@@ -113,7 +113,8 @@ export class WatchServer {
     this.#syncs = new Syncs(runtime, {
       watchers: this.#watchers,
       forwarded: this.#forwarded,
-      catchUp: (selection) => this.#catchUp(selection),
+      tracked: this.tracked,
+      isPolled: ({ isTracked, target }) => !isTracked && this.#runners.has(target.field),
       flushSoon: () => this.#flushSoon(),
     });
   }
@@ -149,12 +150,6 @@ export class WatchServer {
         .answer(link, message)
         .catch((error: unknown) => this.#runtime.defects.note(error));
     });
-  }
-
-  async #catchUp(selection: Selection): Promise<void> {
-    const isPolled = !selection.isTracked && this.#runners.has(selection.target.field);
-    if (selection.isTracked || isPolled) await this.tracked.catchUp(selection);
-    if (isPolled) this.#watchers.invalidate(selection);
   }
 
   linkClosed(link: LinkId): void {

@@ -61,21 +61,24 @@ async function stay(cluster: Cluster) {
   for (let n = 0; ; n += 1) {
     const key = String(n);
     const { hops } = await client.get("score", key).with({ reply: "full" }).points();
-    if (hops === 2) return { client, key };
+    if (hops === 2) return { client, key, [Symbol.asyncDispose]: () => client.close() };
   }
 }
 
+const existing = (client: Cluster["client"]) =>
+  Promise.resolve({ client, key: "a", [Symbol.asyncDispose]: () => Promise.resolve() });
+
 const callers = {
-  "a client": (cluster: Cluster) => Promise.resolve({ client: cluster.client, key: "a" }),
+  "a client": (cluster: Cluster) => existing(cluster.client),
   "a client that stays with one node": stay,
-  "a node": (cluster: Cluster) =>
-    Promise.resolve({ client: cluster.nodes[0] as unknown as Cluster["client"], key: "a" }),
+  "a node": (cluster: Cluster) => existing(cluster.nodes[0] as unknown as Cluster["client"]),
 };
 
 for (const [who, connect] of Object.entries(callers)) {
   test(`every kind of watch of ${who} has a call's effect when the call returns`, async () => {
     await using cluster = await start();
-    const { client, key } = await connect(cluster);
+    await using caller = await connect(cluster);
+    const { client, key } = caller;
     const game = client.get("score", key);
     const state = shown(game.watch());
     const query = shown(game.watch("points"));
@@ -105,7 +108,8 @@ for (const [who, connect] of Object.entries(callers)) {
 
   test(`a sync of ${who} overrides the rate limit for its own watch only`, async () => {
     await using cluster = await start();
-    const { client, key } = await connect(cluster);
+    await using caller = await connect(cluster);
+    const { client, key } = caller;
     const game = client.get("score", key).with({ maxUpdatesPerSecond: 1 });
     const watch = game.watch("points");
     const [own, other] = [shown(watch), shown(game.watch("points"))];
@@ -122,7 +126,8 @@ for (const [who, connect] of Object.entries(callers)) {
 
 test("a sync follows its watch to the next primary", async () => {
   await using cluster = await start();
-  const { client, key } = await stay(cluster);
+  await using caller = await stay(cluster);
+  const { client, key } = caller;
   const watches = [client, cluster.client].map((one) => one.get("score", key).watch("points"));
   const values = watches.map(shown);
   await client.get("score", key).add(1);
@@ -151,7 +156,7 @@ test("a primary that is cut off does not vouch for its value", async () => {
 
 test("with the client's option, overlapping calls wait, and so does one that fails after a nested commit", async () => {
   await using cluster = await start();
-  const client = await cluster.connect({ awaitWatches: true });
+  await using client = await cluster.connect({ awaitWatches: true });
   const list = shown(client.find("score", {}).watch());
   const judge = client.get("referee", "r");
   await Promise.all(
@@ -166,7 +171,7 @@ test("with the client's option, overlapping calls wait, and so does one that fai
 
 test("the wait for a watch that does not answer ends without failing the call", async () => {
   await using cluster = await start();
-  const client = await cluster.connect({ awaitWatches: true });
+  await using client = await cluster.connect({ awaitWatches: true });
   const game = client.get("score", "a");
   const secondsOf = async (call: Promise<unknown>): Promise<number> => {
     const startedAt = cluster.time.now;
@@ -189,7 +194,8 @@ test("the wait for a watch that does not answer ends without failing the call", 
 
 test("a sync does not run a query that no call has touched, and outlasts a frozen node", async () => {
   await using cluster = await start();
-  const { client, key } = await stay(cluster);
+  await using caller = await stay(cluster);
+  const { client, key } = caller;
   const watch = client.get("referee", "r").watch("points", key);
   const values = shown(watch);
   await cluster.advance(2_000);
@@ -208,7 +214,8 @@ test("a sync does not run a query that no call has touched, and outlasts a froze
 
 test("a node that is cut off does not vouch for a query that reads other keys", async () => {
   await using cluster = await start();
-  const watch = cluster.client.get("referee", "r").watch("points", "a");
+  await using client = await cluster.connect({ direct: false });
+  const watch = client.get("referee", "r").watch("points", "a");
   const values = shown(watch);
   await watch.sync();
   const host = cluster.nodes.find((node) => node.status().watches === 1)!;
@@ -217,6 +224,7 @@ test("a node that is cut off does not vouch for a query that reads other keys", 
     [host.id],
     others.map(({ id }) => id),
   );
+  assert.equal(await watch.sync(), false);
   await cluster.advance(15_000);
   await others[0]!.get("score", "a").add(1);
   assert.equal(await watch.sync(), values.at(-1) === 1);

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decodeValue } from "../../../src/codec/value-bytes.ts";
+import { maxSyncsPerLink } from "../../../src/features/watch/subscriptions/limits.ts";
 import type { Message, WatchMessage } from "../../../src/wire/messages.ts";
 import { dialClient, type RawPeer } from "../../node/support/raw-peer.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
@@ -143,5 +144,28 @@ void test("of a crowd of watches that come at once, those that end again leave n
   peer.channel.close(1000, "");
   await cluster.sleep(200);
   assert.equal(cluster.node("a").status().watches, 0);
+  await cluster.end();
+});
+
+void test("syncs beyond a connection's limit are answered as unsure, and those of no watch not at all", async () => {
+  const cluster = new VirtualCluster(1);
+  await cluster.form(["a", "b"]);
+  cluster.network.setLink("a", "b", { delayMs: () => 50, bytesPerMs: 1_000_000 });
+  const peer = await dialClient(cluster, "client", "a");
+  const answers = () => peer.received.filter((message) => message.type === "synced");
+  peer.channel.send(watch({ key: cluster.keyLedBy("a") }));
+  for (let round = 0; round <= maxSyncsPerLink; round++)
+    peer.channel.send({ type: "sync", id: 1, round });
+  await cluster.sleep(500);
+  assert.deepEqual(answers()[0], {
+    type: "synced",
+    id: 1,
+    round: maxSyncsPerLink,
+    isCurrent: false,
+  });
+  peer.received.length = 0;
+  for (const id of [1, 2]) peer.channel.send({ type: "sync", id, round: 9_999 });
+  await cluster.sleep(500);
+  assert.deepEqual(answers(), [{ type: "synced", id: 1, round: 9_999, isCurrent: true }]);
   await cluster.end();
 });

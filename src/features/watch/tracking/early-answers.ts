@@ -22,8 +22,8 @@ export class EarlyAnswers {
 
   async announced(): Promise<void> {
     for (const partition of this.#partitions) {
-      const leadership = this.#runtime.partitions.replica(partition)?.leadership;
-      if (leadership?.isCommitted !== false) this.#partitions.delete(partition);
+      const uncommitted = this.#runtime.partitions.replica(partition)?.reads.held;
+      if (uncommitted === undefined) this.#partitions.delete(partition);
     }
     await Promise.all([...this.#partitions].map((one) => confirmPrimary(this.#runtime, one)));
   }

@@ -108,15 +108,15 @@ export class TrackedQueries {
   }
 
   /**
-   * Resolves once a selection has been made stale, if a commit that was answered before now may have
-   * changed it. It never rejects. Callers share their requests to the other nodes.
+   * Makes the selections stale that commits answered before now may have changed. Resolves with
+   * false if some may have been missed. Callers share their requests to the other nodes.
    */
-  async catchUp(selection: Selection): Promise<void> {
+  catchUp(): Promise<boolean> {
     if (this.#hasRoundBegun) {
       this.#hasRoundBegun = false;
       this.#round = this.#round.then(() => this.#collect());
     }
-    if (!(await this.#round)) this.#options.invalidate(selection);
+    return this.#round;
   }
 
   /** Applies what all nodes owe this one. Returns false if something may be missing. */
