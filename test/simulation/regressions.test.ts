@@ -208,3 +208,13 @@ test("a node that starts with a log that is due for cleaning does not write its 
   }
   for (const one of await start()) assert.equal(await cluster.time.settled(one.sum()), 1);
 });
+
+test("queryMany keeps the result of a key that moves to the asking node meanwhile", async () => {
+  await using cluster = await createTestCluster({ functions: { tally }, nodes: 3, seed: 1 });
+  await cluster.client.get("tally", "one").add(1);
+  const primary = cluster.primaryOf("tally", "one");
+  const others = cluster.nodes.filter(({ id }) => id !== primary);
+  cluster.crash(primary);
+  const asked = others.map((node) => node.queryMany("tally", ["one"], "sum"));
+  assert.deepEqual(await Promise.all(asked), [[1], [1]]);
+});

@@ -1,5 +1,4 @@
 /** Runs one query on keys anywhere in the cluster, with one request for each of their primaries. */
-import { decodeValue } from "../../../codec/value-bytes.ts";
 import { plainMetadata } from "../../../model/call-metadata.ts";
 import { LatticeError } from "../../../model/error.ts";
 import type { NodeId } from "../../../model/ids.ts";
@@ -7,6 +6,7 @@ import { limits } from "../../../model/limits.ts";
 import type { Value } from "../../../model/value.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { NodeRequest } from "../../../runtime/operations.ts";
+import { plainBytes, resultOf } from "../../../runtime/turns/plain-result.ts";
 import { copyOf } from "../../../state/drafts/copies.ts";
 import {
   batchOperation,
@@ -114,9 +114,10 @@ function call({ calls }: Runtime, request: NodeRequest<Batch>, key: string): Pro
   const unused = { settled: 0, signal: undefined, noteSeen: undefined };
   return new Promise((resolve) => {
     calls.ask({ functionName, key, operation, input, metadata, timeoutMs, ...unused }, (end) => {
-      if (end.type === "failed") resolve(failureOf(end.error));
-      else if (end.value.length === 0) resolve({ type: "ok", bytes: 0 });
-      else resolve({ type: "ok", bytes: end.value.length, result: decodeValue(end.value) });
+      if (end.type === "failed") return resolve(failureOf(end.error));
+      const result = resultOf(end);
+      const bytes = end.taken === undefined ? end.value.length : plainBytes(end.taken);
+      resolve({ type: "ok", bytes, ...(result !== undefined && { result }) });
     });
   });
 }
