@@ -51,6 +51,8 @@ import { TaskCalls } from "./workload/task-calls.ts";
 import { TransactionCalls } from "./workload/transaction-calls.ts";
 import { UniqueCalls } from "./workload/unique-calls.ts";
 import { armUpgrade } from "./workload/upgrade.ts";
+import { authByName, connectUsers, WatchedCalls } from "./workload/watched-calls.ts";
+import { watchedFunctions } from "./workload/watched-functions.ts";
 import { judgeTasks } from "./judges/task-judge.ts";
 import { Transcript } from "./transcript.ts";
 import { Workload, type EntityId, type SimulatedClient } from "./workload/workload.ts";
@@ -112,6 +114,7 @@ interface Setting {
 class Simulation {
   readonly #scenario: Scenario;
   readonly #cluster: SimulatedCluster;
+  readonly #functions: Functions;
   readonly #violations = new Violations();
   readonly #transcript: Transcript;
   readonly #records: LoggedRecords;
@@ -122,6 +125,7 @@ class Simulation {
   #leases: LeaseCalls | undefined;
   #motion: MotionCalls | undefined;
   #editors: Editors | undefined;
+  #watched: WatchedCalls | undefined;
   readonly #flow: FlowCalls;
   readonly #backups: Backups;
   readonly #transactions: TransactionCalls;
@@ -132,6 +136,7 @@ class Simulation {
     const { scenario, cluster, records, lost, tasks } = setting;
     this.#scenario = scenario;
     this.#cluster = cluster;
+    this.#functions = setting.functions;
     this.#records = records;
     this.#lost = lost;
     this.#flow = new FlowCalls(cluster, scenario);
@@ -165,6 +170,7 @@ class Simulation {
       ...(scenario.backupCount + scenario.transactionBurstCount > 0 && bankFunctions),
       ...(scenario.flowBurstCount > 0 && flowFunctions),
       ...(scenario.tableBurstCount > 0 && tableFunctions),
+      ...(scenario.watchedCallCount > 0 && watchedFunctions(1)),
       ...(scenario.bucket && { series }),
       ...tasks.functions,
       ...unique.functions,
@@ -181,6 +187,7 @@ class Simulation {
       },
       logger: (node) => recordingLogger(node, records, () => cluster.time.now),
       ...(scenario.hasDisks ? { hasDisks: true, acks: "durable" } : {}),
+      auth: scenario.watchedCallCount > 0 ? authByName : undefined,
       coldKeys: scenario.coldKeys,
       verifyFrames: seed % 8 === 0,
       link: jitteryLink(latencyMs, 0.3),
@@ -198,6 +205,7 @@ class Simulation {
     try {
       await this.#bootstrap();
       const clients = await this.#connect();
+      const users = await connectUsers(this.#cluster, this.#scenario);
       const workload = new Workload(this.#cluster, this.#scenario, clients);
       const sessions = new SessionCalls(this.#cluster, this.#scenario, workload);
       this.#relays = new RelayCalls(this.#cluster, this.#scenario, workload);
@@ -205,7 +213,7 @@ class Simulation {
       const faults = new Faults({
         cluster: this.#cluster,
         scenario: this.#scenario,
-        clients: clients.map((_, index) => `client-${index + 1}`),
+        clients: [...clients, ...users].map((_, index) => `client-${index + 1}`),
         note: (text) => {
           this.#transcript.note(text);
         },
@@ -214,6 +222,7 @@ class Simulation {
           workload.burst(entity, count, withinMs);
           this.#transactions.burst(withinMs);
           this.#unique.burst(withinMs);
+          this.#watched?.callWithin(withinMs);
           this.#flow.ambush();
         },
         resumed: sessions.readInside,
@@ -230,6 +239,17 @@ class Simulation {
       if (this.#scenario.editCount > 0) {
         this.#editors = new Editors(this.#cluster, this.#scenario);
         await this.#editors.start();
+      }
+      if (users.length > 0) {
+        this.#watched = new WatchedCalls({
+          cluster: this.#cluster,
+          scenario: this.#scenario,
+          functions: this.#functions,
+          violations: this.#violations,
+          faults,
+          clients: users,
+        });
+        this.#watched.start();
       }
       workload.start();
       sessions.start();
@@ -324,6 +344,7 @@ class Simulation {
     const motion = await this.#motion?.finish(() => this.#judgeRest(healedAt));
     await this.#editors?.finish(() => this.#judgeRest(healedAt));
     const tasks = await this.#tasks.finish(workload.protectedClient);
+    await this.#watched?.finish(() => this.#judgeRest(healedAt));
     const final = await this.#readAll(workload);
     // Meanwhile a partition may be handed over to its preferred primary.
     await this.#judgeRest(healedAt);
@@ -337,7 +358,8 @@ class Simulation {
     observer.judgeCommitted(
       (name) => this.#committed(name),
       (name) =>
-        deleted.has(name) || [MotionCalls, Backups, UniqueCalls].some((one) => one.mayGo(name)),
+        deleted.has(name) ||
+        [MotionCalls, Backups, UniqueCalls, WatchedCalls].some((one) => one.mayGo(name)),
     );
     const history = this.#history(workload, faults, observer);
     judge(history, final, this.#violations);

@@ -1,7 +1,8 @@
 /**
  * What must hold in every simulated run, by name. M: membership, P: the promises of replication and
- * placement, C: state and calls, S: saving to a bucket, L: liveness, B: bounds. A failure names one of
- * these; anything else that goes wrong (an exception out of the node's code) is reported as what it is.
+ * placement, C: state and calls, U: unique values, W: watched queries, S: saving to a bucket,
+ * L: liveness, B: bounds. A failure names one of these; anything else that goes wrong
+ * (an exception out of the node's code) is reported as what it is.
  */
 export const invariants = {
   M1: "a node's own incarnation never falls",
@@ -57,6 +58,11 @@ export const invariants = {
   U1: "two keys never hold one unique value at the same time",
   U2: "a claim is refused, and a lookup names a key, only if the value was held meanwhile",
   U3: "in the end, exactly the values that are held have claim keys",
+  W1: "once writes stop, a watched query shows what a fresh call returns",
+  W2: "no principal is shown another's result",
+  W3: "a watch whose sync gave true includes every call that was answered before",
+  W4: "once all watches have ended, no node tracks their reads",
+  W5: "a watched query outlasts the faults, and syncs within 30 s after they stop",
   S1: "only the cluster that owns a prefix writes its head, and each instant follows the one before",
   S2: "a prefix is taken over only when its head is closed, or has been silent for long enough",
   S3: "a kept instant is whole, loads, and holds a state that the cluster had",

@@ -37,6 +37,7 @@ export class MotionCalls {
   readonly #calls: MotionCall[] = [];
   readonly #listings: (readonly string[])[] = [];
   readonly #liveEvents: string[] = [];
+  #totals: AsyncIterator<Total<boolean>> | undefined;
   #liveTotal: Total<boolean> | undefined;
   readonly #problems: string[] = [];
 
@@ -68,7 +69,8 @@ export class MotionCalls {
       time.timers.after(this.#random() * durationMs, () => this.#doSomething(`m${i}`));
     }
     this.#readEvents(this.#client, pressKeys[0], this.#liveEvents);
-    this.#each(totalOf(this.#client).watch(), (total) => (this.#liveTotal = total));
+    const totals = (this.#totals = totalOf(this.#client).watch()[Symbol.asyncIterator]());
+    this.#each({ [Symbol.asyncIterator]: () => totals }, (total) => (this.#liveTotal = total));
   }
 
   /** When the faults have stopped. @param rest waits until nothing is under way */
@@ -99,6 +101,8 @@ export class MotionCalls {
           this.#liveEvents.at(-1) === events.get(pressKeys[0])!.at(-1)) &&
         this.#liveTotal?.sum === total.sum,
     );
+    // Watched queries are judged by the interests that remain, and this watch has some too.
+    if (this.#scenario.watchedCallCount > 0) void this.#totals?.return?.();
     return {
       calls: this.#calls,
       listings: this.#listings,

@@ -31,6 +31,7 @@ const queries = {
 const press = defineFunction({
   state,
   queries,
+  watchState: true,
   eventsKept: 1_000,
   events: { printed: event<Issue>() },
   index: { count: ({ log }) => log.size, isEven: ({ log }) => log.size % 2 === 0 },
