@@ -5,6 +5,8 @@ import { crdt, defineFunction } from "../../src/entry/main.ts";
 import { createTestCluster } from "../../src/entry/testing.ts";
 import { nodeOf } from "../../src/model/ids.ts";
 import { nextEra } from "../../src/model/term.ts";
+import { VirtualTime } from "../../src/platform/virtual/virtual-time.ts";
+import { Access, ofNodes } from "../../src/runtime/clients/access.ts";
 import { PeerBook } from "../../src/runtime/partitions/peer-book.ts";
 import { Copy } from "../../src/replication/copy/copy.ts";
 import { Replica } from "../../src/replication/replica.ts";
@@ -217,4 +219,14 @@ test("queryMany keeps the result of a key that moves to the asking node meanwhil
   cluster.crash(primary);
   const asked = others.map((node) => node.queryMany("tally", ["one"], "sum"));
   assert.deepEqual(await Promise.all(asked), [[1], [1]]);
+});
+
+test("a peer that forwards watches before it is linked is not taken for a guest", async () => {
+  const platform = new VirtualTime({ seed: 1 }).node("n1");
+  const access = new Access(() => ({ id: "guest" }), platform);
+  const token = new Access(undefined, platform).ownToken;
+  const credentials = { token, headers: {}, remoteAddress: "" };
+  await assert.rejects(access.admit(credentials), { code: "unavailable" });
+  access.trust("n2", token);
+  assert.equal(await access.admit(credentials), ofNodes);
 });

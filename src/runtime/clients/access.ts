@@ -50,6 +50,9 @@ export const ofTests: Principal = { id: "", grants: [{ may: permissions }] };
 /** The timeout of the application's `auth` function. */
 export const patienceMs = 5_000;
 
+/** Marks the tokens of nodes, which are never passed to the application's `auth` function. */
+const nodeTokenPrefix = "latticework-peer.";
+
 export class Access {
   readonly #authenticate: Authenticate | undefined;
   readonly #platform: Pick<Platform, "clock" | "logger" | "timers">;
@@ -64,7 +67,7 @@ export class Access {
     authenticate: Authenticate | undefined,
     platform: Pick<Platform, "clock" | "ids" | "logger" | "timers">,
   ) {
-    this.ownToken = `${platform.ids.unique()}${platform.ids.unique()}`;
+    this.ownToken = `${nodeTokenPrefix}${platform.ids.unique()}${platform.ids.unique()}`;
     this.#authenticate = authenticate;
     this.#platform = platform;
     this.#outages = new RefusalLog(platform.clock, platform.logger);
@@ -93,6 +96,7 @@ export class Access {
   async admit(credentials: Credentials): Promise<Principal> {
     if (this.#isOfNode(credentials.token)) return ofNodes;
     if (this.#authenticate === undefined) return anybody;
+    checkNotOfNode(credentials);
     try {
       const principal = await this.#ask(this.#authenticate, credentials);
       if (principal === undefined) throw refusal(credentials);
@@ -160,6 +164,12 @@ function isPassing(error: unknown, depth = 0): boolean {
   const { code, name, cause } = error as { code?: unknown; name?: unknown; cause?: unknown };
   const isKnown = [code, name].some((word) => typeof word === "string" && passingErrors.test(word));
   return isKnown || isPassing(cause, depth + 1);
+}
+
+/** A peer's watches may arrive before its link does, and `auth` might admit them as a guest's. */
+function checkNotOfNode({ token = "" }: Credentials): void {
+  if (token.startsWith(nodeTokenPrefix))
+    throw new LatticeError("unavailable", "this node is not linked to yours yet: try again");
 }
 
 function refusal({ token }: Credentials): LatticeError {
