@@ -3,7 +3,7 @@
  * leave running on known ports gets free ones. Pages show how something is written; the tests that
  * run it are in `pages/`, under the name of the page.
  */
-import { existsSync, readdirSync, symlinkSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, symlinkSync } from "node:fs";
 import path from "node:path";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { pickPorts } from "../support/pick-ports.ts";
@@ -20,6 +20,9 @@ const sharedFolders: Readonly<Record<string, string>> = {
   troubleshooting: "operations",
 };
 
+/** The packages that pages import besides this one and its peers. */
+const borrowed = ["@types/react", "@types/react-dom", "openai"];
+
 /** Resolves with what puts free ports in place of those that the pages name. */
 export async function placeOnFreePorts(): Promise<(code: string) => string> {
   const known = ["7400", "7401", "8080"];
@@ -35,9 +38,6 @@ export async function writePages(project: Project): Promise<string> {
     .filter((name) => name.endsWith(".md"))
     .map((name) => `docs/${name}`);
   for (const page of ["README.md", ...docs]) writePage(project, page, place);
-  // The recipe for an agent imports this package.
-  const openai = path.join(project.folder, "node_modules/openai");
-  if (!existsSync(openai)) symlinkSync(path.join(repositoryRoot, "node_modules/openai"), openai);
   const types = path.join(repositoryRoot, "test/types/entry-points.test-d.ts");
   project.copy("pages/types", [types]);
   return path.join(project.folder, "pages");
@@ -45,6 +45,11 @@ export async function writePages(project: Project): Promise<string> {
 
 /** Returns the folder of one page, with what `pages/` has for it. @param place from `placeOnFreePorts` */
 export function writePage(project: Project, page: string, place: (code: string) => string): string {
+  for (const name of borrowed) {
+    const link = path.join(project.folder, "node_modules", name);
+    mkdirSync(path.dirname(link), { recursive: true });
+    if (!existsSync(link)) symlinkSync(path.join(repositoryRoot, "node_modules", name), link);
+  }
   const tests = path.join(import.meta.dirname, "pages", path.basename(page));
   const sources = [path.join(repositoryRoot, page), ...(existsSync(tests) ? [tests] : [])];
   const files = sources.flatMap(readSnippets).map(({ name, code }) => [name, place(code)] as const);
