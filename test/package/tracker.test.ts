@@ -46,15 +46,18 @@ test("two users work in the tracker while a node is killed", requires("chromium"
   await bob.getByText("Hello, Bob").waitFor();
   await submit(ann, { "Team name": "Website" });
   await submit(ann, { "New member": "bob" });
-  await bob.getByText("Website").click();
+  await bob.getByText("Website").waitFor();
+  const team = `team/{${ann.url().split("/").at(-2)!}}`;
+  await ann.getByText("New team").click();
 
-  // Both lists grow beyond their first page.
-  for (let count = 1; count <= 22; count++) await submit(ann, { "New issue": `Task ${count}.` });
-  for (const page of [ann, bob]) await page.getByText("#22 ·").click();
-  for (let count = 1; count <= 11; count++) await submit(bob, { "New comment": `Note ${count}.` });
+  // Both lists get more than one page.
+  const token = await bob.evaluate<string>("JSON.parse(localStorage['tracker-session']).token");
+  for (let count = 1; count <= 22; count++)
+    await dev.request(`fn/${team}/addIssue`, token, { title: `Task ${count}.` });
+  for (let count = 1; count <= 11; count++)
+    await dev.request(`fn/${team}/addComment`, token, { number: 22, text: `Note ${count}.` });
   for (const page of [ann, bob]) {
-    await page.getByText("11 comments").waitFor();
-    await page.reload();
+    for (const text of ["Website", "#22 ·"]) await page.getByText(text).click();
     for (const name of ["Comments", "Issues"])
       await page.getByRole("region", { name }).getByText("Show older").click();
     for (const text of ["Task 1.", "Note 1."]) await page.getByText(text).waitFor();
@@ -65,7 +68,7 @@ test("two users work in the tracker while a node is killed", requires("chromium"
   const placeBefore = await place();
 
   // The team's primary is frozen first, so that it dies with calls under way.
-  const victim = await dev.primaryOf(`team/{${ann.url().split("/").at(-2)!}}`);
+  const victim = await dev.primaryOf(team);
   await submit(ann, { "New issue": "Before the crash" });
   await bob.getByText("#23 ·").waitFor();
   process.kill(victim, "SIGSTOP");
@@ -167,14 +170,20 @@ function runDev(cwd: string) {
     await until(`dev prints ${pattern.source}`, patienceMs, () => isOver || pattern.test(output));
     return pattern.exec(output)?.[1] ?? assert.fail(output);
   }
+  async function request(route: string, token: string, input?: object): Promise<Response> {
+    const response = await fetch(`http://${await printed(/ws:\/\/(\S+) +pid/)}/${route}`, {
+      headers: { authorization: `Bearer ${token}`, "content-type": "application/json" },
+      ...(input && { method: "POST", body: JSON.stringify(input) }),
+    });
+    return response.ok ? response : assert.fail(await response.text());
+  }
   return {
     printed,
+    request,
     /** Returns the process id of a key's primary. */
     async primaryOf(name: string): Promise<number> {
       const secrets = parseEnv(readFileSync(path.join(cwd, ".env"), "utf8")) as NodeJS.Dict<string>;
-      const headers = { authorization: `Bearer ${secrets["OPERATOR_TOKEN"]!}` };
-      const host = await printed(/ws:\/\/(\S+) +pid/);
-      const response = await fetch(`http://${host}/admin/where/${name}`, { headers });
+      const response = await request(`admin/where/${name}`, secrets["OPERATOR_TOKEN"]!);
       const { primary } = (await response.json()) as { primary: string };
       return Number(await printed(new RegExp(`${primary} +pid (\\d+)`)));
     },

@@ -1,6 +1,7 @@
 /** Forms that show each of the server's objections beside the field that it concerns. */
 import { LatticeError } from "latticework/client";
 import { useId, useState, type ComponentProps } from "react";
+import { messageOf } from "./parts.tsx";
 
 type FieldProps = ComponentProps<"input"> & { label: string };
 
@@ -50,7 +51,7 @@ export function Form<Name extends string>(props: FormProps<Name>) {
       <button className="primary" disabled={isWaiting}>
         {button}
       </button>
-      {error && !Object.keys(fields).some(problemOf) && <p role="alert">{error.message}</p>}
+      {error && !Object.keys(fields).some(problemOf) && <p role="alert">{messageOf(error)}</p>}
     </form>
   );
 }

@@ -4,7 +4,7 @@ import type { Status } from "../server/issue.ts";
 import { useAddIssue, useSetStatus } from "./changes.ts";
 import { Form } from "./form.tsx";
 import { usePages } from "./lattice.ts";
-import { Avatar, Placeholder, ShowOlder, type Profile } from "./parts.tsx";
+import { Avatar, messageOf, Placeholder, ShowOlder, type Profile } from "./parts.tsx";
 import { linkTo, useRoute } from "./route.ts";
 
 const labels: Record<Status, string> = { open: "Open", started: "Started", done: "Done" };
@@ -41,7 +41,7 @@ export function IssueList({ team, me }: { team: string; me: Profile }) {
       </div>
       {setStatus.error && (
         <p className="toast" role="alert">
-          {setStatus.error.message}
+          {messageOf(setStatus.error)}
         </p>
       )}
       <ul className="issues">

@@ -1,4 +1,5 @@
 /** Small components that several screens use. */
+import { LatticeError } from "latticework/client";
 
 export type Profile = { username: string; name: string };
 
@@ -11,12 +12,21 @@ export function Avatar({ username, name }: Profile) {
   );
 }
 
+/** Explains an error to the user. Its own message names keys and nodes, and is for developers. */
+export function messageOf(error: Error): string {
+  if (!(error instanceof LatticeError)) return error.message;
+  if (error.code === "permission_denied") return "You are not a member of this team.";
+  if (error.code === "not_found") return "This does not exist.";
+  if (error.indeterminate) return "The server did not answer. Your change may have been saved.";
+  return error.retryable ? "The server cannot be reached. Try again." : error.message;
+}
+
 /** Stands in for a watch that has no value, because it is loading or has failed. */
 export function Placeholder({ error, retry }: { error?: Error | undefined; retry: () => void }) {
   if (!error) return <p className="notice loading">Loading…</p>;
   return (
     <div className="notice">
-      <p role="alert">{error.message}</p>
+      <p role="alert">{messageOf(error)}</p>
       <button onClick={retry}>Try again</button>
     </div>
   );

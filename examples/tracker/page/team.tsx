@@ -3,7 +3,7 @@ import { Form } from "./form.tsx";
 import { IssueList } from "./issue-list.tsx";
 import { Issue } from "./issue.tsx";
 import { useCall, useWatch } from "./lattice.ts";
-import { Avatar, Placeholder, type Profile } from "./parts.tsx";
+import { Avatar, messageOf, Placeholder, type Profile } from "./parts.tsx";
 import { useRoute } from "./route.ts";
 
 type TeamProps = { team: string; me: Profile };
@@ -52,7 +52,7 @@ function Members({ team, me, owner, members }: TeamProps & { owner: string; memb
           </li>
         ))}
       </ul>
-      {remove.error && <p role="alert">{remove.error.message}</p>}
+      {remove.error && <p role="alert">{messageOf(remove.error)}</p>}
       {isOwner && (
         <Form
           fields={{ username: { label: "New member", placeholder: "Username" } }}
