@@ -12,6 +12,8 @@ import type { Row } from "./query/row.ts";
 
 /** How long commits are gathered, so that a busy key is indexed once for many of them. */
 const gatherMs = 10;
+/** The heap to set aside for a search, and for each value that it lists: several times their size. */
+const heapBytes = { search: 16_384, value: 1_024 };
 
 interface TrackedIndex {
   readonly registered: { readonly name: string };
@@ -45,10 +47,14 @@ export class TrackedSearches {
     const search = { tag, ...interest };
     this.#searches.add(search);
     this.#awaitExpiry();
-    this.#interests.add(tag, () => {
+    const release = (): void => {
       this.#searches.delete(search);
       if (this.#searches.size === 0) this.#runtime.scheduler.cancel(this.#expiry);
-    });
+    };
+    let bytes = heapBytes.search;
+    for (const { intervals } of search.query.conditions)
+      bytes += intervals.length * heapBytes.value;
+    this.#interests.add(tag, release, bytes);
   }
 
   /** Has the searches repeated that these added or removed rows concern. */

@@ -37,6 +37,7 @@ export class Interests {
   readonly #hosts = new Map<NodeId, Host>();
   readonly #firingLater = new Set<ReadTag>();
   readonly #beforeCatchUp: (() => void | Promise<void>)[] = [];
+  #extraBytes = 0;
   #wasFull = false;
 
   constructor(runtime: Runtime) {
@@ -58,11 +59,16 @@ export class Interests {
   /**
    * Records an interest, which must happen no later than its read.
    * @param release is called once, possibly at once, when the interest is no longer needed
+   * @param extraBytes the heap to set aside beyond that for a key's interest
    */
-  add(tag: ReadTag, release: () => void): void {
+  add(tag: ReadTag, release: () => void, extraBytes = 0): void {
     const { heapBytesMax, logger } = this.#runtime.platform;
-    if (this.count * heapBytesPerInterest < heapBytesMax) {
-      this.#hold(tag, release);
+    if (this.count * heapBytesPerInterest + this.#extraBytes < heapBytesMax) {
+      this.#extraBytes += extraBytes;
+      this.#hold(tag, () => {
+        this.#extraBytes -= extraBytes;
+        release();
+      });
       return;
     }
     if (!this.#wasFull) logger.warn(fullWarning);
