@@ -76,6 +76,11 @@ test("carts, stored keys and an idle node are measured in their smoke size", () 
   assert.match(stdout, /% of a core .* (met|missed)$/m);
 });
 
+test("live lists are measured in their smoke size", () => {
+  const { stdout } = bench("live-lists", ...smallest);
+  assert.match(stdout, /query, .* until a write shows .* (met|missed)$/m);
+});
+
 for (const commit of [earliestRelease, earlierRelease, lastRelease]) {
   test(`--against compares the processor time of a call with the release at ${commit}`, () => {
     const { stdout } = bench("sends", "--against", commit, ...smallest, "--ms", "20");
