@@ -90,7 +90,7 @@ test("a write runs only the search that it touches, at once, and the others send
   await cluster.advance(5_000);
   const asked = t.mock.method(NodeRequests.prototype, "ask");
   const searched = t.mock.method(Searches.prototype, "search");
-  await cluster.advance(5_000);
+  await cluster.advance(120_000);
   assert.equal(asked.mock.callCount(), 0);
   await client.get("issue", "i39").move(51);
   await cluster.advance(40);
@@ -146,4 +146,18 @@ test("the interests of earlier runs and of an ended watch are released", async (
   await cluster.advance(2_000);
   const sizes = mock.calls.map((call) => (call.this as { size: number }).size);
   assert.deepEqual(new Set(sizes), new Set([0]));
+});
+
+test("many searches that change all the time run about five times a second", async (t) => {
+  await using cluster = await clusterWith(0, 1);
+  const { client } = cluster;
+  const totals = Array.from({ length: 40 }, (_, lt) =>
+    follow(client.total("issue", { where: { rank: { lt: lt + 1 } } }).watch()),
+  );
+  const { mock } = t.mock.method(Searches.prototype, "search");
+  for (let at = 0; at < 100; at++)
+    await Promise.all([client.get("issue", `i${at}`).move(0), cluster.advance(10)]);
+  await cluster.advance(500);
+  assert.ok(mock.callCount() < 10 * totals.length, `${mock.callCount()} runs`);
+  assert.ok(totals.every(({ value }) => value!.count === 100));
 });

@@ -22,8 +22,8 @@ export class RunQueue<T> {
     this.#begin = begin;
   }
 
-  get isBusy(): boolean {
-    return this.#resting.size + this.#waiting.size + this.#running.size > 0;
+  get size(): number {
+    return this.#resting.size + this.#waiting.size + this.#running.size;
   }
 
   add(item: T, delayMs: number): void {

@@ -21,8 +21,10 @@ import {
 } from "./requests.ts";
 import { RunQueue } from "./run-queue.ts";
 
-/** A query rests for twice as long as it has run, within these bounds. */
-const rest = { factor: 2, minMs: 10, maxMs: 1_000 };
+/** A query rests for twice as long as it has run, up to a bound. */
+const rest = { factor: 2, maxMs: 1_000 };
+/** Its shortest rest grows with the host's busy queries, or many quick ones would take the processor. */
+const leastRest = { perQueryMs: 10, maxMs: 200 };
 /** How often a host looks for doubt. After running all queries again, it waits longer. */
 const look = { everyMs: 250, perQueryMs: 2, maxMs: 5_000 };
 /** A watch ends when this many runs in a row time out, with no change of the cluster to blame. */
@@ -75,7 +77,7 @@ export class TrackedQueries {
 
   /** Whether a query is running, or about to. */
   get isBusy(): boolean {
-    return this.#queue.isBusy || (this.#byTag.size > 0 && this.doubt.isRaised);
+    return this.#queue.size > 0 || (this.#byTag.size > 0 && this.doubt.isRaised);
   }
 
   /** Runs a selection's query when its turn has come. */
@@ -143,7 +145,8 @@ export class TrackedQueries {
     this.#byTag.set(tracked.tag, tracked);
     const done = (outcome: QueryOutcome): void => {
       const now = platform.clock.now();
-      const restMs = Math.max(rest.minMs, rest.factor * (now - beganAt));
+      const leastMs = Math.min(leastRest.maxMs, leastRest.perQueryMs * this.#queue.size);
+      const restMs = Math.max(leastMs, rest.factor * (now - beganAt));
       tracked.restsUntil = now + Math.min(rest.maxMs, restMs);
       this.#queue.delete(tracked);
       const isTimeout = outcome.type === "failed" && outcome.code === "deadline_exceeded";
