@@ -233,7 +233,7 @@ export class FunctionIndex {
       // A refusal depends on the rows too, and a query may catch it.
       this.tracked.add(tag, { query, until });
       // Partitions may have moved, and keys changed, while the search paused.
-      if (resetCount !== this.#resetCount) this.tracked.touchAll();
+      if (resetCount !== this.#resetCount) this.tracked.repeat(tag);
       else if (this.#behind.size > 0) this.tracked.changed();
     }
   }

@@ -60,13 +60,11 @@ export class TrackedSearches {
   /** Has the searches repeated that these added or removed rows concern. */
   touch(rows: readonly Row[]): void {
     if (this.#searches.size === 0) return;
-    for (const row of rows)
-      for (const { tag } of this.#searches.touchedBy(row)) this.#interests.fire(tag);
+    for (const row of rows) for (const { tag } of this.#searches.touchedBy(row)) this.repeat(tag);
   }
 
-  /** Has all searches repeated, because the index cannot tell what has changed. */
-  touchAll(): void {
-    for (const { tag } of this.#searches.all()) this.#interests.fire(tag);
+  repeat(tag: ReadTag): void {
+    this.#interests.fire(tag);
   }
 
   /** Notes that the index is behind. */
@@ -93,7 +91,7 @@ export class TrackedSearches {
         if (pacer.mustWait()) await pacer.wait(this.#index.registered.name);
     } catch {
       // A cold key could not be read. The searches meet the same error, and report it.
-      this.touchAll();
+      for (const { tag } of this.#searches.all()) this.repeat(tag);
     }
     this.#awaitExpiry();
   }

@@ -1,6 +1,7 @@
 /**
  * Watches: sends a subscriber a key's state or a query's result, followed by updates as it changes.
  */
+import type { PartitionId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
 import { answering } from "../../runtime/operations.ts";
@@ -18,6 +19,8 @@ export const watchFeature = (runtime: Runtime) => {
   const interests = new Interests(runtime);
   const keys = new KeyInterests(runtime, interests);
   const early = new EarlyAnswers(runtime);
+  // Followers serve no tracked reads, and their partitions are announced again even at rest.
+  const unserved = new Set<PartitionId>();
   interests.beforeCatchUp(() => early.announced());
   return {
     server,
@@ -59,11 +62,13 @@ export const watchFeature = (runtime: Runtime) => {
     // Watchers resubscribe immediately, and so reach the current primary and code.
     onPartition: (partition) => {
       server.partitionEnded(partition);
-      interests.doubt();
+      const wasUnserved = unserved.delete(partition);
+      if (!runtime.partitions.isServing(partition)) unserved.add(partition);
+      if (!wasUnserved || !unserved.has(partition)) interests.doubt();
     },
     onNode: (event) => {
       if (event.type === "reloaded") server.partitionEnded(anyPartition);
-      else if (event.type === "clock-set") interests.doubt();
+      if (event.type === "reloaded" || event.type === "clock-set") interests.doubt();
       else if (event.type === "linked" || event.type === "unlinked") {
         tracked.doubt.raise();
         interests.linkChanged(event.node);
