@@ -16,6 +16,7 @@ import { tokenAuth } from "../gateway/auth/token-auth.ts";
 import { Gateway } from "../gateway/gateway.ts";
 import { demandOf } from "../gateway/views/demand.ts";
 import type { LatticeError } from "../model/error.ts";
+import type { ExactKeys } from "../model/principal.ts";
 import { checkNodeOptions, type NodeOptions } from "../node/options.ts";
 import { launchRealNode } from "../node/real-world.ts";
 import type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
@@ -217,7 +218,9 @@ export interface Node<F extends Functions> extends Searcher<F, true>, AsyncDispo
  * await node.leave();
  * ```
  */
-export async function startNode<F extends Functions>(options: NodeOptions<F>): Promise<Node<F>> {
+export async function startNode<F extends Functions>(
+  options: NodeOptions<F, ExactKeys>,
+): Promise<Node<F>> {
   const settings = checkNodeOptions(options);
   const { logger = "info" } = options;
   const platform = nodePlatform({

@@ -40,7 +40,7 @@ import {
   type ServerlessSettings,
 } from "./serverless-options.ts";
 
-export interface NodeOptions<F extends Functions = Functions>
+export interface NodeOptions<F extends Functions = Functions, Exact extends ExactKeys = never>
   extends NetworkOptions, ServerlessOptions {
   /**
    * The functions that this node runs, by name. All nodes of a cluster should have the same
@@ -54,7 +54,7 @@ export interface NodeOptions<F extends Functions = Functions>
    * refuses it. `tokenAuth` and `jwtAuth` cover the common cases.
    * @default every client may do everything
    */
-  readonly auth?: Authenticate<ExactKeys> | undefined;
+  readonly auth?: Authenticate<Exact> | undefined;
   /**
    * The number of nodes that must be alive before a cluster is created. A node is ready once that
    * many are alive and have created their partition replicas.
@@ -256,7 +256,7 @@ const rules = {
  * Validates the options of `startNode` and fills in defaults.
  * @throws LatticeError `invalid_argument` that names the option and what it takes
  */
-export function checkNodeOptions(options: NodeOptions): NodeSettings {
+export function checkNodeOptions(options: NodeOptions<Functions, ExactKeys>): NodeSettings {
   const checked = checkOptions("startNode", options, rules, "{ functions }");
   const { auth, minNodes, zone, weight, replicas, acks, dataDir, coldKeys } = checked;
   const { exposeErrors, computeThreads, traceShare, watchdog, onStall } = checked;

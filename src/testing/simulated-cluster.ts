@@ -15,6 +15,7 @@ import type { NodeId } from "../model/ids.ts";
 import { beginNode } from "../node/launch.ts";
 import type { Buggify } from "../runtime/buggify.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
+import type { ExactKeys } from "../model/principal.ts";
 import { checkNodeOptions, type NodeOptions, type NodeSettings } from "../node/options.ts";
 import type { Logger } from "../platform/platform.ts";
 import { silentLogger } from "../platform/silent-logger.ts";
@@ -55,7 +56,7 @@ export interface SimulatedClusterOptions {
   readonly coldKeys?: boolean;
   /** How many copies must acknowledge a write, for functions that do not set their own `acks`. */
   readonly acks?: Acks;
-  readonly auth?: NodeOptions["auth"];
+  readonly auth?: NodeOptions<Functions, ExactKeys>["auth"];
 }
 
 /** Options for starting a simulated node, including how it finds the others. */
