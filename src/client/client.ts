@@ -111,6 +111,8 @@ export interface ClientWorld {
    * provide it.
    */
   readonly onDoubt?: (look: () => void) => () => void;
+  /** Replaces the limit on watches, for the client through which a node serves many others. */
+  readonly watchesMax?: number;
 }
 
 /**
@@ -193,7 +195,10 @@ export class Connection implements NodeLinksEvents {
   #closing: Promise<void> | undefined;
   readonly #endLooks: (() => void) | undefined;
 
-  constructor(settings: ConnectSettings, { platform, transport, onDoubt }: ClientWorld) {
+  constructor(
+    settings: ConnectSettings,
+    { platform, transport, onDoubt, watchesMax }: ClientWorld,
+  ) {
     this.#settings = settings;
     this.platform = platform;
     const { table, aborts } = this;
@@ -227,7 +232,14 @@ export class Connection implements NodeLinksEvents {
     const { tracer } = platform;
     const { call } = this.#caller;
     this.#call = tracer === undefined ? call : traced(tracer, call);
-    this.#watches = new Watches({ platform, table, links, partitionOf: partition, aborts });
+    this.#watches = new Watches({
+      platform,
+      table,
+      links,
+      partitionOf: partition,
+      aborts,
+      watchesMax,
+    });
     this.presence = new Presence(platform, () => links.problem());
     this.#endLooks = onDoubt?.(() => {
       links.look();

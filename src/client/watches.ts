@@ -56,6 +56,7 @@ export interface WatchesOptions {
   readonly links: NodeLinks;
   readonly partitionOf: (functionName: string, key: string) => number;
   readonly aborts: AbortListeners;
+  readonly watchesMax?: number | undefined;
 }
 
 export class Watches {
@@ -141,10 +142,11 @@ export class Watches {
     if (this.#isClosed) {
       throw new LatticeError("cancelled", "this client is closed: connect a new one");
     }
-    if (this.#sessions.size >= maxWatches) {
+    const { watchesMax = maxWatches } = this.#options;
+    if (this.#sessions.size >= watchesMax) {
       throw new LatticeError(
         "overloaded",
-        `${request.functionName}/${request.key}: this client has ${maxWatches} watches ` +
+        `${request.functionName}/${request.key}: this client has ${watchesMax} watches ` +
           `already; end some of them first`,
       );
     }

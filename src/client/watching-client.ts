@@ -1,4 +1,5 @@
 /** A client that only reads: nodes use one for their own watches and searches. */
+import { limits } from "../model/limits.ts";
 import { Connection, type ClientWorld } from "./client.ts";
 import { checkConnectOptions } from "./connect-options.ts";
 
@@ -8,7 +9,8 @@ export async function connectToWatch(
   auth: string,
   world: ClientWorld,
 ): Promise<Pick<Connection, "call" | "watch" | "syncWatches" | "close">> {
-  const connection = new Connection(checkConnectOptions({ nodes: [address], auth }), world);
+  const settings = checkConnectOptions({ nodes: [address], auth });
+  const connection = new Connection(settings, { ...world, watchesMax: limits.watchesPerNodeMax });
   await connection.opened({ isOwnNode: true });
   return connection;
 }

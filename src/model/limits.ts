@@ -136,6 +136,8 @@ export const limits = {
   watchedMatchesMax: 10_000,
   /** The most keys and searches that one run of a watched query follows on one node. */
   watchedReadsMax: 10_000,
+  /** The most watches that a node serves, and the most that it forwards to others. */
+  watchesPerNodeMax: 100_000,
   /** The most items of a page, and the most keys in one request of `queryMany`. */
   pageItemsMax: 1_024,
 

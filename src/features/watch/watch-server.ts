@@ -197,10 +197,15 @@ export class WatchServer {
     // A watch that another node forwards was bound there.
     const bind = principal === ofNodes ? undefined : this.#binders.get(message.field);
     const bound = bind ? { ...message, input: bind(message.input, principal) } : message;
-    this.#subscribe(link, bound, who, isStaying);
+    this.#subscribe(link, bound, who, { isStaying, isOfNode: principal === ofNodes });
   }
 
-  #subscribe(link: LinkId, message: WatchMessage, who: string, isStaying: boolean): void {
+  #subscribe(
+    link: LinkId,
+    message: WatchMessage,
+    who: string,
+    { isStaying, isOfNode }: Readonly<Record<"isStaying" | "isOfNode", boolean>>,
+  ): void {
     const { addresses, partitions, routes, registry } = this.#runtime;
     const { id, functionName, key } = message;
     const { isStateless } = registry.find(functionName);
@@ -225,6 +230,7 @@ export class WatchServer {
         link,
         id,
         partition,
+        isOfNode,
         resume: message.resume,
         principal: who,
         target: {

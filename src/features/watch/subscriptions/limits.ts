@@ -1,8 +1,8 @@
 /**
  * The limits on watches. A new watch is refused with `overloaded` if there are already too many.
  */
+import { limits } from "../../../model/limits.ts";
 
-const maxWatchersPerNode = 100_000;
 const maxWatchersPerEntity = 10_000;
 /** The maximum number of watches on one connection. A client uses one connection per node. */
 export const maxWatchersPerLink = 1_024;
@@ -21,7 +21,7 @@ export function crowding(
   counts: Readonly<Record<"node" | "entity" | "link", number>>,
 ): string | undefined {
   const bounds: readonly (readonly [number, number, string])[] = [
-    [counts.node, maxWatchersPerNode, "this node"],
+    [counts.node, limits.watchesPerNodeMax, "this node"],
     [counts.entity, maxWatchersPerEntity, name],
     [counts.link, maxWatchersPerLink, "this connection"],
   ];

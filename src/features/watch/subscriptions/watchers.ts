@@ -50,6 +50,8 @@ export interface WatchRequest {
   readonly principal: string;
   /** The version that a reconnecting watcher last saw, or "" for none. */
   readonly resume: string;
+  /** Whether the connection is that of a node, which watches for all its clients. */
+  readonly isOfNode?: boolean;
 }
 
 export type LiveEffect =
@@ -419,11 +421,16 @@ export class Watchers {
     return this.#entities.get(target.entity)?.selections.get(key) === selection;
   }
 
-  #refusal({ link, partition, target: { entity: name } }: WatchRequest): string | undefined {
+  #refusal({
+    link,
+    partition,
+    isOfNode,
+    target: { entity: name },
+  }: WatchRequest): string | undefined {
     return crowding(name, {
       node: this.#count,
       entity: partition === anyPartition ? 0 : (this.#entities.get(name)?.watcherCount ?? 0),
-      link: this.#links.get(link)?.size ?? 0,
+      link: isOfNode ? 0 : (this.#links.get(link)?.size ?? 0),
     });
   }
 
