@@ -217,7 +217,7 @@ export interface TestCluster<F extends Functions> extends AsyncDisposable {
    * step's retries and timeout still apply. If several replacements match, the latest wins.
    */
   replaceStep(name: keyof F & string, step: string | RegExp, run: StepReplacement): void;
-  /** Shuts down the test cluster, which cannot be used afterwards. */
+  /** Shuts down the test cluster and its clients, which cannot be used afterwards. */
   close(): Promise<void>;
 }
 
@@ -297,6 +297,7 @@ class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof 
   readonly #cluster: SimulatedCluster;
   readonly #tasks: TestTasks;
   readonly #driver: Driver;
+  readonly #otherClients: Client<F>[] = [];
   #isClosed = false;
 
   constructor(cluster: SimulatedCluster, client: Client<F>, tasks: TestTasks) {
@@ -324,7 +325,9 @@ class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof 
       ...options,
       auth: typeof auth === "function" ? () => awaitOutside(this.time, auth()) : auth,
     });
-    return drivenClient(this.#driver, await this.time.settled(client));
+    const driven = drivenClient(this.#driver, await this.time.settled(client));
+    this.#otherClients.push(driven);
+    return driven;
   }
 
   node(id: string): TestNode<F> {
@@ -477,7 +480,7 @@ class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof 
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    await this.client.close();
+    await Promise.all([this.client, ...this.#otherClients].map((client) => client.close()));
     // Simulated nodes exist only in virtual time, so stopping that is enough.
     for (const id of this.#cluster.lives.keys()) this.#cluster.crash(id);
   }

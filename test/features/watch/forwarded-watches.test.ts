@@ -1,6 +1,7 @@
 /** Watches of clients that stay with one node, as those do that came through an application's server. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { maxWatches } from "../../../src/client/watches.ts";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { createTestCluster, type TestCluster } from "../../../src/entry/testing.ts";
 
@@ -52,4 +53,21 @@ test("many such watches of one key are one at its primary", async () => {
   for (const values of watched) await values.return?.();
   await game.win();
   assert.deepEqual(counts(), [0, 0, 0]);
+});
+
+test("a node forwards more watches than one client may have", async () => {
+  await using cluster = await createTestCluster({ functions, nodes: 2, seed: 5 });
+  const other = cluster.nodes.find(({ id }) => id !== cluster.primaryOf("score", "a"))!;
+  const firsts = Array.from({ length: maxWatches + 1 }, (_, points) =>
+    other.get("score", "a").watch("atLeast", points)[Symbol.asyncIterator]().next(),
+  );
+  assert.deepEqual((await Promise.all(firsts)).at(-1), { value: false, done: false });
+});
+
+test("closing a test cluster ends the watches of all its clients", async () => {
+  const cluster = await createTestCluster({ functions, nodes: 3, seed: 5 });
+  const states = (await stay(cluster)).game.watch()[Symbol.asyncIterator]();
+  await states.next();
+  await cluster.close();
+  assert.equal((await states.next()).done, true);
 });
