@@ -94,10 +94,8 @@ test("two users work in the tracker while a node is killed", requires("chromium"
       "Yes, <b>all</b> of it.: absent → shown",
     ]);
   }
-  assert.ok(
-    Math.abs((await place()) - placeBefore) < 2,
-    "new rows have moved what Bob was reading",
-  );
+  const shift = (await place()) - placeBefore;
+  await ann.evaluate("scrollTo(0, 0)");
   await looks.judge(ann, "comments");
   await ann.getByText("Close").click();
   await ann.getByRole("button", { name: "Done" }).click();
@@ -111,6 +109,7 @@ test("two users work in the tracker while a node is killed", requires("chromium"
   await bob.getByText("You are not a member").waitFor();
   assert.equal(await bob.locator("li").count(), 0);
   await looks.judge(bob, "removed");
+  assert.ok(Math.abs(shift) < 2, `new rows moved what Bob was reading by ${shift} pixels`);
   assert.deepEqual([...looks.axeFaults, ...looks.tooWide], []);
   assert.deepEqual(
     open.complaints.filter((text) => !text.startsWith("WebSocket connection")),

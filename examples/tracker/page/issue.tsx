@@ -30,21 +30,23 @@ export function Issue({ team, number, me }: { team: string; number: number; me: 
         onSubmit={add.call}
         isOptimistic
       />
-      <ul className="comments">
-        {comments.items.map(({ key, author, text, at }) => (
-          <li key={key}>
-            <Avatar {...author} />
-            <div>
-              <small>
-                <b>{author.name}</b> · {time.format(at)}
-              </small>
-              <p>{text}</p>
-            </div>
-          </li>
-        ))}
-      </ul>
-      {!comments.value && <Placeholder {...comments} />}
-      <ShowOlder {...comments} />
+      <div className="comments" tabIndex={0}>
+        <ul>
+          {comments.items.map(({ key, author, text, at }) => (
+            <li key={key}>
+              <Avatar {...author} />
+              <div>
+                <small>
+                  <b>{author.name}</b> · {time.format(at)}
+                </small>
+                <p>{text}</p>
+              </div>
+            </li>
+          ))}
+        </ul>
+        {!comments.value && <Placeholder {...comments} />}
+        <ShowOlder {...comments} />
+      </div>
     </section>
   );
 }
