@@ -144,15 +144,16 @@ export class TrackedQueries {
     tracked.tag = readTagOf(`${this.#options.tag}.${(++this.#runCount).toString(36)}`, self);
     this.#byTag.set(tracked.tag, tracked);
     const done = (outcome: QueryOutcome): void => {
-      const now = platform.clock.now();
       const leastMs = Math.min(leastRest.maxMs, leastRest.perQueryMs * this.#queue.size);
-      const restMs = Math.max(leastMs, rest.factor * (now - beganAt));
-      tracked.restsUntil = now + Math.min(rest.maxMs, restMs);
       this.#queue.delete(tracked);
       const isTimeout = outcome.type === "failed" && outcome.code === "deadline_exceeded";
       tracked.timeoutCount = isTimeout ? tracked.timeoutCount + 1 : 0;
       const isRetried = isTimeout && tracked.timeoutCount < timeoutsMax;
       this.#options.answered(selection, tracked.refusal ?? (isRetried ? later : outcome));
+      // Comparing a large result with the last one can take longer than computing it.
+      const now = platform.clock.now();
+      const restMs = Math.max(leastMs, rest.factor * (now - beganAt));
+      tracked.restsUntil = now + Math.min(rest.maxMs, restMs);
     };
     if (tracked.refusal === undefined) this.#options.run(selection, tracked.tag, done);
     else done(tracked.refusal);
