@@ -11,6 +11,7 @@ import { watchFeature } from "../../../src/features/watch/feature.ts";
 import { LatticeError } from "../../../src/model/error.ts";
 import { randomBelow, type Random } from "../../../src/model/random.ts";
 import { seededRandom } from "../../../src/platform/seeded-random.ts";
+import { partitionOf } from "../../../src/ring/partition.ts";
 import { anybody, type Authenticate } from "../../../src/runtime/clients/access.ts";
 import type { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import type { Faults } from "../faults/faults.ts";
@@ -43,7 +44,7 @@ const quietChangeCount = 5;
 const fadeMsMax = 600;
 /** How long a watcher may take to show a change: in a quiet cluster, after a cut, and after faults. */
 const patience = { quietMs: 1_500, cutMs: 5_000, faultsMs: 30_000 };
-const cutMs = 400;
+const pauseMs = 400;
 
 interface Setting {
   readonly cluster: SimulatedCluster;
@@ -178,7 +179,7 @@ export class WatchedCalls {
     while (behind.length > 0 && cluster.time.now < untilAt) {
       const synced = await this.#all(behind.map((watcher) => this.#sync(watcher)));
       behind = behind.filter((_, i) => !synced[i]);
-      await cluster.time.sleep(cutMs);
+      await cluster.time.sleep(pauseMs);
     }
     violations.check("W5", behind.length === 0, () => `${behind[0]!.query.name} does not sync`);
   }
@@ -194,12 +195,11 @@ export class WatchedCalls {
     for (let i = 0; i < quietChangeCount; i++)
       await judge(await cluster.time.settled(this.#change({})));
     await this.#judgeSync();
-    await rest();
-    await this.#moveDuringCut();
+    await this.#moveDuringCut(rest);
     await judge("a lost link", patience.cutMs);
     for (const node of cluster.running()) {
       await cluster.time.settled(node.reload({ ...functions, ...watchedFunctions(2) }));
-      await cluster.time.sleep(this.#random() * cutMs);
+      await cluster.time.sleep(this.#random() * pauseMs);
     }
     await judge("a deploy");
   }
@@ -214,19 +214,26 @@ export class WatchedCalls {
     await this.#all(judged);
   }
 
-  /** Loses all that two nodes tell each other about a change, too briefly for any key to move. */
-  async #moveDuringCut(): Promise<void> {
-    const { cluster, faults } = this.#setting;
-    const key = this.#pick(cardKeys);
-    const card = this.#pick(this.#setting.clients).get("card", key);
-    const { node } = await cluster.time.settled(card.with({ reply: "full" }).face());
-    const others = cluster.running().filter(({ identity }) => identity.id !== node);
-    if (others.length === 0) return;
-    const other = this.#pick(others).identity.id;
+  /** Loses what a card's node tells the shelf's node about a change, too briefly for a key to move. */
+  async #moveDuringCut(rest: () => Promise<void>): Promise<void> {
+    const { cluster, faults, clients, scenario } = this.#setting;
+    await cluster.time.settled(this.#pick(clients).get("shelf", lanes[0]!).pin(cardKeys));
+    await cluster.time.sleep(pauseMs);
+    await rest();
+    const { routes } = cluster.running()[0]!.parts;
+    const primaryOf = (name: string, key: string): string =>
+      routes.primaryOf(partitionOf(name, key, cluster.partitionCount));
+    const host = primaryOf("shelf", lanes[0]!);
+    const key = cardKeys.find((one) => primaryOf("card", one) !== host);
+    if (key === undefined) return;
+    const node = primaryOf("card", key);
     const network = new NetworkFaults(faults.ledger, []);
-    network.cutPair(node, other, false, cutMs);
-    faults.ledger.after(this.#random() * cutMs, () => network.resetPair(node, other));
-    await cluster.time.settled(this.#move(key, { timeoutMs: patience.faultsMs }));
+    const heal = network.cutPair(node, host, true, patience.cutMs);
+    const moved = this.#move(key, { timeoutMs: patience.faultsMs });
+    await cluster.time.sleep(50 + 8 * scenario.latencyMs);
+    network.resetPair(node, host);
+    heal();
+    await cluster.time.settled(moved);
   }
 
   #queryOf(
