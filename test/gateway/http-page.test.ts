@@ -41,10 +41,12 @@ test("the curl lines of the page answer what it says", requires("curl"), async (
   }
 });
 
-test("the page names all metrics of functions and of the node's state", async () => {
+test("the alerts of docs/monitoring.md name metrics that exist", async () => {
   await using node = await startNode({ functions: {}, listen: { port: 0 }, logger: "silent" });
   const families = await scrapeMetrics(node.address.replace("ws:", "http:"));
-  for (const [, name = ""] of page.matchAll(/`([a-z]+(?:_[a-z]+)+|ready|members|keys)`[,| ]/g)) {
-    assert.ok(families.has(`latticework_${name}`), name);
-  }
+  const monitoring = readFileSync(path.join(repositoryRoot, "docs/monitoring.md"), "utf8");
+  const [alerts = ""] = /^### Alerts$.*?^#/ms.exec(monitoring) ?? [];
+  const names = alerts.match(/(?<=`)(?:[a-z]+(?:_[a-z]+)+|members|full)\b/g) ?? [];
+  assert.ok(names.length >= 5);
+  for (const name of names) assert.ok(families.has(`latticework_${name}`), name);
 });
