@@ -273,6 +273,7 @@ exports.featureUses = {
   documents: ["migration"],
   events: ["migration"],
   expiry: ["timers"],
+  "failed-sends": ["events"],
   jobs: ["migration"],
   search: ["watch", "migration"],
   tasks: ["timers", "events", "search"],

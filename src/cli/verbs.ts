@@ -1,7 +1,4 @@
-/**
- * All subcommands, in the order that the help lists them. `docs/command-line.md` is checked against
- * this list.
- */
+/** All subcommands, in the order that `latticework help` lists them. */
 import type { Verb, VerbOption } from "./verb.ts";
 
 const anyNode: VerbOption = {
@@ -510,6 +507,41 @@ export const verbs: readonly Verb[] = [
     load: () => import("./operate/slow.ts"),
   },
   {
+    usage: "failed [target]",
+    group: "Operate",
+    summary: "List failed background work, and retry or discard it",
+    details:
+      "Covers sends, events, timers, tasks, and the messages that sinks have set aside. TARGET is the function or function/key that keeps the work: for a send, its sender. Exits with code 3 if part of the cluster did not answer, and with 1 if something could not be retried.\n\nNot kept: calls of clients, repeating timers, onExpire, timers that call ctx.fail, messages that a source skips, tasks after a week, and all but a sender's latest 128 refusals by ctx.fail. `latticework failures` counts failed calls, whether or not they are kept.",
+    options: [
+      anyNode,
+      {
+        flags: "--kind <kind>",
+        says: "send, event, timer, task or message; repeatable",
+        isList: true,
+      },
+      { flags: "--name <name>", says: "only this handler or task" },
+      {
+        flags: "--older-than <time>",
+        says: "only failures older than an age, such as 2h, or a time",
+      },
+      { flags: "--newer-than <time>", says: "only failures newer than an age or a time" },
+      { flags: "--limit <count>", says: "items on a page (default: 50)" },
+      { flags: "--after <cursor>", says: "continue after an earlier page" },
+      { flags: "--retry", says: "run the work again; needs --id or --all" },
+      { flags: "--discard", says: "drop the work permanently; needs --id or --all" },
+      { flags: "--id <id>", says: "one item of the key TARGET" },
+      { flags: "--all", says: "all items that match, on all pages" },
+      { flags: "--force", says: "retry a task even if that could do harm, as after an undo" },
+      { flags: "--yes", says: "do not ask for confirmation" },
+    ],
+    examples: [
+      ["failed", "what failed, and why"],
+      ["failed --newer-than 2h --retry --all", "after a bad release"],
+      ["failed cart/ann --id 1x9k-sg --discard", "drop one item"],
+    ],
+    load: () => import("./operate/failed.ts"),
+  },
+  {
     usage: "failures [function]",
     group: "Operate",
     summary: "Show each handler's refusals and errors, with the latest messages",
@@ -523,7 +555,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "refused [sender]",
     group: "Operate",
-    summary: "List refused sends, oldest first",
+    summary: "List only refused sends; see also `failed`",
     details: "SENDER is a function name or function/key.",
     options: [
       anyNode,
@@ -538,7 +570,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "redeliver [sender] [id]",
     group: "Operate",
-    summary: "Retry a refused send",
+    summary: "Retry a refused send; see also `failed --retry`",
     details: "If the send is refused again, it returns to the list with a new id.",
     options: [anyNode, allRefused],
     examples: [

@@ -6,14 +6,14 @@ import { useLayoutEffect, useState } from "preact/hooks";
 export type Choices = Readonly<
   Partial<
     Record<
-      "function" | "key" | "prefix" | "after" | "operation" | "node" | "at" | OfSearch | OfTasks,
+      "function" | "key" | "prefix" | "after" | "operation" | "node" | "at" | OfSearch | OfWork,
       string
     >
   >
 >;
 type OfSearch =
   "where" | "order" | "direction" | "offset" | "query" | "input" | "keys" | "by" | "sum";
-type OfTasks = "name" | "status" | "age" | "id";
+type OfWork = "kind" | "name" | "status" | "age" | "id";
 
 export function usePlace(): { readonly page: string; readonly choices: Choices } {
   const [hash, setHash] = useState(location.hash);
@@ -28,8 +28,12 @@ export function usePlace(): { readonly page: string; readonly choices: Choices }
 
 /** The link to the State page of the entity `name`, given as `function/key`. */
 export function linkToKey(name: string): string {
+  return linkTo("state", choicesOfKey(name));
+}
+
+export function choicesOfKey(name: string): Choices {
   const slash = name.indexOf("/");
-  return linkTo("state", { function: name.slice(0, slash), key: name.slice(slash + 1) });
+  return { function: name.slice(0, slash), key: name.slice(slash + 1) };
 }
 
 export function linkTo(page: string, choices: Choices = {}): string {

@@ -8,7 +8,7 @@ import type {
   StepView,
   TaskErrorView,
   TaskKindView,
-  TasksProgress,
+  SweepProgress,
   TasksView,
 } from "./task-views.ts";
 import type { Remark } from "./views.ts";
@@ -112,14 +112,14 @@ export function failedTaskRemarks(
 }
 
 /** Describes a bulk action's progress, as in "retried 5 of 9 tasks; 4 must be forced". */
-export function tasksProgressText(verb: string, progress: TasksProgress): string {
+export function sweepText(verb: string, progress: SweepProgress, noun: string): string {
   const left = [
     [progress.needForceCount, "must be forced"],
     [progress.refusedCount, "refused"],
     [progress.unreachedCount, "could not be reached"],
   ] as const;
   return [
-    `${verb} ${progress.count.toLocaleString("en-US")} of ${counted(progress.total, "task")}`,
+    `${verb} ${progress.count.toLocaleString("en-US")} of ${counted(progress.total, noun)}`,
     ...left.flatMap(([count, why]) => (count > 0 ? `${count.toLocaleString("en-US")} ${why}` : [])),
   ].join("; ");
 }

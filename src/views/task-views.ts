@@ -110,17 +110,17 @@ export interface StepView {
   readonly causes?: readonly string[];
 }
 
-/** One step of retrying or discarding all failed tasks that match a filter. */
-export interface TasksProgress {
-  /** The number of tasks retried or discarded so far. */
+/** One step of retrying or discarding all failed work that matches a filter. */
+export interface SweepProgress {
+  /** The number of items retried or discarded so far. */
   readonly count: number;
   readonly total: number;
   /** The number of tasks left alone because their retry must be forced. */
   readonly needForceCount: number;
   /** The number of tasks whose key refused, for example because their id is in use again. */
   readonly refusedCount: number;
-  /** The number of tasks whose key did not answer. */
+  /** The number of tasks and messages whose key did not answer. */
   readonly unreachedCount: number;
-  /** The first reasons why tasks may be left. Only the last step has this list. */
+  /** The first reasons why work may be left. Only the last step has this list. */
   readonly problems?: readonly string[];
 }

@@ -24,7 +24,7 @@ test(
     const { page, complaints } = browser;
     page.setDefaultTimeout(patienceMs);
     const sendTo = (key: string) =>
-      page.getByRole("listitem").filter({ hasText: `account/${key} deposit was refused: closed` });
+      page.getByRole("listitem").filter({ hasText: new RegExp(`account/${key} deposit.*closed`) });
     await page.getByRole("link", { name: "2 refused sends" }).click();
     await page.getByText("audit: <img src=x>").waitFor();
     await sendTo("bob").waitFor();
@@ -32,14 +32,17 @@ test(
 
     const bob = node.get("account", "bob");
     await bob.reopen();
-    await sendTo("bob").getByRole("button", { name: "Redeliver" }).click();
+    await sendTo("bob").getByRole("button", { name: "Retry" }).click();
     await until("bob has the money", patienceMs, async () => (await bob.cents()) === 300);
 
-    await sendTo("dan").getByRole("link", { name: "Sender" }).click();
+    await sendTo("dan").getByRole("link", { name: /ann$/ }).click();
     await page.getByRole("row", { name: /interest deposit/ }).waitFor();
     await page.getByRole("row", { name: /vault\/main wait 42$/ }).waitFor();
+    await page.getByRole("link", { name: "Failed work of this key" }).click();
     page.once("dialog", (dialog) => void dialog.accept());
     await sendTo("dan").getByRole("button", { name: "Discard" }).click();
+    await page.getByText("No failed work").waitFor();
+    await page.goBack();
     await page.getByText("No refused sends").waitFor();
     page.on("dialog", (dialog) => void dialog.accept());
     await page.getByRole("button", { name: "Cancel timer interest" }).click();
@@ -63,8 +66,8 @@ test("all refused transfers are redelivered with one button", requires("chromium
   const { page, complaints } = browser;
   page.setDefaultTimeout(patienceMs);
   page.once("dialog", (dialog) => void dialog.accept());
-  await page.getByRole("button", { name: "Redeliver all" }).click();
-  await page.getByText("Redelivered 2 of 2 sends").waitFor();
+  await page.getByRole("button", { name: "Retry all" }).click();
+  await page.getByText("Retried 2 of 2 items").waitFor();
   await until("bob has the money", patienceMs, async () => (await bob.cents()) === 10);
   assert.deepEqual(complaints, []);
 });

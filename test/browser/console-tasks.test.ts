@@ -92,6 +92,8 @@ test(
     await see("1,000 failed tasks");
     await judge("2-first-screen");
     await press("link", "1,000 failed tasks");
+    await see("pay, step charge");
+    await press("link", "Tasks");
     await see(/1,000 ×.*reading 'cents'/);
     await judge("3-reason");
 
@@ -108,10 +110,11 @@ test(
     await run("rollback");
     await press("link", "All tasks");
     page.once("dialog", (dialog) => void dialog.accept());
-    await press("button", "Retry all order.pay");
+    await press("link", "Retry or discard");
+    await press("button", "Retry all");
     await see("Retried 1,000 of 1,000");
     await until("all have paid", patienceMs, () => effects().length >= 2_000);
-    await see("No tasks match");
+    await see("No failed work");
     await judge("5-retried");
     const expected = keys.flatMap((key) => [`reserve ${key}`, `charge ${key} 1999`]);
     assert.deepEqual(effects().sort(), expected.sort());
@@ -163,14 +166,15 @@ test(
       void dialog.accept();
     });
     await press("link", "Tasks of this key");
-    await press("button", "Retry all job.book");
+    await press("link", "Retry or discard");
+    await press("button", "Retry all");
     await see("Retried 0 of 1");
     await judge("9-needs-force");
-    await press("button", "Discard all job.book");
+    await press("button", "Discard all");
     await see("Discarded 1 of 1");
-    await press("link", "Tasks");
+    await press("link", "Failures");
     await press("button", "Force retry job/bob book");
-    await see("Retried task book&1 of job/bob");
+    await see("Retried 1 of 1");
     assert.match(warnings.at(-1)!, /^Force a retry.*undone/s);
     assert.deepEqual(faults(), []);
   },

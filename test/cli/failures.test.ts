@@ -4,6 +4,7 @@ import { after, test } from "node:test";
 import { startNode } from "latticework/node";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
+import type { FailedView } from "../../src/views/failed-work.ts";
 import { refusedPageMax, type RefusedView } from "../../src/views/views.ts";
 import { bank } from "../support/bank.ts";
 import { runCli } from "./cli-process.ts";
@@ -106,4 +107,26 @@ test("a stuck task is found, and canceled only with --yes", async () => {
   assert.match((await cli("inspect", "payout/ann")).stdout, /No tasks/);
   await until("its onEnd has run", patienceMs, async () => (await payout.ends()).length > 0);
   assert.deepEqual(await payout.ends(), ["-w&1 cancelled"]);
+});
+
+test("failed work is paged, retried by its id, and discarded only with --yes", async () => {
+  await cli("discard", "--all", "--yes");
+  for (const to of ["gus", "hal"]) await ann.transfer({ to, cents: 3 });
+  await refusedCountIs(2);
+  const first = await cli("failed", "--limit", "1");
+  assert.match(
+    first.stdout,
+    /^2 failed calls\n.*\n.* send .*deposit 3 +failed_precondition: closed\n$/,
+  );
+  const second = await cli("failed", "--after", /--after (\S+)/.exec(first.stderr)![1]!, "--json");
+  const [item, ...others] = (JSON.parse(second.stdout) as FailedView).items;
+  assert.deepEqual(others, []);
+  await node.get("account", item!.target!.slice("account/".length)).reopen();
+  const retry = () => cli("failed", item!.key, "--id", item!.id, "--retry");
+  assert.equal((await retry()).stdout, "retried 1 of 1 item\n");
+  assert.equal((await retry()).how, 1);
+  for (const words of [["--all"], ["--yes"], ["--all", "--yes", "--kind", ""]])
+    assert.equal((await cli("failed", "--discard", ...words)).how, 2);
+  const { stdout } = await cli("failed", "--kind", "send", "--discard", "--all", "--yes");
+  assert.equal(stdout, "discarded 1 of 1 item\n");
 });

@@ -5,7 +5,7 @@ import { defineFunction } from "latticework";
 import { startNode } from "latticework/node";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
-import type { TasksProgress } from "../../src/views/task-views.ts";
+import type { SweepProgress } from "../../src/views/task-views.ts";
 import { hostileText } from "../support/bank.ts";
 import { runCli } from "./cli-process.ts";
 
@@ -69,5 +69,5 @@ test("tasks are discarded, retried and forced", async () => {
   assert.match(text, /retried 1 of 2 tasks; 1 must be forced/);
   assert.equal(how, 1);
   const forced = await cli("tasks --retry --all --force --yes --json");
-  assert.deepEqual([forced.how, (JSON.parse(forced.stdout) as TasksProgress).count], [0, 1]);
+  assert.deepEqual([forced.how, (JSON.parse(forced.stdout) as SweepProgress).count], [0, 1]);
 });

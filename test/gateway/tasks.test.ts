@@ -5,7 +5,7 @@ import { defineFunction, type Task } from "../../src/entry/main.ts";
 import { answerAdmin } from "../../src/gateway/admin/admin-route.ts";
 import type { AdmittedRequest } from "../../src/gateway/authorization.ts";
 import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
-import type { TaskDetailView, TasksProgress, TasksView } from "../../src/views/task-views.ts";
+import type { TaskDetailView, SweepProgress, TasksView } from "../../src/views/task-views.ts";
 import type { DoctorView, Overview } from "../../src/views/views.ts";
 
 async function shop() {
@@ -68,7 +68,7 @@ async function shop() {
     post: async (url: string) => {
       const last = await time.settled(send("POST", url, ["operate"]));
       await time.sleep(3_000);
-      return last as TasksProgress;
+      return last as SweepProgress;
     },
     start: async (name: string, keyCount: number, perKey = 1) => {
       for (let key = 0; key < keyCount; key++) {

@@ -11,13 +11,13 @@ import type { Operator } from "./operator.ts";
 export async function unlessOlder<T>(
   operator: Operator,
   answer: Promise<T>,
-  view: "failures" | "quarantine" | "slow" | "tasks" = "failures",
+  view: "failed" | "failures" | "quarantine" | "slow" | "tasks" = "failures",
 ): Promise<T> {
   try {
     return await answer;
   } catch (error) {
     // A wrong name also gives `not_found`, so probe with a view that takes no name.
-    const isOlder = isNotFound(error) && (await operator.view(view).then(no, isNotFound));
+    const isOlder = isNotFound(error) && (await operator.gather(view).then(no, isNotFound));
     if (!isOlder) throw error;
     throw new LatticeError(
       "incompatible",

@@ -1,15 +1,15 @@
 /** `latticework tasks --retry` and `--discard`, for one failed task or all that match. */
 import { LatticeError } from "latticework";
-import { forceWarning, tasksProgressText } from "../../views/task-rows.ts";
-import type { TaskAction, TasksProgress } from "../../views/task-views.ts";
+import { forceWarning, sweepText } from "../../views/task-rows.ts";
+import type { TaskAction, SweepProgress } from "../../views/task-views.ts";
 import { counted, printable } from "../../views/wording.ts";
 import { UsageError } from "../usage-error.ts";
 import { unlessOlder } from "./older-node.ts";
-import { pathOf, readTasks, type TasksCommand } from "./tasks-command.ts";
+import { pathOf, readTasks, type WorkCommand } from "./work-command.ts";
 
 const done = { retry: "retried", discard: "discarded" } as const;
 
-export async function resolveTasks(command: TasksCommand, action: TaskAction): Promise<void> {
+export async function resolveTasks(command: WorkCommand, action: TaskAction): Promise<void> {
   const { operator, terminal, target, query } = command;
   const { id } = query;
   if (id === undefined) return resolveAll(command, action);
@@ -19,33 +19,50 @@ export async function resolveTasks(command: TasksCommand, action: TaskAction): P
   terminal.result({ key: target, [done[action]]: id }, () => text);
 }
 
-async function resolveAll(command: TasksCommand, action: TaskAction): Promise<void> {
-  const { operator, terminal } = command;
+async function resolveAll(command: WorkCommand, action: TaskAction): Promise<void> {
   const { count } = await readTasks(command, "tasks", { status: "failed", limit: "1" });
   await confirm(command, count);
-  let last: TasksProgress | undefined;
-  for await (last of operator.perform<TasksProgress>(pathOf(command, `${action}-tasks`)))
-    terminal.progress(tasksProgressText(done[action], last));
+  await followSweep(command, action, `${action}-tasks`, "task");
+}
+
+/** Posts an order, and shows its progress and result. @throws LatticeError if work may be left */
+export async function followSweep(
+  command: WorkCommand,
+  action: TaskAction,
+  route: string,
+  noun: string,
+): Promise<void> {
+  const { operator, terminal } = command;
+  let last: SweepProgress | undefined;
+  for await (last of operator.perform<SweepProgress>(pathOf(command, route)))
+    terminal.progress(sweepText(done[action], last, noun));
   if (last?.problems === undefined)
     throw new LatticeError("unavailable", "the node stopped answering: repeat the command");
-  const text = tasksProgressText(done[action], last);
+  const text = sweepText(done[action], last, noun);
   terminal.result(last, () => text);
   const reasons = [...last.problems];
   if (last.needForceCount > 0) reasons.push(`${forceWarning} To retry anyway, add --force.`);
   if (reasons.length === 0) return;
   const isRefused = last.unreachedCount === 0 && last.needForceCount + last.refusedCount > 0;
-  const message = `some tasks may be left. ${printable(reasons.join(" "))}`;
+  const message = `some ${noun}s may be left. ${printable(reasons.join(" "))}`;
   throw new LatticeError(isRefused ? "failed_precondition" : "unavailable", message);
 }
 
 /** Asks before tasks are discarded or forced. @throws UsageError if the user does not confirm */
-async function confirm(command: TasksCommand, count: number): Promise<void> {
-  const { invocation, terminal, action, target } = command;
-  const { force, yes } = invocation.options;
-  if (action === "retry" && force !== true) return;
+async function confirm(command: WorkCommand, count: number): Promise<void> {
+  const { invocation, action, target } = command;
+  if (action === "retry" && invocation.options["force"] !== true) return;
   const tasks = `${counted(count, "failed task")} of ${printable(target || "the cluster")}`;
   const warning = action === "retry" ? forceWarning : `${tasks} can never be retried after this.`;
-  if (yes === true) terminal.comment(warning);
+  await confirmWarning(command, warning);
+}
+
+/** @throws UsageError unless the user confirms, or has given `--yes` */
+export async function confirmWarning(
+  { invocation, terminal }: WorkCommand,
+  warning: string,
+): Promise<void> {
+  if (invocation.options["yes"] === true) terminal.comment(warning);
   else if (!(await terminal.confirm(warning)))
     throw new UsageError(`${warning} To confirm, add --yes`);
 }

@@ -16,15 +16,15 @@ import { tablesOf } from "../table.ts";
 import { timeText } from "../time-text.ts";
 import type { RunVerb } from "../verb.ts";
 import { resolveTasks } from "./resolve-tasks.ts";
-import { readTasks, tasksCommandOf, type TasksCommand } from "./tasks-command.ts";
+import { readTasks, workCommandOf, type WorkCommand } from "./work-command.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
-  const command = await tasksCommandOf(invocation, terminal);
+  const command = await workCommandOf(invocation, terminal);
   if (command.action !== undefined) return resolveTasks(command, command.action);
   return command.query["id"] === undefined ? list(command) : show(command);
 };
 
-async function list(command: TasksCommand): Promise<ExitCode> {
+async function list(command: WorkCommand): Promise<ExitCode> {
   const { terminal } = command;
   const view = await readTasks(command, "tasks");
   const errors = view.errors.map(commonErrorRow);
@@ -42,7 +42,7 @@ async function list(command: TasksCommand): Promise<ExitCode> {
   return isWhole ? exitCodes.ok : exitCodes.unreachable;
 }
 
-async function show(command: TasksCommand): Promise<ExitCode> {
+async function show(command: WorkCommand): Promise<ExitCode> {
   const { terminal, target } = command;
   const task = await readTasks(command, "task");
   const facts = factsOf(task);
@@ -71,6 +71,6 @@ function factsOf(task: TaskDetailView) {
   };
 }
 
-function suggest({ terminal, invocation }: TasksCommand, words: readonly string[]): void {
+function suggest({ terminal, invocation }: WorkCommand, words: readonly string[]): void {
   terminal.next(["tasks", ...words.map(printable), ...givenNode(invocation)]);
 }

@@ -47,8 +47,8 @@ export function OverviewPage({ overview, samples }: PageProps) {
           {view.upgrade && <Warning remark={view.upgrade} />}
           {view.refusedSendCount > 0 && (
             <p class="notice warning">
-              <a href="#failures">{counted(view.refusedSendCount, "refused send")}</a> to redeliver
-              or discard
+              <a href="#failures">{counted(view.refusedSendCount, "refused send")}</a> to retry or
+              discard
             </p>
           )}
           <Tiles view={view} />

@@ -1,4 +1,4 @@
-/** The page that counts and lists the cluster's tasks, and retries or discards failed ones. */
+/** The page that counts and lists the cluster's tasks. */
 import { tasksNotes } from "../../views/task-rows.ts";
 import {
   taskStatuses,
@@ -9,7 +9,6 @@ import {
 import { counted, printable } from "../../views/wording.ts";
 import type { PageProps } from "../page.ts";
 import { Card } from "../parts/card.tsx";
-import { Choice, ChoiceForm } from "../parts/choice.tsx";
 import { Elsewhere } from "../parts/elsewhere.tsx";
 import { Notes } from "../parts/notes.tsx";
 import { Shown } from "../parts/shown.tsx";
@@ -21,12 +20,13 @@ import {
   StatusBadge,
   tones,
 } from "../parts/task-marks.tsx";
+import { WorkFilter } from "../parts/work-filter.tsx";
 import { linkTo, type Choices } from "../place.ts";
-import { ages, commandOf, tasksPath } from "../task-filter.ts";
-import { ordersForKind, ordersForTask } from "../task-orders.ts";
+import { ordersForTask } from "../task-orders.ts";
 import { cellText, timeText } from "../texts.ts";
 import { useOrders, type Orders } from "../use-orders.tsx";
 import { usePolled } from "../use-polled.ts";
+import { commandOf, filteredPath } from "../work-filter.ts";
 import { TaskPage } from "./task.tsx";
 
 const pageLength = 25;
@@ -43,13 +43,13 @@ function AllTasks({ choices: given, functions, overview, visitor }: PageProps) {
   // A key means nothing without its function.
   const choices = given.function === undefined ? { ...given, key: "" } : given;
   const { status = "", after = "" } = choices;
-  const path = tasksPath("tasks", choices, { status, after, limit: `${pageLength}` });
+  const path = filteredPath("tasks", choices, { status, after, limit: `${pageLength}` });
   const orders = useOrders();
   const shared = { choices, orders: visitor.mayOperate ? orders : undefined };
   return (
     <>
       {overview.value && <Totals kinds={overview.value.tasks ?? []} />}
-      <Filter choices={choices} functions={functions} />
+      <WorkFilter page="tasks" choices={choices} functions={functions} />
       <div class="stack outcome">{orders.outcome}</div>
       <Shown asked={usePolled<TasksView>(path)}>
         {(view) => (
@@ -67,7 +67,7 @@ function AllTasks({ choices: given, functions, overview, visitor }: PageProps) {
           </>
         )}
       </Shown>
-      <Elsewhere words={commandOf(choices)} path={path} />
+      <Elsewhere words={commandOf("tasks", choices)} path={path} />
     </>
   );
 }
@@ -86,30 +86,6 @@ function Totals({ kinds }: { readonly kinds: readonly TaskKindView[] }) {
   );
 }
 
-function Filter({ choices, functions }: Pick<PageProps, "choices" | "functions">) {
-  const field = (label: string, name: keyof Choices, known?: Iterable<string>) => {
-    const value = choices[name] ?? "";
-    // The URL may name a function that a deploy has removed.
-    const options = known ? [...new Set(["", ...known, value])] : [];
-    return <Choice label={label} name={name} value={value} options={options} blank="any" />;
-  };
-  return (
-    <div class="card">
-      <ChoiceForm page="tasks" action="Show">
-        {field(
-          "Function",
-          "function",
-          functions.map(({ name }) => name),
-        )}
-        {choices.function !== undefined && field("Key", "key")}
-        {field("Task name", "name")}
-        {field("Status", "status", taskStatuses)}
-        {field("Age", "age", ages.keys())}
-      </ChoiceForm>
-    </div>
-  );
-}
-
 interface ListProps {
   readonly view: TasksView;
   readonly choices: Choices;
@@ -120,9 +96,6 @@ interface ListProps {
 function Kind({ kind, view, choices, orders }: ListProps & { readonly kind: TaskKindView }) {
   const title = kindText(kind);
   const filter = { ...choices, function: kind.function, name: kind.name, after: "" };
-  const offersForce = view.tasks.some(
-    (task) => task.needsForce === true && kindText(task) === title,
-  );
   return (
     <li>
       <div class="links">
@@ -140,11 +113,9 @@ function Kind({ kind, view, choices, orders }: ListProps & { readonly kind: Task
           ))}
       </div>
       {orders && kind.failed > 0 && (
-        <OrderButtons
-          subject={title}
-          offered={ordersForKind(kind, filter, offersForce)}
-          orders={orders}
-        />
+        <a href={linkTo("failures", { ...filter, kind: "task", status: "", age: "" })}>
+          Retry or discard
+        </a>
       )}
       {view.errors
         .filter((error) => kindText(error) === title)
@@ -204,7 +175,9 @@ function Entry({ task, orders }: Pick<ListProps, "orders"> & { readonly task: Li
           </p>
         )}
       </div>
-      {orders && <OrderButtons subject={title} offered={ordersForTask(task)} orders={orders} />}
+      {orders && task.status !== "failed" && (
+        <OrderButtons subject={title} offered={ordersForTask(task)} orders={orders} />
+      )}
     </li>
   );
 }

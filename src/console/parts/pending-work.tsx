@@ -21,8 +21,8 @@ import { ActionTable, type Action } from "./action-table.tsx";
 import { Card } from "./card.tsx";
 import { Elsewhere } from "./elsewhere.tsx";
 import { Notes } from "./notes.tsx";
-import { RefusedSends } from "./refused-sends.tsx";
 import { Shown } from "./shown.tsx";
+import { Table } from "./table.tsx";
 
 interface PendingWorkProps {
   readonly target: { readonly function: string; readonly key: string };
@@ -97,7 +97,10 @@ function Lists({ target, work, mayOperate }: PendingWorkProps & { readonly work:
       <h3 class="subtitle">
         {listTitle("refused send", work.refusedCount ?? refused.length, refused.length)}
       </h3>
-      <RefusedSends sends={work.refused} mayOperate={mayOperate} />
+      <Table label="Refused sends" rows={refused} by="id" />
+      <p class="links">
+        <a href={linkTo("failures", target)}>Failed work of this key</a>
+      </p>
       <Notes notes={hiddenNotes([...tasks, ...timers, ...sends, ...refused])} />
     </>
   );

@@ -5,8 +5,8 @@ import { uncountedNotes } from "../../views/task-rows.ts";
 import type { StepView, TaskErrorView, TaskKindView, TaskStatus } from "../../views/task-views.ts";
 import type { Overview } from "../../views/views.ts";
 import { counted, printable, type Tone } from "../../views/wording.ts";
+import type { Offered } from "../failed-orders.ts";
 import { linkTo } from "../place.ts";
-import type { TaskOrders } from "../task-orders.ts";
 import type { Orders } from "../use-orders.tsx";
 import { Notes } from "./notes.tsx";
 
@@ -42,12 +42,12 @@ export function ErrorText({ error, label = "" }: ErrorTextProps) {
 /** One notice for all failed tasks, and one for all stuck ones. */
 export function TaskNotices({ overview }: { readonly overview: Overview }) {
   const { tasks: kinds = [], tasksNotReported } = overview;
-  const notice = (status: TaskStatus, advice: string) => {
+  const notice = (status: TaskStatus, advice: string, link: string) => {
     const affected = kinds.filter((kind) => kind[status] > 0);
     if (affected.length === 0) return null;
     return (
       <p class={`notice ${tones[status]}`}>
-        <a href={linkTo("tasks", { status })}>
+        <a href={link}>
           <strong>{counted(countOf(kinds, status), `${status} task`)}</strong>
         </a>{" "}
         {advice}: {affected.map(kindText).join(", ")}
@@ -56,8 +56,8 @@ export function TaskNotices({ overview }: { readonly overview: Overview }) {
   };
   return (
     <>
-      {notice("failed", "to retry or discard")}
-      {notice("stuck", "that cannot go on")}
+      {notice("failed", "to retry or discard", linkTo("failures", { kind: "task" }))}
+      {notice("stuck", "that cannot go on", linkTo("tasks", { status: "stuck" }))}
       <Notes notes={uncountedNotes(tasksNotReported)} />
     </>
   );
@@ -66,7 +66,7 @@ export function TaskNotices({ overview }: { readonly overview: Overview }) {
 interface OrderButtonsProps {
   /** What the buttons act on, for screen readers. */
   readonly subject: string;
-  readonly offered: TaskOrders;
+  readonly offered: Offered;
   readonly orders: Orders;
 }
 

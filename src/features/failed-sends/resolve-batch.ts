@@ -6,8 +6,10 @@ import { sendIdText } from "../../runtime/outbox/outbox-caller.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import type { TurnServices } from "../../runtime/turns/turn-services.ts";
 import type { Draft } from "../../state/draft.ts";
+import type { FailedSend } from "../../state/envelope/failed-sends.ts";
 import { eachFailed, outboxBytesMax, sendBytes, sendsMax } from "../../state/envelope/outbox.ts";
 import { compareSends, type SendRequest, type TimedSend } from "../../state/envelope/send.ts";
+import { matchesSend, type SendFilter } from "./send-filter.ts";
 
 export const resolveBatchOperation = "(resolve-failed)";
 
@@ -18,6 +20,7 @@ export interface BatchRequest {
    * are left alone, so that a send which fails again is not redelivered forever.
    */
   readonly until: HybridTime | null;
+  readonly filter?: SendFilter;
 }
 
 export interface BatchResult {
@@ -40,14 +43,17 @@ export function resolveBatch({ registry, values }: TurnServices): TurnOperation 
 }
 
 function resolveOldest(draft: Draft, request: BatchRequest): BatchResult {
-  const { outbox, hybridTime } = draft.entity;
+  const { name, outbox, hybridTime } = draft.entity;
+  const { filter } = request;
   const until = request.until ?? hybridTime;
   const isDiscard = request.action === "discard";
   const admit = admission(draft);
   const ids: string[] = [];
-  if (isDiscard) acknowledgeLosses(draft);
+  const isWanted = (send: FailedSend): boolean =>
+    (send.failedAt ?? send.hybridTime) <= until && (!filter || matchesSend(filter, name, send));
+  if (isDiscard && !filter) acknowledgeLosses(draft);
   for (const send of eachFailed(outbox, bySendingOrder)) {
-    if ((send.failedAt ?? send.hybridTime) > until) continue;
+    if (!isWanted(send)) continue;
     const fits = isDiscard ? ids.length < batchMax : admit(send);
     if (!fits) return { ids, until, hasMore: true };
     if (isDiscard) draft.discardFailed(send);

@@ -8,6 +8,9 @@
  *   GET  /admin/where/cart/alice      the owners of a key
  *   GET  /admin/events                events from now on, as server-sent events
  *   GET  /admin/overview, ring, …     views of the whole cluster (`views/views.ts`)
+ *   GET  /admin/failed?kind=&after=   one page of all failed work; also `/cart`, `/cart/alice`
+ *   POST /admin/retry-failed/cart/alice?id=ID   retries one item; also `discard-failed`
+ *   POST /admin/retry-failed?all=true all that match the filters of the list, with progress
  *   GET  /admin/refused?after=&limit= one page of the refused sends; also `/cart`, `/cart/alice`
  *   POST /admin/redeliver/cart/alice?id=ID   sends one of them again
  *   POST /admin/discard/cart/alice?id=ID     drops it, or a pending send
@@ -53,6 +56,8 @@ import { streamHeaders } from "../event-stream.ts";
 import { checkMethod } from "../router.ts";
 import { copiesOf } from "../views/copies.ts";
 import { doctorOf } from "../views/doctor.ts";
+import { failedQueryOf } from "../views/failed-query.ts";
+import { failedOf } from "../views/failed.ts";
 import { failuresOf } from "../views/failures.ts";
 import { fieldTypesOf } from "../views/field-types.ts";
 import { inspectionOf } from "../views/inspection.ts";
@@ -75,6 +80,7 @@ import { discardPendingTo } from "./discard-pending.ts";
 import { eventLines } from "./event-lines.ts";
 import { answerJob } from "./job-route.ts";
 import { resolveAll } from "./resolve-all.ts";
+import { resolveFailed } from "./resolve-failed.ts";
 import { resolveTask, resolveTasks } from "./resolve-tasks.ts";
 import { exportPartition, importLines } from "./transfer-route.ts";
 
@@ -101,6 +107,8 @@ const questions: Readonly<Record<string, Page>> = {
   doctor: async (node, { principal }) => json(await doctorOf(node, principal)),
   failures: async (node, { principal }, [functionName = ""]) =>
     json(await failuresOf(node, principal, functionName)),
+  failed: async (node, request) =>
+    json(await failedOf(node, failedQueryOf(node, request, ["after", "limit"]))),
   refused: async (node, { principal, query }, sender) => {
     const { after, limit } = Object.fromEntries(new URLSearchParams(query));
     return json(await refusedOf(node, principal, { sender: sender.join("/"), after, limit }));
@@ -147,6 +155,9 @@ const orders: Readonly<Record<string, Page>> = {
     await node.discardFailed(sender.join("/"), id);
     return json({ discarded: id });
   },
+  "retry-failed": async (node, request) => progress(await resolveFailed(node, request, "retry")),
+  "discard-failed": async (node, request) =>
+    progress(await resolveFailed(node, request, "discard")),
   "retry-tasks": (node, request) => answerTasks(node, request, "retry"),
   "discard-tasks": (node, request) => answerTasks(node, request, "discard"),
   release: async ({ parts }, _, target) =>

@@ -24,7 +24,7 @@ interface Wanted {
   readonly sender: string;
   /** The `next` cursor of the previous page. */
   readonly after?: string | undefined;
-  readonly limit?: string | undefined;
+  readonly filter?: RefusedQuery["filter"];
 }
 
 /**
@@ -35,28 +35,47 @@ interface Wanted {
 export async function refusedOf(
   node: LatticeNode,
   principal: Principal,
-  { sender, after = "", limit: limitText }: Wanted,
+  wanted: Wanted & { readonly limit?: string | undefined },
 ): Promise<RefusedView> {
+  const { sender } = wanted;
+  const limit = limitOf(wanted.limit, refusedPageMax);
+  // One extra entry shows whether another page follows.
+  const { count, hiddenCount, found, ...gaps } = await gatherRefused(
+    node,
+    principal,
+    wanted,
+    limit + 1,
+  );
+  // A misspelt name must not read as good news. A function that was removed may still keep some.
+  if (count === 0 && sender !== "") node.registry.find(sender.split("/", 1)[0]!);
+  const sends = found.slice(0, limit).map(({ send }) => send);
+  const next = found.length > limit ? found[limit - 1]!.cursor : undefined;
+  return { count, hiddenCount, sends, next, ...gaps };
+}
+
+/** Returns the oldest `limit` matching sends, each with the cursor that continues behind it. */
+export async function gatherRefused(
+  node: LatticeNode,
+  principal: Principal,
+  { sender, after = "", filter }: Wanted,
+  limit: number,
+) {
   const visibility = new Visibility(principal, node.registry);
   if (sender.includes("/") && !visibility.seesName(sender)) {
     const { functionName, key } = splitEntityName(sender);
     throw denial(principal, "list", functionName, key);
   }
-  const limit = limitOf(limitText, refusedPageMax);
   const query: RefusedQuery = {
     principal,
     sender,
     after: after === "" ? undefined : placeOf(after),
-    // One extra entry shows whether another page follows.
-    limit: limit + 1,
+    filter,
+    limit,
   };
   const answers = await survey(node, "refusedSends", (to) => [
     JSON.stringify({ ...query, principal: principalFor(node, to, principal, sender) }),
   ]);
   const reports = [...answers.values()];
-  const count = sum(reports, (report) => report.count);
-  // A misspelt name must not read as good news. A function that was removed may still keep some.
-  if (count === 0 && sender !== "") node.registry.find(sender.split("/", 1)[0]!);
   const found = reports
     .flatMap(({ page }) => page)
     .sort((a, b) => comparePlaces(a.place, b.place))
@@ -64,10 +83,15 @@ export async function refusedOf(
     .filter(({ place }, at, all) => at === 0 || comparePlaces(place, all[at - 1]!.place) !== 0);
   const covered = sum(reports, ({ partitionCount }) => partitionCount);
   return {
-    count,
+    count: sum(reports, ({ count }) => count),
     hiddenCount: sum(reports, ({ hiddenCount }) => hiddenCount),
-    sends: found.slice(0, limit).map(({ send }) => visibility.refusedSend(send)),
-    next: found.length > limit ? textOf(found[limit - 1]!.place) : undefined,
+    found: found
+      .slice(0, limit)
+      .map(({ place, send, kind }) => ({
+        cursor: textOf(place),
+        send: visibility.refusedSend(send),
+        kind,
+      })),
     missingPartitions: Math.max(0, node.parts.settings.partitionCount - covered),
     notReported: notReported(node, answers),
   };
@@ -75,7 +99,7 @@ export async function refusedOf(
 
 /** Reports the refused sends that were dropped, until an operator acknowledges the loss. */
 export async function lostSendsOf(node: LatticeNode): Promise<readonly Remark[]> {
-  const count = sum([...(await survey(node, "lostSendCount")).values()], (each) => each);
+  const count = await lostSendCountOf(node);
   if (count === 0) return [];
   return [
     {
@@ -85,6 +109,10 @@ export async function lostSendsOf(node: LatticeNode): Promise<readonly Remark[]>
       command: ["discard", "--all"],
     },
   ];
+}
+
+export async function lostSendCountOf(node: LatticeNode): Promise<number> {
+  return sum([...(await survey(node, "lostSendCount")).values()], (each) => each);
 }
 
 function textOf({ hybridTime, writer, number, sender }: SendPlace): string {

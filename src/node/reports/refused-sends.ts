@@ -2,8 +2,15 @@
  * Lists the refused sends (failed outbox calls) stored on a node, a page at a time, oldest first.
  */
 import { failedSendsFeature } from "../../features/failed-sends/feature.ts";
+import {
+  kindOf,
+  matchesSend,
+  type SendFilter,
+  type SendKind,
+} from "../../features/failed-sends/send-filter.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { Principal } from "../../model/principal.ts";
+import { letOthersRun } from "../../platform/pause.ts";
 import type { FailedSend } from "../../state/envelope/failed-sends.ts";
 import { eachFailed } from "../../state/envelope/outbox.ts";
 import { compareSends, type TimedSend } from "../../state/envelope/send.ts";
@@ -27,6 +34,7 @@ export interface RefusedQuery {
   /** The senders to list: a function, `function/key`, or "" for all. */
   readonly sender: string;
   readonly after?: SendPlace | undefined;
+  readonly filter?: SendFilter | undefined;
   readonly limit: number;
 }
 
@@ -37,8 +45,15 @@ export interface RefusedReport {
   readonly hiddenCount: number;
   /** The number of partitions that this report covers. */
   readonly partitionCount: number;
-  readonly page: readonly { readonly place: SendPlace; readonly send: RefusedSendView }[];
+  readonly page: readonly {
+    readonly place: SendPlace;
+    readonly send: RefusedSendView;
+    /** Nodes of 0.3.0 do not report the kind. */
+    readonly kind?: SendKind;
+  }[];
 }
+
+const sendsPerSlice = 10_000;
 
 interface Found {
   readonly place: SendPlace;
@@ -50,28 +65,26 @@ export function comparePlaces(a: SendPlace, b: SendPlace): number {
 }
 
 /**
- * Returns one page of refused sends (failed outbox calls). It scans the sending entities once, and
- * holds at most two pages in memory.
+ * Returns one page of refused sends (failed outbox calls). It scans the sending entities once.
  */
-export function refusedSendsOf(
+export async function refusedSendsOf(
   parts: NodeParts,
-  { principal, sender: wanted, after, limit }: RefusedQuery,
-): RefusedReport {
+  { principal, sender: wanted, after, filter, limit }: RefusedQuery,
+): Promise<RefusedReport> {
   const { registry, partitions } = parts;
   const visibility = new Visibility(principal, registry);
   const oldest = new Oldest<Found>(limit, (a, b) => comparePlaces(a.place, b.place));
   let count = 0;
   let hiddenCount = 0;
-  const isWanted = filterOf(wanted);
-  for (const kept of parts.feature(failedSendsFeature)?.index.senders() ?? []) {
-    const sender = kept.name;
-    if (!isWanted(sender)) continue;
+  const led = [...partitions.held()].filter(([, replica]) => replica.serving === "primary");
+  for (const kept of await matchingSends(parts, wanted, filter)) {
+    const { sender } = kept;
     count += kept.count;
     if (!visibility.seesName(sender)) {
       hiddenCount += kept.count;
       continue;
     }
-    for (const send of eachFailed(kept)) {
+    for (const send of kept.sends) {
       const { hybridTime, writer, number } = send;
       const place = { hybridTime, writer, number, sender };
       if (after !== undefined && comparePlaces(place, after) <= 0) continue;
@@ -80,10 +93,32 @@ export function refusedSendsOf(
   }
   const page = oldest.take().map(({ place, send }) => ({
     place,
+    kind: kindOf(place.sender, send),
     send: refusedSendOf(place.sender, send, showsState(registry, place.sender)),
   }));
-  const led = [...partitions.held()].filter(([, replica]) => replica.serving === "primary");
   return { count, hiddenCount, page, partitionCount: led.length };
+}
+
+/** Returns the sends of each wanted key. Only a filter makes it visit every send. */
+async function matchingSends(parts: NodeParts, wanted: string, filter: SendFilter | undefined) {
+  const isWanted = filterOf(wanted);
+  const all = [...(parts.feature(failedSendsFeature)?.index.senders() ?? [])];
+  const found: { sender: EntityName; count: number; sends: Iterable<FailedSend> }[] = [];
+  let visitedCount = 0;
+  for (const kept of all.filter(({ name }) => isWanted(name))) {
+    const { name: sender, count } = kept;
+    if (filter === undefined) {
+      found.push({ sender, count, sends: eachFailed(kept) });
+      continue;
+    }
+    const sends = [...eachFailed(kept)].filter((send) => matchesSend(filter, sender, send));
+    found.push({ sender, count: sends.length, sends });
+    visitedCount += count;
+    if (visitedCount < sendsPerSlice) continue;
+    visitedCount = 0;
+    await letOthersRun(parts.foundation.platform);
+  }
+  return found;
 }
 
 export const sendersPageMax = 5_000;

@@ -26,6 +26,8 @@ export interface TaskQuery {
   readonly statuses: readonly string[];
   /** The earliest and the latest start, in cluster time. */
   readonly started: readonly [from: number, until: number];
+  /** The earliest and the latest failure. Nodes of 0.3.0 ignore it. */
+  readonly failed?: readonly [from: number, until: number];
   readonly after: TaskPlace | undefined;
   readonly limit: number;
 }
@@ -57,7 +59,6 @@ export async function taskCountsOf(parts: NodeParts): Promise<TaskKindView[]> {
 /** Returns one page of tasks. It visits only those of the wanted kinds and statuses. */
 export async function taskPageOf(parts: NodeParts, query: TaskQuery): Promise<TaskReport> {
   const { after, limit } = query;
-  const [from, until] = query.started;
   const isTarget = filterOf(query.target);
   const visibility = new Visibility(query.principal, parts.registry);
   const led = [...parts.partitions.held()].filter(([, replica]) => replica.serving === "primary");
@@ -66,7 +67,8 @@ export async function taskPageOf(parts: NodeParts, query: TaskQuery): Promise<Ta
   let count = 0;
   let hiddenCount = 0;
   const visit = (task: TaskSummary): void => {
-    if (!isTarget(task.entity) || task.startedAt < from || task.startedAt > until) return;
+    if (!isTarget(task.entity) || !isWithin(task.startedAt, query.started)) return;
+    if (query.failed && !isWithin(task.failedAt ?? 0, query.failed)) return;
     const { entity, name, status } = task;
     const { functionName } = splitEntityName(entity);
     const error = visibility.taskError(task.error);
@@ -99,6 +101,10 @@ export function listedTaskOf(
   // Ids and the names of steps often derive from state, such as a customer's address.
   const mayInspect = visibility.mayOperate || visibility.seesState(entity);
   return mayInspect ? listed : { ...listed, id: task.token, step: undefined };
+}
+
+function isWithin(at: number, [from, until]: TaskQuery["started"]): boolean {
+  return at >= from && at <= until;
 }
 
 function wantsGroup({ target, name, statuses }: TaskQuery, group: TaskGroup): boolean {

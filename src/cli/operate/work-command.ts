@@ -1,4 +1,4 @@
-/** Checks the arguments of `latticework tasks`, and turns them into requests. */
+/** Checks the arguments of `latticework tasks` and `failed`, and turns them into requests. */
 import { taskStatuses, tasksPageMax, type TaskAction } from "../../views/task-views.ts";
 import type { Views } from "../../views/views.ts";
 import { parseDuration } from "../duration.ts";
@@ -12,7 +12,7 @@ import { Operator } from "./operator.ts";
 
 type Query = Readonly<Record<string, string>>;
 
-export interface TasksCommand {
+export interface WorkCommand {
   readonly invocation: Invocation;
   readonly terminal: Terminal;
   readonly operator: Operator;
@@ -23,10 +23,10 @@ export interface TasksCommand {
 }
 
 /** Checks the arguments, and then finds a node. @throws UsageError */
-export async function tasksCommandOf(
+export async function workCommandOf(
   invocation: Invocation,
   terminal: Terminal,
-): Promise<TasksCommand> {
+): Promise<WorkCommand> {
   const { words, options } = invocation;
   const [target = ""] = words;
   // An empty word, such as an unset shell variable, must not mean every task.
@@ -40,9 +40,9 @@ export async function tasksCommandOf(
   return { invocation, terminal, operator, action, target, query };
 }
 
-/** The path below `/admin/` that applies a route to the command's tasks. */
+/** The path below `/admin/` that applies a route to the command's selection. */
 export function pathOf(
-  { target, query, invocation }: TasksCommand,
+  { target, query, invocation }: WorkCommand,
   route: string,
   more: Query = {},
 ): string {
@@ -51,7 +51,7 @@ export function pathOf(
 }
 
 export function readTasks<N extends "task" | "tasks">(
-  command: TasksCommand,
+  command: WorkCommand,
   view: N,
   more?: Query,
 ): Promise<Views[N]> {
@@ -77,7 +77,7 @@ function actionOf({ options }: Invocation): TaskAction | undefined {
 
 function queryOf({ options }: Invocation): Query {
   const query: Record<string, string> = {};
-  for (const name of ["id", "name", "status", "limit", "after", "all", "force"]) {
+  for (const name of ["id", "kind", "name", "status", "limit", "after", "all", "force"]) {
     if (options[name] !== undefined) query[name] = String(options[name]);
   }
   return query;

@@ -1,4 +1,4 @@
-/** Translates the filter in the URL of the Tasks page into paths of the node's API and into commands. */
+/** Translates the filter in the URL of the Tasks or Failures page into paths of the node's API and into commands. */
 import { queryOf, type Choices } from "./place.ts";
 import { pathOf } from "./requests.ts";
 
@@ -14,12 +14,12 @@ export const ages = new Map(
   ),
 );
 
-/** The arguments of the `latticework` command that lists the same tasks. */
-export function commandOf(filter: Choices): string[] {
-  const { name = "", status = "", age = "" } = filter;
-  const options = Object.entries({ name, status, ...ages.get(age)?.option });
+/** The arguments of the `latticework` command that lists the same items. */
+export function commandOf(verb: "tasks" | "failed", filter: Choices): string[] {
+  const { kind = "", name = "", status = "", age = "" } = filter;
+  const options = Object.entries({ kind, name, status, ...ages.get(age)?.option });
   return [
-    "tasks",
+    verb,
     ...scopeOf(filter),
     ...options.flatMap(([option, text]) => (text === "" ? [] : [`--${option}`, text])),
   ];
@@ -31,10 +31,11 @@ function scopeOf({ function: name = "", key = "" }: Choices): string[] {
   return [key === "" ? name : `${name}/${key}`];
 }
 
-/** Lists and orders share this path, so that an order affects only the tasks that were listed. */
-export function tasksPath(route: string, filter: Choices, more: Record<string, string>): string {
-  const { name = "", age = "" } = filter;
+/** Lists and orders share this path, so that an order affects only the items that were listed. */
+export function filteredPath(route: string, filter: Choices, more: Record<string, string>): string {
+  const { kind = "", name = "", age = "" } = filter;
   return (
-    pathOf("admin", route, ...scopeOf(filter)) + queryOf({ name, ...ages.get(age)?.query, ...more })
+    pathOf("admin", route, ...scopeOf(filter)) +
+    queryOf({ kind, name, ...ages.get(age)?.query, ...more })
   );
 }

@@ -1,0 +1,73 @@
+/** `latticework failed`: lists failed work of every kind, and retries or discards it. */
+import {
+  discardWarning,
+  failedKinds,
+  failedNotes,
+  failedRow,
+  failedTitle,
+  gapNotes,
+  type FailedView,
+} from "../../views/failed-work.ts";
+import { hiddenNotes } from "../../views/failure-rows.ts";
+import { forceWarning } from "../../views/task-rows.ts";
+import type { TaskAction } from "../../views/task-views.ts";
+import { printable, quoted } from "../../views/wording.ts";
+import { exitCodes, type ExitCode } from "../exit-codes.ts";
+import { givenNode } from "../given-node.ts";
+import { tablesOf } from "../table.ts";
+import { timeText } from "../time-text.ts";
+import { UsageError } from "../usage-error.ts";
+import type { Invocation, RunVerb } from "../verb.ts";
+import { unlessOlder } from "./older-node.ts";
+import { confirmWarning, followSweep } from "./resolve-tasks.ts";
+import { pathOf, workCommandOf, type WorkCommand } from "./work-command.ts";
+
+export const run: RunVerb = async (invocation, terminal) => {
+  checkOptions(invocation);
+  const command = await workCommandOf(invocation, terminal);
+  return command.action === undefined ? list(command) : resolve(command, command.action);
+};
+
+function checkOptions({ options }: Invocation): void {
+  const has = (name: string): boolean => options[name] !== undefined;
+  const known: readonly unknown[] = failedKinds;
+  if (![options["kind"] ?? []].flat().every((kind) => known.includes(kind)))
+    throw new UsageError(`--kind takes one or more of ${failedKinds.join(", ")}`);
+  if (!has("id")) return;
+  if (!has("retry") && !has("discard")) throw new UsageError("--id goes with --retry or --discard");
+  if (["kind", "name", "olderThan", "newerThan"].some(has))
+    throw new UsageError("--id names one item, and takes no filter");
+}
+
+async function list(command: WorkCommand): Promise<ExitCode> {
+  const { terminal, invocation } = command;
+  const view = await read(command);
+  const rows = view.items.map((item) => failedRow(item, timeText));
+  terminal.result(view, () => `${failedTitle(view)}\n${tablesOf(rows)}`.trimEnd());
+  if (view.next !== undefined)
+    terminal.comment(`For the next page, add --after ${quoted(view.next)}`);
+  for (const note of [...hiddenNotes(rows), ...failedNotes(view)]) terminal.comment(note);
+  const [first] = rows;
+  if (!first) terminal.comment("Not every failure is kept: see latticework failed --help.");
+  const next = first ? ["failed", first.key, "--id", first.id, "--retry"] : ["failures"];
+  terminal.next([...next, ...givenNode(invocation)]);
+  return gapNotes(view).length === 0 ? exitCodes.ok : exitCodes.unreachable;
+}
+
+async function resolve(command: WorkCommand, action: TaskAction): Promise<void> {
+  const { operator, terminal, invocation, target } = command;
+  const { id, all, force, ...filter } = command.query;
+  const view = all === undefined ? undefined : await read({ ...command, query: filter });
+  if (view) for (const note of failedNotes(view)) terminal.comment(note);
+  const subject = printable(`${view ? failedTitle(view) : id!} in ${target || "the cluster"}`);
+  if (action === "discard") await confirmWarning(command, `${subject}. ${discardWarning}`);
+  else if (force !== undefined) await confirmWarning(command, `${subject}. ${forceWarning}`);
+  await unlessOlder(operator, followSweep(command, action, `${action}-failed`, "item"), "failed");
+  if (action === "retry") terminal.comment("Work that fails again returns to the list.");
+  terminal.next(["failed", ...givenNode(invocation)]);
+}
+
+function read(command: WorkCommand): Promise<FailedView> {
+  const { operator } = command;
+  return unlessOlder(operator, operator.gather<FailedView>(pathOf(command, "failed")), "failed");
+}

@@ -1,0 +1,97 @@
+/** Retries or discards one item of the list of failed work, or all that match a filter. */
+import { checkKnownNames } from "../../definition/checks/known-names.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import { messagesId, taskIdPrefix, unreadNotes } from "../../views/failed-work.ts";
+import { uncoveredNotes } from "../../views/failure-rows.ts";
+import type { SweepProgress, TaskAction } from "../../views/task-views.ts";
+import { printable } from "../../views/wording.ts";
+import type { AdmittedRequest } from "../authorization.ts";
+import { failedQueryOf } from "../views/failed-query.ts";
+import { failedOf } from "../views/failed.ts";
+import { setAsideOf, sinkOf, sinksIn } from "../views/set-aside.ts";
+import { sendJobs } from "./resolve-all.ts";
+import { operationOf, resolveTask, taskJobs } from "./resolve-tasks.ts";
+import { Sweep, type Jobs } from "./sweep.ts";
+
+const forSends = { retry: "redeliver", discard: "discard" } as const;
+const forSinks = { retry: "resend", discard: "discard" } as const;
+
+/**
+ * Returns the steps of the work, which advances only while they are read.
+ * @throws LatticeError `invalid_argument`, and for one item whatever its key answers
+ */
+export async function resolveFailed(
+  node: LatticeNode,
+  request: AdmittedRequest,
+  action: TaskAction,
+): Promise<AsyncIterable<SweepProgress>> {
+  if (new URLSearchParams(request.query).get("all") !== "true") {
+    const sweep = new Sweep(node, 0);
+    sweep.counts.count = await resolveOne(node, request, action);
+    return sweep.run();
+  }
+  const query = failedQueryOf(node, request, ["all", "force"]);
+  const { calls, tasks } = query;
+  const view = await failedOf(node, query);
+  const sweep = new Sweep(node, view.count);
+  sweep.note(...uncoveredNotes(view));
+  // Sinks come first, because the other work may give them new messages.
+  const series: Jobs[] = [];
+  if (query.hasMessages && !query.isNarrow) series.push(messageJobs(sweep, query.target, action));
+  if (calls) series.push(sendJobs(sweep, { ...calls, action: forSends[action] }));
+  if (tasks) series.push(taskJobs(sweep, tasks, operationOf(request, action)));
+  return sweep.run(...series);
+}
+
+/** Acts on the item that a request names, and returns how many calls, tasks or messages that was. */
+async function resolveOne(
+  node: LatticeNode,
+  request: AdmittedRequest,
+  action: TaskAction,
+): Promise<number> {
+  const given = new URLSearchParams(request.query);
+  const key = request.path.slice(1).join("/");
+  const id = given.get("id") ?? "";
+  if (id === "" || !key.includes("/")) {
+    const usage = "add /FUNCTION/KEY?id=ID with an item from /admin/failed, or ?all=true";
+    throw new LatticeError("invalid_argument", usage);
+  }
+  checkKnownNames(action, "parameter", [...given.keys()], ["id", "force"]);
+  if (id === messagesId) {
+    const count = sinksIn(node, key).length === 0 ? 0 : await resolveMessages(node, key, action);
+    if (count > 0) return count;
+    throw new LatticeError("not_found", `${printable(key)} has no messages set aside`);
+  }
+  if (id.startsWith(taskIdPrefix)) {
+    given.set("id", id.slice(taskIdPrefix.length));
+    await resolveTask(node, { ...request, query: String(given) }, action);
+  } else if (action === "retry") await node.redeliver(key, id);
+  else await node.discardFailed(key, id);
+  return 1;
+}
+
+async function* messageJobs(sweep: Sweep, target: string, action: TaskAction): Jobs {
+  const { found, unreadSinks } = await setAsideOf(sweep.node, target, Infinity);
+  sweep.note(...unreadNotes(unreadSinks));
+  for (const { key, count: itemCount } of found) {
+    const advance = async (): Promise<"done"> => {
+      const count = await resolveMessages(sweep.node, key, action);
+      sweep.counts.count += count;
+      return "done";
+    };
+    yield { key, itemCount, advance };
+  }
+}
+
+/** Resends or discards what a sink's key has set aside, and returns the number of messages. */
+async function resolveMessages(
+  node: LatticeNode,
+  key: string,
+  action: TaskAction,
+): Promise<number> {
+  const sink = sinkOf(node, key);
+  const { setAside = 0 } = await sink.status();
+  if (setAside > 0) await sink[forSinks[action]]();
+  return setAside;
+}
