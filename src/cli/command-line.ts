@@ -6,6 +6,7 @@ import { Command, CommanderError, Help, Option } from "commander";
 import { rememberToken } from "./credentials.ts";
 import { exitCodes } from "./exit-codes.ts";
 import { ownPackage } from "./own-package.ts";
+import { shortHelp } from "./short-help.ts";
 import { Terminal } from "./terminal.ts";
 import type { Invocation, Verb, VerbOption } from "./verb.ts";
 import { verbs } from "./verbs.ts";
@@ -21,8 +22,12 @@ export async function runCommandLine(words: readonly string[]): Promise<void> {
     process.exit();
   });
   const program = programOf(verbs);
+  const isHelp = words[0] === "help";
+  if (!isHelp) program.helpInformation = () => shortHelp(verbs);
   try {
-    await program.parseAsync(words.length === 0 ? ["--help"] : words, { from: "user" });
+    await program.parseAsync(isHelp || words.length === 0 ? [...words.slice(1), "--help"] : words, {
+      from: "user",
+    });
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     if (error.code === "commander.excessArguments")
@@ -31,7 +36,7 @@ export async function runCommandLine(words: readonly string[]): Promise<void> {
   }
 }
 
-/** The usage string of each subcommand, as listed by `latticework --help`. */
+/** The usage string of each subcommand, as listed by `latticework help`. */
 const usages = new WeakMap<Command, string>();
 
 function programOf(all: readonly Verb[]): Command {

@@ -8,8 +8,18 @@ import { verbs } from "../../src/cli/verbs.ts";
 import { nameOf } from "../../src/cli/command-line.ts";
 import { runCli } from "./cli-process.ts";
 
-test("without words it prints the help, which names every command", async () => {
+test("without words it prints a help that fits on a screen, and names every command", async () => {
   const { how, stdout } = await runCli([]);
+  assert.equal(how, 0);
+  const lines = stdout.split("\n");
+  assert.ok(lines.length <= 24 && lines.every(({ length }) => length <= 80), stdout);
+  for (const { usage } of verbs.filter(({ isInternal }) => isInternal !== true))
+    assert.match(stdout, new RegExp(` ${usage.split(" ")[0]!}(,|\n|  )`));
+});
+
+test("help describes every command, or the one that it is given", async () => {
+  assert.match((await runCli(["help", "state", "get"])).stdout, /^Usage: latticework state get/);
+  const { how, stdout } = await runCli(["help"]);
   assert.equal(how, 0);
   for (const verb of verbs) assert.equal(stdout.includes(verb.summary), verb.isInternal !== true);
 });
