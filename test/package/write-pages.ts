@@ -17,7 +17,7 @@ const sharedFolders: Readonly<Record<string, string>> = {
   timers: "functions",
   versions: "functions",
   monitoring: "operations",
-  troubleshooting: "operations",
+  "failed-work": "operations",
 };
 
 /** The packages that pages import besides this one and its peers. */
