@@ -109,6 +109,8 @@ export function failedNotes(view: FailedView): readonly string[] {
     dropped.calls > 0 &&
       `Not kept: ${counted(dropped.calls, "failed call")} in the cluster, for lack of room. Discarding all calls acknowledges the loss.`,
     dropped.tasks > 0 && `Not kept: ${counted(dropped.tasks, "failed task")}, for lack of room.`,
+    view.items.some(({ kind, code }) => kind !== "task" && code === "handler_error") &&
+      "latticework failures shows what the handlers threw most recently.",
     counts.messages > 0 &&
       "A key's messages are retried or discarded together. latticework tail KEY shows why they were rejected.",
   ];

@@ -80,7 +80,7 @@ async function callsOf(node: LatticeNode, { principal, calls, limit }: FailedQue
   const entries = found.map(({ cursor, send, kind = kindOfOperation(send.operation) }) => {
     const { sender: key, operation, message, ...rest } = send;
     const name = handlerOf(operation);
-    const reason = message && withoutLabel(message, `${send.target} ${name}`);
+    const reason = message && withoutLabel(message, `${send.target} ${operation}`);
     return { cursor, item: { kind, key, count: 1, name, ...rest, message: reason } };
   });
   return { ...nothing, ...view, droppedCount, entries };
