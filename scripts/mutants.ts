@@ -1,14 +1,15 @@
 /**
  * `npm run mutants` plants each mistake of `scripts/mutants/` into a copy of the source and simulates
  * until a named invariant fails. Tests the tests: a simulator that does not see these would not see
- * others. Copies live in the folder for temporary files; nothing is written into this one.
+ * others. Copies live in the folder for temporary files.
  */
 import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import path from "node:path";
 import { parseArgs } from "node:util";
 import { readMutant, type Mutant } from "./mutation/apply-mutant.ts";
-import { hunt, type Catch } from "./mutation/hunt.ts";
+import { hunt, seedsFor, type Catch } from "./mutation/hunt.ts";
+import { lastCatches, recordCatch } from "./mutation/last-catches.ts";
 import { MutantCompiler } from "./mutation/mutant-compiler.ts";
 import { plantMutant } from "./mutation/mutant-tree.ts";
 import { tableOf, type Row } from "./mutation/mutant-table.ts";
@@ -18,24 +19,30 @@ const folder = path.join(import.meta.dirname, "mutants");
 const stride = 1_000_000;
 const startsDefault = 5;
 const seedsDefault = 2_000;
+const sampleSize = 3;
+/** Without a terminal, a hunt prints a line after every so many seeds. */
+const seedsPerLine = 50;
 const exits = { allCaught: 0, survived: 1, usage: 2 } as const;
 
 const usage = `Usage: npm run mutants -- [NAME …] [options]
 
 Plants known mistakes, one at a time, into a copy of the source, and runs simulated clusters until
 one of the named invariants fails that holds on the same seed without the mistake. Without a name
-it takes all of scripts/mutants/.
+it takes all of scripts/mutants/. With --starts 1, the seed that last caught a mutant is tried first.
 
   --starts N      hunt from so many starting seeds, one million apart (default ${startsDefault})
   --seeds N       seeds of one hunt; a median above it is "survived" (default ${seedsDefault})
   --workers N     processes at once (default: one per core)
+  --sample N      take the Nth group of ${sampleSize} mutants, wrapping around, for a short hunt that may
+                  miss: survivors are listed, but are no failure
+  --record        save the seeds that catch, in scripts/mutation/last-catches.json
   --no-compile    do not check first that each mutant compiles
   --list          name the mutants and what they do wrong
   --help          this text
 
 Examples:
   npm run mutants                                          the whole table
-  npm run mutants -- --starts 1                            a first look: half an hour on two cores
+  npm run mutants -- --starts 1                            catch each mutant once
   npm run mutants -- union-of-copies --starts 1 --seeds 500
 
 Exit codes: 0 all caught, 1 one survived, does not apply or does not compile, 2 usage
@@ -46,6 +53,8 @@ interface Options {
   readonly starts: number;
   readonly seedsMax: number;
   readonly workerCount: number;
+  readonly isSample: boolean;
+  readonly isRecording: boolean;
   /** `undefined`: mutants are not compiled first. */
   readonly compiler: MutantCompiler | undefined;
 }
@@ -78,6 +87,8 @@ function readOptions(known: readonly string[]): Options | "help" | "list" {
       starts: { type: "string", default: String(startsDefault) },
       seeds: { type: "string", default: String(seedsDefault) },
       workers: { type: "string", default: String(availableParallelism()) },
+      sample: { type: "string" },
+      record: { type: "boolean", default: false },
       "no-compile": { type: "boolean", default: false },
       list: { type: "boolean", default: false },
       help: { type: "boolean", default: false },
@@ -89,13 +100,21 @@ function readOptions(known: readonly string[]): Options | "help" | "list" {
   if (unknown.length > 0) {
     throw new Error(`no mutant is called ${unknown.join(", ")}; there are ${known.join(", ")}`);
   }
+  const names = positionals.length === 0 ? known : positionals;
   return {
-    names: positionals.length === 0 ? known : positionals,
+    names: values.sample === undefined ? names : sampleOf(names, count("--sample", values.sample)),
+    isSample: values.sample !== undefined,
+    isRecording: values.record,
     starts: count("--starts", values.starts),
     seedsMax: count("--seeds", values.seeds),
     workerCount: count("--workers", values.workers),
     compiler: values["no-compile"] ? undefined : new MutantCompiler(),
   };
+}
+
+function sampleOf(names: readonly string[], group: number): string[] {
+  const first = ((group - 1) * sampleSize) % names.length;
+  return [...names.slice(first), ...names.slice(0, first)].slice(0, sampleSize);
 }
 
 function count(option: string, text: string): number {
@@ -106,18 +125,26 @@ function count(option: string, text: string): number {
 
 async function judgeAll(options: Options): Promise<number> {
   const rows: Row[] = [];
+  let exitCode: number = exits.allCaught;
   for (const name of options.names) {
+    console.log(`▶ ${name} (${rows.length + 1} of ${options.names.length})`);
     const row = await judge(name, options);
     rows.push(row);
     const first = row.caught[0];
+    if (options.isRecording && first !== undefined) recordCatch(name, first.seed);
     if (row.failure === undefined)
       console.log(`✔ ${lineOf(row.mutant)}\n    ${first?.detail ?? ""}`);
-    else console.log(`✖ ${name}: ${row.failure}`);
+    else if (options.isSample && row.survives === true)
+      console.log(`? ${row.failure}; hunt on with: npm run mutants -- ${name} --starts 1`);
+    else {
+      console.log(`✖ ${name}: ${row.failure}`);
+      exitCode = exits.survived;
+    }
   }
   console.log(`\n${tableOf(rows, options.starts)}`);
   const caughtCount = rows.filter(({ failure }) => failure === undefined).length;
   console.log(`${caughtCount} of ${rows.length} mutants caught`);
-  return caughtCount === rows.length ? exits.allCaught : exits.survived;
+  return exitCode;
 }
 
 async function judge(name: string, options: Options): Promise<Row> {
@@ -128,30 +155,34 @@ async function judge(name: string, options: Options): Promise<Row> {
       return { mutant, caught: [], failure: `does not compile: ${complaint.trim()}` };
     }
     using tree = plantMutant(mutant);
-    const caught = await huntAll(name, tree.root, options);
+    const caught = await huntAll(mutant, tree.root, options);
     // The median of the starts tells, so more than half of them have to find it.
     const survives = caught.length * 2 <= options.starts;
     const failure = survives ? `survived ${options.seedsMax} seeds` : undefined;
-    return { mutant, caught, failure };
+    return { mutant, caught, failure, survives };
   } catch (error) {
     return { mutant, caught: [], failure: error instanceof Error ? error.message : String(error) };
   }
 }
 
 /** One hunt from each start, until more of them have failed than may. */
-async function huntAll(name: string, root: string, options: Options): Promise<Catch[]> {
+async function huntAll(mutant: Mutant, root: string, options: Options): Promise<Catch[]> {
   const { starts, seedsMax, workerCount } = options;
+  // Several starts measure how hard a mutant is to find, which a hint would distort.
+  const hint = starts === 1 ? lastCatches()[mutant.name] : undefined;
   const caught: Catch[] = [];
   let missed = 0;
   for (let start = 0; start < starts && missed * 2 < starts; start++) {
     const from = 1 + start * stride;
+    const seeds = seedsFor(mutant, from, seedsMax);
     const found = await hunt({
-      from,
-      seedsMax,
+      seeds: hint === undefined ? seeds : [...new Set([hint, ...seeds])].slice(0, seedsMax),
       workerCount,
       root,
       progress: (seedCount) => {
-        if (process.stdout.isTTY) process.stdout.write(`\r${name} ${from} + ${seedCount}\x1b[K`);
+        const line = `    ${seedCount} of ${seedsMax} seeds from ${from}`;
+        if (process.stdout.isTTY) process.stdout.write(`\r${line}\x1b[K`);
+        else if (seedCount % seedsPerLine === 0) console.log(line);
       },
     });
     if (process.stdout.isTTY) process.stdout.write("\r\x1b[K");

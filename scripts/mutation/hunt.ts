@@ -5,7 +5,9 @@
  */
 import type { InvariantName } from "../simulation/judges/invariants.ts";
 import { runSeeds, SeedProcessError } from "../simulation/run-seeds.ts";
+import { scenarioOf } from "../simulation/scenario.ts";
 import type { SeedOutcome } from "../simulation/seed-outcome.ts";
+import type { Mutant } from "./apply-mutant.ts";
 
 export interface Catch {
   readonly seed: number;
@@ -16,8 +18,8 @@ export interface Catch {
 }
 
 export interface Hunt {
-  readonly from: number;
-  readonly seedsMax: number;
+  /** The seeds to try, in this order. */
+  readonly seeds: readonly number[];
   readonly workerCount: number;
   /** Of the tree with the mistake. */
   readonly root: string;
@@ -25,42 +27,47 @@ export interface Hunt {
   progress(seedCount: number): void;
 }
 
+/** The invariants that the unchanged source breaks, by seed. One seed often catches many mutants. */
+const brokenAnyway = new Map<number, readonly InvariantName[]>();
+
+/** Lists `count` seeds from `from` on. A mistake in the bucket's code gets only seeds with a bucket. */
+export function seedsFor({ hunks }: Mutant, from: number, count: number): number[] {
+  const needsBucket = hunks.every(({ file }) => file.startsWith("src/features/bucket/"));
+  const seeds: number[] = [];
+  for (let seed = from; seeds.length < count; seed++)
+    if (!needsBucket || scenarioOf(seed).bucket !== undefined) seeds.push(seed);
+  return seeds;
+}
+
 /** `undefined` when the mutant survived. */
 export async function hunt(options: Hunt): Promise<Catch | undefined> {
-  const run: { next: number; count: number; caught: SeedOutcome[] } = {
-    next: options.from,
-    count: 0,
-    caught: [],
-  };
-  while (run.count < options.seedsMax) {
-    run.caught = [];
-    await runSome(options, run);
-    // The lowest of those that ended together, so that a second hunt finds the same.
-    run.caught.sort((a, b) => a.seed - b.seed);
-    for (const outcome of run.caught) {
-      const found = await confirm(outcome, options.from);
-      if (found !== undefined) return found;
+  const { seeds } = options;
+  const waiting = [...seeds];
+  while (waiting.length > 0) {
+    const failed = await runUntilFailure(options, waiting);
+    // The earliest of those that ended together, so that a second hunt finds the same.
+    failed.sort((a, b) => seeds.indexOf(a.seed) - seeds.indexOf(b.seed));
+    for (const { seed, violations } of failed) {
+      const broken = await brokenWithoutMutant(seed);
+      const first = violations.find(({ invariant }) => !broken.includes(invariant));
+      if (first !== undefined) return { ...first, seed, seedCount: seeds.indexOf(seed) + 1 };
     }
-    if (run.next - options.from >= options.seedsMax) return undefined;
   }
   return undefined;
 }
 
-async function runSome(
-  options: Hunt,
-  run: { next: number; count: number; caught: SeedOutcome[] },
-): Promise<void> {
-  const end = options.from + options.seedsMax;
+/** Takes seeds out of `waiting`, and returns the outcomes in which an invariant failed. */
+async function runUntilFailure(options: Hunt, waiting: number[]): Promise<SeedOutcome[]> {
+  const failed: SeedOutcome[] = [];
   try {
     await runSeeds({
       workerCount: options.workerCount,
       root: options.root,
       hangMs: 60_000,
-      next: () => (run.next < end ? run.next++ : undefined),
+      next: () => waiting.shift(),
       ended: (outcome) => {
-        run.count += 1;
-        options.progress(run.count);
-        if (outcome.violations.length > 0) run.caught.push(outcome);
+        options.progress(options.seeds.indexOf(outcome.seed) + 1);
+        if (outcome.violations.length > 0) failed.push(outcome);
         return outcome.violations.length > 0;
       },
     });
@@ -68,25 +75,20 @@ async function runSome(
     // A process that dies or hangs proves nothing: go on behind it.
     if (!(error instanceof SeedProcessError)) throw error;
   }
+  return failed;
 }
 
-/** Whether the unchanged source keeps what the mutant broke on this seed. */
-async function confirm(caught: SeedOutcome, from: number): Promise<Catch | undefined> {
-  let own: SeedOutcome | undefined;
-  let isAsked = false;
-  await runSeeds({
-    workerCount: 1,
-    next: () => {
-      if (isAsked) return undefined;
-      isAsked = true;
-      return caught.seed;
-    },
-    ended: (outcome) => {
-      own = outcome;
-      return true;
-    },
-  });
-  const broken = new Set(own?.violations.map(({ invariant }) => invariant));
-  const first = caught.violations.find(({ invariant }) => !broken.has(invariant));
-  return first && { ...first, seed: caught.seed, seedCount: caught.seed - from + 1 };
+async function brokenWithoutMutant(seed: number): Promise<readonly InvariantName[]> {
+  if (!brokenAnyway.has(seed)) {
+    await runSeeds({
+      workerCount: 1,
+      next: () => seed,
+      ended: ({ violations }) => {
+        const names = violations.map(({ invariant }) => invariant);
+        brokenAnyway.set(seed, names);
+        return true;
+      },
+    });
+  }
+  return brokenAnyway.get(seed)!;
 }

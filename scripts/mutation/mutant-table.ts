@@ -8,6 +8,8 @@ export interface Row {
   readonly caught: readonly Catch[];
   /** Why it does not count as caught. */
   readonly failure: string | undefined;
+  /** True if the mutant was planted and hunted, but not caught. */
+  readonly survives?: boolean;
 }
 
 const header = ["mutant", "rule", "invariant", "seed", "seeds tried"];
