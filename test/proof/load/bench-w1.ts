@@ -15,8 +15,7 @@ import { atLeast, type Proof, type ProofOptions, type Verdict } from "../proof.t
 import { targets } from "../targets.ts";
 
 const timeoutMs = 600_000;
-const served =
-  "  serve(call: CallMessage, origin: Origin, known?: EntityAddress): CallUnderWay | undefined {\n";
+const served = "    const address = this.#addressOf(call, origin, known);\n";
 const slowly = "    for (let n = 0, x = 1; n < 200_000; n++) x = Math.sqrt(x + n);\n";
 
 async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {

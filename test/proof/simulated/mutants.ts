@@ -14,16 +14,15 @@ import { atLeast, exactly, type Proof, type ProofOptions, type Verdict } from ".
 import { targets } from "../targets.ts";
 
 /** Caught within a few seeds. */
-const smokeMutant = "followers-keep-what-a-snapshot-lacks";
+const smokeMutant = "counters-add-twice";
 const smokeArgs = ["--starts", "1", "--workers", "1", "--no-compile", "--seeds"];
 const timeoutMs = 6 * 3_600_000;
 const harmless = `A comment says more than it did.
 --- a/src/model/limits.ts
 +++ b/src/model/limits.ts
-@@ -1,2 +1,3 @@
- /**
-+ * Harmless.
-  * Every bound of the system that a user or an operator can meet, in one place, so that "what is the
+@@ -1,1 +1,2 @@
++// Harmless.
+ export const limits = {
 `;
 
 async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
@@ -45,7 +44,8 @@ async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
       timeoutMs,
     });
     const result = /^(\d+) of (\d+) mutants caught$/m.exec(output);
-    if (result === null) throw new Error(`npm run mutants ended with ${code}:\n${output}`);
+    if (result === null || output.includes("does not apply"))
+      throw new Error(`npm run mutants ended with ${code}:\n${output}`);
     const caught = Number(result[1]);
     const least = smoke ? 1 : targets.mutants.caughtMin;
     return {

@@ -2,8 +2,8 @@
  * `simulation`: thousands of seeded runs of whole clusters on virtual time find nothing, and met every
  * fault, mechanism and invariant that the build has. The judge is `npm run simulate` itself.
  *
- * Control: `scripts/mutants/followers-keep-what-a-snapshot-lacks.patch`, planted in a checkout of its own:
- * only a deposed primary drops what the new one lacks.
+ * Control: `scripts/mutants/counters-add-twice.patch`, planted in a checkout of its own:
+ * every call seems to take effect twice.
  */
 import path from "node:path";
 import { applyMutant, readMutant } from "../../../scripts/mutation/apply-mutant.ts";
@@ -21,8 +21,8 @@ import {
 } from "../proof.ts";
 import { targets } from "../targets.ts";
 
-const mutant = "followers-keep-what-a-snapshot-lacks";
-/** Two in three catch the mutant; how many hold is what `test/simulation` tells. */
+const mutant = "counters-add-twice";
+/** Any seed catches the mutant; how many hold is what `test/simulation` tells. */
 const smokeSeeds = 2;
 const timeoutMs = 3 * 3_600_000;
 
