@@ -19,22 +19,29 @@ const rows: readonly (readonly [readonly Tier[], readonly string[]])[] = [
   ],
   [["quick"], ["simulation/judges/", "simulation/regressions."]],
   [
+    ["verify"],
+    // These show nothing at a smaller size. `cli/state` tests the same commands.
+    ["cli/full-key.", "processes/large-lines.", "proof/interfaces/export-import."],
+  ],
+  [["verify"], ["processes/many-deploys.", "model-checking/run."]],
+  [
     ["system", "verify"],
     // What only these proofs drive from outside: pages, commands, the package, foreign clients.
     ["proof/interfaces/"],
   ],
-  [["system", "verify"], ["cli/full-key."]],
+  [
+    ["system", "verify"],
+    ["processes/memory.", "processes/upgrade.", "processes/usage.", "connectors/brokers/cluster."],
+  ],
   [
     ["system"],
     [
       ...["browser/", "cli/", "processes/", "deploy/", "package/", "released/", "examples/"],
       ...["tools/repository.", "gateway/console.", "simulation/mutants.", "connectors/brokers/"],
+      "model-checking/",
     ],
   ],
-  [
-    ["verify"],
-    [...["proof/", "simulation/", "bench/run.", "support/linearizability/"], "model-checking/"],
-  ],
+  [["verify"], ["proof/", "simulation/", "bench/run.", "support/linearizability/"]],
   // These test the checks themselves, which `npm run check` applies to every change.
   [["verify"], ["tools/", "types/"]],
 ];

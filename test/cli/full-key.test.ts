@@ -15,12 +15,9 @@ import type { LatticeNode } from "../../src/node/lattice-node.ts";
 import { failedSendsMax } from "../../src/state/envelope/failed-sends.ts";
 import { writtenOf } from "../../src/state/plain.ts";
 import { whyBusy } from "../../src/testing/why-busy.ts";
-import { isThorough } from "../support/is-thorough.ts";
 import { runCli } from "./cli-process.ts";
 
 const mebibyte = 1024 * 1024;
-/** Refused sends make up most of the key, and of the test's time, so only `verify` takes them all. */
-const refusedCount = isThorough ? failedSendsMax : 8;
 const dayMs = 24 * 3_600_000;
 const bytes = (length: number): Uint8Array => new Uint8Array(length).fill(7);
 const nested = (depth: number): Value => (depth === 0 ? 1 : [nested(depth - 1)]);
@@ -80,7 +77,7 @@ async function fill(node: LatticeNode): Promise<void> {
   await handle.timers();
   await handle.tasks();
   for (let at = 0; at < 5; at++) await handle.emit();
-  for (let at = 1; at <= refusedCount; at++) {
+  for (let at = 1; at <= failedSendsMax; at++) {
     await handle.bounce();
     if (at % 4 === 0)
       await until(
@@ -142,7 +139,7 @@ test("a key that is full in every way survives a restart, a join, a backup and a
   const first = await start("first");
   await fill(first);
   const expected = await contentsAt(first);
-  assert.ok(entityAt(first)!.encode().length > (22 + refusedCount) * mebibyte);
+  assert.ok(entityAt(first)!.encode().length > (22 + failedSendsMax) * mebibyte);
   await state("backup", "backup");
   await state("export", "export.ndjson");
   await stopAll();

@@ -13,17 +13,9 @@ import { startNode } from "../../src/entry/node.ts";
 import type { Overview } from "../../src/views/views.ts";
 import { pickPorts } from "../support/pick-ports.ts";
 import { requires } from "../support/requires.ts";
-import { runNode } from "../support/run-command.ts";
+import { code } from "./greeter.ts";
 import { httpOf, Project, type ProjectNode } from "./project.ts";
 
-const code = (word: string, before = ""): string => `
-  import { crdt, defineFunction } from "latticework";
-  ${before}
-  export const greeter = defineFunction({
-    deadlineMs: 300000,
-    state: { calls: crdt.counter() },
-    handlers: { greet(ctx) { ctx.state.calls.add(1); return [${word}, ctx.state.calls.value]; } },
-  });`;
 const files = { "functions.mjs": code('"one"'), "two.ts": code('"two"') };
 /** The token is the list of what its bearer may do. */
 const auth = `export const auth = ({ token }) => ({ id: token, grants: [{ may: token.split(",") }] });`;
@@ -299,38 +291,6 @@ describe("deploys", { concurrency: 2 }, () => {
       assert.equal(answer.resume().statusCode, 403);
     },
   );
-
-  test("200 deploys leave the heap level", async (t) => {
-    const script = `
-      import { startNode } from "latticework/node";
-      import { bundleOf } from "./node_modules/latticework/dist/cli/deploy/bundle.js";
-      const bundle = await bundleOf("large.ts", []);
-      const node = await startNode({ functions: {}, listen: { port: 0 }, acceptDeploys: true, logger: "silent" });
-      const used = [];
-      for (let count = 1; count <= 200; count++) {
-        const body = bundle.replace("VERSION", count);
-        const answer = await fetch(node.address.replace("ws", "http") + "/admin/deploy?trialMs=0", { method: "POST", body });
-        await answer.text();
-        if ((await node.get("greeter", "a").greet()).join() !== count + "," + count) throw new Error("old code");
-        if (count % 50 !== 0) continue;
-        for (let round = 0; round < 3; round++) await gc({ type: "major", execution: "async" });
-        const { heapUsed, arrayBuffers } = process.memoryUsage();
-        used.push(Math.round((heapUsed + arrayBuffers) / 1e5) / 10);
-      }
-      console.log(JSON.stringify(used));
-      await node.leave();`;
-    const ballast = `const kept = [new Array(125000).fill(0.5), "${"x".repeat(250_000)}"];`;
-    const project = new Project(t, {
-      "large.ts": code('kept.length && "VERSION"', ballast),
-      "run.mjs": script,
-    });
-    const used = JSON.parse(
-      await runNode(["--expose-gc", "run.mjs"], { cwd: project.folder }),
-    ) as number[];
-    t.diagnostic(`MB after every 50 deploys: ${used.join(", ")}`);
-    // Keeping only the text of each bundle would take 37 MB.
-    assert.ok(used.at(-1)! - used[0]! < 5, String(used));
-  });
 
   test("a data folder with deployed code, as first written, runs that code", async (t) => {
     const project = new Project(t, files);

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { bundle } from "../../scripts/programs/bundle.ts";
+import { isThorough } from "../support/is-thorough.ts";
 import { runProgram } from "../support/run-program.ts";
 
 interface Filled {
@@ -35,8 +36,9 @@ test("the same holds with young spaces as large as those of Node.js 24", async (
   assert.deepEqual([refused, isThere], [{ code: "overloaded", retryable: true }, true]);
 });
 
-test("of a cache old keys make room for new ones, which are not refused", async () => {
-  const { refused, evicted, isThere, written } = await fill("page");
-  assert.deepEqual([refused, isThere], [undefined, true]);
-  assert.ok(evicted > written / 2, `${evicted} of ${written}`);
-});
+if (isThorough)
+  test("of a cache old keys make room for new ones, which are not refused", async () => {
+    const { refused, evicted, isThere, written } = await fill("page");
+    assert.deepEqual([refused, isThere], [undefined, true]);
+    assert.ok(evicted > written / 2, `${evicted} of ${written}`);
+  });

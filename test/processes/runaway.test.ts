@@ -103,9 +103,8 @@ async function start(t: TestContext, ...flags: readonly string[]): Promise<Start
 async function startThree(t: TestContext): Promise<readonly StartedNode[]> {
   const ports = await pickPorts(3);
   const join = ports.flatMap((port) => ["--join", `ws://127.0.0.1:${port}`]);
-  return Promise.all(
-    ports.map((port) => start(t, "--port", `${port}`, "--min-nodes", "3", ...join)),
-  );
+  const flags = ["--partitions", "32", "--min-nodes", "3", ...join];
+  return Promise.all(ports.map((port) => start(t, "--port", `${port}`, ...flags)));
 }
 
 async function clientOf(t: TestContext, nodes: readonly Pick<StartedNode, "address">[]) {

@@ -6,6 +6,7 @@ import { newestFormat, version } from "../../src/model/version.ts";
 import { nodeFolder } from "../../src/platform/node/node-folder.ts";
 import { nodePlatform } from "../../src/platform/node/node-platform.ts";
 import { NodeDisk } from "../../src/runtime/disk/node-disk.ts";
+import { isThorough } from "../support/is-thorough.ts";
 import { nextOf } from "../support/next-of.ts";
 import { requires } from "../support/requires.ts";
 import { Site, versions } from "./upgrade-site.ts";
@@ -84,88 +85,6 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     await site.succeed("old", 0, "upgrade", "finish");
     await site.stop(0);
     assert.match((await site.launch("old", 0).ended).stderr, /written by a later version/);
-  });
-
-  test("sends and events that old nodes had under way arrive once and in order", async (t) => {
-    const expectedTrouble = /missed (its )?deadline/;
-    const site = await Site.open(t, { hasDisks: true, partitionCount, expectedTrouble });
-    await site.add("old", 0, 1, 2);
-    await site.deploy("old", 0, "first");
-    const client = await site.connect("new");
-    const some = ["a", "b", "c", "d", "e", "f"];
-    const consumers = some.flatMap((key) => [`${key} sends`, `${key} events`]);
-    const make = (count: number) =>
-      Promise.all(some.map((key) => client.get("producer", key).make(count)));
-    const allow = (count: number) =>
-      client.get("producer", "gate").allow({ keys: consumers, count });
-    const logOf = (key: string) => client.get("consumer", key).log();
-    // A read that misses the short deadline is repeated by the next poll.
-    const logs = () => Promise.all(consumers.map((key) => logOf(key).catch((): number[] => [])));
-    const steps = [
-      () => site.replace("new", 0),
-      () => site.stop(1, "SIGKILL").then(() => site.add("new", 1)),
-      () => site.stop(0, "SIGKILL").then(() => site.add("old", 0)),
-      () => site.replace("new", 2, 0),
-      () => finish(site),
-    ];
-
-    // Each step lets 30 through, so the old nodes' backlog outlasts the upgrade.
-    await make(200);
-    for (const [index, step] of steps.entries()) {
-      await allow(30);
-      await site.until("calls are flowing", async () =>
-        (await logs()).some(({ length }) => length > index * 30),
-      );
-      await step();
-      await make(10);
-    }
-    await allow(100);
-    let final: (readonly number[])[] = [];
-    await site.until("the last calls have arrived", async () => {
-      final = await logs();
-      return final.every((log) => log.includes(249));
-    });
-    for (const log of final) assert.deepEqual(log, [...Array(250).keys()]);
-  });
-
-  test("tasks that old nodes began go on through an upgrade and back, and repeat no step", async (t) => {
-    const expectedTrouble = /task.* failed/;
-    const site = await Site.open(t, { hasDisks: true, partitionCount, expectedTrouble });
-    await site.add("old", 0, 1, 2);
-    await site.deploy("old", 0, "first");
-    const client = await site.connect("new");
-    const orders = keys.map((key) => client.get("order", key));
-    const allAt = (step: string) =>
-      site.until(`all tasks are at "${step}"`, async () => {
-        const open = await Promise.all(orders.map((order) => order.openSteps()));
-        return open.every((steps) => steps.join() === step);
-      });
-    // Each change meets a round of parallel steps, calls and waits, and a task that is about to fail.
-    const changes = [
-      () => site.replace("new", 0, 1),
-      () => site.replace("new", 2).then(() => site.replace("old", 0)),
-      () => site.replace("old", 1),
-      // The tasks that wait in the memory of the last new node fall to old ones.
-      () => allAt("go 4").then(() => site.stop(2, "SIGKILL").then(() => site.add("old", 2))),
-      () => site.replace("new", 0, 1, 2),
-      () => finish(site),
-      () => site.replace("new", 0),
-    ];
-
-    await Promise.all(orders.map((order) => order.begin()));
-    for (const [round, change] of changes.entries()) {
-      await Promise.all(orders.map((order) => order.proceed({ round, goesOn: true })));
-      await change();
-      await allAt(`go ${round + 1}`);
-    }
-    const roundCount = changes.length;
-    await Promise.all(orders.map((order) => order.proceed({ round: roundCount, goesOn: false })));
-    await allAt("");
-
-    const outcome = "counted,nested,retried,handler_error,7,not_found,slept,timed out";
-    const totals = { calls: roundCount, ends: { [outcome]: 1, declined: roundCount + 1 } };
-    for (const order of orders) assert.deepEqual(await order.totals(), totals);
-    checkAttempts(site, roundCount);
   });
 
   test("old searches work through every node, and new forms wait for the finish", async (t) => {
@@ -325,6 +244,91 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     assert.equal(await held.proceed(), true);
     await site.until("the task has ended", async () => (await held.booked()) === 1);
   });
+
+  // The first test has sends and tasks too. These take minutes to put them through every change.
+  if (!isThorough) return;
+
+  test("sends and events that old nodes had under way arrive once and in order", async (t) => {
+    const expectedTrouble = /missed (its )?deadline/;
+    const site = await Site.open(t, { hasDisks: true, partitionCount, expectedTrouble });
+    await site.add("old", 0, 1, 2);
+    await site.deploy("old", 0, "first");
+    const client = await site.connect("new");
+    const some = ["a", "b", "c", "d", "e", "f"];
+    const consumers = some.flatMap((key) => [`${key} sends`, `${key} events`]);
+    const make = (count: number) =>
+      Promise.all(some.map((key) => client.get("producer", key).make(count)));
+    const allow = (count: number) =>
+      client.get("producer", "gate").allow({ keys: consumers, count });
+    const logOf = (key: string) => client.get("consumer", key).log();
+    // A read that misses the short deadline is repeated by the next poll.
+    const logs = () => Promise.all(consumers.map((key) => logOf(key).catch((): number[] => [])));
+    const steps = [
+      () => site.replace("new", 0),
+      () => site.stop(1, "SIGKILL").then(() => site.add("new", 1)),
+      () => site.stop(0, "SIGKILL").then(() => site.add("old", 0)),
+      () => site.replace("new", 2, 0),
+      () => finish(site),
+    ];
+
+    // Each step lets 30 through, so the old nodes' backlog outlasts the upgrade.
+    await make(200);
+    for (const [index, step] of steps.entries()) {
+      await allow(30);
+      await site.until("calls are flowing", async () =>
+        (await logs()).some(({ length }) => length > index * 30),
+      );
+      await step();
+      await make(10);
+    }
+    await allow(100);
+    let final: (readonly number[])[] = [];
+    await site.until("the last calls have arrived", async () => {
+      final = await logs();
+      return final.every((log) => log.includes(249));
+    });
+    for (const log of final) assert.deepEqual(log, [...Array(250).keys()]);
+  });
+
+  test("tasks that old nodes began go on through an upgrade and back, and repeat no step", async (t) => {
+    const expectedTrouble = /task.* failed/;
+    const site = await Site.open(t, { hasDisks: true, partitionCount, expectedTrouble });
+    await site.add("old", 0, 1, 2);
+    await site.deploy("old", 0, "first");
+    const client = await site.connect("new");
+    const orders = keys.map((key) => client.get("order", key));
+    const allAt = (step: string) =>
+      site.until(`all tasks are at "${step}"`, async () => {
+        const open = await Promise.all(orders.map((order) => order.openSteps()));
+        return open.every((steps) => steps.join() === step);
+      });
+    // Each change meets a round of parallel steps, calls and waits, and a task that is about to fail.
+    const changes = [
+      () => site.replace("new", 0, 1),
+      () => site.replace("new", 2).then(() => site.replace("old", 0)),
+      () => site.replace("old", 1),
+      // The tasks that wait in the memory of the last new node fall to old ones.
+      () => allAt("go 4").then(() => site.stop(2, "SIGKILL").then(() => site.add("old", 2))),
+      () => site.replace("new", 0, 1, 2),
+      () => finish(site),
+      () => site.replace("new", 0),
+    ];
+
+    await Promise.all(orders.map((order) => order.begin()));
+    for (const [round, change] of changes.entries()) {
+      await Promise.all(orders.map((order) => order.proceed({ round, goesOn: true })));
+      await change();
+      await allAt(`go ${round + 1}`);
+    }
+    const roundCount = changes.length;
+    await Promise.all(orders.map((order) => order.proceed({ round: roundCount, goesOn: false })));
+    await allAt("");
+
+    const outcome = "counted,nested,retried,handler_error,7,not_found,slept,timed out";
+    const totals = { calls: roundCount, ends: { [outcome]: 1, declined: roundCount + 1 } };
+    for (const order of orders) assert.deepEqual(await order.totals(), totals);
+    checkAttempts(site, roundCount);
+  });
 });
 
 /** Opens a site where `n0` runs the oldest release, and has counted `total/kept` once. */
@@ -411,7 +415,7 @@ async function load(t: TestContext, site: Site, { hasTables }: { hasTables: bool
       const calls = [caller.get("tally", key).add(), caller.get("account", key).save()];
       if (hasTables) calls.push(caller.get("journal", key).append(round));
       await Promise.all(calls).catch((error: unknown) => state.failures.push(error));
-      await pause(120);
+      await pause(isThorough ? 120 : 480);
     }
   });
   const effects = async () => ({

@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import type { UsageEvent } from "../../src/entry/node.ts";
+import { isThorough } from "../support/is-thorough.ts";
 import { Project } from "./project.ts";
 
 const functions = `
@@ -31,10 +32,11 @@ async function billOf(project: Project): Promise<Bill["rows"]> {
   return (JSON.parse(stdout) as Bill).rows.filter(({ principal }) => principal !== "");
 }
 
-test("100,000 calls of three principals, a tenth of them retried, are billed as each made them", async (t) => {
+test("the calls of three principals, a tenth of them retried, are billed as each made them", async (t) => {
   const project = new Project(t, { "functions.mjs": functions });
   const nodes = await project.startThree("--usage-file", "usage.ndjson");
-  const made = { ann: 50_000, bob: 30_000, cy: 20_000 };
+  const unit = isThorough ? 10_000 : 1_000;
+  const made = { ann: 5 * unit, bob: 3 * unit, cy: 2 * unit };
   const callers = Object.entries(made).map(async ([principal, count]) => {
     const get = await project.connect(nodes, principal);
     let next = 0;

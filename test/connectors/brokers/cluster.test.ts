@@ -7,6 +7,7 @@ import { until } from "../../../scripts/cluster/until.ts";
 import type { SourceStatus } from "../../../src/entry/connectors.ts";
 import type { Overview } from "../../../src/views/views.ts";
 import { httpOf, Project } from "../../processes/project.ts";
+import { isThorough } from "../../support/is-thorough.ts";
 import { requires } from "../../support/requires.ts";
 import { scrapeMetrics } from "../../support/scrape-metrics.ts";
 import { secret, startNats, startReceiver, startRedis } from "./servers.ts";
@@ -27,8 +28,10 @@ const counting = (url: string) => `${imports}
     route: ({ fields }) => ({ key: "all", input: JSON.parse(fields.n) }),
   });`;
 
+const flightCount = isThorough ? 20_000 : 5_000;
+
 test(
-  "20,000 flights go from JetStream to Redis and a webhook, while a node and both brokers are killed",
+  "flights go from JetStream to Redis and a webhook, while a node and both brokers are killed",
   requires("redis-server", "nats-server"),
   async (t) => {
     const [nats, redis, receiver] = await Promise.all([
@@ -60,7 +63,9 @@ test(
       export const log = defineSink({ to: redisStream({ url: "${redis.url}", stream: "left" }), follows });
       export const hook = defineSink({ to: webhook({ url: "${receiver.url}", secret: "${secret}" }), follows });`,
     });
-    const flights = (await readFlights()).map((flight, n) => ({ ...flight, n }));
+    const flights = (await readFlights())
+      .slice(0, flightCount)
+      .map((flight, n) => ({ ...flight, n }));
     await nats.streams.add({ name: "FLIGHTS", subjects: ["flights.*"] });
     for (let at = 0; at < flights.length; at += 500) {
       const some = flights.slice(at, at + 500);
@@ -73,19 +78,19 @@ test(
     const { node: reader } = (await get("flights", "0", { reply: "full" })["start"]!()) as {
       node: string;
     };
-    const hasRead = (count: number) =>
-      until(`${count} flights are read`, patienceMs, async () => {
+    const hasRead = (percent: number) =>
+      until(`${percent} % of the flights are read`, patienceMs, async () => {
         const { read, state, problem } = (await get("flights", "0")["status"]!()) as SourceStatus;
         assert.equal(state, "reading", problem);
-        return read >= count;
+        return read >= (flightCount * percent) / 100;
       });
-    await hasRead(3_000);
+    await hasRead(15);
     nodes.find(({ address }) => address.endsWith(reader))!.process.signal("SIGKILL");
-    await hasRead(7_000);
+    await hasRead(35);
     await redis.kill();
-    await hasRead(11_000);
+    await hasRead(55);
     await Promise.all([redis.start(), nats.kill().then(nats.start)]);
-    await hasRead(20_000);
+    await hasRead(100);
 
     const farEnds = {
       webhook: () =>

@@ -1,0 +1,38 @@
+/** A node that takes deploy after deploy must let go of the old code. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { runNode } from "../support/run-command.ts";
+import { code } from "./greeter.ts";
+import { Project } from "./project.ts";
+
+test("200 deploys leave the heap level", async (t) => {
+  const script = `
+    import { startNode } from "latticework/node";
+    import { bundleOf } from "./node_modules/latticework/dist/cli/deploy/bundle.js";
+    const bundle = await bundleOf("large.ts", []);
+    const node = await startNode({ functions: {}, listen: { port: 0 }, acceptDeploys: true, logger: "silent" });
+    const used = [];
+    for (let count = 1; count <= 200; count++) {
+      const body = bundle.replace("VERSION", count);
+      const answer = await fetch(node.address.replace("ws", "http") + "/admin/deploy?trialMs=0", { method: "POST", body });
+      await answer.text();
+      if ((await node.get("greeter", "a").greet()).join() !== count + "," + count) throw new Error("old code");
+      if (count % 50 !== 0) continue;
+      for (let round = 0; round < 3; round++) await gc({ type: "major", execution: "async" });
+      const { heapUsed, arrayBuffers } = process.memoryUsage();
+      used.push(Math.round((heapUsed + arrayBuffers) / 1e5) / 10);
+    }
+    console.log(JSON.stringify(used));
+    await node.leave();`;
+  const ballast = `const kept = [new Array(125000).fill(0.5), "${"x".repeat(250_000)}"];`;
+  const project = new Project(t, {
+    "large.ts": code('kept.length && "VERSION"', ballast),
+    "run.mjs": script,
+  });
+  const used = JSON.parse(
+    await runNode(["--expose-gc", "run.mjs"], { cwd: project.folder }),
+  ) as number[];
+  t.diagnostic(`MB after every 50 deploys: ${used.join(", ")}`);
+  // Keeping only the text of each bundle would take 37 MB.
+  assert.ok(used.at(-1)! - used[0]! < 5, String(used));
+});
