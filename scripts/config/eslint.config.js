@@ -213,7 +213,7 @@ export default defineConfig(
   {
     name: "latticework/old-nodes",
     // These run first, on whatever Node is there, and must get as far as saying that it is too old.
-    files: ["scripts/start.mjs", "scripts/test.mjs", "scripts/launch/*.mjs"],
+    files: ["scripts/{start,test,verify}.mjs", "scripts/launch/*.mjs"],
     rules: { "no-restricted-syntax": ["error", ...tooNewForOldNodes] },
   },
   {

@@ -1,0 +1,4 @@
+/** `npm run verify` in a fresh clone: installs and builds what is missing, as `npm test` does. */
+import { launch } from "./launch/launch.mjs";
+
+launch("scripts/verify.ts", process.argv.slice(2));
