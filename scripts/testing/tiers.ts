@@ -20,7 +20,7 @@ const rows: readonly (readonly [readonly Tier[], readonly string[]])[] = [
   [["quick"], ["simulation/judges/", "simulation/regressions."]],
   [
     ["verify"],
-    // These show nothing at a smaller size. `cli/state` tests the same commands.
+    // `cli/state` tests the same commands with less data.
     ["cli/full-key.", "processes/large-lines.", "proof/interfaces/export-import."],
   ],
   [["verify"], ["processes/many-deploys.", "model-checking/run."]],
