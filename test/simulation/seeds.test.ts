@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { availableParallelism } from "node:os";
 import { test } from "node:test";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { bundle } from "../../scripts/programs/bundle.ts";
@@ -21,9 +22,8 @@ for (let first = 1; first <= seedCount; first += batchSize) {
   const last = first + batchSize - 1;
   test(`simulated clusters keep every invariant: seeds ${first} to ${last}`, async () => {
     let next = first;
-    // In one process, beside those of other tests that wait for something.
     await runSeeds({
-      workerCount: 1,
+      workerCount: isThorough ? availableParallelism() : 1,
       next: () => (next <= last ? next++ : undefined),
       ended: (outcome) => {
         totals.add(outcome);
