@@ -11,6 +11,7 @@ import { addressesOf } from "../../src/cli/addresses.ts";
 import { copiesMade } from "../../src/cli/dev/copies-made.ts";
 import { EnvFile } from "../../src/cli/dev/env-file.ts";
 import { exampleCall } from "../../src/cli/dev/example-call.ts";
+import { devLogger } from "../../src/cli/dev/dev-logger.ts";
 import { logText } from "../../src/cli/dev/log-text.ts";
 import { readableFields } from "../../src/platform/readable-fields.ts";
 
@@ -82,4 +83,15 @@ test("an address is understood as it is typed or pasted", () => {
   const plain = ["host:7400", " ws://host:7400/", "http://host:7400", "HTTP://host:7400/"];
   assert.deepEqual(new Set(addressesOf(plain)), new Set(["ws://host:7400"]));
   assert.deepEqual(addressesOf("https://[::1]/lattice/"), ["wss://[::1]/lattice"]);
+});
+
+test("the log of a failed step names its task and step", (t) => {
+  const write = t.mock.method(process.stderr, "write", () => true);
+  devLogger({ level: "warn" }, ["7400"])
+    .child({ function: "poll", key: "film", task: "announce", id: "1" })
+    .child({ step: "post", attempt: 2 })
+    .warn("failed");
+  assert.deepEqual(write.mock.calls[0]?.arguments, [
+    '  7400  poll/film announce  step="post"  attempt=2  warn  failed\n',
+  ]);
 });

@@ -4,7 +4,7 @@
  */
 import type { Logger, LogLevel } from "../../platform/platform.ts";
 import { readableFields } from "../../platform/readable-fields.ts";
-import { logText } from "./log-text.ts";
+import { logText, pairsOf } from "./log-text.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -43,7 +43,9 @@ function lower(a: LogLevel | "silent", b: LogLevel): LogLevel | "silent" {
   return a === "silent" || levels.indexOf(a) < levels.indexOf(b) ? a : b;
 }
 
-/** Names the call that a log line belongs to, such as `cart/alice add`. */
-function ranBy({ function: name, key, operation }: Fields): string {
-  return `${String(name)}/${String(key)} ${String(operation)}`;
+/** Names the call, task or step that a log line belongs to, such as `cart/alice add`. */
+function ranBy(fields: Fields): string {
+  const { function: name, key, operation, task } = fields;
+  if (typeof name !== "string") return pairsOf(Object.entries(fields)).join("  ");
+  return `${name}/${String(key)} ${String(operation ?? task)}`;
 }

@@ -57,6 +57,6 @@ function framesOf(stack: string): readonly string[] {
   return users.length > 0 ? users : frames;
 }
 
-function pairsOf(entries: readonly (readonly [string, unknown])[]): string[] {
+export function pairsOf(entries: readonly (readonly [string, unknown])[]): string[] {
   return entries.map(([name, value]) => `${name}=${JSON.stringify(value)}`);
 }
