@@ -18,6 +18,7 @@ const rows: readonly (readonly [readonly Tier[], readonly string[]])[] = [
       ...["state/", "membership/", "replication/walk.", "runtime/cluster/finish-upgrade."],
     ],
   ],
+  [["verify"], ["package/guide."]],
   [["quick"], ["simulation/judges/", "simulation/regressions."]],
   [
     ["verify"],

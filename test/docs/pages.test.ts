@@ -21,6 +21,7 @@ import { statedLimits } from "./stated-limits.ts";
 const rootPages = ["README.md", "CONTRIBUTING.md", "SECURITY.md", "CHANGELOG.md"];
 const folders = [
   "docs",
+  "docs/guide",
   "src",
   "examples",
   "scripts",
@@ -219,7 +220,9 @@ test("the index lists every page of the manual", () => {
   const index = "docs/README.md";
   const targets = linksIn(repositoryRoot, index).map(({ target }) => target);
   assert.deepEqual(
-    pagesIn("docs").filter((page) => page !== index && !targets.includes(page)),
+    ["docs", "docs/guide"]
+      .flatMap(pagesIn)
+      .filter((page) => page !== index && !targets.includes(page)),
     [],
   );
 });

@@ -25,7 +25,7 @@ test(
     writePage(project, "docs/react.md", place);
     const modules = path.join(repositoryRoot, "node_modules");
     // The compiler checks only the components that a .ts file imports.
-    project.write("pages/browsers", { "all.ts": 'import "./page.tsx"; import "./posts.tsx";' });
+    project.write("pages/browsers", { "all.ts": 'import "./page.tsx";' });
     const types = { jsx: "react-jsx", lib: ["ES2023", "DOM", "DOM.Iterable"] };
     await compile(folder, types);
     await build({

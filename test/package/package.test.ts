@@ -2,7 +2,7 @@
  * The package as users get it: built, packed by npm, installed by npm into an empty project. What
  * works here cannot depend on anything in this repository but what was packed. That it imports,
  * bundles and serves a page is told by the proof `package`, and that the code of the pages compiles
- * and the story of the first page runs by the proof `surface`, in the same run; what publint and attw make of
+ * by the proof `surface`, in the same run; what publint and attw make of
  * it by `npm run check`.
  */
 import assert from "node:assert/strict";
@@ -14,6 +14,7 @@ import { isBroken, linksIn } from "../docs/links.ts";
 import { runNode } from "../support/run-command.ts";
 import { compile, compileAs } from "./install.ts";
 import { Project } from "./project.ts";
+import { guideFiles } from "./read-guide.ts";
 import { runTests } from "./run-tests.ts";
 import { writePages } from "./write-pages.ts";
 
@@ -69,7 +70,7 @@ test("the tests of README and docs pass", async (t) => {
   const { files, passedCount } = await runTests(await writePages(project));
   t.diagnostic(`${passedCount} tests in ${files.length} files`);
   for (const page of [
-    "getting-started/poll",
+    "guide/poll",
     "functions/functions",
     "calls/calls",
     "across-keys/across-keys",
@@ -84,7 +85,7 @@ test("the tests of README and docs pass", async (t) => {
 });
 
 test("the tsconfig.json that a newcomer is given is enough for the pages", async () => {
-  const text = readFileSync(path.join(repositoryRoot, "docs/getting-started.md"), "utf8");
+  const text = readFileSync(path.join(repositoryRoot, "docs/functions.md"), "utf8");
   const [, json = ""] = /^```json\n([\s\S]*?)^```$/m.exec(text) ?? [];
   const { compilerOptions } = JSON.parse(json) as { compilerOptions: object };
   // Without `exactOptionalPropertyTypes`, with which the proof `surface` compiles the same files.
@@ -92,9 +93,7 @@ test("the tsconfig.json that a newcomer is given is enough for the pages", async
 });
 
 test("the types of a browser project as Vite makes it are enough for the client", async () => {
-  const pages = path.join(project.folder, "pages/getting-started");
-  const files = ["client.ts", "functions.ts"].map((name) => path.join(pages, name));
-  await compile(project.copy("browser-types", files), {
+  await compile(project.write("browser-types", guideFiles(2)), {
     module: "ESNext",
     moduleResolution: "Bundler",
     customConditions: ["browser"],

@@ -9,6 +9,7 @@ import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { pickPorts } from "../support/pick-ports.ts";
 import { readSnippets } from "../support/read-snippets.ts";
 import type { Project } from "./project.ts";
+import { guideFiles } from "./read-guide.ts";
 
 /** Pages whose code is tested together with that of another page, in that page's folder. */
 const sharedFolders: Readonly<Record<string, string>> = {
@@ -21,14 +22,14 @@ const sharedFolders: Readonly<Record<string, string>> = {
 };
 
 /** The packages that pages import besides this one and its peers. */
-const borrowed = ["@types/react", "@types/react-dom", "openai"];
+const borrowed = ["@types/react", "@types/react-dom", "openai", "zod"];
 
 /** Resolves with what puts free ports in place of those that the pages name. */
 export async function placeOnFreePorts(): Promise<(code: string) => string> {
-  const known = ["7400", "7401", "8080"];
+  const known = ["7400", "7401", "8080", "5173"];
   const free = await pickPorts(known.length);
-  return (code) =>
-    known.reduce((text, port, index) => text.replaceAll(port, String(free[index])), code);
+  const anyKnown = new RegExp(known.join("|"), "g");
+  return (code) => code.replaceAll(anyKnown, (port) => String(free[known.indexOf(port)]));
 }
 
 /** Returns the folder `pages` of the project, with the public type tests beside the pages. */
@@ -38,6 +39,7 @@ export async function writePages(project: Project): Promise<string> {
     .filter((name) => name.endsWith(".md"))
     .map((name) => `docs/${name}`);
   for (const page of ["README.md", ...docs]) writePage(project, page, place);
+  project.write("pages/guide", guideFiles());
   const types = path.join(repositoryRoot, "test/types/entry-points.test-d.ts");
   project.copy("pages/types", [types]);
   return path.join(project.folder, "pages");

@@ -5,33 +5,35 @@
  */
 import { readFileSync } from "node:fs";
 
-export interface Snippet {
-  /** `client.ts`. */
-  readonly name: string;
-  /** Of the block's first line of code in the page, for messages. */
-  readonly line: number;
+export interface Block {
+  readonly language: string;
+  /** What follows the language on the opening line. */
+  readonly mark: string;
+  /** The file that the first line names, such as `client.ts`. */
+  readonly name: string | undefined;
   readonly code: string;
 }
 
-const fence = /^```(?<language>\w*)[^\n]*\n(?<code>[\s\S]*?)^```$/gm;
-const title = /^\/\/ (?<name>[\w.-]+\.tsx?)$/m;
+const fence = /^```(\w*) ?(.*)\n([\s\S]*?)^```$/gm;
+const title = /^ ?(?:\/\/|<!--) ([\w.-]+\.\w+)(?: -->)?\n/;
 
-/** All TypeScript blocks of the page, in order. @throws for a block without a name, or one twice */
-export function readSnippets(file: string): Snippet[] {
-  const text = readFileSync(file, "utf8");
-  const snippets: Snippet[] = [];
-  for (const { index, groups } of text.matchAll(fence)) {
-    if (!/^tsx?$/.test(groups?.["language"] ?? "")) continue;
-    const code = groups?.["code"] ?? "";
-    const line = text.slice(0, index).split("\n").length + 1;
-    const name = title.exec(code.split("\n")[0] ?? "")?.groups?.["name"];
-    if (name === undefined) {
-      throw new Error(`${file}:${line}: the first line must name the file: // client.ts`);
-    }
-    if (snippets.some((other) => other.name === name)) {
-      throw new Error(`${file}:${line}: there are two blocks named ${name}`);
-    }
-    snippets.push({ name, line, code });
-  }
-  return snippets;
+/** All code blocks of the page, in order. @throws for TypeScript or a diff without a name */
+export function readBlocks(file: string): Block[] {
+  const matches = [...readFileSync(file, "utf8").matchAll(fence)];
+  return matches.map(([, language = "", mark = "", code = ""]) => {
+    const name = title.exec(code)?.[1];
+    if (name === undefined && /^(tsx?|diff)$/.test(language))
+      throw new Error(`${file}: the first line must name the file, as in // client.ts:\n${code}`);
+    return { language, mark, name, code };
+  });
+}
+
+/** All TypeScript blocks of the page, in order. @throws if two have the same name */
+export function readSnippets(file: string): { name: string; code: string }[] {
+  const blocks = readBlocks(file).filter(({ language }) => /^tsx?$/.test(language));
+  return blocks.map(({ name = "", code }, index) => {
+    if (blocks.findIndex((other) => other.name === name) < index)
+      throw new Error(`${file}: there are two blocks named ${name}`);
+    return { name, code };
+  });
 }

@@ -25,7 +25,7 @@ const texts = [
 
 /** Everything that people write, besides the code: the files at the root, `docs/` and `.ci/`. */
 function writtenFiles(): string[] {
-  const around = [".", "docs", ".ci", "deploy"].flatMap((folder) => {
+  const around = [".", "docs", "docs/guide", ".ci", "deploy"].flatMap((folder) => {
     const entries = tryRead(path.join(repositoryRoot, folder));
     // In a second work tree of git, `.git` is a file of git's own.
     const files = entries.filter((entry) => entry.isFile() && entry.name !== ".git");

@@ -1,7 +1,7 @@
 /**
  * `surface`: the files that README and docs show, as a user would have them: in an empty project with
  * the packed package. They are compiled with every strict flag, declarations of the package included.
- * The README's program runs, and the project of the first page: two nodes, a client, a test. Misuse is
+ * The README's program runs, and so does the guide's test. Misuse is
  * counted by `@ts-expect-error`: TypeScript fails where a line below one compiles.
  *
  * Control: in the packed declarations every operation takes any input.
@@ -11,7 +11,6 @@ import path from "node:path";
 import { repositoryRoot } from "../../../scripts/checks/source-files.ts";
 import { compile } from "../../package/install.ts";
 import { Project } from "../../package/project.ts";
-import { tellStory } from "../../package/tell-story.ts";
 import { writePages } from "../../package/write-pages.ts";
 import { runNode } from "../../support/run-command.ts";
 import {
@@ -41,16 +40,13 @@ async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
       (await complaintCount(compile(pages))) + (smoke ? 0 : await complaintCount(checkTypes()));
     say("running the README's program");
     const greeted = await runNode(["hello.js"], { cwd: path.join(pages, "README") });
-    const firstPage = path.join(pages, "getting-started");
-    say("running two nodes and the client");
-    const told = await tellStory(firstPage);
+    const guide = path.join(pages, "guide");
     say("running the test");
-    const result = await runNode(["--test-reporter=tap", "poll.test.js"], { cwd: firstPage });
+    const result = await runNode(["--test-reporter=tap", "poll.test.js"], { cwd: guide });
     return {
       figures: [
         ...typeFigures(complaints, stated),
         exactly("printed by hello.ts", greeted.trimEnd(), "{ tea: 2 }"),
-        exactly("printed by client.ts", told.trimEnd(), "{ soup: 1 }"),
         exactly("tests of poll.test.ts that pass", passCount(result), 1),
       ],
       counts: Object.fromEntries(stated.map((file) => [`misuses in ${file}`, misuseCount(file)])),
