@@ -67,9 +67,18 @@ export class PagesFeed implements Feed {
 
   #watch(from: string, to?: string, page?: LivePage): Span {
     const watch = this.#open(to === undefined ? from || undefined : spanOf(from, to));
+    let hasWorked = false;
     const feed = new WatchFeed(watch, this.#timers, {
-      value: (next) => this.#take(span, next),
-      error: (error) => this.#listener.error(error),
+      value: (next) => {
+        this.#take(span, next);
+        hasWorked = true;
+      },
+      error: (error) => {
+        // Cursors stop working when a query changes its order, as in a deploy.
+        if (hasWorked && error.code === "invalid_argument")
+          this.#replace(0, this.#spans.length, this.#watch(""));
+        else this.#listener.error(error);
+      },
     });
     const span: Span = { from, to, page, feed };
     return span;
@@ -157,6 +166,8 @@ export class PagesFeed implements Feed {
     this.#delivered = items;
     const { cursor: _first, ...rest } = spans[0]!.page!;
     const cursor = spans.at(-1)!.to;
+    // A list must not look empty while it has rows further on.
+    if (items.length === 0 && spans.length < extraPagesMax) this.loadMore();
     const list = frozen({ ...rest, items, ...(cursor && { cursor }) });
     this.#listener.value(list, spans.length < this.#spans.length);
   }

@@ -66,6 +66,11 @@ const guard = defineFunction({
       const found = ctx.find(card, { isOpen: true }, { order: "rank", limit });
       return found.page({ cursor, query: "rank" });
     },
+    async turning(ctx, paging: Paging) {
+      const descending = (await ctx.get(log, "door").read()) === "down";
+      const found = ctx.find(card, {}, { order: "rank", descending, limit: paging.limit });
+      return found.page({ cursor: paging.cursor });
+    },
     async table(ctx, paging: Paging) {
       await ctx.get(log, "door").read();
       return ctx.get(board, "b").cards(paging);

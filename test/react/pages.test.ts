@@ -186,6 +186,22 @@ for (const [name, count] of [
   });
 }
 
+test("a list whose loaded rows have all gone shows the next ones", async (t) => {
+  const { view, place, settle } = await list(t, sources["a table"], lettered("abcdefg"));
+  await place(["a", null], ["b", null], ["c", null]);
+  await settle();
+  assert.equal(joined(view.now()), "def");
+});
+
+test("a list starts over when its query changes the order", async (t) => {
+  const turning: Source = (c, cursor) => c.get("guard", "g").watch("turning", { cursor, limit });
+  const all = await list(t, turning, lettered("abcde"), { isTable: false });
+  await all.loadAll();
+  await all.client.get("log", "door").append("down");
+  await all.settle();
+  assert.equal(joined(all.view.now()), "edc");
+});
+
 test("a list does not follow a flood of new rows to its end", async (t) => {
   const { view, place, settle } = await list(t, sources["a table"], []);
   await place(...numbered(4_000));
