@@ -5,7 +5,7 @@
  * and the run is judged by what it overlooks.
  */
 import { spawn } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
@@ -13,6 +13,7 @@ import { repositoryRoot } from "./checks/source-files.ts";
 import { judgeRun, type RunJudgement, type TestOutcome } from "./testing/judge-run.ts";
 import { listTestFiles } from "./testing/list-test-files.ts";
 import { planProcesses } from "./testing/plan-processes.ts";
+import { slowestFirst, timesName, type FileTime } from "./testing/processor-time.ts";
 import { ProgressWatch } from "./testing/progress-watch.ts";
 import { notesVariable } from "./testing/run-test-files.ts";
 import { thoroughVariable, tiers } from "./testing/tiers.ts";
@@ -23,6 +24,7 @@ const silenceMsMax = 900_000;
 const tickMs = 1_000;
 /** What the runner gets to end its children before it is killed itself. */
 const graceMs = 10_000;
+const slowestCount = 10;
 const knownNeeds = [
   "caddy",
   "chromium",
@@ -76,7 +78,8 @@ async function runAll(): Promise<number> {
     const totalMs = performance.now() - startedAt;
     // Node's runner does not write the end of its record when it is ended.
     const due = hung.length === 0 ? files : [];
-    const judgement = judgeRun(readRecord(record), totalMs, { files: due, required, budgetMs });
+    const outcomes = readRecord<TestOutcome>(record);
+    const judgement = judgeRun(outcomes, totalMs, { files: due, required, budgetMs });
     const unended = unendedFiles(entries).map((file) => `no end came of ${file}`);
     const silent = hung.map(
       (file) => `no test has ended for very long, so the run was ended: ${file}`,
@@ -85,6 +88,7 @@ async function runAll(): Promise<number> {
       hung.length === 0 ? [failure ?? [], unended] : silent,
       judgement.problems,
     ].flat(2);
+    printTimes(readRecord<FileTime>(path.join(folder, timesName)));
     print({ ...judgement, problems });
     return problems.length === 0 ? 0 : 1;
   } finally {
@@ -145,19 +149,27 @@ function runNode(entries: readonly Entry[], record: string, notes: string): Prom
 }
 
 /** Empty when the runner was ended before it wrote anything. */
-function readRecord(record: string): TestOutcome[] {
+function readRecord<T>(record: string): T[] {
   if (!existsSync(record)) return [];
   return readFileSync(record, "utf8")
     .split("\n")
     .filter((line) => line !== "")
-    .map((line) => JSON.parse(line) as TestOutcome);
+    .map((line) => JSON.parse(line) as T);
 }
 
-function print({ slowest, skips, problems, testCount }: RunJudgement): void {
-  console.log("\nslowest files");
-  for (const { file, durationMs } of slowest) {
-    console.log(`  ${(durationMs / 1000).toFixed(1).padStart(6)} s  ${file}`);
-  }
+function printTimes(times: readonly FileTime[]): void {
+  const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
+  const totalMs = times.reduce((sum, { processorMs }) => sum + processorMs, 0);
+  const lines = slowestFirst(times).map(
+    ({ file, processorMs }) => `${seconds(processorMs).padStart(10)}  ${file}`,
+  );
+  const list = `.cache/times-${words.length === 0 ? tier : "chosen"}.txt`;
+  writeFileSync(path.join(repositoryRoot, list), `${lines.join("\n")}\n`);
+  console.log(`\nprocessor time: ${seconds(totalMs)} (${list} lists every file)`);
+  console.log(lines.slice(0, slowestCount).join("\n"));
+}
+
+function print({ skips, problems, testCount }: RunJudgement): void {
   console.log(`\n${testCount} tests in ${files.length} files, ${skips.length} skipped`);
   for (const { test, reason } of skips) console.log(`  skipped: ${test} (${reason})`);
   for (const sentence of problems) console.error(`✖ ${sentence}`);

@@ -10,15 +10,7 @@ export interface TestOutcome {
   /** The reason, or `true` when none was given. */
   readonly skip?: string | boolean;
   readonly todo?: string | boolean;
-  readonly durationMs: number;
   readonly isSuite: boolean;
-  /** The suite that stands for a whole file. */
-  readonly isFile: boolean;
-}
-
-export interface FileTime {
-  readonly file: string;
-  readonly durationMs: number;
 }
 
 export interface Skip {
@@ -28,8 +20,6 @@ export interface Skip {
 
 export interface RunJudgement {
   readonly testCount: number;
-  /** Slowest first. */
-  readonly slowest: readonly FileTime[];
   readonly skips: readonly Skip[];
   /** Sentences; the run has failed when there is one. */
   readonly problems: readonly string[];
@@ -44,7 +34,6 @@ export interface RunLimits {
   readonly budgetMs?: number | undefined;
 }
 
-const slowestCount = 10;
 const noReason = "no reason given";
 
 /** Judges the record of a whole run that took `totalMs`. */
@@ -57,11 +46,6 @@ export function judgeRun(
   const skips = tests.filter(({ skip }) => skip !== undefined && skip !== false).map(toSkip);
   return {
     testCount: tests.length,
-    slowest: outcomes
-      .filter(({ isFile }) => isFile)
-      .map(({ file, durationMs }) => ({ file, durationMs }))
-      .sort((a, b) => b.durationMs - a.durationMs)
-      .slice(0, slowestCount),
     skips,
     problems: [
       ...emptyFiles(limits.files, tests),

@@ -2,10 +2,11 @@
  * What a process of a test run does: imports its test files, each inside a suite that bears the
  * file's path, so that hooks of a file hold for that file alone and every outcome has a file.
  */
-import { rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { after, afterEach, before, describe } from "node:test";
 import fc from "fast-check";
+import { timesName, usedProcessorMs } from "./processor-time.ts";
 
 /** Test files by their path from the root, each to be imported at most once. */
 export type TestFiles = Readonly<Record<string, () => Promise<unknown>>>;
@@ -19,14 +20,14 @@ export const notesVariable = "LATTICEWORK_TEST_NOTES";
  * or died.
  */
 export function runTestFiles(files: TestFiles, noteName: string): void {
-  const noteFile = path.join(process.env[notesVariable] ?? "", noteName);
+  const folder = process.env[notesVariable] ?? "";
+  const noteFile = path.join(folder, noteName);
+  const chargeTo = timeKeeper(path.join(folder, timesName));
   const note = (text: string): void => {
     writeFileSync(noteFile, text);
   };
   fc.configureGlobal({ seed: Number(process.env["TEST_SEED"] ?? 1) });
   const imports: Promise<void>[] = [];
-  // No test runs beside an import: that blocks the process, and some tests measure time.
-  before(() => Promise.allSettled(imports));
   for (const [file, load] of Object.entries(files)) {
     const importFile = async (): Promise<void> => {
       await Promise.allSettled(imports.slice());
@@ -34,7 +35,10 @@ export function runTestFiles(files: TestFiles, noteName: string): void {
       await load();
     };
     void describe(file, () => {
-      before(() => {
+      before(async () => {
+        // No test runs beside an import: that blocks the process, and some tests measure time.
+        await Promise.allSettled(imports);
+        chargeTo(file);
         note(file);
       });
       // Here, because a suite inherits only the hooks that were there before it.
@@ -52,4 +56,19 @@ export function runTestFiles(files: TestFiles, noteName: string): void {
   process.on("beforeExit", () => {
     rmSync(noteFile, { force: true });
   });
+}
+
+/** Returns a function that charges the processor time to a file, until its next call or the exit. */
+function timeKeeper(timesFile: string): (file: string) => void {
+  let [file, chargedMs] = ["(loading)", 0];
+  const charge = (): void => {
+    const processorMs = usedProcessorMs() - chargedMs;
+    appendFileSync(timesFile, `${JSON.stringify({ file, processorMs })}\n`);
+    chargedMs += processorMs;
+  };
+  process.once("beforeExit", charge);
+  return (next) => {
+    charge();
+    file = next;
+  };
 }

@@ -5,27 +5,26 @@ import { judgeRun, type TestOutcome } from "../../scripts/testing/judge-run.ts";
 const ringFile = "test/ring/table.test.ts";
 const limits = { files: [ringFile], required: ["chromium"] };
 
-function fileOutcome(file: string, durationMs: number): TestOutcome {
-  return { name: file, file, durationMs, isSuite: true, isFile: true };
+function fileOutcome(file: string): TestOutcome {
+  return { name: file, file, isSuite: true };
 }
 
 function testOutcome(parts: Partial<TestOutcome> = {}): TestOutcome {
-  const test = { name: "balances", file: ringFile, durationMs: 1 };
-  return { ...test, isSuite: false, isFile: false, ...parts };
+  const test = { name: "balances", file: ringFile };
+  return { ...test, isSuite: false, ...parts };
 }
 
 test("a run of passing tests has no problem", () => {
-  const judgement = judgeRun([testOutcome(), fileOutcome(ringFile, 40)], 1000, limits);
+  const judgement = judgeRun([testOutcome(), fileOutcome(ringFile)], 1000, limits);
   assert.deepEqual(judgement, {
     testCount: 1,
-    slowest: [{ file: ringFile, durationMs: 40 }],
     skips: [],
     problems: [],
   });
 });
 
 test("a file that runs no test is a problem", () => {
-  const { problems } = judgeRun([fileOutcome(ringFile, 40)], 1000, limits);
+  const { problems } = judgeRun([fileOutcome(ringFile)], 1000, limits);
   assert.deepEqual(problems, [`${ringFile} ran no test`]);
   assert.deepEqual(judgeRun([], 1000, limits).problems, problems);
 });
@@ -53,13 +52,4 @@ test("how long a run takes is a problem only for who has set a budget", () => {
   const budget = { ...limits, budgetMs: 300_000 };
   assert.match(judgeRun([testOutcome()], 300_001, budget).problems.join(), /allows 300 s/);
   assert.deepEqual(judgeRun([testOutcome()], 300_000, budget).problems, []);
-});
-
-test("the ten slowest files come first", () => {
-  const files = Array.from({ length: 12 }, (_, i) => fileOutcome(`${i}.test.ts`, i));
-  const { slowest } = judgeRun(files, 1000, limits);
-  assert.deepEqual(
-    slowest.map(({ durationMs }) => durationMs),
-    [11, 10, 9, 8, 7, 6, 5, 4, 3, 2],
-  );
 });

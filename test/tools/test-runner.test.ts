@@ -29,6 +29,10 @@ const tests: Readonly<Record<string, string>> = {
   failing,
   crashing,
   empty: "",
+  busy: `test("works", () => {
+    for (const from = process.cpuUsage(); process.cpuUsage(from).user < 1e6; ) JSON.stringify(process.versions);
+  });`,
+  sleepy: 'test("waits", () => new Promise((resolve) => setTimeout(resolve, 3_000)));',
   drawing: `import fc from "fast-check";
     test("draws", () => console.log("drawn", fc.sample(fc.integer(), 5).join()));`,
   skipping: 'test("paints", { skip: "needs chromium: none here" }, () => assert.fail());',
@@ -72,8 +76,13 @@ test("passes when the tests pass, and shows node's closing lines and the slowest
   assert.equal(status, 0, output);
   assert.match(output, /running 3 test files in 2 processes/);
   assert.match(output, /pass 3\n/);
-  assert.match(output, /slowest files\n(?:.+\n)* +\d+\.\d s {2}test\/good\.test\.ts/);
+  assert.match(output, /processor time: \d+\.\d s.*\n(?:.+\n)* +\d+\.\d s {2}test\/good\.test\.ts/);
   assert.match(output, /3 tests in 3 files, 0 skipped/);
+});
+
+test("ranks files by their processor time, not by how long they wait", () => {
+  const { output } = runTests(["busy", "sleepy"]);
+  assert.match(output, / [1-9]\.\d s {2}test\/busy.+ 0\.\d s {2}test\/sleepy/s);
 });
 
 test("fails when a test fails, a file crashes or a file holds no test", () => {
