@@ -16,7 +16,7 @@ import { planProcesses } from "./testing/plan-processes.ts";
 import { slowestFirst, timesName, type FileTime } from "./testing/processor-time.ts";
 import { ProgressWatch } from "./testing/progress-watch.ts";
 import { notesVariable } from "./testing/run-test-files.ts";
-import { thoroughVariable, tiers } from "./testing/tiers.ts";
+import { thoroughVariable, tiers, tiersOf } from "./testing/tiers.ts";
 import { unendedFiles, writeEntries, type Entry } from "./testing/write-entries.ts";
 
 /** A process hangs when none of its tests has ended for so long, on a machine however slow. */
@@ -24,6 +24,14 @@ const silenceMsMax = 900_000;
 const tickMs = 1_000;
 /** What the runner gets to end its children before it is killed itself. */
 const graceMs = 10_000;
+/**
+ * Quick tests make much garbage and run much code briefly. So V8 gets a large young generation, and
+ * spends less on optimizing. The other tiers run with V8's defaults, as users do.
+ */
+const quickFlags = [
+  ...["--min-semi-space-size=64", "--max-semi-space-size=64"],
+  ...["--no-parallel-scavenge", "--no-turbo-inlining"],
+];
 const slowestCount = 10;
 const knownNeeds = [
   "caddy",
@@ -105,7 +113,9 @@ interface NodeEnd {
 
 function runNode(entries: readonly Entry[], record: string, notes: string): Promise<NodeEnd> {
   const reporter = pathToFileURL(path.join(import.meta.dirname, "testing/record-reporter.mjs"));
+  const isQuick = tier === "quick" && files.every((file) => tiersOf(file).includes(tier));
   const flags = [
+    ...(isQuick ? quickFlags : []),
     ...["--enable-source-maps", "--test", "--test-concurrency=4"],
     ...["--test-reporter=spec", "--test-reporter-destination=stdout"],
     ...[`--test-reporter=${reporter.href}`, `--test-reporter-destination=${record}`],
