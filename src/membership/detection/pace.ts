@@ -83,7 +83,12 @@ export class Pace {
    * 100 samples, so a single outlier changes nothing.
    */
   get #roundTripP99Ms(): number {
-    const sorted = this.#roundTrips.toSorted((a, b) => a - b);
-    return sorted[Math.max(0, Math.floor(0.99 * sorted.length) - 1)] ?? 0;
+    let largest = 0;
+    let second = 0;
+    for (const ms of this.#roundTrips) {
+      second = Math.max(second, Math.min(largest, ms));
+      largest = Math.max(largest, ms);
+    }
+    return this.#roundTrips.length > 1 ? second : largest;
   }
 }
