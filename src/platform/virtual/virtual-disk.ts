@@ -127,11 +127,12 @@ export class StoredFolder implements StoredEntry {
 
   /** Looks up an entry by its `/`-separated relative path. "" is this folder. */
   find(path: string): StoredEntry | undefined {
-    const [name = "", ...rest] = path.split("/");
+    const slash = path.indexOf("/");
+    const name = slash === -1 ? path : path.slice(0, slash);
     if (name === "") return this;
     const entry = this.names.get(name);
-    if (rest.length === 0) return entry;
-    return entry instanceof StoredFolder ? entry.find(rest.join("/")) : undefined;
+    if (slash === -1) return entry;
+    return entry instanceof StoredFolder ? entry.find(path.slice(slash + 1)) : undefined;
   }
 
   add(name: string, entry: StoredEntry): void {
