@@ -113,7 +113,7 @@ test("a handler sets another time, or keeps the entity for ever", async () => {
   await b.add("tea");
   await b.keep();
   await b.add("milk");
-  await cluster.advance(60 * minuteMs);
+  await cluster.skip(60 * minuteMs);
   assert.equal(await b.count(), 2);
 });
 
