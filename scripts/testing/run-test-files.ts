@@ -7,6 +7,8 @@ import path from "node:path";
 import { after, afterEach, before, describe } from "node:test";
 import fc from "fast-check";
 import { timesName, usedProcessorMs } from "./processor-time.ts";
+import { startPromiseTracking } from "./promise-tracking.ts";
+import { tiersOf } from "./tiers.ts";
 
 /** Test files by their path from the root, each to be imported at most once. */
 export type TestFiles = Readonly<Record<string, () => Promise<unknown>>>;
@@ -27,6 +29,7 @@ export function runTestFiles(files: TestFiles, noteName: string): void {
     writeFileSync(noteFile, text);
   };
   fc.configureGlobal({ seed: Number(process.env["TEST_SEED"] ?? 1) });
+  const stopTracking = startPromiseTracking();
   const imports: Promise<void>[] = [];
   for (const [file, load] of Object.entries(files)) {
     const importFile = async (): Promise<void> => {
@@ -50,6 +53,8 @@ export function runTestFiles(files: TestFiles, noteName: string): void {
       return imported;
     });
   }
+  const isQuick = Object.keys(files).every((file) => tiersOf(file).includes("quick"));
+  if (isQuick) void Promise.allSettled(imports).then(stopTracking);
   after(() => {
     note(`${Object.keys(files).join(" or ")}, which left something open`);
   });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, request, type IncomingMessage, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
-import { after, test } from "node:test";
+import { after, test, type TestContext } from "node:test";
 import { getRequestListener } from "@hono/node-server";
 import express from "express";
 import fastify from "fastify";
@@ -19,39 +19,39 @@ after(() => node.leave());
 /** What every application answers by itself. */
 const own = "from the application";
 
-async function listen(server: Server): Promise<string> {
+async function listen(t: TestContext, server: Server): Promise<string> {
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  after(() => {
+  t.after(() => {
     server.closeAllConnections();
     server.close();
   });
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-const applications: Readonly<Record<string, () => Promise<[HttpServer, string]>>> = {
-  async "node:http"() {
+const applications: Readonly<Record<string, (t: TestContext) => Promise<[HttpServer, string]>>> = {
+  async "node:http"(t) {
     const server = createServer((_, response) => response.end(own));
-    return [server, await listen(server)];
+    return [server, await listen(t, server)];
   },
-  async Express() {
+  async Express(t) {
     const app = express();
     app.use((_, response) => {
       response.send(own);
     });
     const server = createServer(app);
-    return [server, await listen(server)];
+    return [server, await listen(t, server)];
   },
-  async Fastify() {
+  async Fastify(t) {
     const app = fastify({ forceCloseConnections: true });
     app.all("*", () => own);
-    after(() => app.close());
+    t.after(() => app.close());
     return [app.server, (await app.listen({ port: 0 })).replace("http://", "")];
   },
 };
 
 for (const [name, start] of Object.entries(applications)) {
-  test(`a node attached to a server of ${name} serves clients and requests below its path`, async () => {
-    const [server, host] = await start();
+  test(`a node attached to a server of ${name} serves clients and requests below its path`, async (t) => {
+    const [server, host] = await start(t);
     node.attach(server);
     const address = `ws://${host}/lattice`;
     const client = await connect<CartFunctions>({ nodes: [address] });
@@ -67,12 +67,15 @@ for (const [name, start] of Object.entries(applications)) {
   });
 }
 
-test("node.fetch answers where a framework has mounted it", async () => {
+test("node.fetch answers where a framework has mounted it", async (t) => {
   const hono = new Hono().get("/", (c) => c.text(own)).all("/grid/*", (c) => node.fetch(c.req.raw));
   const app = express().use("/grid", getRequestListener(node.fetch));
   const handlers = [getRequestListener(hono.fetch), app, getRequestListener(node.fetch)];
   for (const [index, handler] of handlers.entries()) {
-    const host = await listen(createServer((request, response) => void handler(request, response)));
+    const host = await listen(
+      t,
+      createServer((request, response) => void handler(request, response)),
+    );
     const path = `http://${host}/grid/fn/cart/mounted-${index}`;
     const added = await fetch(`${path}/add`, { method: "POST", body: '{"sku":"tea"}' });
     assert.deepEqual([added.status, await added.json()], [200, 1]);
@@ -86,9 +89,9 @@ test("node.fetch answers where a framework has mounted it", async () => {
   }
 });
 
-test("an attached node refuses pages of others, and other machines as long as it knows nobody", async () => {
+test("an attached node refuses pages of others, and other machines as long as it knows nobody", async (t) => {
   const server = createServer((_, response) => response.end(own));
-  const host = await listen(server);
+  const host = await listen(t, server);
   node.attach(server);
   const statusFor = async (headers: Record<string, string>): Promise<number | undefined> => {
     const sent = request(`http://${host}/lattice/fn/cart/ann/count`, { headers }).end();
@@ -101,9 +104,9 @@ test("an attached node refuses pages of others, and other machines as long as it
   assert.notEqual(await statusFor({ origin: `http://${host}` }), 403);
 });
 
-test("upgrades of other paths stay with the application", async () => {
+test("upgrades of other paths stay with the application", async (t) => {
   const server = createServer();
-  const host = await listen(server);
+  const host = await listen(t, server);
   node.attach(server);
   const refused = new WebSocket(`ws://${host}/chat`);
   const [, response] = (await once(refused, "unexpected-response")) as [unknown, IncomingMessage];

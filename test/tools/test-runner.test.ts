@@ -32,6 +32,11 @@ const tests: Readonly<Record<string, string>> = {
   busy: `test("works", () => {
     for (const from = process.cpuUsage(); process.cpuUsage(from).user < 1e6; ) JSON.stringify(process.versions);
   });`,
+  "stray-error":
+    'test("throws", () => new Promise(() => setInterval(assert.fail, 1, "thrown late")));',
+  "stray-rejection": 'test("rejects", () => void Promise.reject(new Error("never awaited")));',
+  untracked: `import { executionAsyncResource } from "node:async_hooks";
+    test("awaits", async () => { await 0; assert.ok(!(executionAsyncResource() instanceof Promise)); });`,
   sleepy: 'test("waits", () => new Promise((resolve) => setTimeout(resolve, 3_000)));',
   drawing: `import fc from "fast-check";
     test("draws", () => console.log("drawn", fc.sample(fc.integer(), 5).join()));`,
@@ -94,6 +99,18 @@ test("fails when a test fails, a file crashes or a file holds no test", () => {
     assert.match(output, new RegExp(`✖ ${folder}/crashing\\.test\\.ts`));
     assert.match(output, new RegExp(`${folder}/empty\\.test\\.ts ran no test`));
   }
+});
+
+test("quick tests do not pay for the tracking of promises", () => {
+  const { status, output } = runTests(["untracked"]);
+  assert.equal(status, 0, output);
+});
+
+test("fails on an error that nothing catches, and shows it", () => {
+  const { status, output } = runTests(["stray"]);
+  assert.equal(status, 1, output);
+  assert.match(output, /thrown late.+no end came of test\/stray-error/s);
+  assert.match(output, /never awaited.+no end came of test\/stray-rejection/s);
 });
 
 test("fails when a test ends its process, and names its file", () => {
