@@ -8,6 +8,7 @@ import {
   discardOperation,
   redeliverOperation,
 } from "../features/failed-sends/failed-send-operations.ts";
+import { pause } from "../platform/pause.ts";
 import { intervene } from "../runtime/calls/interventions.ts";
 import type { Keeper } from "../runtime/keeper.ts";
 import type { Latency } from "../runtime/metering/latencies.ts";
@@ -606,8 +607,6 @@ export class LatticeNode {
   }
 
   #pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      this.#parts.foundation.platform.timers.after(delayMs, resolve);
-    });
+    return pause(this.#parts.foundation.platform.timers, delayMs);
   }
 }

@@ -9,7 +9,7 @@ import type { Shape } from "../../definition/kinds.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
-import { letOthersRun } from "../../platform/pause.ts";
+import { letOthersRun, pause } from "../../platform/pause.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { asCell } from "../../state/crdt/dict-node.ts";
 import { versionField } from "../../state/crdt/field-tag.ts";
@@ -160,9 +160,7 @@ async function committed(reading: Reading, partition: PartitionId): Promise<void
       const message = `partition ${partition} cannot be read: too few of its owners answer`;
       throw new LatticeError("unavailable", message);
     }
-    await new Promise<void>((resolve) => {
-      timers.after(commitPollMs, resolve);
-    });
+    await pause(timers, commitPollMs);
   }
 }
 

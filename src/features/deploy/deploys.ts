@@ -8,6 +8,7 @@ import { isFinal } from "../../membership/member.ts";
 import type { CheckProgress, Impact } from "../../model/deploy-impact.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
+import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { CodeStore } from "./code-store.ts";
 import { definitionsIn, deployPlans, rollbackPlans, type Definitions } from "./impact/plan.ts";
@@ -206,7 +207,7 @@ export class Deploys {
           : ask(this.#runtime, node, "verify", bundle ?? null));
       } catch (error) {
         // A node's links do not all break in the same instant.
-        await new Promise<void>((resolve) => scheduler.after(breakingMs, resolve));
+        await pause(scheduler, breakingMs);
         const isAway =
           !requests.peers.includes(node) || cluster.members.get(node)?.status !== "alive";
         // An absent node fetches the code when it returns.

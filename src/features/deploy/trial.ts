@@ -2,6 +2,7 @@
  * The canary stage of a deploy: monitors the first node that loads a new bundle, before any other
  * node loads it.
  */
+import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Bundle } from "./releases.ts";
 import type { CodeWorld } from "./running-code.ts";
@@ -34,7 +35,7 @@ export async function problemInTrial(
   for (let period = 0; period <= extensionsMax; period++) {
     const bytesBefore = world.residentBytes();
     for (let leftMs = period === 0 ? trialMs : extensionMs; leftMs > 0; leftMs -= lookEveryMs) {
-      await new Promise<void>((resolve) => scheduler.after(lookEveryMs, resolve));
+      await pause(scheduler, lookEveryMs);
       const fault = world.probation.faultOf(bundle);
       if (fault !== undefined) return `would have ended the process: ${fault}`;
     }

@@ -7,6 +7,7 @@ import { isRecord } from "../../definition/checks/options.ts";
 import type { IndexValue, LeftOut, SearchInput, Total } from "../../definition/search.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
+import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { NodeRequest, RequestName } from "../../runtime/operations.ts";
 import { watchFeature } from "../watch/feature.ts";
@@ -157,7 +158,7 @@ export class Searches {
       await this.#round(gathering, shares, isPartial ? until - clock.now() : waitMs);
       if (gathering.missing.length === 0) return gathering;
       if (clock.now() + againMs >= until || !request.isWanted()) break;
-      await this.#pause(againMs);
+      await pause(this.#runtime.scheduler, againMs);
     }
     if (isPartial) return gathering;
     throw unanswered(gathering);
@@ -211,10 +212,6 @@ export class Searches {
     const scanned =
       digest !== undefined && format.speaks(node, listsSince) ? await ask(digest) : null;
     return scanned ?? (await ask(partitions))!;
-  }
-
-  #pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => void this.#runtime.scheduler.after(delayMs, resolve));
   }
 }
 

@@ -2,6 +2,7 @@
  * Measures a node's current load as the difference between two readings of its counters. They are
  * read only on request, and at most once a second.
  */
+import { pause } from "../../platform/pause.ts";
 import type { Usage } from "../../runtime/metering/function-stats.ts";
 import type { Latency } from "../../runtime/metering/latencies.ts";
 import type { Load } from "../../views/views.ts";
@@ -68,7 +69,7 @@ export class LoadGauge {
     const before = recent ?? this.#read();
     if (recent === undefined) {
       this.#isWaiting = true;
-      await new Promise<void>((resolve) => this.#parts.scheduler.after(spanMsMin, resolve));
+      await pause(this.#parts.scheduler, spanMsMin);
       this.#isWaiting = false;
     }
     this.#last = this.#read();

@@ -3,6 +3,7 @@
  * requesting node has already checked the operator's permissions.
  */
 import { valueToJson } from "../../codec/value-json.ts";
+import { pause } from "../../platform/pause.ts";
 import type { FailingHandler } from "../../runtime/metering/handler-failures.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
@@ -161,7 +162,7 @@ function reportersOf(parts: NodeParts, life: Life) {
 async function lackingCountOf(parts: NodeParts): Promise<number> {
   let lacking = [...underReplicated(parts)];
   for (let looks = 1; looks < lackingLooks && lacking.length > 0; looks += 1) {
-    await new Promise<void>((resolve) => parts.scheduler.after(lackingLookMs, resolve));
+    await pause(parts.scheduler, lackingLookMs);
     const still = new Set(underReplicated(parts));
     lacking = lacking.filter((partition) => still.has(partition));
   }

@@ -7,6 +7,7 @@ import { encodeValue } from "../../codec/value-bytes.ts";
 import type { LatticeError } from "../../model/error.ts";
 import { bootOf, type BootId, type NodeId, type PartitionId } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
+import { pause } from "../../platform/pause.ts";
 import type { Timer } from "../../platform/platform.ts";
 import type { Journal } from "../../replication/copy/journal.ts";
 import type { Replay } from "../../replication/copy/replay.ts";
@@ -301,9 +302,7 @@ export class NodeDisk {
   async ownerSynced(isWanted: () => boolean): Promise<boolean> {
     const mark = this.#ownerMark;
     while (this.#syncedMark < mark && this.failure === undefined && isWanted()) {
-      await new Promise<void>((resolve) => {
-        this.#options.platform.timers.after(1, resolve);
-      });
+      await pause(this.#options.platform.timers, 1);
     }
     return this.#syncedMark >= mark && this.failure === undefined;
   }

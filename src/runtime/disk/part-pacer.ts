@@ -3,6 +3,7 @@
  * one is written, so a durable call waits for at most two rounds, however large a partition image
  * is.
  */
+import { pause } from "../../platform/pause.ts";
 import type { Timers } from "../../platform/platform.ts";
 import type { DiskLog } from "../../storage/disk-log.ts";
 import type { PartitionJournal } from "./partition-journal.ts";
@@ -59,7 +60,7 @@ export class PartPacer {
   async #run(): Promise<void> {
     let roundMark = 0;
     while (!this.isIdle) {
-      await new Promise<void>((resolve) => void this.#timers.after(pollMs, resolve));
+      await pause(this.#timers, pollMs);
       if (this.#log.isWaiting(roundMark)) continue;
       try {
         this.#writeRound();

@@ -5,6 +5,7 @@
 import type { CheckProgress, FindingType, Impact } from "../../../model/deploy-impact.ts";
 import type { LatticeError } from "../../../model/error.ts";
 import type { NodeId } from "../../../model/ids.ts";
+import { pause } from "../../../platform/pause.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import { ask } from "../requests.ts";
 import type { Cursor } from "./examine-keys.ts";
@@ -109,7 +110,7 @@ class FunctionSurvey {
     const { usualMs, mostMs, patienceMs } = this.#effort;
     const beganAt = platform.clock.now();
     for (let idleMs = 0; nodes.length > 0 && idleMs <= patienceMs;) {
-      if (idleMs > 0) await new Promise<void>((resolve) => scheduler.after(retryMs, resolve));
+      if (idleMs > 0) await pause(scheduler, retryMs);
       const [keyCount, cursorCount] = [this.#keyCount, this.#cursors.length];
       for (const node of nodes) {
         yield await this.#ask(node);
