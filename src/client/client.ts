@@ -40,7 +40,7 @@ import {
   type ConnectOptions,
   type ConnectSettings,
 } from "./connect-options.ts";
-import type { LinkEnd, NodeLink } from "./node-link.ts";
+import type { NodeLink } from "./node-link.ts";
 import { NodeLinks, type NodeLinksEvents } from "./node-links.ts";
 import { searcherOf } from "./searcher.ts";
 import { Watches } from "./watches.ts";
@@ -369,8 +369,8 @@ export class Connection implements NodeLinksEvents {
     this.#caller.drained(link);
   }
 
-  ended(link: NodeLink, end: LinkEnd): void {
-    if (end.refused !== undefined) this.#refused(link, end.refused);
+  ended(link: NodeLink, refused: RefusedMessage | undefined): void {
+    if (refused !== undefined) this.#refused(link, refused);
     if (this.#opening !== undefined) this.#giveUpIfHopeless();
     this.#watches.linkEnded(link);
     this.#caller.linkEnded(link);

@@ -65,13 +65,7 @@ export interface LinkOwner {
   changed(link: NodeLink): void;
   /** Called when a link that was full can take calls again. */
   drained(link: NodeLink): void;
-  ended(link: NodeLink, end: LinkEnd): void;
-}
-
-export interface LinkEnd {
-  /** Whether the link had completed its handshake before it ended. */
-  readonly wasReady: boolean;
-  readonly refused: RefusedMessage | undefined;
+  ended(link: NodeLink, refused: RefusedMessage | undefined): void;
 }
 
 type State = "idle" | "opening" | "ready" | "resting" | "closed";
@@ -407,17 +401,17 @@ export class NodeLink {
     this.#pulse = undefined;
     this.#channel = undefined;
     if (this.#state === "closed") {
-      this.#owner.ended(this, { wasReady: false, refused: undefined });
+      this.#owner.ended(this, undefined);
       return;
     }
-    const end: LinkEnd = { wasReady: this.#state === "ready", refused: this.#refused };
+    const refused = this.#refused;
     if (this.problem === "") this.problem = `${reason.type} (${describe(code, reason)})`;
     this.#refused = undefined;
     this.#isLeaving = false;
     this.#isBlocked = false;
     this.inFlightCount = 0;
     this.#rest();
-    this.#owner.ended(this, end);
+    this.#owner.ended(this, refused);
   }
 
   #rest(): void {

@@ -8,9 +8,9 @@ import type { Platform } from "../platform/platform.ts";
 import type { RoutingTable } from "../routing/routing-table.ts";
 import { chooseReader, chooseTarget, standings } from "../routing/target.ts";
 import type { Transport } from "../transport/transport.ts";
-import type { Message, WelcomeMessage } from "../wire/messages.ts";
+import type { Message, RefusedMessage, WelcomeMessage } from "../wire/messages.ts";
 import type { Credentials } from "./connect-options.ts";
-import { NodeLink, type LinkEnd, type LinkOwner } from "./node-link.ts";
+import { NodeLink, type LinkOwner } from "./node-link.ts";
 
 /** The maximum number of links per client. Calls to further nodes are forwarded. */
 const maxLinks = 128;
@@ -36,7 +36,7 @@ export interface NodeLinksEvents {
   /** Called when the available routes have changed, so that waiting calls can be routed again. */
   routesChanged(): void;
   drained(link: NodeLink): void;
-  ended(link: NodeLink, end: LinkEnd): void;
+  ended(link: NodeLink, refused: RefusedMessage | undefined): void;
 }
 
 export class NodeLinks implements LinkOwner {
@@ -67,10 +67,6 @@ export class NodeLinks implements LinkOwner {
     for (const address of options.nodes) {
       this.#byAddress.set(address, new NodeLink(this, address));
     }
-  }
-
-  get all(): Iterable<NodeLink> {
-    return this.#byAddress.values();
   }
 
   /** Whether any node can be called now. */
@@ -221,13 +217,13 @@ export class NodeLinks implements LinkOwner {
     this.#options.events.routesChanged();
   }
 
-  ended(link: NodeLink, end: LinkEnd): void {
+  ended(link: NodeLink, refused: RefusedMessage | undefined): void {
     if (this.#isClosed) {
       this.#settleClose();
       return;
     }
     this.#remap();
-    this.#options.events.ended(link, end);
+    this.#options.events.ended(link, refused);
     this.#keepOneOpen();
     this.#options.events.routesChanged();
   }

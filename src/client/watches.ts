@@ -74,10 +74,6 @@ export class Watches {
     this.#options = options;
   }
 
-  get count(): number {
-    return this.#sessions.size;
-  }
-
   /** Returns an iterable for a watch. Each loop over it has a subscription of its own. */
   readonly watch = (request: HandleWatch): Watch<unknown> => {
     const loops = new Set<WatchSession>();

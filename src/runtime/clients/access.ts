@@ -60,8 +60,6 @@ export class Access {
   /** The token that authenticates this node's own watches, here and on its peers. */
   readonly ownToken: string;
   readonly #peerTokens = new Map<NodeId, string>();
-  /** The number of failed authentications since the node started. */
-  refusedCount = 0;
 
   constructor(
     authenticate: Authenticate | undefined,
@@ -104,7 +102,6 @@ export class Access {
       if ((principal.expiresAt ?? Infinity) > this.#platform.clock.wallNow()) return principal;
       throw new LatticeError("unauthenticated", "these credentials have expired: get new ones");
     } catch (error) {
-      this.refusedCount += 1;
       if (error instanceof LatticeError && error.code === "unauthenticated") throw error;
       if (isPassing(error)) throw this.#tryAgain(error);
       this.#platform.logger.error("the function `auth` failed", { error });

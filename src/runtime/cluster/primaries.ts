@@ -33,11 +33,6 @@ export class Primaries {
     this.#options = options;
   }
 
-  /** The number of partitions that this process currently leads. */
-  get count(): number {
-    return this.#led.size;
-  }
-
   lead(partition: PartitionId, term: number): void {
     this.#led.set(partition, term);
     this.#learn(partition, this.#options.self, term);

@@ -81,7 +81,6 @@ export class OutboxDelivery {
   #bytes = 0;
   #deliveredCount = 0;
   #redeliveredCount = 0;
-  #refusedCount = 0;
 
   constructor(platform: Pick<Platform, "timers" | "random">, port: OutboxPort) {
     this.#platform = platform;
@@ -110,10 +109,6 @@ export class OutboxDelivery {
   /** The number of delivery attempts that were retries. */
   get redeliveredCount(): number {
     return this.#redeliveredCount;
-  }
-
-  get refusedCount(): number {
-    return this.#refusedCount;
   }
 
   /** Yields the entities that have calls to deliver. */
@@ -252,17 +247,12 @@ export class OutboxDelivery {
     for (const [index, error] of ends.entries()) {
       const entry = entries[index]!;
       if (error === undefined) this.#deliveredCount += 1;
-      else this.#refuse(sender, { entry, error });
+      else this.#port.refused(sender, { entry, error });
       sender.confirmations.add(entry, error);
     }
     return entries.findLast(
       (entry, index) => ends[index] !== undefined && sender.pending.has(entry),
     );
-  }
-
-  #refuse(sender: Sender, refused: RefusedSend): void {
-    this.#refusedCount += 1;
-    this.#port.refused(sender, refused);
   }
 }
 

@@ -108,10 +108,6 @@ export class Registry {
     return gone.length > 0;
   }
 
-  get size(): number {
-    return this.#functions.size;
-  }
-
   /** The names of this node's functions, in the order in which they were registered. */
   get names(): readonly string[] {
     return [...this.#functions.keys()];

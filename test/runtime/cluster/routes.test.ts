@@ -165,7 +165,6 @@ void test("what a node begins to lead is told at once, and what follows soon in 
   primaries.lead(2, 5);
   primaries.lead(3, 6);
   primaries.resign(2);
-  assert.equal(primaries.count, 2);
   await time.sleep(1);
   assert.deepEqual(told, [
     {

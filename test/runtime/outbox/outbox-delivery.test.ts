@@ -164,7 +164,6 @@ test("a final refusal is reported, and the next call goes on once it is committe
   assert.deepEqual([s.open, s.refusals], [[], ["1 handler_error"]]);
   await s.time.run();
   assert.deepEqual([s.confirms[0]?.ids, s.confirms[0]?.refused], [[1], 1]);
-  assert.equal(s.delivery.refusedCount, 1);
   s.update(partition, sender, [entry(2)]);
   assert.deepEqual(s.open, ["cart/alice main 2"]);
 });

@@ -16,7 +16,7 @@ test("functions are found by name, and named by their definition", () => {
   assert.equal(registry.operation("cart", "total").isQuery, true);
   assert.equal(registry.operation("cart", "add").isQuery, false);
   assert.deepEqual(
-    [registry.has("shop"), registry.has("toString"), registry.size],
+    [registry.has("shop"), registry.has("toString"), registry.names.length],
     [true, false, 2],
   );
 });

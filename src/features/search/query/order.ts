@@ -46,15 +46,10 @@ export function compareToPrefix(text: string, prefix: string): number {
   return text.startsWith(prefix) ? 0 : compareTexts(text, prefix);
 }
 
-/** Finds by binary search the first index at which `holds` is true, or `to` if there is none. */
-export function bisect<T>(
-  list: readonly T[],
-  holds: (item: T, place: number) => boolean,
-  from = 0,
-  to = list.length,
-): number {
-  let low = from;
-  let high = to;
+/** Finds by binary search the first index at which `holds` is true, or else the list's length. */
+export function bisect<T>(list: readonly T[], holds: (item: T, place: number) => boolean): number {
+  let low = 0;
+  let high = list.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (holds(list[middle]!, middle)) high = middle;
