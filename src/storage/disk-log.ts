@@ -108,8 +108,6 @@ interface Replacement {
   readonly older: readonly string[];
   /** The address at which the new log begins. */
   readonly address: number;
-  /** The folder name under which the old log is kept; `undefined` to delete it. */
-  readonly asideName: string | undefined;
 }
 
 export class DiskLog {
@@ -340,10 +338,9 @@ export class DiskLog {
    * Starts a new log after a failure; retry it periodically. Once all images that `nextImage` names
    * are on disk, the new log replaces the old one. Until then nothing is reported as synced, and a
    * crash restores the old log. It first waits for any write in progress.
-   * @param options.keepOld sets the old log aside instead of removing it
    * @throws the failure, if its cause persists
    */
-  async restart({ keepOld = false }: { readonly keepOld?: boolean } = {}): Promise<void> {
+  async restart(): Promise<void> {
     const { folder, platform } = this.#options;
     assert(this.#isRead, "a log is restarted that was not read");
     this.#stop();
@@ -361,8 +358,7 @@ export class DiskLog {
       }
       const { current: old, unused: name } = logs;
       const oldSegments = old === undefined ? [] : await findSegments(folder, old);
-      const asideName = keepOld ? logs.asideName(platform.clock.wallNow()) : undefined;
-      this.#replacement = { name, old, oldSegments, older, address: nextAddress, asideName };
+      this.#replacement = { name, old, oldSegments, older, address: nextAddress };
     } catch (error) {
       this.#failure = storageFailure(folder.path, error);
       throw this.#failure;
@@ -508,9 +504,7 @@ export class DiskLog {
     this.#cleaning.replaced();
     this.#synced.retire(by.address, by.oldSegments, async () => {
       for (const log of by.older) await folder.remove(log);
-      if (by.old === undefined) return;
-      if (by.asideName === undefined) await folder.remove(by.old);
-      else await folder.rename(by.old, by.asideName);
+      if (by.old !== undefined) await folder.remove(by.old);
     });
   }
 

@@ -330,19 +330,6 @@ test("until a new log is complete, the old one counts after a crash", async () =
   assert.deepEqual(stage.names, ["log-1"]);
 });
 
-test("an old log that another one replaces can be kept", async () => {
-  const stage = new Stage();
-  const { time } = stage;
-  const registers = await stage.started();
-  registers.change(1);
-  await time.sleep(100);
-  await time.settled(registers.log.restart({ keepOld: true }));
-  await registers.writeImages();
-  await time.sleep(100);
-  assert.deepEqual(registers.synced, registers.values);
-  assert.deepEqual(stage.names, ["aside-2026-01-01", "log-2"]);
-});
-
 test("a log that was deleted is noticed, although its file takes writes as before", async () => {
   const stage = new Stage();
   const registers = await stage.started();
