@@ -74,7 +74,7 @@ const ofNode: Metrics<NodeFigures> = {
     ({ disk }) => Number(disk?.problem !== undefined),
   ],
   bucket_failing: [
-    "1 while the bucket is further behind than it should be",
+    "1 while the bucket is too far behind, saving is blocked, or not all nodes have the same bucket",
     ({ bucket }) => Number(bucket?.problem !== undefined),
   ],
   held: [
