@@ -22,7 +22,7 @@ export function HandlerFailures({ name }: { readonly name: string }) {
   const words = name === "" ? [] : [name];
   return (
     <>
-      <Card title={name === "" ? "Refusals and errors" : `Refusals and errors to ${name}`}>
+      <Card title={name === "" ? "Refusals and errors" : `Refusals and errors of ${name}`}>
         <Shown asked={useView("failures", ...words)}>{(view) => <Handlers view={view} />}</Shown>
       </Card>
       <Elsewhere words={["failures", ...words]} path={pathOf("admin", "failures", ...words)} />
