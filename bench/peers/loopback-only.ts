@@ -5,14 +5,9 @@
 import { spawnSync } from "node:child_process";
 import { networkInterfaces } from "node:os";
 
-const inNamespace = [
-  "--map-root-user",
-  "--net",
-  "sh",
-  "-c",
-  'ip link set lo up && exec "$@"',
-  "sh",
-];
+/** The user stays the same, because PostgreSQL refuses to run as root even in a namespace. */
+const asSameUser = process.getuid?.() === 0 ? [] : ["--map-current-user", "--keep-caps"];
+const inNamespace = [...asSameUser, "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"];
 
 export function isLoopbackOnly(): boolean {
   return Object.values(networkInterfaces()).every((list = []) => list.every((one) => one.internal));

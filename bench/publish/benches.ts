@@ -1,4 +1,6 @@
 /** The benches whose figures are published. No subject is measured under the same load twice. */
+import { cartsBench } from "../cluster/carts/bench.ts";
+import { realworldBench } from "../cluster/realworld/bench.ts";
 import { flowBench } from "../cluster/flow-bench.ts";
 import { durableSteps, inMemory, onDisk } from "../cluster/peer-benches.ts";
 import { atPlaces, everyPlace, type ClusterBench } from "../lib/cluster-bench.ts";
@@ -21,4 +23,6 @@ export const publishedBenches: readonly ClusterBench[] = [
   { ...onDisk, deadlineS: 230 },
   { ...durableSteps, deadlineS: 295 },
   { ...threeCopies, deadlineS: 560 },
+  { ...cartsBench, deadlineS: 700 },
+  { ...realworldBench, deadlineS: 870 },
 ];

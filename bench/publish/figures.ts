@@ -1,4 +1,6 @@
 /** The tables of the README and of the page on performance, made from the report of one run. */
+import { cartCalls } from "../cluster/carts/data.ts";
+import { endpoints } from "../cluster/realworld/data.ts";
 import { flowTargets } from "../cluster/flow-bench.ts";
 import type { Place } from "../lib/cluster-bench.ts";
 import { table } from "../lib/markdown.ts";
@@ -63,6 +65,11 @@ const comparisons: readonly (readonly [peer: string, setup: string, SubjectName,
   ["Restate", "one server, on disk, task steps", "one-durable-stepping", "restate-stepping"],
 ];
 
+type Pair = readonly [ours: SubjectName, theirs: SubjectName];
+const site: Pair = ["realworld", "realworld-postgres"];
+const cartsByClient: Pair = ["carts", "carts-in-redis"];
+const cartsByHttp: Pair = ["carts-by-http", "carts-in-redis"];
+
 /** Replaces what stands between each `<!-- figures: NAME -->` and the next `<!-- end -->`. */
 export function withFigures(page: string, report: Report): string {
   return page.replace(
@@ -79,6 +86,9 @@ function figures(name: string, report: Report): string {
     .filter(({ measurements }) => measurements.every(({ callsPerS }) => callsPerS > 0));
   if (name === "headline") return ratioTable(rows, (ratios) => `${twoDigits(median(ratios))} ×`);
   if (name === "ratios") return ratioTable(rows, (ratios) => withRange(median(ratios), ratios));
+  if (name === "real-work") return realWorkTable(rows);
+  if (name === "application") return applicationTable(rows);
+  if (name === "carts") return cartTable(rows);
   if (name === "flow") return flowTable(rows);
   if (name === "run") return describeRun(report);
   const labels = systems[name];
@@ -110,18 +120,84 @@ function ratioTable(rows: Rows, show: (ratios: number[]) => string): string {
   });
 }
 
+function realWorkTable(rows: Rows): string {
+  const [postgres, redis, add] = [
+    "Node.js and PostgreSQL",
+    "Node.js and Redis",
+    "add to a map of 20",
+  ];
+  return table({
+    head: ["work", "compared with", "per processor second"],
+    rows: [
+      ["a blogging site: a mix of requests", postgres, efficiency(rows, site, "mix")],
+      ["the same site: an author's articles", postgres, efficiency(rows, site, "by author")],
+      [
+        "add to a cart of 20 lines, through the client",
+        redis,
+        efficiency(rows, cartsByClient, add),
+      ],
+      ["the same over HTTP", redis, efficiency(rows, cartsByHttp, add)],
+    ],
+  });
+}
+
+function applicationTable(rows: Rows): string {
+  return table({
+    head: ["request", "Latticework", "PostgreSQL", "per processor second"],
+    rows: ["mix", ...Object.keys(endpoints)].map((operation) => [
+      operation,
+      ...site.map((subject) => rateAt(rows, subject, operation)),
+      efficiency(rows, site, operation),
+    ]),
+  });
+}
+
+function cartTable(rows: Rows): string {
+  return table({
+    head: ["call", "Redis", "client", "per processor second", "HTTP", "per processor second"],
+    rows: Object.keys(cartCalls).map((operation) => [
+      operation,
+      rateAt(rows, "carts-in-redis", operation),
+      ...[cartsByClient, cartsByHttp].flatMap((pair) => [
+        rateAt(rows, pair[0], operation),
+        efficiency(rows, pair, operation),
+      ]),
+    ]),
+  });
+}
+
+/** Our calls per second of the servers' processor time, divided by theirs. */
+function efficiency(rows: Rows, pair: Pair, operation: string): string {
+  const [ours, theirs] = pair.map((subject) => rowAt(rows, subject, operation)?.measurements);
+  if (ours === undefined || theirs === undefined) return missing;
+  const ratios = ours.map((own, index) => theirs[index]!.serverUsPerCall / own.serverUsPerCall);
+  return withRange(median(ratios), ratios);
+}
+
+function rateAt(rows: Rows, subject: SubjectName, operation: string): string {
+  const row = rowAt(rows, subject, operation);
+  return row === undefined ? missing : rate(row);
+}
+
+function rowAt(rows: Rows, name: SubjectName, operation: string): ClusterRow | undefined {
+  return rows.find(
+    ({ subject, load }) =>
+      subject === name && load.type === "closed" && load.operation === operation,
+  );
+}
+
 function flowTable(rows: Rows): string {
   return table({
-    head: ["", "measured", "plain calls", "ratio", "our aim"],
+    head: ["", "measured", "plain calls", "ratio"],
     rows: flowTargets.map((target) => {
       const figure = (place: Place): string => {
         const row = cellAt(place, rows);
         if (row === undefined) return missing;
         return target.measured === "callsPerS" ? rate(row) : time(row.serverUsPerCall);
       };
-      const { says, value, spread = [], wanted, verdict } = judge(target, rows, Infinity);
+      const { says, value, spread = [] } = judge(target, rows, Infinity);
       const ratio = value === undefined ? "" : withRange(value, spread);
-      return [says, figure(target.of), figure(target.to), ratio, `${wanted}, ${verdict}`];
+      return [says, figure(target.of), figure(target.to), ratio];
     }),
   });
 }
