@@ -3,6 +3,7 @@
  * while it holds messages. The board of connectors would be cheaper to read, but it lacks a key for
  * half a minute after a failover, and in a held cluster.
  */
+import type { Handle } from "../../definition/calling/handle.ts";
 import { connectorKindOf } from "../../definition/connector.ts";
 import type { FunctionDefinition } from "../../definition/function-definition.ts";
 import type { Shape } from "../../definition/kinds.ts";
@@ -29,7 +30,7 @@ type Sink = FunctionDefinition<
   { readonly status: (ctx: never) => { readonly setAside?: number; readonly problem: string } }
 >;
 
-export function sinkOf(node: LatticeNode, name: EntityName) {
+export function sinkOf(node: LatticeNode, name: EntityName): Handle<Sink> {
   const { functionName, key } = splitEntityName(name);
   return node.get<Sink>(functionName, key);
 }
