@@ -5,10 +5,12 @@
 import { encodeValue } from "../codec/value-bytes.ts";
 import { operationNotFound } from "../definition/calling/handle.ts";
 import { didYouMean, quote } from "../definition/checks/known-names.ts";
+import { DataError } from "../model/data-error.ts";
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
 import { holderOperation, isReading, searchOperation } from "../model/readings.ts";
 import { checkValue } from "../model/value-check.ts";
+import type { Value } from "../model/value.ts";
 import type { RoutingTable } from "../routing/routing-table.ts";
 import type { CatalogueEntry } from "../wire/messages.ts";
 
@@ -57,7 +59,7 @@ export function isQuery(entry: CatalogueEntry, operation: string): boolean {
  */
 export function encodeInput(entry: CatalogueEntry, operation: string, input: unknown): Uint8Array {
   if (input === undefined) return noInput;
-  const bytes = encodeValue(checkValue(input, "input"));
+  const bytes = encodeValue(checkInput(input));
   if (bytes.length <= limits.clientPayloadBytesMax) return bytes;
   throw new LatticeError(
     "too_large",
@@ -65,4 +67,12 @@ export function encodeInput(entry: CatalogueEntry, operation: string, input: unk
       `${limits.clientPayloadBytesMax} are allowed; send it in parts`,
     { function: entry.name },
   );
+}
+
+function checkInput(input: unknown): Value {
+  try {
+    return checkValue(input, "input");
+  } catch (error) {
+    throw DataError.is(error) ? error.withIssues() : error;
+  }
 }

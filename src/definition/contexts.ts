@@ -342,9 +342,16 @@ export type StatelessContext = StatelessQueryContext &
 
 /**
  * The type of `ctx.fail`, which ends the run immediately by throwing an error with this code,
- * message and data.
+ * message and data. The data must be a value; Zod's `issues` are accepted although their type is wider.
  */
-export type Fail = (code: RefusalCode, message: string, data?: Value) => never;
+export type Fail = {
+  // As a method, this type also accepts a user's function whose `data` is only a `Value`.
+  fail(
+    code: RefusalCode,
+    message: string,
+    data?: Value | { issues: readonly { message: string; path: PropertyKey[] }[] },
+  ): never;
+}["fail"];
 
 /** Who made the call, as far as known. */
 export type Caller = (

@@ -1,4 +1,4 @@
-import { LatticeError, type ErrorCode } from "./error.ts";
+import { LatticeError, withDetails, type ErrorCode, type InputIssue } from "./error.ts";
 
 /**
  * An error about an invalid key, value or state change. Its message begins with the path to the
@@ -7,14 +7,17 @@ import { LatticeError, type ErrorCode } from "./error.ts";
  */
 export class DataError extends LatticeError {
   readonly #problem: string;
+  readonly #path: InputIssue["path"] | undefined;
 
   constructor(
     code: Extract<ErrorCode, "invalid_argument" | "too_large">,
     place: string | undefined,
     problem: string,
+    path?: InputIssue["path"],
   ) {
     super(code, place === undefined ? problem : `${place}: ${problem}`);
     this.#problem = problem;
+    this.#path = path;
   }
 
   /** Whether a thrown value is a `DataError`. The check triggers no getters or proxy traps. */
@@ -25,5 +28,12 @@ export class DataError extends LatticeError {
   /** What is wrong with the data and how to fix it, without quoting the data or its path. */
   get problem(): string {
     return this.#problem;
+  }
+
+  /** Returns the error with its path as `issues`. Only the author of the data may see them. */
+  withIssues(): LatticeError {
+    if (this.#path === undefined) return this;
+    const issues = [{ path: this.#path, message: this.#problem }];
+    return withDetails(this, { data: { issues, issueCount: 1 } });
   }
 }

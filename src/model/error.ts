@@ -108,13 +108,16 @@ export class LatticeError extends Error {
     this.call = details.call;
     this.data = details.data;
     const { issues } = Object(details.data) as { readonly issues?: unknown };
-    if (Array.isArray(issues) && issues.every(isIssue)) this.issues = issues;
+    if (Array.isArray(issues) && issues.every(isIssue))
+      this.issues = issues.map((issue) => ({ ...issue, path: issue.path ?? [] }));
     observer?.(this);
   }
 }
 
-function isIssue(issue: Partial<InputIssue> | null): issue is InputIssue {
-  return Array.isArray(issue?.path) && typeof issue.message === "string";
+function isIssue(
+  issue: Partial<InputIssue> | null,
+): issue is Partial<InputIssue> & { message: string } {
+  return typeof issue?.message === "string" && Array.isArray(issue.path ?? []);
 }
 
 /**

@@ -188,12 +188,13 @@ function adviceFor(name: string): string {
 const anyTypedArray = Object.getPrototypeOf(Uint8Array.prototype) as object;
 
 /** Whether `value` is a `Uint8Array`, including one from another realm, such as jsdom's. */
-function isBytes(value: object): value is Uint8Array {
+export function isBytes(value: unknown): value is Uint8Array {
   if (!ArrayBuffer.isView(value)) return false;
   return Reflect.get(anyTypedArray, Symbol.toStringTag, value) === "Uint8Array";
 }
 
-function plainBytes(bytes: Uint8Array): Uint8Array {
+/** Returns a `Uint8Array` of this realm over the same memory. */
+export function plainBytes(bytes: Uint8Array): Uint8Array {
   if (Object.getPrototypeOf(bytes) === Uint8Array.prototype) return bytes;
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
@@ -223,7 +224,7 @@ function refuseDepth(walk: Walk, value: object): never {
 }
 
 function refuse(walk: Walk, problem: string): never {
-  throw new DataError("invalid_argument", spell(walk), problem);
+  throw new DataError("invalid_argument", spell(walk), problem, walk.keys);
 }
 
 /**

@@ -105,3 +105,22 @@ test("data of another shape gives no issues", () => {
   ])
     assert.ok(!("issues" in new LatticeError("invalid_argument", "no", { data })));
 });
+
+test("an input that is no value, and a handler's own findings, have issues too", async () => {
+  const form = defineFunction({
+    handlers: {
+      parse: (ctx, input: { tags: number[] }) =>
+        ctx.fail("invalid_argument", "no", { issues: zod.safeParse(input).error!.issues }),
+      refuse: (ctx) => ctx.fail("invalid_argument", "no", { issues: [{ message: "closed" }] }),
+    },
+  });
+  await using cluster = await createTestCluster({ functions: { form }, partitions: 8 });
+  const handle = cluster.client.get("form", "a");
+  await assert.rejects(handle.parse({ tags: [1, NaN] }), {
+    message: "input.tags[1]: NaN is not a value",
+    issues: [{ path: ["tags", 1], message: "NaN is not a value" }],
+  });
+  const { issues } = await refusalOf(() => handle.parse({ tags: [] }));
+  assert.deepEqual(issues?.[0]?.path, ["name"]);
+  await assert.rejects(handle.refuse(), { issues: [{ path: [], message: "closed" }] });
+});
