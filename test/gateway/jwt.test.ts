@@ -1,8 +1,9 @@
 /** `jwtAuth` with the keys, clocks and key sets that issuers have. */
 import assert from "node:assert/strict";
-import { generateKeyPairSync, type KeyObject } from "node:crypto";
+import { createSecretKey, generateKeyPairSync, type KeyObject } from "node:crypto";
 import { createServer } from "node:http";
 import { test } from "node:test";
+import { runInNewContext } from "node:vm";
 import { SignJWT } from "jose";
 import { jwtAuth, type Authenticate, type JwtOptions } from "../../src/entry/node.ts";
 import { tokenBytesMax, VerifiedTokens } from "../../src/gateway/auth/verified-tokens.ts";
@@ -183,4 +184,14 @@ test("only so many tokens are remembered", () => {
   for (const token of tokens) verified.add(token, "keys", {});
   assert.equal(verified.claimsOf(tokens[0]!, "keys"), undefined);
   assert.deepEqual(verified.claimsOf(tokens[2]!, "keys"), {});
+});
+
+test("a secret works when bytes come from another realm, as under jsdom", async (t) => {
+  const foreign = (runInNewContext("Uint8Array") as typeof Uint8Array).from(bytesOf(secret));
+  const encode = t.mock.method(TextEncoder.prototype, "encode", () => foreign);
+  const object = createSecretKey(foreign);
+  t.mock.method(object, "export", () => foreign);
+  const auths = [secret, foreign, object].map((key) => jwtAuth({ key, audience: "app" }));
+  encode.mock.restore();
+  for (const auth of auths) assert.equal(await outcome(auth, sign(bytesOf(secret))), "ann");
 });

@@ -1,5 +1,6 @@
 /** Parses the `key` option of `jwtAuth`, which is often a string from an environment variable. */
 import { invalid } from "../../definition/checks/options.ts";
+import { isBytes, plainBytes } from "../../model/value-check.ts";
 import { publicKeyOf } from "../../platform/node/public-key.ts";
 
 /**
@@ -18,23 +19,31 @@ const kinds = "the URL of a key set (JWKS), a public key, or a shared secret";
 
 /**
  * Validates a key, and parses it if it is text.
+ * A secret becomes bytes of this realm, as `jose` demands.
  * @throws LatticeError `invalid_argument`, whose message never quotes the key
  */
 export function checkJwtKey(key: unknown): JwtKey {
   if (typeof key === "string") return keyOfText(key);
-  if (key instanceof Uint8Array) {
+  if (isBytes(key)) {
     // As a secret, a public key would let everybody who has it sign tokens.
     const text = new TextDecoder().decode(key);
-    return text.includes(pemMark) ? keyOfPem(text) : key;
+    return text.includes(pemMark) ? keyOfPem(text) : plainBytes(key);
   }
+  if (isSecretObject(key)) return plainBytes(key.export());
   if (typeof key === "object" && key !== null) return key as JwtKey;
   throw invalid("jwtAuth", `key must be ${kinds}, got ${key === null ? "null" : typeof key}`);
+}
+
+/** Whether `key` is a secret `KeyObject`, whose bytes `jose` would export in Node's realm. */
+function isSecretObject(key: unknown): key is { export(): Uint8Array } {
+  const parts = Object(key) as { readonly type?: unknown; readonly export?: unknown };
+  return parts.type === "secret" && typeof parts.export === "function";
 }
 
 function keyOfText(text: string): JwtKey {
   if (text.includes(pemMark)) return keyOfPem(text);
   if (/^\s*https?:\/\//i.test(text) && URL.canParse(text)) return new URL(text);
-  const bytes = new TextEncoder().encode(text);
+  const bytes = plainBytes(new TextEncoder().encode(text));
   // JSON, URLs, file names and base64-encoded public keys are not secrets.
   const looksPublic = /^\s*(\{|MII[A-Z]|MFkw|MCow)|:\/\/|\/\.well-known\/|\.(json|pem|crt|pub)\s*$/;
   if (bytes.length >= secretBytesMin && !looksPublic.test(text)) return bytes;
