@@ -12,7 +12,12 @@ export function App({ username }: { username: string }) {
   const { connected } = useConnection();
   const overview = useWatch((client) => client.get("home", username).watch("overview"));
   useEffect(() => signOutIfExpired(overview.error), [overview.error]);
-  if (!overview.value) return <Placeholder {...overview} />;
+  if (!overview.value)
+    return (
+      <main>
+        <Placeholder title="Cannot open the tracker" {...overview} />
+      </main>
+    );
 
   const { me, teams } = overview.value;
   return (

@@ -22,10 +22,20 @@ export function messageOf(error: Error): string {
 }
 
 /** Stands in for a watch that has no value, because it is loading or has failed. */
-export function Placeholder({ error, retry }: { error?: Error | undefined; retry: () => void }) {
+export function Placeholder({
+  title,
+  error,
+  retry,
+}: {
+  /** The heading of an error that fills the screen. */
+  title?: string;
+  error?: Error | undefined;
+  retry: () => void;
+}) {
   if (!error) return <p className="notice loading">Loading…</p>;
   return (
     <div className="notice">
+      {title && <h1>{title}</h1>}
       <p role="alert">{messageOf(error)}</p>
       <button onClick={retry}>Try again</button>
     </div>

@@ -11,7 +11,7 @@ type TeamProps = { team: string; me: Profile };
 export function Team({ team, me }: TeamProps) {
   const { number } = useRoute();
   const about = useWatch((client) => client.get("team", team).watch("about"));
-  if (!about.value) return <Placeholder {...about} />;
+  if (!about.value) return <Placeholder title="Cannot open this team" {...about} />;
   return (
     <div className="team">
       <h1>{about.value.name}</h1>
