@@ -4,9 +4,11 @@ import {
   createElement,
   useCallback,
   useContext,
+  useEffect,
   useInsertionEffect,
   useMemo,
   useRef,
+  useState,
   useSyncExternalStore,
   type ReactElement,
   type ReactNode,
@@ -24,6 +26,7 @@ import {
   watchStore,
   type PagesSource,
   type PagesState,
+  type PagesStore,
   type WatchSource,
   type WatchState,
   type WatchStore,
@@ -32,7 +35,7 @@ import {
 export interface WatchOptions<T> {
   /** Keeps the last value while the watch for a new input is `loading`. @default false */
   readonly keepPrevious?: boolean | undefined;
-  /** The value on the server, and while the component's first watch is `loading`. */
+  /** The value on the server, and while the watch that it came with is `loading`. */
   readonly initial?: T | undefined;
 }
 
@@ -53,6 +56,8 @@ export type PagesResult<P extends LivePage> = WatchResult<P> & {
 export interface CallResult<A extends unknown[], R> extends CallState {
   /** Makes the call. It rejects on failure, which need not be handled, as `error` has it. */
   readonly call: (...args: A) => Promise<R>;
+  /** Clears `error`. Pending calls go on. */
+  readonly reset: () => void;
 }
 
 /** The hooks for the functions `F`. They throw `failed_precondition` outside their provider. */
@@ -110,8 +115,7 @@ export function createHooks<F>(): Hooks<F> {
         ...state,
         items: state.value?.items ?? noItems,
         hasMore: Boolean(state.value?.cursor),
-        isLoadingMore: state.isLoadingMore ?? false,
-        loadMore: store.loadMore,
+        ...useLoadMore(store, state),
       };
     },
     useCall: (send, options) => useCallState(useClient(), send, options?.optimistic),
@@ -134,18 +138,61 @@ function useWatchState<T>(
   { keepPrevious = false, initial }: WatchOptions<T> = {},
 ): PagesState<T> & WatchResult<T> {
   let state = useSyncExternalStore(store.subscribe, store.get, () => loading as PagesState<T>);
-  // What the component last showed, from its first render with a client on.
-  const shown = useRef<{ client: unknown; id: string; value: T | undefined }>(undefined);
-  if (state.status === "loading") {
-    const last = shown.current;
-    if (last === undefined) state = { ...state, value: initial };
-    else if (last.client === client && (keepPrevious || last.id === store.id))
-      state = { ...state, value: last.value };
+  const shown = useRef<Shown<T>>(undefined);
+  const last = shown.current;
+  const now = { client, id: store.id, initial };
+  const seed = state.status === "loading" ? seedOf(now, last) : undefined;
+  if (state.status === "loading" && state.value === undefined) {
+    const isKept = keepPrevious && seed === undefined && last?.client === client;
+    state = { ...state, value: isKept ? last?.value : seed };
   }
   useInsertionEffect(() => {
-    if (client ?? shown.current) shown.current = { client, id: store.id, value: state.value };
+    shown.current = { ...now, seed, value: state.value };
   });
+  useEffect(() => {
+    if (seed !== undefined) store.seed(seed);
+  }, [store, seed]);
   return { ...state, retry: store.retry };
+}
+
+/** One render of a component's watch. */
+interface Shown<T> {
+  readonly client: unknown;
+  readonly id: string;
+  readonly initial: T | undefined;
+  /** The `initial` that belongs to this watch, while it is loading. */
+  readonly seed?: T | undefined;
+  readonly value?: T | undefined;
+}
+
+/** An `initial` belongs to the watch that it came with or, without a client, to the next one. */
+function seedOf<T>({ client, id, initial }: Shown<T>, last: Shown<T> | undefined): T | undefined {
+  if (last === undefined) return initial;
+  if (client && last.client === client && last.id === id) return last.seed;
+  // An inline object is new in each render, so the contents decide.
+  if (initial !== last.initial && JSON.stringify(initial) !== JSON.stringify(last.initial))
+    return initial;
+  return last.client ? undefined : last.seed;
+}
+
+/** Puts off a `loadMore()` of a list that shows rows before it is live. */
+function useLoadMore<P extends LivePage>(
+  store: PagesStore<P>,
+  { status, value, isLoadingMore = false }: PagesState<P>,
+): Pick<PagesResult<P>, "isLoadingMore" | "loadMore"> {
+  const [asked, setAsked] = useState<PagesStore<P>>();
+  const ask = useCallback(() => setAsked(store), [store]);
+  // A request from before there was a client passes to the first real store.
+  const isAsked = asked === store || asked?.id === loading.status;
+  useEffect(() => {
+    if (asked === undefined || status === "loading") return;
+    if (isAsked) store.loadMore();
+    setAsked(undefined);
+  }, [asked, isAsked, status, store]);
+  return {
+    isLoadingMore: isLoadingMore || isAsked,
+    loadMore: status === "loading" && value?.cursor ? ask : store.loadMore,
+  };
 }
 
 function useCallState<F, A extends unknown[], R>(
@@ -169,5 +216,9 @@ function useCallState<F, A extends unknown[], R>(
     },
     [store],
   );
-  return { ...useSyncExternalStore(store.subscribe, store.get, store.get), call };
+  return {
+    ...useSyncExternalStore(store.subscribe, store.get, store.get),
+    call,
+    reset: store.reset,
+  };
 }

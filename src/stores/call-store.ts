@@ -21,6 +21,8 @@ export interface CallStore<F> extends Store<CallState> {
     send: (client: Client<F>) => PromiseLike<R>,
     optimistic?: (guess: Guess<F>) => void,
   ) => Promise<R>;
+  /** Clears `error`. Pending calls go on. */
+  readonly reset: () => void;
 }
 
 /** Returns a store that makes calls. Without a client, they fail with `unavailable`. */
@@ -34,6 +36,7 @@ export function callStore<F>(client: Client<F> | undefined): CallStore<F> {
   return {
     get: state.get,
     subscribe: state.subscribe,
+    reset: () => count(0),
     call(send, optimistic) {
       count(1);
       const result = client

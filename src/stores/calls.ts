@@ -2,7 +2,10 @@
 import type { Timer } from "../platform/platform.ts";
 import type { FeedTimers } from "./feed.ts";
 import type { Change } from "./guess.ts";
-import { holdMs, type OptimisticCall, type SharedWatch } from "./shared-watch.ts";
+import type { OptimisticCall, SharedWatch } from "./shared-watch.ts";
+
+/** How long a watch may hold a call back. */
+const pauseMsMax = 2_000;
 
 export class Calls {
   /** The calls that some watch may not include yet. */
@@ -48,7 +51,7 @@ export class Calls {
 
   #sendUnlessPaused(): void {
     if (this.#queue.length > 0 && [...this.#watches.values()].some((watch) => watch.needsPause))
-      this.#pauseTimer ??= this.#timers.after(holdMs, () => this.#send());
+      this.#pauseTimer ??= this.#timers.after(pauseMsMax, () => this.#send());
     else this.#send();
   }
 

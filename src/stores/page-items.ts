@@ -18,6 +18,15 @@ export function checkPage(page: unknown): void {
   throw invalid("pages", "the query must return { items, cursor }, with a key in each item");
 }
 
+/** @throws LatticeError `invalid_argument` if two items have the same key */
+export function checkDistinct(items: Items): void {
+  const seen = new Set<string>();
+  for (const id of items.map(itemId)) {
+    if (seen.has(id)) throw invalid("pages", `two items have the key ${id}: give each its own`);
+    seen.add(id);
+  }
+}
+
 export function itemId({ key }: Items[number]): string {
   return JSON.stringify(key);
 }

@@ -4,6 +4,7 @@ import { invalid } from "../definition/checks/options.ts";
 import { spanOf } from "../model/cursor-span.ts";
 import { frozen, WatchFeed, type Feed, type FeedListener, type FeedTimers } from "./feed.ts";
 import {
+  checkDistinct,
   checkPage,
   distinct,
   idsMissing,
@@ -90,6 +91,7 @@ export class PagesFeed implements Feed {
 
   #take(span: Span, page: LivePage): void {
     checkPage(page);
+    checkDistinct(page.items);
     const { from, to } = span;
     const before = span.page?.items ?? [];
     const index = this.#spans.indexOf(span);

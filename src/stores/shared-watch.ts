@@ -9,8 +9,8 @@ import type { Feed, FeedListener, FeedTimers } from "./feed.ts";
 import type { Change } from "./guess.ts";
 import { report, Writable } from "./store.ts";
 
-/** How long an unanswered call may hold a value back, and a watch may hold a call back. */
-export const holdMs = 2_000;
+/** How long a first value or a new page waits for calls, so that a quick call's guess does not flicker. */
+const graceMs = 500;
 /** A watch asks for a pause in a stream of calls when it has this many guesses to replace. */
 const backlogMax = 5;
 
@@ -47,9 +47,7 @@ export class SharedWatch {
   readonly #guesses = new Map<OptimisticCall, readonly Change[]>();
   /** The calls with a guess that `#latest` is known to include. */
   readonly #included = new Set<OptimisticCall>();
-  /** Shows a value that was held back, unless one of `#unanswered` is answered first. */
-  #holdTimer: Timer | undefined;
-  #unanswered: readonly OptimisticCall[] = [];
+  #graceTimer: Timer | undefined;
 
   constructor(options: SharedWatchOptions) {
     this.#options = options;
@@ -88,6 +86,12 @@ export class SharedWatch {
     this.#latest = this.#base = loading;
   }
 
+  seed(value: unknown): void {
+    if (this.#feed === undefined || this.#base !== loading) return;
+    if (this.#latest === loading) this.#latest = { ...loading, value };
+    this.#rebase();
+  }
+
   loadMore(): void {
     if (this.#base.isLoadingMore !== false || !this.#feed?.loadMore?.()) return;
     this.#latest = { ...this.#latest, isLoadingMore: true };
@@ -111,48 +115,37 @@ export class SharedWatch {
   /** Waits for a value that includes an answered call, and shows it as soon as possible. */
   async confirm(call: OptimisticCall): Promise<void> {
     if (!this.#guesses.has(call)) return;
-    if (this.#unanswered.includes(call)) this.#cancelTimer();
     const feed = this.#feed;
     await feed?.sync();
-    if (feed !== this.#feed) return;
+    if (feed !== this.#feed || !this.#guesses.has(call)) return;
     this.#included.add(call);
     this.#advance();
   }
 
   /** Shows the latest value, unless it may or may not include some call. Returns whether it did. */
   #advance(): boolean {
-    const [latest, included] = [this.#latest, [...this.#included]];
-    const inDoubt = [...this.#guesses.keys()].filter(
+    const isInDoubt = [...this.#guesses.keys()].some(
       (call) => call.stage !== "queued" && !this.#included.has(call),
     );
-    if (inDoubt.length === 0) {
-      this.#rebase(latest, included);
-      return true;
-    }
-    const isNews = latest !== this.#base || included.length > 0;
-    if (isNews && !this.#holdTimer && inDoubt.every(({ stage }) => stage === "sent")) {
-      this.#unanswered = inDoubt;
-      this.#holdTimer = this.#options.timers.after(holdMs, () => {
-        this.#rebase(latest, included);
-        if (this.#feed !== undefined) this.#advance();
-      });
-    }
-    return false;
+    if (!isInDoubt) this.#rebase();
+    else if (isLoaded(this.#latest) && !isLoaded(this.#base))
+      this.#graceTimer ??= this.#options.timers.after(graceMs, () => this.#rebase());
+    return !isInDoubt;
   }
 
-  #rebase(base: Snapshot, included: readonly OptimisticCall[]): void {
+  /** Shows the latest value, without the guess of any call that it may include. */
+  #rebase(): void {
     this.#cancelTimer();
-    this.#base = base;
-    for (const call of included) {
-      this.#guesses.delete(call);
-      this.#included.delete(call);
-    }
+    this.#base = this.#latest;
+    for (const call of this.#guesses.keys())
+      if (call.stage !== "queued") this.#guesses.delete(call);
+    this.#included.clear();
     this.#show();
   }
 
   #cancelTimer(): void {
-    this.#holdTimer?.cancel();
-    this.#holdTimer = undefined;
+    this.#graceTimer?.cancel();
+    this.#graceTimer = undefined;
   }
 
   #show(): void {
@@ -175,4 +168,8 @@ export class SharedWatch {
     }
     return value;
   }
+}
+
+function isLoaded({ status, isLoadingMore }: Snapshot): boolean {
+  return status === "live" && !isLoadingMore;
 }

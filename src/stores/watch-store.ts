@@ -5,8 +5,9 @@
 import type { Client } from "../client/client.ts";
 import type { Watch } from "../definition/calling/watch.ts";
 import { invalid } from "../definition/checks/options.ts";
+import { isError } from "../model/any-realm.ts";
 import type { LatticeError } from "../model/error.ts";
-import { WatchFeed } from "./feed.ts";
+import { WatchFeed, type Feed, type FeedListener } from "./feed.ts";
 import { valueId } from "./guess.ts";
 import { checkPage, distinct, type LivePage } from "./page-items.ts";
 import { PagesFeed } from "./pages-feed.ts";
@@ -37,6 +38,8 @@ export interface WatchStore<S> extends Store<S> {
   readonly id: string;
   /** Starts again after an error. */
   readonly retry: () => void;
+  /** Gives a subscribed watch that has no value one to show, with guesses, while it is `loading`. */
+  readonly seed: (value: S extends { value: infer T } ? T : never) => void;
 }
 
 export interface PagesStore<P> extends WatchStore<PagesState<P>> {
@@ -46,17 +49,18 @@ export interface PagesStore<P> extends WatchStore<PagesState<P>> {
 
 const skipped: Snapshot = { status: "skipped" };
 
-/** Returns the store of a watch. Without a client, it is `loading`. @throws what `source` throws */
+/**
+ * Returns the store of a watch. Without a client, it is `loading`.
+ * @throws what `source` throws, except a `LatticeError`, which becomes the store's `error`
+ */
 export function watchStore<F, T>(
   client: Client<F> | undefined,
   source: WatchSource<F, T>,
 ): WatchStore<WatchState<T>> {
   if (client === undefined) return fixedStore<T>(loading);
   const scope = scopeOf(client);
-  const watch = source(scope.client);
-  if (!watch) return fixedStore<T>(skipped);
-  return sharedStore(scope, "watch", watch, {
-    open: (listener) => new WatchFeed(watch, scope.timers, listener),
+  return sharedStore(scope, "watch", () => source(scope.client), {
+    open: (watch, listener) => new WatchFeed(watch, scope.timers, listener),
   });
 }
 
@@ -67,11 +71,9 @@ export function pagesStore<F, P extends LivePage>(
 ): PagesStore<P> {
   if (client === undefined) return fixedStore(loading);
   const scope = scopeOf(client);
-  const first = source(scope.client, undefined);
-  if (!first) return fixedStore(skipped);
   const open = (cursor: string | undefined) => source(scope.client, cursor) as Watch<P>;
-  return sharedStore(scope, "pages", first, {
-    open: (listener) => new PagesFeed(open, scope.timers, listener),
+  return sharedStore(scope, "pages", () => source(scope.client, undefined), {
+    open: (_first, listener) => new PagesFeed(open, scope.timers, listener),
     normalize(page: P) {
       checkPage(page);
       return { ...page, items: distinct(page.items) };
@@ -81,15 +83,29 @@ export function pagesStore<F, P extends LivePage>(
 
 function fixedStore<T>(snapshot: Snapshot): PagesStore<T> {
   const { get, subscribe } = new Writable(snapshot as PagesState<T>);
-  return { id: snapshot.status, get, subscribe, retry: () => {}, loadMore: () => {} };
+  const id = snapshot.error ? `error ${snapshot.error.message}` : snapshot.status;
+  return { id, get, subscribe, seed: () => {}, retry: () => {}, loadMore: () => {} };
 }
 
 function sharedStore<F, T>(
   { watches, calls, timers }: Scope<F>,
   kind: "watch" | "pages",
-  { request }: Partial<Watch<T>>,
-  options: Pick<SharedWatchOptions, "open" | "normalize">,
+  source: () => Watch<T> | Skip,
+  options: Pick<SharedWatchOptions, "normalize"> & {
+    readonly open: (first: Watch<T>, listener: FeedListener<unknown>) => Feed;
+  },
 ): PagesStore<T> {
+  let first: Watch<T> | Skip;
+  try {
+    first = source();
+  } catch (error) {
+    // The client may come from another bundle, with its own class.
+    if (!isError(error) || error.name !== "LatticeError") throw error;
+    return fixedStore({ status: "error", error: error as LatticeError });
+  }
+  if (!first) return fixedStore(skipped);
+  const open = options.open.bind(undefined, first);
+  const { request }: Partial<Watch<T>> = first;
   if (typeof request !== "object")
     throw invalid(kind, "the source must return the result of watch()");
   const id = `${kind} ${request.options.maxUpdatesPerSecond ?? 0} ${valueId(request)}`;
@@ -97,9 +113,10 @@ function sharedStore<F, T>(
     id,
     get: () => (watches.get(id)?.state.get() ?? loading) as PagesState<T>,
     retry: () => watches.get(id)?.start(calls.open),
+    seed: (value) => watches.get(id)?.seed(value),
     loadMore: () => watches.get(id)?.loadMore(),
     subscribe(listener) {
-      const watch = watches.get(id) ?? new SharedWatch({ ...options, request, timers });
+      const watch = watches.get(id) ?? new SharedWatch({ ...options, open, request, timers });
       watches.set(id, watch);
       if (!watch.state.isUsed) watch.start(calls.open);
       const unsubscribe = watch.state.subscribe(listener as (state: Snapshot) => void);

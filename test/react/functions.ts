@@ -1,7 +1,7 @@
 /** The application that the hooks are tested with. */
 import { crdt, defineFunction } from "../../src/entry/main.ts";
 
-export type Line = { text: string; delayMs?: number; fails?: boolean };
+export type Line = { text: string; delayMs?: number; lingerMs?: number; fails?: boolean };
 
 const log = defineFunction({
   state: { text: crdt.register(""), isLocked: crdt.register(false) },
@@ -20,10 +20,11 @@ const log = defineFunction({
 /** Appends to the log of the same key. It has no state, so a slow call holds up no other. */
 const writer = defineFunction({
   handlers: {
-    async write(ctx, { text, delayMs, fails }: Line) {
+    async write(ctx, { text, delayMs, lingerMs, fails }: Line) {
       if (delayMs) await ctx.sleep(delayMs);
       if (fails) ctx.fail("invalid_argument", "refused");
       await ctx.get(log, ctx.key).append(text);
+      if (lingerMs) await ctx.sleep(lingerMs);
     },
   },
 });
@@ -50,6 +51,7 @@ const board = defineFunction({
     },
   },
   queries: {
+    twins: () => ({ items: [{ key: "a" }, { key: "a" }] }),
     cards({ state }, paging: Paging) {
       const page = state.rows.page(paging);
       return { ...page, items: page.items.map(({ value }) => ({ key: value })) };

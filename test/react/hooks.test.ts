@@ -77,10 +77,43 @@ for (const major of [18, 19]) {
       assert.deepEqual(await step("a", await cluster.connect()), ["loading", "live a"]);
     });
 
+    test("an initial value shows only for the input and client that it came with", async (t) => {
+      const { mount, useWatch, cluster, client } = await stage(t, major);
+      let [key, text] = ["a", "first"];
+      const view = mount(() =>
+        useWatch((c) => c.get("log", key).watch(), { initial: { text, isLocked: false } }),
+      );
+      const step = async (next: [string, string], by = client) => {
+        [key, text] = next;
+        view.renders.length = 0;
+        view.render(by);
+        await cluster.advance(100);
+        return view.take(({ value, error }) => value?.text ?? error?.code);
+      };
+      assert.deepEqual(await step(["b", "second"]), ["second", ""]);
+      assert.deepEqual(await step(["c", "second"]), [undefined, ""]);
+      assert.deepEqual(await step(["", "second"]), ["invalid_argument"]);
+      assert.deepEqual(await step(["d", "third"]), ["third", ""]);
+      const other = await cluster.connect();
+      view.render(undefined);
+      assert.deepEqual(await step(["d", "third"], other), [undefined, ""]);
+    });
+
+    test("an initial value gets the guesses of later calls only", async (t) => {
+      const { mount, useWatch, cluster, call } = await editor(t, major);
+      await call({ text: "a" });
+      const view = mount(() =>
+        useWatch((c) => c.get("log", "a").watch("read", { a: 0, b: 0 }), { initial: "a" }),
+      );
+      void call({ text: "b", delayMs: 100 });
+      await cluster.advance(300);
+      assert.deepEqual(view.take(shown), ["loading a", "loading aB", "live ab"]);
+    });
+
     test("an error clears the value at once, also under a guess, and a retry starts again", async (t) => {
       const { mount, useWatch, cluster, client, call } = await editor(t, major);
       const view = mount(() => useWatch(logOf("a"), { keepPrevious: true }));
-      void call({ text: "x", delayMs: 500 });
+      void call({ text: "x", delayMs: 400 });
       await client.get("log", "a").lock(true);
       await cluster.advance(100);
       assert.deepEqual(view.take(shown), ["live", "live X", "error permission_denied"]);
@@ -127,6 +160,9 @@ for (const major of [18, 19]) {
         [isPending, error?.code, view.now().call],
         [false, "invalid_argument", call],
       );
+      view.now().reset();
+      await cluster.advance(1);
+      assert.equal(view.now().error, undefined);
     });
 
     test("another client starts without the guesses and failures of the former", async (t) => {
@@ -149,16 +185,27 @@ test("a watch that mounts during a call shows its effect once", async (t) => {
   void call({ text: "b", delayMs: 5_000 });
   const late = mount(() => useWatch((c) => c.get("log", "a").watch("read", { a: 0, b: 0 })));
   await cluster.advance(6_000);
-  assert.deepEqual(late.take(shown), ["loading", "live aB", "live ab"]);
+  assert.deepEqual(late.take(shown), ["loading", "live a", "live ab"]);
 });
 
-test("others' changes show under the guess of a slow call, which is undone when it times out", async (t) => {
+test("others' changes wait for a slow call, whose guess is undone when it times out", async (t) => {
   const { cluster, client, call, texts } = await editor(t);
   const slow = call({ text: "a", delayMs: 20_000 });
   await client.get("log", "a").append("x");
   await assert.rejects(slow, { code: "deadline_exceeded" });
   await cluster.advance(100);
-  assert.deepEqual(texts(), ["", "A", "xA", "x"]);
+  assert.deepEqual(texts(), ["", "A", "x"]);
+});
+
+test("a call that is answered long after its effect is never shown twice", async (t) => {
+  const { cluster, call, texts, mount, useWatch } = await editor(t);
+  void call({ text: "a", lingerMs: 5_000 });
+  const late = mount(() => useWatch((c) => c.get("log", "a").watch("read", { a: 0, b: 0 })));
+  await cluster.advance(1_000);
+  assert.equal(late.now().value, "a");
+  await cluster.advance(5_000);
+  assert.deepEqual(texts(), ["", "A", "a"]);
+  assert.deepEqual(late.take(shown), ["loading", "live a"]);
 });
 
 test("typing faster than calls return shows each letter once, and does not starve the watch", async (t) => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import type { Client } from "../../src/entry/client.ts";
 import type { Watch } from "../../src/definition/calling/watch.ts";
 import { seededRandom } from "../../src/platform/seeded-random.ts";
@@ -213,12 +214,53 @@ test("a list does not follow a flood of new rows to its end", async (t) => {
   assert.equal(view.now().hasMore, true);
 });
 
-test("a query that ignores the cursor, or returns no page, is told so", async (t) => {
+test("a query that ignores the cursor, repeats a key or returns no page, is told so", async (t) => {
   const ignoring: Source = (client) => sources["a table"](client, undefined);
   const { view, mount, usePages, settle } = await list(t, ignoring, lettered("abcde"));
   // @ts-expect-error -- a text is not a page
   const other = mount(() => usePages((client) => client.get("log", "a").watch("read")));
+  const twins = mount(() => usePages((client) => client.get("board", "b").watch("twins")));
   await settle();
+  assert.match(twins.now().error!.message, /two items have the key "a"/);
   assert.match(view.now().error!.message, /pass the cursor unchanged/);
   assert.match(other.now().error!.message, /must return \{ items, cursor \}/);
+});
+
+test("a page that is asked for before the list is live, or has a client, is loaded", async (t) => {
+  const { mount, usePages, client, cluster } = await stage(t);
+  await client.get("board", "b").place(lettered("abcdefg"));
+  const initial = await client.get("board", "b").cards({ limit });
+  for (const hasClient of [true, false]) {
+    const view = mount(() => usePages(sources["a table"], { initial }), { hasClient });
+    view.now().loadMore();
+    view.render(client);
+    // React renders on the real clock.
+    for (let turn = 0; turn < 10; turn++) await cluster.advance(50).then(() => setImmediate());
+    assert.deepEqual(view.take(joined), ["abc", "abcdef"]);
+    view.unmount();
+    await cluster.advance(1);
+  }
+});
+
+test("another page neither waits for a slow call nor shows it twice", async (t) => {
+  const source: Source = sources["a table"];
+  const { view, settle, mount, useCall } = await list(t, source, lettered("abcde"));
+  const { call } = mount(() =>
+    useCall(
+      (client) =>
+        client
+          .get("board", "b")
+          .place([["x", -1]])
+          .then(() => new Promise(() => undefined)),
+      {
+        optimistic: (guess) =>
+          guess.update(source, (page) => ({ ...page, items: [{ key: "X" }, ...page.items] })),
+      },
+    ),
+  ).now();
+  void call();
+  await settle();
+  view.now().loadMore();
+  await settle();
+  assert.deepEqual(view.take(joined), ["", "abc", "Xabc", "xabcde"]);
 });

@@ -51,14 +51,14 @@ export async function stage(t: TestContext, major = 19) {
   });
 
   /** Mounts a component that calls `use`, and records the result of every render. */
-  function mount<R>(use: () => R) {
+  function mount<R>(use: () => R, { hasClient = true } = {}) {
     const renders: R[] = [];
     const Probe = () => void renders.push(use());
     const root = kit.createRoot(container());
     roots.push(root);
     const render = (client: Client<Functions> | undefined): void =>
       kit.flushSync(() => root.render(tree(client, Probe)));
-    render(cluster.client);
+    render(hasClient ? cluster.client : undefined);
     return {
       renders,
       render,
