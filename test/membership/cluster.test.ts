@@ -1,10 +1,11 @@
 /** What a cluster of membership cores achieves, measured on a virtual network and clock. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { caseCount } from "../support/is-thorough.ts";
 import { VirtualCluster } from "./support/virtual-cluster.ts";
 
 function seeds(count: number): readonly number[] {
-  return Array.from({ length: count }, (_, index) => index + 1);
+  return Array.from({ length: caseCount(count) }, (_, index) => index + 1);
 }
 
 function summary(durations: readonly number[]): string {

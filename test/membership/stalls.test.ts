@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
+import { caseCount } from "../support/is-thorough.ts";
 import { VirtualCluster } from "./support/virtual-cluster.ts";
 
 interface Stalls {
@@ -56,9 +57,11 @@ function report(t: TestContext, name: string, runs: readonly ReturnType<typeof r
 
 for (const stallMs of [1000, 4000, 12_000]) {
   test(`no healthy node is declared dead while a quarter stalls up to ${stallMs} ms`, (t) => {
-    const runs = [1, 2, 3].flatMap((seed) =>
-      [2, 2000].map((awakeMs) => runStalls(seed, { count: 16, share: 0.25, stallMs, awakeMs })),
-    );
+    const runs = [1, 2, 3]
+      .slice(0, caseCount(3))
+      .flatMap((seed) =>
+        [2, 2000].map((awakeMs) => runStalls(seed, { count: 16, share: 0.25, stallMs, awakeMs })),
+      );
     const total = report(t, `stalls to ${stallMs} ms`, runs);
     assert.equal(total.healthy, 0);
     if (stallMs === 12_000) assert.ok(total.stalled > 0, "long stalls are noticed");

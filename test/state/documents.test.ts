@@ -20,6 +20,7 @@ import { useYjs } from "../../src/state/yjs.ts";
 import { fieldsFromPlain } from "../../src/state/fields-from-plain.ts";
 import { documentIdOf } from "../../src/state/documents/refit.ts";
 import { wholeStateOf } from "../../src/state/whole-state.ts";
+import { caseCount } from "../support/is-thorough.ts";
 
 useYjs(Y);
 const writer = 2 ** 40;
@@ -105,7 +106,7 @@ function edit(doc: Y.Doc, random: Random, count: number): void {
 }
 
 function forSeeds(run: (doc: Y.Doc, random: Random, seed: string) => void): void {
-  for (let seed = 1; seed <= 100; seed++) {
+  for (let seed = 1; seed <= caseCount(100); seed++) {
     const random = seededRandom(seed, "documents");
     const doc = docOf(1);
     edit(doc, random, 60);
@@ -373,5 +374,5 @@ test("a damaged update is rejected, or leaves a document that every copy reads a
       );
     }
   });
-  assert.ok(rejectedCount > 100);
+  assert.ok(rejectedCount > caseCount(100));
 });

@@ -9,6 +9,7 @@ import {
   type FailedSend,
 } from "../../src/state/envelope/failed-sends.ts";
 import type { TimedSend } from "../../src/state/envelope/send.ts";
+import { caseCount } from "../support/is-thorough.ts";
 
 const name = "f/k";
 const refusal = { code: "not_found", message: "no such shop" };
@@ -183,9 +184,9 @@ test("joining is commutative, associative and idempotent, also where the oldest 
       assert.ok(kept.length + dropped.length <= failedSendsMax);
       if (kept.length + dropped.length === failedSendsMax) isFull += 1;
     }),
-    { numRuns: 200 },
+    { numRuns: caseCount(200) },
   );
-  assert.ok(isFull > 20, String(isFull));
+  assert.ok(isFull > caseCount(20), String(isFull));
 });
 
 test("one refusal after the other, dropped in between, makes what joining them makes", () => {
@@ -202,7 +203,7 @@ test("one refusal after the other, dropped in between, makes what joining them m
         assert.deepEqual(one, FailedSends.of(kept, dropped));
       },
     ),
-    { numRuns: 200 },
+    { numRuns: caseCount(200) },
   );
 });
 

@@ -9,6 +9,7 @@ import type { Entity } from "../../src/state/entity.ts";
 import { documentField } from "../../src/state/crdt/field-tag.ts";
 import { plainOf } from "../../src/state/plain.ts";
 import { loadYjs } from "../../src/state/yjs.ts";
+import { caseCount } from "../support/is-thorough.ts";
 import { shape, shuffled, type TurnDraft } from "./histories.ts";
 import { Stream, type Fork } from "./terms.ts";
 
@@ -222,6 +223,6 @@ test("whatever is done, owners hold the same and no text of a fork is lost", () 
       const letters = textOf(stream.primary).match(/\p{L}/gu) ?? [];
       assert.equal(letters.sort().join(""), expected);
     }),
-    { numRuns: 200 },
+    { numRuns: caseCount(200) },
   );
 });

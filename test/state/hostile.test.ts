@@ -4,6 +4,7 @@ import fc from "fast-check";
 import { LatticeError } from "../../src/model/error.ts";
 import { Entity } from "../../src/state/entity.ts";
 import { loadYjs } from "../../src/state/yjs.ts";
+import { caseCount } from "../support/is-thorough.ts";
 import { name, play, shape, steps, turn } from "./histories.ts";
 import { plainOf } from "../../src/state/plain.ts";
 
@@ -33,7 +34,7 @@ test("garbage is refused as a copy and as a change", () => {
         assert.equal(entity.contents.fieldCount, 0);
       }
     }),
-    { numRuns: 2_000 },
+    { numRuns: caseCount(2_000) },
   );
 });
 
@@ -55,7 +56,7 @@ test("a damaged or cut copy is refused or usable, never a crash", () => {
         });
       });
     }),
-    { numRuns: 1_000 },
+    { numRuns: caseCount(1_000) },
   );
 });
 
@@ -74,7 +75,7 @@ test("a damaged change is refused whole or applied", () => {
         assert.equal(entity.contents.bytes, before);
       }
     }),
-    { numRuns: 500 },
+    { numRuns: caseCount(500) },
   );
 });
 

@@ -4,6 +4,7 @@ import fc from "fast-check";
 import { Entity } from "../../src/state/entity.ts";
 import { plainOf } from "../../src/state/plain.ts";
 import { loadYjs } from "../../src/state/yjs.ts";
+import { caseCount } from "../support/is-thorough.ts";
 import {
   checkedRows,
   name,
@@ -19,7 +20,7 @@ import {
 } from "./histories.ts";
 import { useTinyPages } from "./tiny-pages.ts";
 
-const runs = { numRuns: 400 };
+const runs = { numRuns: caseCount(400) };
 
 before(loadYjs);
 useTinyPages();

@@ -5,6 +5,7 @@ import fc from "fast-check";
 import { Entity } from "../../src/state/entity.ts";
 import { plainOf } from "../../src/state/plain.ts";
 import { loadYjs } from "../../src/state/yjs.ts";
+import { caseCount } from "../support/is-thorough.ts";
 import {
   checkedRows,
   name,
@@ -147,7 +148,7 @@ test("whatever happens, terms that are retired leave what all see as it would be
       const { lines, tags, groups, deep } = plainOf(read, shape);
       assert.deepEqual([lines, tags, groups, deep], [{}, [], {}, {}]);
     }),
-    { numRuns: 550, examples: [[clearedTwice, 1]] },
+    { numRuns: caseCount(550), examples: [[clearedTwice, 1]] },
   );
 });
 
@@ -166,6 +167,6 @@ test("copies of another genesis, from before and after retirements, join a table
         checkedRows(own.primary);
       }
     }),
-    { numRuns: 200 },
+    { numRuns: caseCount(200) },
   );
 });

@@ -5,6 +5,7 @@ import fc from "fast-check";
 import { crdt } from "../../src/definition/kinds.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
+import { caseCount } from "../support/is-thorough.ts";
 import { name, onTheWire } from "./histories.ts";
 import { useTinyPages } from "./tiny-pages.ts";
 import { viewOf } from "./view-of.ts";
@@ -198,6 +199,6 @@ test("a table reads like a sorted array: within a turn, after it, on a follower 
       for (const [clone, rows] of clones)
         assert.deepEqual(viewOf(clone, shape).table.range(), rows);
     }),
-    { numRuns: 150 },
+    { numRuns: caseCount(150) },
   );
 });
