@@ -101,6 +101,7 @@ exports.layers = {
       ...["runtime/turns", "runtime/context", "runtime/registry", "runtime/calls"],
       ...["runtime/context/call-id", "runtime/outbox/outbox-caller", "runtime/outbox/redelivery"],
       ...["runtime/clients/access", "runtime/clients/connected-client"],
+      "runtime/clients/state-access",
       ...["runtime/outbox/record-failures", "runtime/partitions/memory-watch"],
       ...["runtime/diagnostics/log-throttle", "features/tasks/step-names"],
       // Functions search with the client's code, which needs no connection.

@@ -181,7 +181,7 @@ function runDev(cwd: string) {
     request,
     /** Returns the process id of a key's primary. */
     async primaryOf(name: string): Promise<number> {
-      const secrets = parseEnv(readFileSync(path.join(cwd, ".env"), "utf8")) as NodeJS.Dict<string>;
+      const secrets = parseEnv(readFileSync(path.join(cwd, ".env"), "utf8"));
       const response = await request(`admin/where/${name}`, secrets["OPERATOR_TOKEN"]!);
       const { primary } = (await response.json()) as { primary: string };
       return Number(await printed(new RegExp(`${primary} +pid (\\d+)`)));

@@ -18,7 +18,7 @@ const user = defineFunction({
   handlers: { begin: (ctx) => ctx.start("wait", null, { id: "t" }) },
 });
 const exact = Array.from({ length: 10 }, (_, at) => `u${at}`);
-const options: today.NodeOptions<{ user: typeof user }> = {
+const options: today.NodeOptions<{ user: typeof user }, today.ExactKeys> = {
   functions: { user },
   listen: { port: 0 },
   partitions: 16,

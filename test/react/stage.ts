@@ -6,7 +6,6 @@ import type { TestContext } from "node:test";
 import { compileFunction } from "node:vm";
 import { buildSync } from "esbuild";
 import { Window } from "happy-dom";
-import type { Container } from "react-dom/client";
 import type { Client } from "../../src/entry/client.ts";
 import { createTestCluster } from "../../src/entry/testing.ts";
 import { functions, type Functions } from "./functions.ts";
@@ -88,5 +87,5 @@ export async function stage(t: TestContext, major = 19) {
 export function container(html = "") {
   const element = window.document.createElement("main");
   element.innerHTML = html;
-  return element as typeof element & Container;
+  return element;
 }

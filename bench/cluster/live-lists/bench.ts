@@ -7,6 +7,3 @@ export const liveListsBench: ClusterBench = {
   ...atPlaces([]),
   references: [],
 };
-
-/** A list is a watched `find`, or a query that checks membership, searches and adds names. */
-export const listKinds = ["find", "query"] as const;

@@ -8,7 +8,8 @@ import type { Measurement } from "../../lib/measurement.ts";
 import { median } from "../../lib/statistics.ts";
 import { time } from "../../lib/tables.ts";
 import { judgeValue, number, type JudgedTarget } from "../../lib/verdicts.ts";
-import { listKinds, liveListsBench } from "./bench.ts";
+import { liveListsBench } from "./bench.ts";
+import { listKinds } from "./tracker.ts";
 
 const { name } = liveListsBench;
 const aims = { costRatio: 2, shownMs: 50, restPercent: 0.5 };

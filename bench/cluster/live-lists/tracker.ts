@@ -5,8 +5,9 @@ import { startNode } from "../../../src/entry/node.ts";
 import { eachIndex } from "../../lib/each-index.ts";
 import type { Caller, Subject } from "../../lib/subject.ts";
 import { settled } from "../latticework.ts";
-import { listKinds } from "./bench.ts";
 
+/** A list is a watched `find`, or a query that checks membership, searches and adds names. */
+export const listKinds = ["find", "query"] as const;
 type Kind = (typeof listKinds)[number];
 type Tracker = Client<typeof functions>;
 
@@ -26,7 +27,7 @@ const user = defineFunction({
 
 const team = defineFunction({
   state: { members: crdt.set<string>() },
-  handlers: { admit: ({ state }, id: string) => void state.members.add(id) },
+  handlers: { admit: ({ state }, id: string) => state.members.add(id) },
   queries: { hasMember: ({ state }, id: string) => state.members.has(id) },
 });
 

@@ -38,7 +38,12 @@ export function failedQueryOf(
   const filter = isFiltered ? { kinds, name, failed } : undefined;
   const started = [0, node.parts.clusterNow()] as const;
   return {
-    ...{ principal, target, name, limit, after, isNarrow },
+    principal,
+    target,
+    name,
+    limit,
+    after,
+    isNarrow,
     calls: hasCalls ? { sender: target, after: after.calls, filter } : undefined,
     tasks: kinds.includes("task")
       ? { ...common, statuses: ["failed"], started, failed }

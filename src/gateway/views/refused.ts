@@ -85,13 +85,11 @@ export async function gatherRefused(
   return {
     count: sum(reports, ({ count }) => count),
     hiddenCount: sum(reports, ({ hiddenCount }) => hiddenCount),
-    found: found
-      .slice(0, limit)
-      .map(({ place, send, kind }) => ({
-        cursor: textOf(place),
-        send: visibility.refusedSend(send),
-        kind,
-      })),
+    found: found.slice(0, limit).map(({ place, send, kind }) => ({
+      cursor: textOf(place),
+      send: visibility.refusedSend(send),
+      kind,
+    })),
     missingPartitions: Math.max(0, node.parts.settings.partitionCount - covered),
     notReported: notReported(node, answers),
   };

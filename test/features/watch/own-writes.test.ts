@@ -7,7 +7,7 @@ import { createTestCluster, type TestCluster } from "../../../src/entry/testing.
 const score = defineFunction({
   state: { points: crdt.counter() },
   index: { points: (state) => state.points.value },
-  handlers: { add: (ctx, points: number) => void ctx.state.points.add(points) },
+  handlers: { add: (ctx, points: number) => ctx.state.points.add(points) },
   deadlineMs: 60_000,
   queries: {
     points: (ctx) => ctx.state.points.value,

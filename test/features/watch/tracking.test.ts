@@ -19,7 +19,7 @@ const ledgerWith = (suffix: string) =>
     state: { text: crdt.register(""), lines: crdt.table<string, string>() },
     handlers: {
       set: (ctx, text: string) => ctx.state.text.set(text),
-      append: (ctx, line: string) => void ctx.state.lines.set(line, line),
+      append: (ctx, line: string) => ctx.state.lines.set(line, line),
       expireIn: (ctx, ms: number) => ctx.expireIn(ms),
       remove: (ctx) => ctx.delete(),
       claim: (ctx, name: string) => ctx.claim("name", name),

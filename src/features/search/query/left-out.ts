@@ -52,10 +52,7 @@ export function unusableValue(query: Query, row: Row): LeftOutKey | undefined {
 /** A word such as "none" is outside a range of numbers, but "7" is probably meant to be inside. */
 function isMetAsNumber({ name, values, meets, expected }: Condition, row: Row): boolean {
   if (values !== undefined || expected[0]?.type !== "number") return false;
-  return someElement(
-    row.values[name],
-    (value) => isNumeral(value) && meets(Number(value)),
-  );
+  return someElement(row.values[name], (value) => isNumeral(value) && meets(Number(value)));
 }
 
 export function isNumeral(value: unknown): boolean {

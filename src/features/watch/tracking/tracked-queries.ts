@@ -4,7 +4,6 @@
  */
 import type { NodeId } from "../../../model/ids.ts";
 import { limits } from "../../../model/limits.ts";
-import type { Timer } from "../../../platform/platform.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { Selection } from "../subscriptions/selection.ts";
 import type { QueryOutcome } from "../subscriptions/watchers.ts";
@@ -61,7 +60,7 @@ export class TrackedQueries {
   /** The runs that are over, by the node that has yet to be told. */
   readonly #unreleased = new Map<NodeId, ReadTag[]>();
   #runCount = 0;
-  #lookTimer: Timer | undefined;
+  #isLookPlanned = false;
   /** The latest round of asking all nodes what they owe, and whether it has begun. */
   #round = Promise.resolve(true);
   #hasRoundBegun = true;
@@ -140,7 +139,8 @@ export class TrackedQueries {
     const { selection } = tracked;
     const beganAt = platform.clock.now();
     if (this.#byTag.size === 0) this.doubt.clear();
-    this.#lookTimer ??= scheduler.after(look.everyMs, this.#look);
+    if (!this.#isLookPlanned) scheduler.after(look.everyMs, this.#look);
+    this.#isLookPlanned = true;
     tracked.tag = readTagOf(`${this.#options.tag}.${(++this.#runCount).toString(36)}`, self);
     this.#byTag.set(tracked.tag, tracked);
     const done = (outcome: QueryOutcome): void => {
@@ -160,12 +160,12 @@ export class TrackedQueries {
   }
 
   readonly #look = (): void => {
-    this.#lookTimer = undefined;
-    if (this.#bySelection.size === 0) return;
+    this.#isLookPlanned = this.#bySelection.size > 0;
+    if (!this.#isLookPlanned) return;
     const doubted = this.doubt.exists ? [...this.#bySelection.values()] : [];
     this.doubt.clear();
     const delayMs = Math.min(look.maxMs, look.everyMs + look.perQueryMs * doubted.length);
-    this.#lookTimer = this.#runtime.scheduler.after(delayMs, this.#look);
+    this.#runtime.scheduler.after(delayMs, this.#look);
     for (const tracked of doubted) {
       tracked.timeoutCount = 0;
       if (tracked.tag !== "") this.#invalidate(tracked);
