@@ -97,7 +97,7 @@ const rules = {
   offline: undefined,
   awaitWatches: boolean,
   auth: {
-    wanted: "a string, or a function that returns one",
+    wanted: "a string that is not empty, or a function that returns one",
     accepts: (value: unknown): value is string | Credentials =>
       typeof value === "function" || (typeof value === "string" && value !== ""),
     // Only the type is shown, because the value may be a secret.

@@ -8,7 +8,7 @@ export const run: RunVerb = (_, terminal) => {
   const secret = randomBytes(secretBytes).toString("base64url");
   terminal.result({ secret }, () => secret);
   terminal.comment(
-    "Give it to all nodes as LATTICEWORK_SECRET, or as a file named by LATTICEWORK_SECRET_FILE.",
+    "If it is the cluster's secret, give it to all nodes as LATTICEWORK_SECRET, or as a file named by LATTICEWORK_SECRET_FILE.",
   );
   return Promise.resolve();
 };
