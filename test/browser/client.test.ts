@@ -93,7 +93,13 @@ test("every failure reaches a page as an error with a code", needs, async () => 
     unknownFunction: { code: "not_found" },
     unknownHandler: { code: "not_found" },
     longKey: { code: "invalid_argument" },
-    noValue: { code: "invalid_argument" },
+    noValue: {
+      code: "invalid_argument",
+      data: {
+        issues: [{ path: ["from"], message: "Set is not a value; send an array" }],
+        issueCount: 1,
+      },
+    },
     tooLarge: { code: "too_large" },
     refused: { code: "failed_precondition", data: { from: "page" } },
     thrown: { code: "handler_error" },
