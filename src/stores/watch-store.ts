@@ -99,9 +99,8 @@ function sharedStore<F, T>(
   try {
     first = source();
   } catch (error) {
-    // The client may come from another bundle, with its own class.
-    if (!isError(error) || error.name !== "LatticeError") throw error;
-    return fixedStore({ status: "error", error: error as LatticeError });
+    if (!isLatticeError(error)) throw error;
+    return fixedStore({ status: "error", error });
   }
   if (!first) return fixedStore(skipped);
   const open = options.open.bind(undefined, first);
@@ -131,4 +130,9 @@ function sharedStore<F, T>(
       };
     },
   };
+}
+
+/** The client may come from another bundle, with a class of its own. */
+function isLatticeError(error: unknown): error is LatticeError {
+  return isError(error) && error.name === "LatticeError";
 }
