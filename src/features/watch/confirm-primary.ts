@@ -14,3 +14,15 @@ export function confirmPrimary({ partitions }: Runtime, partition: PartitionId):
     else partitions.confirmTerm(partition, 2, { confirmed: ({ type }) => resolve(type === "ok") });
   });
 }
+
+/** The partitions that this node serves, as primary or degraded. */
+export function servedPartitions({ partitions, routes }: Runtime): PartitionId[] {
+  const served: PartitionId[] = [];
+  for (let at = 0; at < routes.partitionCount; at++) if (partitions.isServing(at)) served.push(at);
+  return served;
+}
+
+/** Whether this node serves any key without a majority, and so perhaps without answered commits. */
+export function servesDegraded(runtime: Runtime): boolean {
+  return servedPartitions(runtime).some((partition) => !runtime.partitions.isPrimary(partition));
+}

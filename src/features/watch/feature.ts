@@ -10,6 +10,7 @@ import { EarlyAnswers } from "./tracking/early-answers.ts";
 import { Interests } from "./tracking/interests.ts";
 import { KeyInterests } from "./tracking/key-interests.ts";
 import { owedOperation, releaseOperation, reportOperation } from "./tracking/requests.ts";
+import { servesDegraded } from "./confirm-primary.ts";
 import { WatchServer } from "./watch-server.ts";
 import { forgetPrincipalReads } from "./watcher-metadata.ts";
 
@@ -27,7 +28,10 @@ export const watchFeature = (runtime: Runtime) => {
     interests,
     operations: {
       ...answering(reportOperation, ({ input }) => tracked.receive(input)),
-      ...answering(owedOperation, ({ input }) => interests.owedTo(input)),
+      ...answering(owedOperation, async ({ input }) => ({
+        ...(await interests.owedTo(input)),
+        isDegraded: servesDegraded(runtime),
+      })),
       ...answering(releaseOperation, ({ input }) => {
         interests.release(input);
         return null;

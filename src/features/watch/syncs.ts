@@ -6,7 +6,7 @@ import type { PartitionId } from "../../model/ids.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { syncTimeoutMs, type SyncMessage } from "../../wire/messages.ts";
-import { confirmPrimary } from "./confirm-primary.ts";
+import { confirmPrimary, servedPartitions, servesDegraded } from "./confirm-primary.ts";
 import type { ForwardedWatches } from "./forwarded-watches.ts";
 import { maxSyncsPerLink, queryAgainMs } from "./subscriptions/limits.ts";
 import type { Selection } from "./subscriptions/selection.ts";
@@ -18,8 +18,8 @@ export interface SyncsOptions {
   readonly watchers: Watchers;
   readonly forwarded: ForwardedWatches;
   readonly tracked: TrackedQueries;
-  /** Whether a selection is a search that learns of changes by polling, as it does during an upgrade. */
-  readonly isPolled: (selection: Selection) => boolean;
+  /** Whether a selection is a search, or a query that follows its reads. It may not have run yet. */
+  readonly readsOthers: (selection: Selection) => boolean;
   readonly flushSoon: () => void;
 }
 
@@ -74,16 +74,17 @@ export class Syncs {
   }
 
   async #catchUpReads(selection: Selection): Promise<boolean> {
-    const { tracked, watchers } = this.#options;
-    const { partitions } = this.#runtime;
-    const isPolled = this.#options.isPolled(selection);
-    if (!selection.isTracked && !isPolled) return true;
-    if (!(await tracked.catchUp()) || isPolled) {
+    const { tracked, watchers, readsOthers } = this.#options;
+    if (!readsOthers(selection)) return true;
+    const outcome = await tracked.catchUp();
+    if (outcome === "degraded") return false;
+    // During an upgrade, searches are polled rather than tracked.
+    if (outcome === "doubtful" || !selection.isTracked) {
       // Another run settles the doubt, unless this node is on the smaller side of a split.
       if (!(await this.#confirmAll())) return false;
       watchers.invalidate(selection);
     }
-    return this.#served().every((partition) => partitions.isPrimary(partition));
+    return !servesDegraded(this.#runtime);
   }
 
   /** Resolves with whether all that this node still serves has a majority. */
@@ -92,7 +93,7 @@ export class Syncs {
       (await this.#confirm(partition)) || !this.#runtime.partitions.isServing(partition);
     return (this.#nextConfirmation ??= Promise.resolve().then(async () => {
       this.#nextConfirmation = undefined;
-      return !(await Promise.all(this.#served().map(isSound))).includes(false);
+      return !(await Promise.all(servedPartitions(this.#runtime).map(isSound))).includes(false);
     }));
   }
 
@@ -105,14 +106,5 @@ export class Syncs {
       await pause(scheduler, queryAgainMs);
     }
     return false;
-  }
-
-  /** The partitions that this node serves, as primary or degraded. */
-  #served(): PartitionId[] {
-    const { partitions, routes } = this.#runtime;
-    const served: PartitionId[] = [];
-    for (let at = 0; at < routes.partitionCount; at++)
-      if (partitions.isServing(at)) served.push(at);
-    return served;
   }
 }

@@ -114,7 +114,7 @@ export class WatchServer {
       watchers: this.#watchers,
       forwarded: this.#forwarded,
       tracked: this.tracked,
-      isPolled: ({ isTracked, target }) => !isTracked && this.#runners.has(target.field),
+      readsOthers: (selection) => this.#readsOthers(selection),
       flushSoon: () => this.#flushSoon(),
     });
   }
@@ -415,13 +415,13 @@ export class WatchServer {
     }
   }
 
+  #readsOthers({ target: { entity, field, query } }: Selection): boolean {
+    const registered = this.#runtime.registry.find(splitEntityName(entity).functionName);
+    return query && (this.#runners.has(field) || followsReads(registered));
+  }
+
   #startQuery(selection: Selection): void {
-    const { registry, format } = this.#runtime;
-    const { entity, field } = selection.target;
-    const { functionName } = splitEntityName(entity);
-    selection.isTracked =
-      format.current >= 11 &&
-      (this.#runners.has(field) || followsReads(registry.find(functionName)));
+    selection.isTracked = this.#runtime.format.current >= 11 && this.#readsOthers(selection);
     if (selection.isTracked) this.tracked.run(selection);
     else this.#runQuery(selection, "", (outcome) => this.#answered(selection, outcome));
   }

@@ -228,4 +228,8 @@ test("a node that is cut off does not vouch for a query that reads other keys", 
   await cluster.advance(15_000);
   await others[0]!.get("score", "a").add(1);
   assert.equal(await watch.sync(), values.at(-1) === 1);
+
+  const late = client.get("referee", "late").watch("points", "a");
+  const lateValues = shown(late);
+  assert.equal(await late.sync(), lateValues.at(-1) === 1, "a watch that has not run yet");
 });

@@ -28,8 +28,9 @@ export interface Report {
 
 /** Sends a report to a host, which answers with the held runs that are over. */
 export const reportOperation: RequestName<Report, readonly ReadTag[]> = "(reads-report)";
-/** Asks a node for the report that it owes the given host. */
-export const owedOperation: RequestName<NodeId, Report> = "(reads-owed)";
+/** Asks a node for the report that it owes the given host, and whether it serves any key degraded. */
+export const owedOperation: RequestName<NodeId, Report & { readonly isDegraded: boolean }> =
+  "(reads-owed)";
 /** Tells a node that runs are over. */
 export const releaseOperation: RequestName<readonly ReadTag[], null> = "(reads-release)";
 

@@ -39,6 +39,9 @@ export interface TrackedQueriesOptions {
   invalidate(selection: Selection): void;
 }
 
+/** `doubtful`: changes may have been missed. `degraded`: even another run may read outdated copies. */
+type CatchUp = "whole" | "doubtful" | "degraded";
+
 interface Tracked {
   readonly selection: Selection;
   /** The tag of the latest run, or "" once that is known to be stale. */
@@ -62,7 +65,7 @@ export class TrackedQueries {
   #runCount = 0;
   #isLookPlanned = false;
   /** The latest round of asking all nodes what they owe, and whether it has begun. */
-  #round = Promise.resolve(true);
+  #round = Promise.resolve<CatchUp>("whole");
   #hasRoundBegun = true;
 
   constructor(runtime: Runtime, options: TrackedQueriesOptions) {
@@ -109,10 +112,10 @@ export class TrackedQueries {
   }
 
   /**
-   * Makes the selections stale that commits answered before now may have changed. Resolves with
-   * false if some may have been missed. Callers share their requests to the other nodes.
+   * Makes the selections stale that commits answered before now may have changed.
+   * Callers share their requests to the other nodes.
    */
-  catchUp(): Promise<boolean> {
+  catchUp(): Promise<CatchUp> {
     if (this.#hasRoundBegun) {
       this.#hasRoundBegun = false;
       this.#round = this.#round.then(() => this.#collect());
@@ -120,18 +123,20 @@ export class TrackedQueries {
     return this.#round;
   }
 
-  /** Applies what all nodes owe this one. Returns false if something may be missing. */
-  async #collect(): Promise<boolean> {
+  /** Applies what all nodes owe this one. */
+  async #collect(): Promise<CatchUp> {
     const { requests, self } = this.#runtime;
     this.#hasRoundBegun = true;
     const nodes = [self, ...requests.peers].filter((node) => isReachable(this.#runtime, node));
     const asked = nodes.map(async (node) => {
       const report = await requests.ask(node, owedOperation, self, { timeoutMs: owedTimeoutMs });
       this.receive(report);
-      return report.stale.length < tagsAtOnce;
+      if (report.isDegraded) return "degraded";
+      return report.stale.length < tagsAtOnce ? "whole" : "doubtful";
     });
-    const areWhole = await Promise.all(asked).catch(() => [false]);
-    return !areWhole.includes(false) && !this.doubt.exists;
+    const outcomes = await Promise.all(asked.map((one) => one.catch(() => "doubtful")));
+    if (outcomes.includes("degraded")) return "degraded";
+    return outcomes.includes("doubtful") || this.doubt.exists ? "doubtful" : "whole";
   }
 
   #begin(tracked: Tracked): void {
