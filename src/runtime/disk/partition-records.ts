@@ -6,7 +6,6 @@
 import { ByteWriter } from "../../codec/byte-writer.ts";
 import { isCold } from "../../model/cold-image.ts";
 import { PlacedImage } from "../../replication/keys/cold.ts";
-import { inlineBytesMax } from "../../replication/keys/packed-store.ts";
 import type { JournalEntry } from "../../replication/copy/journal.ts";
 import { Replay, type ReplayedEntry } from "../../replication/copy/replay.ts";
 import { Entity } from "../../state/entity.ts";
@@ -30,6 +29,8 @@ const stepBytes = 64 * 1024;
 const placeBytes = 512;
 /** A commit that stays there counts with this share of its size, as a few have to be read after all. */
 const unreadShare = 1 / 4;
+/** Copying a smaller record is cheaper than the risk of reading it again. */
+const unreadBytesMin = 1024;
 
 export class PartitionRecords {
   readonly replay: Replay<Entity>;
@@ -73,13 +74,13 @@ export class PartitionRecords {
   }
 
   #addEntry(bytes: Uint8Array, address: number): number {
-    if (bytes.length <= pieceBytes) {
+    const unread = this.#cold && leftInLog(bytes, address, this.#cold);
+    if (unread === undefined && bytes.length <= pieceBytes) {
       this.#writer.raw(bytes);
       if (this.#writer.length > pieceBytes) this.#pieces.push(this.#writer.take());
       return bytes.length;
     }
     if (this.#writer.length > 0) this.#pieces.push(this.#writer.take());
-    const unread = this.#cold && leftInLog(bytes, address, this.#cold);
     // A large commit gets memory of its own, which the copy can then keep without copying it.
     this.#pieces.push(unread ?? new Uint8Array(bytes));
     return unread === undefined ? bytes.length : bytes.length * unreadShare;
@@ -151,6 +152,7 @@ function leftInLog(
   address: number,
   cold: ColdReader,
 ): ReplayedEntry | undefined {
+  if (record.length < unreadBytesMin) return undefined;
   const entries: JournalEntry[] = [];
   decodeEntries(record, (entry) => entries.push(entry));
   const [entry] = entries;
@@ -158,7 +160,6 @@ function leftInLog(
   const { commit } = entry;
   if (commit === undefined || commit.kind !== undefined) return undefined;
   const { byteOffset, length: byteCount } = commit.delta;
-  if (byteCount <= inlineBytesMax) return undefined;
   const place = {
     address: address + byteOffset - record.byteOffset,
     byteCount,
