@@ -186,7 +186,11 @@ async function moreTargets(bench: ClusterBench, options: BenchArguments) {
     case storedKeysBench.name:
       return (await import("./cluster/stored-keys/targets.ts")).measureStoredKeys(smoke);
     case coldReadsName:
-      return (await import("./cluster/stored-keys/targets.ts")).compareColdReads(against!, smoke);
+      return (await import("./cluster/stored-keys/targets.ts")).compareColdReads(
+        against!,
+        smoke,
+        options.repetitions,
+      );
     case liveListsBench.name:
       return (await import("./cluster/live-lists/targets.ts")).measureLiveLists(options, smoke);
     case idleBench.name:

@@ -6,6 +6,7 @@ import { closedLoop } from "../../lib/closed-loop.ts";
 import { Latencies } from "../../lib/latencies.ts";
 import { closed } from "../../lib/load.ts";
 import { ownFolder } from "../../lib/own-folder.ts";
+import { median } from "../../lib/statistics.ts";
 import { time } from "../../lib/tables.ts";
 import { judgeMedian, judgeValue, number, type JudgedTarget } from "../../lib/verdicts.ts";
 import { programOf, type Version } from "../../lib/versions.ts";
@@ -33,7 +34,8 @@ const lastEagerRelease = "b709d9a";
 const writtenBytesAims = { "change 20 KB": 4_000, "append a row": 100_000 };
 
 export async function measureStoredKeys(isSmoke: boolean): Promise<JudgedTarget[]> {
-  await using shop = await restartedShop("read and change", isSmoke);
+  const restart = await filledShop(isSmoke);
+  await using shop = await restart("read and change");
   const times = Object.entries(timeAims).map(([work, limit]) => {
     const { us, jsonUs = NaN } = shop.costs[work]!;
     const says = `${work}: processor time (${time(us)}), beside JSON in a file`;
@@ -45,18 +47,26 @@ export async function measureStoredKeys(isSmoke: boolean): Promise<JudgedTarget[
   return [...times, ...bytes, await measureHotKey(shop.address, isSmoke)];
 }
 
-/** Each version reads a folder that it has written itself. */
-export async function compareColdReads(commit: string, isSmoke: boolean): Promise<JudgedTarget[]> {
-  const costsOf = async (version: Version) => {
-    await using shop = await restartedShop("read", isSmoke, version);
-    return shop.costs;
-  };
-  const [own, other] = [await costsOf("tree"), await costsOf("baseline")];
+/** The versions take turns to start from a folder that each has written itself. */
+export async function compareColdReads(
+  commit: string,
+  isSmoke: boolean,
+  repetitions: number,
+): Promise<JudgedTarget[]> {
+  const shops = [await filledShop(isSmoke, "tree"), await filledShop(isSmoke, "baseline")];
+  const runs = shops.map((): ShopReport["costs"][] => []);
+  for (let round = 0; round < repetitions; round++) {
+    for (const [side, restart] of shops.entries()) {
+      await using shop = await restart("read");
+      runs[side]!.push(shop.costs);
+    }
+  }
   const limit = commit.startsWith(lastEagerRelease) ? lazyGainMin : 1;
-  return Object.entries(own).map(([work, { us }]) => {
-    const otherUs = other[work]!.us;
-    const says = `${work}: speed by processor time (${time(us)}), beside ${commit} (${time(otherUs)})`;
-    return judgeMedian({ name: coldReadsName, says, limit }, [otherUs / us]);
+  return Object.keys(runs[0]![0]!).map((work) => {
+    const [own = [], other = []] = runs.map((all) => all.map((costs) => costs[work]!.us));
+    const says = `${work}: speed by processor time (${time(median(own))}), beside ${commit} (${time(median(other))})`;
+    const ratios = own.map((us, round) => other[round]! / us);
+    return judgeMedian({ name: coldReadsName, says, limit }, ratios);
   });
 }
 
@@ -81,12 +91,13 @@ async function measureHotKey(address: string, isSmoke: boolean): Promise<JudgedT
   return judgeValue({ name, says }, beside.p50Us / 1_000);
 }
 
-async function restartedShop(job: ShopArguments["job"], isSmoke: boolean, version?: Version) {
+/** Fills a shop and stops it. Returns the function that starts it again. */
+async function filledShop(isSmoke: boolean, version?: Version) {
   const program = await programOf("bench/cluster/stored-keys/shop.ts", version);
   const dataDir = ownFolder();
   const filled = await runShop(program, { job: "fill", dataDir, isSmoke });
   await filled[Symbol.asyncDispose]();
-  return runShop(program, { job, dataDir, isSmoke });
+  return (job: ShopArguments["job"]) => runShop(program, { job, dataDir, isSmoke });
 }
 
 async function runShop(
