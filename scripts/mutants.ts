@@ -8,11 +8,12 @@ import { availableParallelism } from "node:os";
 import path from "node:path";
 import { parseArgs } from "node:util";
 import { readMutant, type Mutant } from "./mutation/apply-mutant.ts";
-import { hunt, seedsFor, type Catch } from "./mutation/hunt.ts";
+import { hunt, type Catch } from "./mutation/hunt.ts";
 import { lastCatches, recordCatch } from "./mutation/last-catches.ts";
 import { MutantCompiler } from "./mutation/mutant-compiler.ts";
 import { plantMutant } from "./mutation/mutant-tree.ts";
 import { tableOf, type Row } from "./mutation/mutant-table.ts";
+import { seedsFor } from "./mutation/suited-seeds.ts";
 
 const folder = path.join(import.meta.dirname, "mutants");
 /** Starting points of the hunts are so far apart. */
@@ -174,7 +175,7 @@ async function huntAll(mutant: Mutant, root: string, options: Options): Promise<
   let missed = 0;
   for (let start = 0; start < starts && missed * 2 < starts; start++) {
     const from = 1 + start * stride;
-    const seeds = seedsFor(mutant, from, seedsMax);
+    const seeds = seedsFor(mutant.name, from, seedsMax);
     const found = await hunt({
       seeds: hint === undefined ? seeds : [...new Set([hint, ...seeds])].slice(0, seedsMax),
       workerCount,

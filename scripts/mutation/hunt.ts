@@ -5,9 +5,7 @@
  */
 import type { InvariantName } from "../simulation/judges/invariants.ts";
 import { runSeeds, SeedProcessError } from "../simulation/run-seeds.ts";
-import { scenarioOf } from "../simulation/scenario.ts";
 import type { SeedOutcome } from "../simulation/seed-outcome.ts";
-import type { Mutant } from "./apply-mutant.ts";
 
 export interface Catch {
   readonly seed: number;
@@ -29,15 +27,6 @@ export interface Hunt {
 
 /** The invariants that the unchanged source breaks, by seed. One seed often catches many mutants. */
 const brokenAnyway = new Map<number, readonly InvariantName[]>();
-
-/** Lists `count` seeds from `from` on. A mistake in the bucket's code gets only seeds with a bucket. */
-export function seedsFor({ hunks }: Mutant, from: number, count: number): number[] {
-  const needsBucket = hunks.every(({ file }) => file.startsWith("src/features/bucket/"));
-  const seeds: number[] = [];
-  for (let seed = from; seeds.length < count; seed++)
-    if (!needsBucket || scenarioOf(seed).bucket !== undefined) seeds.push(seed);
-  return seeds;
-}
 
 /** `undefined` when the mutant survived. */
 export async function hunt(options: Hunt): Promise<Catch | undefined> {

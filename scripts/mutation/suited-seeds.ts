@@ -1,0 +1,53 @@
+/**
+ * Chooses the seeds on which a mutant is hunted. Each seed has only some of the workloads and faults,
+ * so a mistake in one feature cannot show on most of them.
+ */
+import { scenarioOf, type Scenario } from "../simulation/scenario.ts";
+
+type Need = readonly [isMet: (scenario: Scenario) => boolean, mutants: RegExp];
+
+/** What a scenario must have, and the names of the mutants that need it. A mutant may need several. */
+const needs: readonly Need[] = [
+  [(s) => s.bucket !== undefined, /^sweep-|head|^generations-/],
+  [(s) => ["freeze", "cut off"].includes(s.bucket?.ending ?? ""), /^generations-|^replaced-|^head-/],
+  [(s) => s.watchedCallCount > 0, /watche|^only-one-reader|^personal-|^reports-|^sync-|^searches-miss/],
+  [(s) => s.claimBurstCount > 0, /^claims-/],
+  [(s) => s.tableBurstCount > 0, /-rows$|-page$/],
+  [(s) => s.editCount > 0, /edit/],
+  [(s) => s.hasText, /^texts-/],
+  [(s) => s.buggify.historyBytes !== undefined, /^texts-|^arrived-|^unsaved-/],
+  [(s) => s.backupCount > 0, /^backups-|^restore/],
+  [(s) => s.taskCount > 0, /steps/],
+  [(s) => s.transactionBurstCount > 0, /transaction/],
+  [(s) => s.flowBurstCount > 0, /batch/],
+  [(s) => s.motionCallCount > 0, /events|^relays-|^leases-|^searches-skip/],
+  [(s) => s.leaseCallCount > 0, /^expir/],
+  [(s) => s.sessionCallCount > 0, /^sessions-|^token-|^linearizable-/],
+  [(s) => s.newestCallCount > 0, /^oldest-read/],
+  [(s) => s.chainCount > 0, /^stages-/],
+  [(s) => s.timerCallCount > 0, /^timer-/],
+  [(s) => s.relayCallCount > 0, /^stateless-/],
+  [(s) => s.crossingAskCount > 0, /^wait-die/],
+  [(s) => s.slateCallCount > 0, /^reap|^delete-/],
+  [(s) => s.buggify.tombstoneMs !== undefined, /^reap/],
+  [(s) => s.buggify.watermarkLagMs !== undefined, /^forwarder-|^primary-trusts|^records-of/],
+  [(s) => s.hasDisks, /disk|^durable-|^journal-/],
+  [(s) => s.coldKeys, /^folding-/],
+  [(s) => s.lostShare > 0, /^digest-/],
+  [(s) => s.serveShare > 0 && s.unprotectedShare > 0, /^texts-/],
+  [(s) => s.faults.includes("stalled-majority"), /^slow-counts/],
+  [(s) => s.faults.includes("stalls"), /^no-drain/],
+  [(s) => s.faults.includes("clock-jump"), /wall-clock$/],
+  [(s) => s.faults.every((fault) => fault === "join" || fault === "leave"), /^leaving-/],
+];
+
+/** Lists the first `count` seeds from `from` on that have all that the mutant needs. */
+export function seedsFor(mutantName: string, from: number, count: number): number[] {
+  const own = needs.filter(([, mutants]) => mutants.test(mutantName));
+  const seeds: number[] = [];
+  for (let seed = from; seeds.length < count; seed++) {
+    const scenario = scenarioOf(seed);
+    if (own.every(([isMet]) => isMet(scenario))) seeds.push(seed);
+  }
+  return seeds;
+}
