@@ -13,7 +13,7 @@ import { lastCatches, recordCatch } from "./mutation/last-catches.ts";
 import { MutantCompiler } from "./mutation/mutant-compiler.ts";
 import { plantMutant } from "./mutation/mutant-tree.ts";
 import { tableOf, type Row } from "./mutation/mutant-table.ts";
-import { seedsFor } from "./mutation/suited-seeds.ts";
+import { cheapestFirst, seedsFor } from "./mutation/suited-seeds.ts";
 
 const folder = path.join(import.meta.dirname, "mutants");
 /** Starting points of the hunts are so far apart. */
@@ -169,15 +169,14 @@ async function judge(name: string, options: Options): Promise<Row> {
 /** One hunt from each start, until more of them have failed than may. */
 async function huntAll(mutant: Mutant, root: string, options: Options): Promise<Catch[]> {
   const { starts, seedsMax, workerCount } = options;
-  // Several starts measure how hard a mutant is to find, which a hint would distort.
-  const hint = starts === 1 ? lastCatches()[mutant.name] : undefined;
   const caught: Catch[] = [];
   let missed = 0;
   for (let start = 0; start < starts && missed * 2 < starts; start++) {
     const from = 1 + start * stride;
-    const seeds = seedsFor(mutant.name, from, seedsMax);
     const found = await hunt({
-      seeds: hint === undefined ? seeds : [...new Set([hint, ...seeds])].slice(0, seedsMax),
+      // Several starts measure how hard a mutant is to find, which any other order would distort.
+      seeds:
+        starts === 1 ? likeliestSeeds(mutant, seedsMax) : seedsFor(mutant.name, from, seedsMax),
       workerCount,
       root,
       progress: (seedCount) => {
@@ -191,6 +190,12 @@ async function huntAll(mutant: Mutant, root: string, options: Options): Promise<
     else caught.push(found);
   }
   return caught;
+}
+
+/** The seed that last caught the mutant, and then the cheapest ones that suit it. */
+function likeliestSeeds({ name }: Mutant, count: number): number[] {
+  const seeds = cheapestFirst(seedsFor(name, 1, Math.max(count, seedsDefault)));
+  return [...new Set([lastCatches()[name] ?? [], seeds].flat())].slice(0, count);
 }
 
 function read(name: string): Mutant {

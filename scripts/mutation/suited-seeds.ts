@@ -9,8 +9,14 @@ type Need = readonly [isMet: (scenario: Scenario) => boolean, mutants: RegExp];
 /** What a scenario must have, and the names of the mutants that need it. A mutant may need several. */
 const needs: readonly Need[] = [
   [(s) => s.bucket !== undefined, /^sweep-|head|^generations-/],
-  [(s) => ["freeze", "cut off"].includes(s.bucket?.ending ?? ""), /^generations-|^replaced-|^head-/],
-  [(s) => s.watchedCallCount > 0, /watche|^only-one-reader|^personal-|^reports-|^sync-|^searches-miss/],
+  [
+    (s) => ["freeze", "cut off"].includes(s.bucket?.ending ?? ""),
+    /^generations-|^replaced-|^head-/,
+  ],
+  [
+    (s) => s.watchedCallCount > 0,
+    /watche|^only-one-reader|^personal-|^reports-|^sync-|^searches-miss/,
+  ],
   [(s) => s.claimBurstCount > 0, /^claims-/],
   [(s) => s.tableBurstCount > 0, /-rows$|-page$/],
   [(s) => s.editCount > 0, /edit/],
@@ -50,4 +56,31 @@ export function seedsFor(mutantName: string, from: number, count: number): numbe
     if (own.every(([isMet]) => isMet(scenario))) seeds.push(seed);
   }
   return seeds;
+}
+
+/** Sorts seeds so that those with little else to do come first. They run several times as fast. */
+export function cheapestFirst(seeds: readonly number[]): number[] {
+  const costs = new Map(seeds.map((seed) => [seed, costOf(scenarioOf(seed))]));
+  return seeds.toSorted((a, b) => costs.get(a)! - costs.get(b)!);
+}
+
+function costOf(s: Scenario): number {
+  const heavy = [
+    s.bucket,
+    s.flowBurstCount,
+    s.transactionBurstCount,
+    s.claimBurstCount,
+    s.backupCount,
+  ];
+  const light = [
+    s.tableBurstCount,
+    s.watchedCallCount,
+    s.editCount,
+    s.taskCount,
+    s.motionCallCount,
+    s.hasDisks,
+  ];
+  // Large clusters are slow, and tiny ones have few faults.
+  const isOdd = s.nodeCount < 3 || s.nodeCount > 5;
+  return 2 * [...heavy, isOdd].filter(Boolean).length + light.filter(Boolean).length;
 }

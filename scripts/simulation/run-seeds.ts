@@ -21,6 +21,11 @@ export interface RunSeedsOptions {
 export class SeedProcessError extends Error {}
 
 const program = "scripts/simulation/seed-worker.ts";
+/** A run makes much garbage, and every core has a worker, so helper threads would only be in the way. */
+const workerFlags = [
+  ...["--enable-source-maps", "--single-threaded-gc", "--no-turbo-inlining"],
+  ...["--min-semi-space-size=64", "--max-semi-space-size=64"],
+];
 const hangMsDefault = 120_000;
 /** Time is counted in ticks, so that none passes for it while this program is itself stopped. */
 const tickMs = 1_000;
@@ -42,7 +47,7 @@ function runWorker(
   run: { isStopped: boolean },
 ): Promise<void> {
   const { hangMs = hangMsDefault } = options;
-  const worker = fork(script, { execArgv: ["--enable-source-maps", "--max-semi-space-size=64"] });
+  const worker = fork(script, { execArgv: workerFlags });
   return new Promise((resolve, reject) => {
     let seed: number | undefined;
     let hang: NodeJS.Timeout | undefined;
