@@ -27,6 +27,8 @@ export function reportFailure(error: unknown, terminal: Terminal): ExitCode {
   if (error instanceof LatticeError) {
     say(terminal, error.code, error.message);
     if (!terminal.isJson) listIssues(error, terminal);
+    if (isUnknown(error))
+      terminal.comment("Set LATTICEWORK_TOKEN to a token that the cluster accepts.");
     terminal.next(["explain", error.code]);
     return exitByCode[error.code] ?? exitCodes.failed;
   }

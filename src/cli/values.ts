@@ -3,18 +3,22 @@ import type { Value } from "latticework";
 import { checkJsonNumbers } from "../codec/json-numbers.ts";
 import { valueFromJson, valueToJson, type JsonValue } from "../codec/value-json.ts";
 import { quoted } from "../views/wording.ts";
+import type { Terminal } from "./terminal.ts";
 import { UsageError } from "./usage-error.ts";
 
 /**
  * Parses an argument as JSON, or else takes it as a string, so that `tea` needs no quotes.
+ * @param terminal gets a warning if the argument looks like JSON with a mistake
  * @throws UsageError for a number that would lose precision
  */
-export function inputOf(word: string): Value {
+export function inputOf(word: string, terminal?: Pick<Terminal, "comment">): Value {
   let json: unknown;
   try {
     // `"$(cat input.json)"` passes a byte-order mark on.
     json = JSON.parse(word.replace(/^\uFEFF/, ""));
   } catch {
+    if (/^\s*[[{]/.test(word))
+      terminal?.comment("The input is not valid JSON, so it is sent as a string.");
     return word;
   }
   try {

@@ -58,3 +58,12 @@ test("bodies, queries and the command line refuse such numbers, and ignore a byt
   assert.throws(() => inputOfWord(id), /in a shell: '"912345678901234567"'/);
   for (const read of [inputOf, inputOfWord]) assert.deepEqual(read(`\uFEFF["${id}"]`), [id]);
 });
+
+test("an argument that is nearly JSON is a string, with a warning", () => {
+  const warned: string[] = [];
+  const inputs = ["{id:1}", "tea", "[1]"].map((word) =>
+    inputOfWord(word, { comment: () => warned.push(word) }),
+  );
+  assert.deepEqual(inputs, ["{id:1}", "tea", [1]]);
+  assert.deepEqual(warned, ["{id:1}"]);
+});

@@ -48,6 +48,8 @@ async function list(command: WorkCommand): Promise<ExitCode> {
     terminal.comment(`For the next page, add --after ${quoted(view.next)}`);
   for (const note of [...hiddenNotes(rows), ...failedNotes(view)]) terminal.comment(note);
   const [first] = rows;
+  if (!first && command.target !== "")
+    terminal.comment("Sends and events are listed under their sender, not their target.");
   if (!first) terminal.comment("Not every failure is kept: see latticework failed --help.");
   const next = first ? ["failed", first.key, "--id", first.id, "--retry"] : ["failures"];
   terminal.next([...next, ...givenNode(invocation)]);

@@ -17,7 +17,9 @@ export const run: RunVerb = async (invocation, terminal) => {
     const handle = client.get(functionName, key).with({ reply: "full", timeoutMs });
     const call = operationOf(handle, operation);
     const startedAt = performance.now();
-    const reply = (await (input === undefined ? call() : call(inputOf(input)))) as Reply<unknown>;
+    const reply = (await (input === undefined
+      ? call()
+      : call(inputOf(input, terminal)))) as Reply<unknown>;
     const ms = Number((performance.now() - startedAt).toFixed(1));
     const { value, node, copies, degraded } = reply;
     terminal.result({ value: jsonOf(value), node, copies, degraded, ms }, () => textOf(value));

@@ -25,7 +25,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   if (isCsv && terminal.isJson) throw new UsageError("choose --csv or --json");
   if (input !== undefined && query === undefined) throw new UsageError("--input needs --query");
   const options = { order, descending, prefix, limit: numberOf(limit), offset: numberOf(offset) };
-  const read = { query, input: typeof input === "string" ? inputOf(input) : undefined };
+  const read = { query, input: typeof input === "string" ? inputOf(input, terminal) : undefined };
   await connected(invocation, async (client) => {
     const find = (more = {}) => client.find(functionName, where, { ...options, ...more } as never);
     const pageOf: PageOf = async (size, cursor) =>

@@ -9,7 +9,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   const [functionName = "", query = "", ...keys] = invocation.words;
   const { input, csv } = invocation.options;
   if (csv === true && terminal.isJson) throw new UsageError("choose --csv or --json");
-  const value = typeof input === "string" ? inputOf(input) : undefined;
+  const value = typeof input === "string" ? inputOf(input, terminal) : undefined;
   const results: unknown[] = await connected(invocation, (client) =>
     client.queryMany(functionName, keys, query, value as never),
   );

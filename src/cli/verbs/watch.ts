@@ -18,7 +18,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   const { functionName, key } = targetOf(target);
   await connectedToAll(invocation, async (client) => {
     const handle = client.get(functionName, key) as unknown as Watchable;
-    const value = input === undefined ? undefined : inputOf(input);
+    const value = input === undefined ? undefined : inputOf(input, terminal);
     if (query === undefined) await warnIfUnmigrated(invocation, terminal);
     const states = handle.watch(query, value)[Symbol.asyncIterator]();
     process.once("SIGINT", () => void states.return?.());
