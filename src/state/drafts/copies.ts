@@ -12,7 +12,11 @@ interface Place {
   refusal(problem: string): Error;
 }
 
-interface Copy {
+/**
+ * This is a class because V8 may come to allocate a literal in the old generation. Every copy that a
+ * handler reads would then stay until a full collection.
+ */
+class Copy {
   readonly value: Value;
   readonly original: Value;
   /** Reads the current value of the field or entry that was copied. */
@@ -22,6 +26,13 @@ interface Copy {
    * value built for the read.
    */
   readonly isStored: boolean;
+
+  constructor(original: Value, read: Copy["read"], isStored: boolean) {
+    this.value = copyOf(original);
+    this.original = original;
+    this.read = read;
+    this.isStored = isStored;
+  }
 }
 
 /** A change that a handler made to a value read from state, without writing the value back. */
@@ -44,9 +55,9 @@ export class Copies {
     const copies = this.#at(place);
     const earlier = copies.get(key);
     if (earlier?.original === original) return earlier.value;
-    const value = copyOf(original);
-    copies.set(key, { value, original, read, isStored: true });
-    return value;
+    const copy = new Copy(original, read, true);
+    copies.set(key, copy);
+    return copy.value;
   }
 
   /**
@@ -56,10 +67,9 @@ export class Copies {
   ofComposed(place: Place, key: string, original: Value, read: Copy["read"]): Value {
     const copies = this.#at(place);
     const earlier = copies.get(key);
-    const value = copyOf(original);
-    if (earlier === undefined || !isUnsaved(earlier))
-      copies.set(key, { value, original, read, isStored: false });
-    return value;
+    const copy = new Copy(original, read, false);
+    if (earlier === undefined || !isUnsaved(earlier)) copies.set(key, copy);
+    return copy.value;
   }
 
   unsaved(): readonly UnsavedChange[] {
