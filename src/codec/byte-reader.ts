@@ -153,6 +153,15 @@ export class ByteReader {
     return table.find(owner, this.#bytes, this.#at, this.#at + length);
   }
 
+  /** Goes back to an earlier `position`. */
+  rewind(position: number): void {
+    this.#at = position;
+  }
+
+  skipVarint(): void {
+    while (this.u8() >= 0x80);
+  }
+
   skip(length: number): void {
     this.#need(length);
     this.#at += length;

@@ -32,7 +32,7 @@ export class KeyTable<T> {
   #count = 0;
   /** The slot number of the first entry. `clear` raises it, so slot numbers are never reused. */
   #firstSlot = 0;
-  /** A scratch buffer for the key being looked up, in the layout of the stored keys. */
+  /** A scratch buffer for the key being looked up or added, in the layout of the stored keys. */
   readonly #wanted = new Int32Array(wordsPerPlace);
   readonly #owners = new Map<string, number>();
   #lastOwner = "";
@@ -88,7 +88,7 @@ export class KeyTable<T> {
   put(owner: string, key: string, value: T): void {
     const ownerId = this.#newIdOf(owner);
     if (key.length > tableKeyBytesMax || ownerId < 0) return;
-    const words = new Int32Array(wordsPerPlace);
+    const words = this.#wanted.fill(0);
     words[0] = (ownerId << 8) | key.length;
     for (let at = 0; at < key.length; at += 1) {
       const code = key.charCodeAt(at);
@@ -96,7 +96,7 @@ export class KeyTable<T> {
       words[1 + (at >> 2)]! |= code << ((at & 3) * 8);
     }
     if (this.#count * wordsPerPlace === this.#words.length) this.#grow();
-    if (!this.#enter(words, this.#count)) return;
+    if (!this.#enter(words, 0, this.#count)) return;
     this.#words.set(words, this.#count * wordsPerPlace);
     this.#entries.push(key, value);
     this.#count += 1;
@@ -149,12 +149,13 @@ export class KeyTable<T> {
   }
 
   /**
-   * Adds entry number `place` to the hash index. Returns false if there are too many collisions.
+   * Adds entry number `place`, whose key begins at `words[from]`, to the hash index. Returns false
+   * if there are too many collisions.
    */
-  #enter(words: Int32Array, place: number): boolean {
-    const count = 1 + (((words[0]! & 0xff) + 3) >> 2);
+  #enter(words: Int32Array, from: number, place: number): boolean {
+    const count = 1 + (((words[from]! & 0xff) + 3) >> 2);
     let hash = 0;
-    for (let index = 0; index < count; index += 1) hash = mix(hash, words[index]!);
+    for (let index = 0; index < count; index += 1) hash = mix(hash, words[from + index]!);
     const mask = this.#index.length - 1;
     let at = finish(hash, 0) & mask;
     for (let probe = 0; probe < probesMax; probe += 1) {
@@ -173,9 +174,8 @@ export class KeyTable<T> {
     this.#words.set(words);
     this.#index = new Int32Array(this.#index.length * 2);
     for (let place = 0; place < this.#count; place += 1) {
-      const from = place * wordsPerPlace;
       // A key that does not fit in the new index is just not found any more.
-      this.#enter(words.subarray(from, from + wordsPerPlace), place);
+      this.#enter(words, place * wordsPerPlace, place);
     }
   }
 }

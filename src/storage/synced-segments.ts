@@ -13,8 +13,9 @@ import { groupHeaderBytes, partEnding, segmentHeaderBytes, segmentNameOf } from 
 
 interface SyncedSegment {
   /** The name of the log's folder. */
-  log: string;
+  readonly log: string;
   readonly name: string;
+  readonly path: string;
   /** The address of the segment's first record. */
   readonly address: number;
 }
@@ -46,7 +47,7 @@ export class SyncedSegments {
     this.#folder = folder;
   }
 
-  get oldest(): Readonly<SyncedSegment> | undefined {
+  get oldest(): SyncedSegment | undefined {
     return this.#segments[0];
   }
 
@@ -54,11 +55,13 @@ export class SyncedSegments {
   add(log: string, firstGroup: number, address: number): void {
     // A segment that begins by repeating the only group of the last one has replaced its file.
     if (this.#segments.at(-1)?.address === address) return;
-    this.#segments.push({ log, name: segmentNameOf(firstGroup), address });
+    this.#segments.push(segmentIn(log, segmentNameOf(firstGroup), address));
   }
 
   rename(log: string, to: string): void {
-    for (const segment of this.#segments) if (segment.log === log) segment.log = to;
+    this.#segments = this.#segments.map((segment) =>
+      segment.log === log ? segmentIn(to, segment.name, segment.address) : segment,
+    );
   }
 
   /**
@@ -114,9 +117,9 @@ export class SyncedSegments {
   retireOldest(files: readonly Sized[]): void {
     if (files.length === 0) return;
     const live = this.#segments.filter(({ address }) => address >= this.#from);
-    for (const [index, { log, name }] of live.slice(0, files.length).entries()) {
+    for (const [index, { log, path }] of live.slice(0, files.length).entries()) {
       this.retire(live[index + 1]!.address, [files[index]!], async () => {
-        await this.#folder.remove(`${log}/${name}`);
+        await this.#folder.remove(path);
         await this.#folder.syncFolder(log);
       });
     }
@@ -152,7 +155,7 @@ export class SyncedSegments {
   #locate(address: number): { readonly path: string; readonly position: number } {
     const segment = this.#segmentAt(address);
     const position = segmentHeaderBytes + groupHeaderBytes + address - segment.address;
-    return { path: `${segment.log}/${segment.name}`, position };
+    return { path: segment.path, position };
   }
 
   #segmentAt(address: number): SyncedSegment {
@@ -166,4 +169,8 @@ export class SyncedSegments {
     assert(address < this.end, "a part of the log is read before it is synced");
     return this.#segments[low - 1]!;
   }
+}
+
+function segmentIn(log: string, name: string, address: number): SyncedSegment {
+  return { log, name, path: `${log}/${name}`, address };
 }

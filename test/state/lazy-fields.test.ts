@@ -93,3 +93,18 @@ test("the hash of an image of any length and alignment is made of two murmur3 ha
     assert.equal(hash53(bytes), high * 2 ** 32 + murmur3(bytes, 0));
   }
 });
+
+test("an encoded map shares an image's buffer only if it fills most of it", () => {
+  const eager = Entity.create(name);
+  turn(eager, 2, 1, ({ live }) => live.tags.add("x".repeat(600)));
+  const image = eager.encode();
+  const sharesWith = (buffer: Uint8Array): boolean => {
+    buffer.set(image);
+    const lazy = Entity.decode(name, buffer.subarray(0, image.length), eager);
+    assertPacksAlike(lazyCopy(lazy), eager);
+    const [, node] = lazy.contents.entries(false)[0]!;
+    return node.type === "dict" && node.encoded!.bytes.buffer === buffer.buffer;
+  };
+  assert.equal(sharesWith(new Uint8Array(image.length)), true);
+  assert.equal(sharesWith(new Uint8Array(3 * image.length)), false);
+});

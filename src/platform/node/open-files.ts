@@ -4,10 +4,16 @@ import { closeSync, openSync, readSync } from "node:fs";
 /** This stays well below the usual limits on open files, which connections count against too. */
 const openCountMax = 64;
 
+interface OpenFile {
+  readonly descriptor: number;
+  /** The number of the last read that used this file. */
+  lastRead: number;
+}
+
 export class OpenFiles {
   readonly #resolve: (file: string) => string;
-  /** The descriptor of each open file, least recently used first. */
-  readonly #descriptors = new Map<string, number>();
+  readonly #open = new Map<string, OpenFile>();
+  #readCount = 0;
   #changeCount = 0;
 
   /** @param resolve returns the absolute path of a file */
@@ -16,10 +22,9 @@ export class OpenFiles {
   }
 
   read(file: string, position: number, into: Uint8Array): number {
-    const descriptor = this.#descriptors.get(file) ?? openSync(this.#resolve(file), "r");
-    this.#descriptors.delete(file);
-    this.#descriptors.set(file, descriptor);
-    this.#keep(openCountMax);
+    const open = this.#open.get(file) ?? this.#add(file);
+    open.lastRead = ++this.#readCount;
+    const { descriptor } = open;
     let count = 0;
     while (count < into.length) {
       const bytesRead = readSync(descriptor, into, count, into.length - count, position + count);
@@ -45,14 +50,19 @@ export class OpenFiles {
   }
 
   close(): void {
-    this.#keep(0);
+    for (const entry of this.#open) this.#close(entry);
   }
 
-  #keep(countMax: number): void {
-    for (const [file, descriptor] of this.#descriptors) {
-      if (this.#descriptors.size <= countMax) return;
-      this.#descriptors.delete(file);
-      closeSync(descriptor);
-    }
+  #add(file: string): OpenFile {
+    if (this.#open.size >= openCountMax)
+      this.#close([...this.#open].reduce((a, b) => (a[1].lastRead < b[1].lastRead ? a : b)));
+    const open = { descriptor: openSync(this.#resolve(file), "r"), lastRead: 0 };
+    this.#open.set(file, open);
+    return open;
+  }
+
+  #close([file, { descriptor }]: readonly [string, OpenFile]): void {
+    this.#open.delete(file);
+    closeSync(descriptor);
   }
 }

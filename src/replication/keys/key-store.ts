@@ -376,8 +376,8 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
    * a replay may leave out the summary.
    */
   put({ name, image, summary }: ImageEntity, touched: Touched): void {
-    const contents =
-      image instanceof PlacedImage ? { place: image.place } : { bytes: bytesOf(image) };
+    const place = image instanceof PlacedImage ? image.place : undefined;
+    const bytes = place === undefined ? bytesOf(image) : undefined;
     const entry = this.#byName.get(name);
     if (typeof entry === "number") {
       // An unread store computes its sum later, so nothing has to be decoded for it.
@@ -390,7 +390,7 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
       this.#entries.dropRecord(entry);
       this.#close(name, entry);
     }
-    const record = { version: ++this.#lastVersion, summary, ...contents };
+    const record = { version: ++this.#lastVersion, summary, place, bytes };
     this.#add(name, this.#records.putImage(record, touched), summary);
   }
 
@@ -583,10 +583,14 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     });
   }
 
-  #build(name: EntityName, top: number, onGrowth?: () => void): E {
+  #build(
+    name: EntityName,
+    top: number,
+    summary = this.#records.summary(top),
+    onGrowth?: () => void,
+  ): E {
     if (this.#records.is(top, flags.commit)) return this.#changedImage(name, top).load(onGrowth);
-    const own = { name, image: this.#imageAt(top), summary: this.#records.summary(top) };
-    return decodeImage(this.#factory, own, onGrowth);
+    return decodeImage(this.#factory, { name, image: this.#imageAt(top), summary }, onGrowth);
   }
 
   #reweigh(name: EntityName): void {
@@ -599,10 +603,10 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
 
   #wake(name: EntityName, top: number): Slot<E> {
     const records = this.#records;
-    // Reading comes first, so that a failure leaves the entity as it was.
-    const entity = this.#build(name, top, () => this.#reweigh(name));
-    const { digest, retryBytes } = entity;
     const summary = records.summary(top);
+    // Reading comes first, so that a failure leaves the entity as it was.
+    const entity = this.#build(name, top, summary, () => this.#reweigh(name));
+    const { digest, retryBytes } = entity;
     assert(!summary || summary.digest === digest, "an entity wakes as it was stored");
     const { touchedIn, touchedAt } = records.touched(top);
     const slot = new Slot<E>(touchedIn, touchedAt);

@@ -43,7 +43,7 @@ interface ImageRecord {
   readonly version: number;
   readonly summary: EntitySummary | undefined;
   readonly bytes?: Chunked | undefined;
-  readonly place?: Place;
+  readonly place?: Place | undefined;
 }
 
 export type CommitRecord = Pick<Commit, "writer" | "sequence" | "delta">;

@@ -8,11 +8,9 @@ import { noMemory, type CopyMemory } from "../../replication/keys/copy-memory.ts
 
 type Replicas = readonly ({ readonly memory: CopyMemory } | undefined)[];
 
-const figures = Object.keys(noMemory) as (keyof CopyMemory)[];
-
 export class KeyTotals {
   readonly #replicas: Replicas;
-  readonly #sum: Record<keyof CopyMemory, number> = { ...noMemory };
+  #sum = noMemory;
   /** What each partition contributes to the sum. */
   readonly #counted: CopyMemory[];
   readonly #isTouched: Uint8Array;
@@ -35,10 +33,25 @@ export class KeyTotals {
     for (const partition of this.#touched.splice(0)) {
       const before = this.#counted[partition]!;
       const now = this.#replicas[partition]?.memory ?? noMemory;
-      for (const figure of figures) this.#sum[figure] += now[figure] - before[figure];
+      this.#sum = replaced(this.#sum, before, now);
       this.#counted[partition] = now;
       this.#isTouched[partition] = 0;
     }
     return this.#sum;
   }
+}
+
+/** Replaces one term of a sum. This runs for most calls of cold keys, and a loop over names is slow. */
+function replaced(sum: CopyMemory, before: CopyMemory, now: CopyMemory): CopyMemory {
+  return {
+    awakeKeys: sum.awakeKeys + now.awakeKeys - before.awakeKeys,
+    awakeBytes: sum.awakeBytes + now.awakeBytes - before.awakeBytes,
+    packedKeys: sum.packedKeys + now.packedKeys - before.packedKeys,
+    packedBytes: sum.packedBytes + now.packedBytes - before.packedBytes,
+    evictingBytes: sum.evictingBytes + now.evictingBytes - before.evictingBytes,
+    changeBytes: sum.changeBytes + now.changeBytes - before.changeBytes,
+    coldKeys: sum.coldKeys + now.coldKeys - before.coldKeys,
+    coldBytes: sum.coldBytes + now.coldBytes - before.coldBytes,
+    indexBytes: sum.indexBytes + now.indexBytes - before.indexBytes,
+  };
 }

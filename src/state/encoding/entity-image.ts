@@ -106,7 +106,8 @@ function writeFields(writing: Writing, fields: Fields): void {
 export interface ImageOptions {
   /**
    * The `stateBytes` of this image's summary. With it, large fields are neither decoded nor
-   * validated until they are used, so pass it only for bytes that are known to be intact.
+   * validated until they are used, so pass it only for bytes that are known to be intact, and
+   * that never change.
    */
   readonly stateBytes?: number | undefined;
   /** A field whose values stay encoded, for a caller that decodes them in slices. */
@@ -138,16 +139,26 @@ export function readImage(name: string, image: Chunked, options: ImageOptions = 
       checksRows: image instanceof Uint8Array && options.stateBytes === undefined,
     };
     const { fields, feedIfAny } = readFields(reading, options);
-    const envelope = readEnvelope(reader, name);
+    const { dedupeIfAny, outboxIfAny, documentsIfAny, postponed } = readEnvelope(reader, name);
     reader.finish();
     if (rows.remaining > 0) malformed("has bytes left over");
     const { stateBytes } = options;
-    const documentBytes = envelope.documentsIfAny?.bytes ?? 0;
+    const documentBytes = documentsIfAny?.bytes ?? 0;
     const contents = Contents.of(
       fields,
       stateBytes === undefined ? undefined : stateBytes - documentBytes,
     );
-    return { incarnation, hybridTime, context, contents, feedIfAny, ...envelope };
+    return {
+      incarnation,
+      hybridTime,
+      context,
+      contents,
+      feedIfAny,
+      dedupeIfAny,
+      outboxIfAny,
+      documentsIfAny,
+      postponed,
+    };
   });
 }
 
@@ -215,10 +226,10 @@ function readFields(
   const fields: [string, StateNode][] = [];
   for (let left = reading.reader.count(scalars.lengthMax, 3); left > 0; left -= 1) {
     const field = scalars.readName(reading.reader);
-    if (fields.some(([other]) => other === field)) malformed("has a field twice");
+    if (fields.some((other) => other[0] === field)) malformed("has a field twice");
     fields.push([field, readField(reading, field, options)]);
   }
-  const feedAt = fields.findIndex(([field]) => field === feedField);
+  const feedAt = fields.findIndex((entry) => entry[0] === feedField);
   const feedIfAny = feedAt < 0 ? undefined : Contents.of(fields.splice(feedAt, 1));
   return { fields, feedIfAny };
 }

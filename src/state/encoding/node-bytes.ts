@@ -44,37 +44,48 @@ export interface NodeReading {
   readonly values?: "lazy" | "raw";
 }
 
-/** Like `readNode`, but a large field keeps a copy of its bytes, and decodes them on first use. */
+/** Like `readNode`, but a large field keeps its bytes, and decodes them on first use. */
 export function readNodeLazily(reading: NodeReading, depth: number, leaf: LeafType): StateNode {
   const { reader, source, pairs } = reading;
   if (reader.remaining < lazyLimits.fieldBytesMin) return readNode(reading, depth, leaf);
-  const ahead = new ByteReader(source);
-  ahead.skip(reader.position);
-  skipNode({ reader: ahead, source, pairs }, depth, leaf);
-  const length = ahead.position - reader.position;
+  const start = reader.position;
+  skipNode(reading, depth, leaf);
+  const length = reader.position - start;
+  reader.rewind(start);
   if (length < lazyLimits.fieldBytesMin) return readNode(reading, depth, leaf);
-  return lazyNode(new Uint8Array(reader.raw(length)), pairs.slice(), depth, leaf);
+  const bytes = reader.raw(length);
+  // A view keeps its whole buffer alive, so it serves only if the field is most of that.
+  const isMost = 2 * length > source.buffer.byteLength;
+  const kept = isMost ? bytes : new Uint8Array(bytes);
+  if (depth === 0) return readNode(lazyReading(kept, pairs), depth, leaf);
+  return new DictNode(noToken, new LazyChildren(kept, pairs.slice(), depth, leaf));
 }
 
-/** The node keeps `source` and `pairs`, so neither may change. */
-function lazyNode(
-  source: Uint8Array,
-  pairs: readonly number[],
-  depth: number,
-  leaf: LeafType,
-): StateNode {
-  const start = (): NodeReading => ({
-    reader: new ByteReader(source),
-    source,
-    pairs,
-    values: "lazy",
-  });
-  if (depth === 0) return readNode(start(), depth, leaf);
-  return new DictNode(noToken, {
-    bytes: source,
-    pairs,
-    decode: () => decoding("a stored map", () => readChildren(start(), depth, leaf)),
-  });
+function lazyReading(source: Uint8Array, pairs: readonly number[]): NodeReading {
+  return { reader: new ByteReader(source), source, pairs, values: "lazy" };
+}
+
+/**
+ * The encoded children of a dict. This is a class because V8 allocates a literal in the old generation
+ * once many of its kind have survived. Each read key's bytes would then stay until a full collection.
+ */
+class LazyChildren {
+  readonly bytes: Uint8Array;
+  readonly pairs: readonly number[];
+  readonly #depth: number;
+  readonly #leaf: LeafType;
+
+  constructor(bytes: Uint8Array, pairs: readonly number[], depth: number, leaf: LeafType) {
+    this.bytes = bytes;
+    this.pairs = pairs;
+    this.#depth = depth;
+    this.#leaf = leaf;
+  }
+
+  decode(): LayeredMap<StateNode> {
+    const reading = lazyReading(this.bytes, this.pairs);
+    return decoding("a stored map", () => readChildren(reading, this.#depth, this.#leaf));
+  }
 }
 
 /** A cell of one entry, whose value is decoded on first use. */
@@ -195,8 +206,8 @@ export function readNode(reading: NodeReading, depth: number, leaf: LeafType): S
   }
   // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- cells are told by `type`, never by their class
   if (count === 1 && reading.values === "lazy") return new LazyCell(reading);
-  const entries: EntryFields[] = [];
-  for (let index = 0; index < count; index += 1) entries.push(readEntry(reading));
+  const entries = [readEntry(reading)];
+  for (let index = 1; index < count; index += 1) entries.push(readEntry(reading));
   return linkedCell(entries) ?? malformed("has an empty cell");
 }
 
@@ -225,10 +236,10 @@ function skipNode(reading: NodeReading, depth: number, leaf: LeafType): void {
       skipNode(reading, depth - 1, leaf);
     } else if (leaf === "counter") readRun(reading);
     else {
-      readWriter(reading);
-      // The entry's sequence, its time and its value.
-      reader.varint();
-      reader.varint();
+      // The entry's writer, its sequence, its time and its value.
+      if (reader.varint() === 0) reader.skipVarint();
+      reader.skipVarint();
+      reader.skipVarint();
       reader.skip(reader.varint());
     }
   }
