@@ -124,13 +124,14 @@ class Hosts {
     });
   }
 
-  /** Every partition is led once and has all its copies. */
+  /** Every partition is led once and has all its copies, and every node leads some. */
   async whole(): Promise<void> {
     await until("everything has its copies", patienceMs, async () => {
       const all = await Promise.all([...this.nodes.values()].map((node) => node.status()));
       const led = all.reduce((sum, { primaries }) => sum + primaries.length, 0);
       return (
         led === this.#scale.partitions &&
+        all.every(({ primaries }) => primaries.length > 0) &&
         all.every(({ members, underReplicated, degraded }) => {
           const alive = members.filter(({ status }) => status === "alive").length;
           return alive === nodeNames.length && underReplicated.length + degraded.length === 0;

@@ -143,8 +143,9 @@ async function replace(
   const begunAt = monotonicMs();
   await untilLedBy(takers, lost);
   const takenAt = monotonicMs();
-  await load.order({ type: "change" }, "obeyed");
-  await wait(Math.max(staleMs, begunAt + awayMsMin - takenAt));
+  // A roaming client may not know yet that the nodes are away.
+  await load.order({ type: "change", by: stayingAt(takers[0]!.address) }, "obeyed");
+  await wait(Math.max(staleMs, begunAt + awayMsMin - monotonicMs()));
   const by = nodes.map(({ address }) => stayingAt(address));
   await load.order({ type: "read", by }, "obeyed");
   await wait(lastReadsMs);

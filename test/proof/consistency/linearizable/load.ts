@@ -95,10 +95,11 @@ class HistoryLoad {
     this.#isHushed = false;
   }
 
-  /** Resolves when the calls have left. */
-  async change(): Promise<void> {
-    for (const n of this.#quiet) this.#make(this.#roamer, n, changeOf(n));
-    await turn();
+  /** Resolves when the calls have ended. Only a read that begins later can be shown to be stale. */
+  async change(by: string): Promise<void> {
+    const caller = this.#callers.find(({ name }) => name === by)!;
+    for (const n of this.#quiet) this.#make(caller, n, changeOf(n));
+    await Promise.all(this.#loud);
   }
 
   /** Resolves when the calls have left. */
@@ -207,6 +208,7 @@ function report(message: HistoryReport): void {
 
 async function obey(load: HistoryLoad, order: HistoryOrder): Promise<void> {
   if (order.type === "read") await load.read(order.by);
+  else if (order.type === "change") await load.change(order.by);
   else await load[order.type]();
   report({ type: order.type === "stop" ? "stopped" : "obeyed" });
   if (order.type === "stop") process.disconnect();

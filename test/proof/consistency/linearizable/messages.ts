@@ -29,8 +29,8 @@ export type HistoryOrder =
   | { readonly type: "start" }
   /** Only reads quiet keys from now on, and waits until what may change them has ended. */
   | { readonly type: "hush" }
-  /** Changes every quiet key once. */
-  | { readonly type: "change" }
+  /** Changes every quiet key once, by the client with this name. */
+  | { readonly type: "change"; readonly by: string }
   /** Reads every quiet key once by each of the clients with these names. */
   | { readonly type: "read"; readonly by: readonly string[] }
   /** Calls quiet keys like all others again. */
