@@ -16,12 +16,13 @@ import type { Order } from "./use-orders.tsx";
 export type Offered = Readonly<Record<string, Order<SweepProgress>>>;
 
 export function ordersForItem(
-  item: Pick<FailedItem, "key" | "id" | "needsForce">,
+  item: Pick<FailedItem, "key" | "id" | "needsForce"> & { readonly count?: number },
   work: string,
 ): Offered {
   const { retry, force, discard } = ordersFor(
     printable(`${work} of ${item.key}`),
     (route) => pathOf("admin", route, item.key) + queryOf({ id: item.id }),
+    item.count ?? 1,
   );
   return {
     ...(item.needsForce === true ? { "Force retry": force } : { Retry: retry }),
@@ -32,7 +33,7 @@ export function ordersForItem(
 /** The orders for all pages of a list. `path` applies the list's filter to a route. */
 export function ordersForAll(view: FailedView, path: (route: string) => string): Offered {
   const subject = failedTitle(view);
-  const { retry, force, discard } = ordersFor(subject, path);
+  const { retry, force, discard } = ordersFor(subject, path, view.count);
   return {
     "Retry all": { ...retry, warning: `Retry ${subject}?\n\nFix the cause first.` },
     ...(view.items.some((item) => item.needsForce === true) && { "Force all": force }),
@@ -40,7 +41,7 @@ export function ordersForAll(view: FailedView, path: (route: string) => string):
   };
 }
 
-function ordersFor(subject: string, path: (route: string) => string) {
+function ordersFor(subject: string, path: (route: string) => string, count: number) {
   const retry: Order<SweepProgress> = {
     path: path("retry-failed"),
     done: (progress) =>
@@ -48,9 +49,13 @@ function ordersFor(subject: string, path: (route: string) => string) {
   };
   const warning = `Force a retry of ${subject}?\n\n${forceWarning}`;
   const discard: Order<SweepProgress> = {
-    path: path("discard-failed"),
+    path: `${path("discard-failed")}&countMax=${count}`,
     warning: `Discard ${subject}?\n\n${discardWarning}`,
     done: (progress) => sweepText("Discarded", progress, "item"),
   };
-  return { retry, force: { ...retry, path: `${retry.path}&force=true`, warning }, discard };
+  return {
+    retry,
+    force: { ...retry, path: `${retry.path}&force=true&countMax=${count}`, warning },
+    discard,
+  };
 }

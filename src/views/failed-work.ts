@@ -27,6 +27,10 @@ export interface FailedView {
   readonly notReported: readonly string[];
   /** The sinks of which some keys could not be read. */
   readonly unreadSinks: readonly string[];
+  /** How many keys of sinks cannot publish their queue, but have set nothing aside. */
+  readonly stalledCount: number;
+  /** The functions that have keys but no code. If one was a sink, its messages cannot be read. */
+  readonly removedFunctions: readonly string[];
   /** Whether sinks were passed over, because the filter asks for a name or an age. */
   readonly skipsSinks: boolean;
 }
@@ -101,11 +105,15 @@ export function unreadNotes(sinks: readonly string[]): readonly string[] {
 
 /** The footnotes on all that a list leaves out. */
 export function failedNotes(view: FailedView): readonly string[] {
-  const { hiddenCount, dropped, counts, skipsSinks } = view;
+  const { hiddenCount, dropped, counts, skipsSinks, stalledCount, removedFunctions } = view;
   const notes = [
     hiddenCount > 0 &&
       `Not shown: ${counted(hiddenCount, "item")} of keys that you are not allowed to list.`,
     skipsSinks && "Not included: the messages of sinks, which have no name or age.",
+    stalledCount > 0 &&
+      `Not included: the queued messages of ${counted(stalledCount, "sink key")} that cannot publish. latticework status says what to do.`,
+    removedFunctions.length > 0 &&
+      `No longer defined: ${removedFunctions.join(", ")}. A removed sink's messages are listed once you define it again.`,
     dropped.calls > 0 &&
       `Not kept: ${counted(dropped.calls, "failed call")} in the cluster, for lack of room. Discarding all calls acknowledges the loss.`,
     dropped.tasks > 0 && `Not kept: ${counted(dropped.tasks, "failed task")}, for lack of room.`,

@@ -93,3 +93,8 @@ export function meaningOf({ type, count }: Moment): { readonly tone: Tone; reado
   if (text.includes("#")) return { tone, text: text.replace("#", counted(count, "partition")) };
   return { tone, text: count === 1 ? text : `${text}, ${counted(count, "time")}` };
 }
+
+/** Cuts a text that is longer than `max`, but never between the halves of a character. */
+export function shortened(text: string, max: number): string {
+  return text.length > max ? `${text.slice(0, max).replace(/\p{Cs}$/u, "")}…` : text;
+}

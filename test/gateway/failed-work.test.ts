@@ -10,6 +10,7 @@ import type { Principal } from "../../src/model/principal.ts";
 import { anybody } from "../../src/runtime/clients/access.ts";
 import {
   failedKinds,
+  failedNotes,
   gapNotes,
   type FailedItem,
   type FailedView,
@@ -26,7 +27,8 @@ async function broken(buggify: { format?: 9 | 10 } = {}) {
     if (world.isDown) throw new Error("down");
     world.done.push(kind);
   };
-  const publish = () => {
+  const publish = ({ key }: { key: string }) => {
+    if (key === "gone") throw Object.assign(new Error("gone"), { retryAfterMs: Infinity });
     if (!world.isDown) work("message");
     return Promise.resolve(world.isDown ? { rejected: "down" } : undefined);
   };
@@ -75,7 +77,7 @@ async function broken(buggify: { format?: 9 | 10 } = {}) {
     await cluster.sleep(3_000);
     return JSON.parse(events.split("data: ").at(-1)!) as SweepProgress;
   };
-  return { cluster, world, place, list, act };
+  return { cluster, functions, world, place, list, act };
 }
 
 const twice = [...failedKinds, ...failedKinds].sort();
@@ -136,6 +138,31 @@ test("an order takes exactly what its filter lists, and a wrong filter takes not
     (await list()).items.map(({ kind }) => kind),
     ["send", "send"],
   );
+  await cluster.end();
+});
+
+test("an order takes nothing if more has failed than its operator has confirmed", async () => {
+  const { cluster, place, list, act } = await broken();
+  await place(["z"]);
+  const tooMany = { code: "failed_precondition" };
+  await assert.rejects(act("discard", "all=true&countMax=10"), tooMany);
+  await assert.rejects(act("discard", "id=messages&countMax=1", "hook/z"), tooMany);
+  await assert.rejects(act("discard", "all=true&countMax="), { code: "invalid_argument" });
+  assert.equal((await list()).count, 15);
+  assert.equal((await act("discard", "all=true&countMax=15")).count, 15);
+  await cluster.end();
+});
+
+test("the list says so if a sink has stopped, or has been removed", async () => {
+  const { cluster, functions, place, list } = await broken();
+  const notes = async () => failedNotes(await list()).join();
+  assert.doesNotMatch(await notes(), /cannot publish|No longer/);
+  await place(["gone"]);
+  assert.match(await notes(), /1 sink key that cannot publish/);
+  const { hook: _hook, ...others } = functions;
+  for (const id of ["a", "b", "c"]) await cluster.settled(cluster.node(id).reload(others));
+  await cluster.sleep(15_000);
+  assert.match(await notes(), /No longer defined: hook/);
   await cluster.end();
 });
 

@@ -6,15 +6,17 @@ import {
   failedRow,
   failedTitle,
   gapNotes,
+  messagesId,
   type FailedView,
 } from "../../views/failed-work.ts";
 import { hiddenNotes } from "../../views/failure-rows.ts";
 import { forceWarning } from "../../views/task-rows.ts";
 import type { TaskAction } from "../../views/task-views.ts";
-import { printable, quoted } from "../../views/wording.ts";
+import { printable, quoted, shortened } from "../../views/wording.ts";
 import { exitCodes, type ExitCode } from "../exit-codes.ts";
 import { givenNode } from "../given-node.ts";
 import { tablesOf } from "../table.ts";
+import { targetOf } from "../target.ts";
 import { timeText } from "../time-text.ts";
 import { UsageError } from "../usage-error.ts";
 import type { Invocation, RunVerb } from "../verb.ts";
@@ -22,13 +24,17 @@ import { unlessOlder } from "./older-node.ts";
 import { confirmWarning, followSweep } from "./resolve-tasks.ts";
 import { pathOf, workCommandOf, type WorkCommand } from "./work-command.ts";
 
+/** The table cuts longer reasons; `--json` has them whole. */
+const reasonLengthMax = 300;
+
 export const run: RunVerb = async (invocation, terminal) => {
   checkOptions(invocation);
   const command = await workCommandOf(invocation, terminal);
   return command.action === undefined ? list(command) : resolve(command, command.action);
 };
 
-function checkOptions({ options }: Invocation): void {
+function checkOptions({ words: [target = ""], options }: Invocation): void {
+  if (target.includes("/")) targetOf(target);
   const has = (name: string): boolean => options[name] !== undefined;
   const known: readonly unknown[] = failedKinds;
   if (![options["kind"] ?? []].flat().every((kind) => known.includes(kind)))
@@ -43,7 +49,8 @@ async function list(command: WorkCommand): Promise<ExitCode> {
   const { terminal, invocation } = command;
   const view = await read(command);
   const rows = view.items.map((item) => failedRow(item, timeText));
-  terminal.result(view, () => `${failedTitle(view)}\n${tablesOf(rows)}`.trimEnd());
+  const brief = rows.map((row) => ({ ...row, reason: shortened(row.reason, reasonLengthMax) }));
+  terminal.result(view, () => `${failedTitle(view)}\n${tablesOf(brief)}`.trimEnd());
   if (view.next !== undefined)
     terminal.comment(`For the next page, add --after ${quoted(view.next)}`);
   for (const note of [...hiddenNotes(rows), ...failedNotes(view)]) terminal.comment(note);
@@ -59,12 +66,18 @@ async function list(command: WorkCommand): Promise<ExitCode> {
 async function resolve(command: WorkCommand, action: TaskAction): Promise<void> {
   const { operator, terminal, invocation, target } = command;
   const { id, all, force, ...filter } = command.query;
-  const view = all === undefined ? undefined : await read({ ...command, query: filter });
+  const isSink = id === messagesId && action === "discard";
+  const query = isSink ? { kind: "message" } : filter;
+  const view = isSink || all !== undefined ? await read({ ...command, query }) : undefined;
   if (view) for (const note of failedNotes(view)) terminal.comment(note);
   const subject = printable(`${view ? failedTitle(view) : id!} in ${target || "the cluster"}`);
   if (action === "discard") await confirmWarning(command, `${subject}. ${discardWarning}`);
   else if (force !== undefined) await confirmWarning(command, `${subject}. ${forceWarning}`);
-  await unlessOlder(operator, followSweep(command, action, `${action}-failed`, "item"), "failed");
+  const wasAsked =
+    invocation.options["yes"] !== true && (action === "discard" || force !== undefined);
+  const confirmed = { ...command.query, ...(wasAsked && view && { countMax: `${view.count}` }) };
+  const sweep = followSweep({ ...command, query: confirmed }, action, `${action}-failed`, "item");
+  await unlessOlder(operator, sweep, "failed");
   if (action === "retry") terminal.comment("Work that fails again returns to the list.");
   terminal.next(["failed", ...givenNode(invocation)]);
 }

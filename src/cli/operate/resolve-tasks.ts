@@ -20,8 +20,14 @@ export async function resolveTasks(command: WorkCommand, action: TaskAction): Pr
 }
 
 async function resolveAll(command: WorkCommand, action: TaskAction): Promise<void> {
-  const { count } = await readTasks(command, "tasks", { status: "failed", limit: "1" });
+  const countNow = async (): Promise<number> =>
+    (await readTasks(command, "tasks", { status: "failed", limit: "1" })).count;
+  const count = await countNow();
   await confirm(command, count);
+  if (action === "discard" && command.invocation.options["yes"] !== true) {
+    // More may have failed while the question was open.
+    if ((await countNow()) > count) return resolveAll(command, action);
+  }
   await followSweep(command, action, `${action}-tasks`, "task");
 }
 

@@ -31,9 +31,10 @@ export async function resolveFailed(
     sweep.counts.count = await resolveOne(node, request, action);
     return sweep.run();
   }
-  const query = failedQueryOf(node, request, ["all", "force"]);
+  const query = failedQueryOf(node, request, ["all", "force", "countMax"]);
   const { calls, tasks } = query;
   const view = await failedOf(node, query);
+  checkConfirmed(request, view.count);
   const sweep = new Sweep(node, view.count);
   sweep.note(...uncoveredNotes(view));
   // Sinks come first, because the other work may give them new messages.
@@ -57,13 +58,15 @@ async function resolveOne(
     const usage = "add /FUNCTION/KEY?id=ID with an item from /admin/failed, or ?all=true";
     throw new LatticeError("invalid_argument", usage);
   }
-  checkKnownNames(action, "parameter", [...given.keys()], ["id", "force"]);
+  checkKnownNames(action, "parameter", [...given.keys()], ["id", "force", "countMax"]);
   if (id === messagesId) {
-    const count = sinksIn(node, key).length === 0 ? 0 : await resolveMessages(node, key, action);
+    const count =
+      sinksIn(node, key).length === 0 ? 0 : await resolveMessages(node, key, action, request);
     if (count > 0) return count;
     throw new LatticeError("not_found", `${printable(key)} has no messages set aside`);
   }
   if (id.startsWith(taskIdPrefix)) {
+    given.delete("countMax");
     given.set("id", id.slice(taskIdPrefix.length));
     await resolveTask(node, { ...request, query: String(given) }, action);
   } else if (action === "retry") await node.redeliver(key, id);
@@ -89,9 +92,27 @@ async function resolveMessages(
   node: LatticeNode,
   key: string,
   action: TaskAction,
+  request?: AdmittedRequest,
 ): Promise<number> {
   const sink = sinkOf(node, key);
   const { setAside = 0 } = await sink.status();
+  if (request !== undefined) checkConfirmed(request, setAside);
   if (setAside > 0) await sink[forSinks[action]]();
   return setAside;
+}
+
+/**
+ * Refuses an order that would take more than its `countMax`, the number that the operator was shown.
+ * @throws LatticeError `failed_precondition`, `invalid_argument`
+ */
+function checkConfirmed({ query }: AdmittedRequest, count: number): void {
+  const max = new URLSearchParams(query).get("countMax");
+  if (max === null) return;
+  if (!/^\d+$/.test(max))
+    throw new LatticeError("invalid_argument", "countMax takes a whole number");
+  if (count <= Number(max)) return;
+  throw new LatticeError(
+    "failed_precondition",
+    `more work has failed meanwhile (${count} items, not ${max}), so nothing was done: look again, or choose by age`,
+  );
 }

@@ -15,6 +15,7 @@ import { sum } from "../../views/sum.ts";
 import { stores, type FailedQuery } from "./failed-query.ts";
 import { gatherRefused, lostSendCountOf } from "./refused.ts";
 import { setAsideOf, sinksIn } from "./set-aside.ts";
+import { survey } from "./survey.ts";
 import { cursorOf } from "./task-query.ts";
 import { gatherTasks } from "./tasks.ts";
 
@@ -24,7 +25,7 @@ const sinksPatienceMs = 10_000;
 /** What one store adds to the list. It has more entries than the page takes if another page follows. */
 interface Part extends Pick<
   FailedView,
-  "count" | "hiddenCount" | "missingPartitions" | "notReported" | "unreadSinks"
+  "count" | "hiddenCount" | "missingPartitions" | "notReported" | "unreadSinks" | "stalledCount"
 > {
   readonly entries: readonly { readonly cursor: string; readonly item: FailedItem }[];
   readonly droppedCount: number;
@@ -38,12 +39,14 @@ const nothing: Part = {
   entries: [],
   notReported: [],
   unreadSinks: [],
+  stalledCount: 0,
 };
 
 /** Returns one page. @throws LatticeError for an unknown function, handler or task */
 export async function failedOf(node: LatticeNode, query: FailedQuery): Promise<FailedView> {
   const { limit, after } = query;
-  const parts = await Promise.all([
+  const [removedFunctions, ...parts] = await Promise.all([
+    removedFunctionsOf(node, query),
     callsOf(node, query),
     tasksOf(node, query),
     messagesOf(node, query),
@@ -67,6 +70,8 @@ export async function failedOf(node: LatticeNode, query: FailedQuery): Promise<F
     missingPartitions: Math.max(calls.missingPartitions, tasks.missingPartitions),
     notReported: [...new Set([...calls.notReported, ...tasks.notReported])],
     unreadSinks: messages.unreadSinks,
+    stalledCount: messages.stalledCount,
+    removedFunctions,
     skipsSinks: query.hasMessages && query.isNarrow && sinksIn(node, query.target).length > 0,
   };
 }
@@ -110,7 +115,7 @@ async function tasksOf(node: LatticeNode, { tasks, limit }: FailedQuery): Promis
 
 async function messagesOf(node: LatticeNode, query: FailedQuery): Promise<Part> {
   if (!query.hasMessages || query.isNarrow) return nothing;
-  const { found, unreadSinks } = await setAsideOf(node, query.target, sinksPatienceMs);
+  const { found, ...rest } = await setAsideOf(node, query.target, sinksPatienceMs);
   const visibility = new Visibility(query.principal, node.registry);
   const entries = found
     .filter(({ key }) => visibility.seesName(key) && key > (query.after.messages ?? ""))
@@ -123,7 +128,15 @@ async function messagesOf(node: LatticeNode, query: FailedQuery): Promise<Part> 
       };
     });
   const hiddenCount = sum(found, ({ key, count }) => (visibility.seesName(key) ? 0 : count));
-  return { ...nothing, count: sum(found, ({ count }) => count), hiddenCount, unreadSinks, entries };
+  return { ...nothing, count: sum(found, ({ count }) => count), hiddenCount, ...rest, entries };
+}
+
+async function removedFunctionsOf(node: LatticeNode, query: FailedQuery): Promise<string[]> {
+  if (!query.hasMessages || query.isNarrow || query.target !== "") return [];
+  const reports = [...(await survey(node, "health")).values()];
+  return [
+    ...new Set(reports.flatMap(({ status }) => status.undefinedFunctions.map(({ name }) => name))),
+  ];
 }
 
 function checkNames({ registry }: LatticeNode, { target, name }: FailedQuery): void {

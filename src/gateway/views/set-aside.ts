@@ -42,15 +42,20 @@ export function sinksIn({ registry }: LatticeNode, target: string): readonly str
     .filter((name) => connectorKindOf(registry.find(name).definition) === "sink");
 }
 
-/** Returns the keys with such messages, by name, and the sinks that were not read in time. */
+/**
+ * Returns the keys with such messages, by name, the sinks that were not read in time, and the number
+ * of other keys that cannot publish.
+ */
 export async function setAsideOf(node: LatticeNode, target: string, patienceMs: number) {
   const { clock } = node.parts.foundation.platform;
   const until = clock.now() + patienceMs;
   const found: SetAside[] = [];
   const unreadSinks: string[] = [];
+  let stalledCount = 0;
   const ask = async (key: EntityName): Promise<void> => {
     const { setAside, problem } = await sinkOf(node, key).with({ timeoutMs }).status();
     if (setAside !== undefined) found.push({ key, count: setAside, problem });
+    else if (problem !== "") stalledCount += 1;
   };
   const read = async (sink: string): Promise<void> => {
     try {
@@ -64,7 +69,7 @@ export async function setAsideOf(node: LatticeNode, target: string, patienceMs: 
     }
   };
   await Promise.all(sinksIn(node, target).map(read));
-  return { found: found.toSorted((a, b) => (a.key < b.key ? -1 : 1)), unreadSinks };
+  return { found: found.toSorted((a, b) => (a.key < b.key ? -1 : 1)), unreadSinks, stalledCount };
 }
 
 async function* keyPages(node: LatticeNode, functionName: string): AsyncGenerator<EntityName[]> {
