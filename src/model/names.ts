@@ -5,6 +5,7 @@
  */
 import { DataError } from "./data-error.ts";
 import { limits } from "./limits.ts";
+import { shortened } from "./shown.ts";
 
 const functionNamePattern = /^[A-Za-z][\w.-]{0,127}$/;
 const operationNamePattern = /^[A-Za-z_$][\w$-]{0,127}$/;
@@ -103,5 +104,5 @@ function refuse(what: string, name: unknown, advice: string): never {
  */
 function show(name: unknown): string {
   if (typeof name !== "string") return `of type ${typeof name}`;
-  return JSON.stringify(name.length > 64 ? `${name.slice(0, 64)}…` : name);
+  return JSON.stringify(shortened(name, 64));
 }

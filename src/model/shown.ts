@@ -32,3 +32,8 @@ export function typeOf(value: unknown): string {
   if (isThenable(value)) return "a promise (is an await missing?)";
   return Array.isArray(value) ? "an array" : "an object";
 }
+
+/** Cuts a text that is longer than `max`, but never between the halves of a character. */
+export function shortened(text: string, max: number): string {
+  return text.length > max ? `${text.slice(0, max).replace(/\p{Cs}$/u, "")}…` : text;
+}

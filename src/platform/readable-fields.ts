@@ -7,6 +7,7 @@
  * inside texts such as request headers and URLs.
  */
 import { isArrayBuffer, isError, isPlainObject, isSet } from "../model/any-realm.ts";
+import { shortened } from "../model/shown.ts";
 
 const levelsMax = 8;
 const entriesMax = 64;
@@ -48,7 +49,7 @@ export function readableFields(fields: Readonly<Record<string, unknown>>): Recor
 
 /** A text with secrets redacted, and shortened if it is too long. */
 export function readableText(text: string): string {
-  let shown = text.length > textLengthMax ? `${text.slice(0, textLengthMax)}…` : text;
+  let shown = shortened(text, textLengthMax);
   for (const [found, instead] of secretTexts) shown = shown.replace(found, instead);
   return shown;
 }

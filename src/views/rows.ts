@@ -21,7 +21,7 @@ import type {
   UsageRow,
   UsageView,
 } from "./views.ts";
-import { counted, durationText, meaningOf, printable, rounded } from "./wording.ts";
+import { counted, durationText, meaningOf, printable, rounded, shortened } from "./wording.ts";
 
 /** A table row, as cells by column name. "" is an empty cell. */
 export type Row = Readonly<Record<string, string | number>>;
@@ -64,7 +64,7 @@ export function connectorRow({ name, lastError, ...view }: ConnectorView): Row {
     passed,
     rejected,
     dropped,
-    "last error": error.length > cellCharsMax ? `${error.slice(0, cellCharsMax)}…` : error,
+    "last error": shortened(error, cellCharsMax),
   };
 }
 
@@ -99,7 +99,7 @@ const cellLengthMax = 1_024;
 export function valueCell(value: unknown): string | number {
   if (typeof value === "number") return value;
   const text = String(flatValue(value) ?? "");
-  return printable(text.length > cellLengthMax ? `${text.slice(0, cellLengthMax)}…` : text);
+  return printable(shortened(text, cellLengthMax));
 }
 
 export function usageRow(row: UsageRow): Row {

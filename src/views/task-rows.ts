@@ -12,7 +12,7 @@ import type {
   TasksView,
 } from "./task-views.ts";
 import type { Remark } from "./views.ts";
-import { counted, durationText, printable } from "./wording.ts";
+import { counted, durationText, printable, shortened } from "./wording.ts";
 
 /** How many kinds of tasks a remark names. */
 const namedMax = 3;
@@ -126,7 +126,7 @@ export function sweepText(verb: string, progress: SweepProgress, noun: string): 
 
 /** Shortens an input or a result to fit a table. */
 export function valueText(text: string): string {
-  return printable(text.length > valueLengthMax ? `${text.slice(0, valueLengthMax)}…` : text);
+  return printable(shortened(text, valueLengthMax));
 }
 
 function errorText(error: TaskErrorView | undefined, label = ""): string {

@@ -2,6 +2,7 @@
  * Refuses unknown names, and suggests the most similar known one, because most are typing mistakes.
  */
 import { LatticeError } from "../../model/error.ts";
+import { shortened } from "../../model/shown.ts";
 
 /** Names longer than this get no spelling suggestion, since no valid name is that long. */
 const suggestionLengthMax = 128;
@@ -41,7 +42,7 @@ export function didYouMean(name: string, known: readonly string[]): string {
 
 /** A name in a form safe to print: shortened, and without control characters. */
 export function quote(name: string): string {
-  const shown = name.length > 64 ? `${name.slice(0, 64)}…` : name;
+  const shown = shortened(name, 64);
   return `'${shown.replaceAll(/\p{Cc}/gu, "?")}'`;
 }
 

@@ -1,6 +1,7 @@
 /** Condenses a task's records to what a list of tasks shows. */
 import type { TaskError } from "../../definition/task-view.ts";
 import type { EntityName } from "../../model/ids.ts";
+import { shortened } from "../../model/shown.ts";
 import { readableText } from "../../platform/readable-fields.ts";
 import type { FailedTask, FailedTasks } from "./failed-tasks.ts";
 import { operatorError } from "./handler-errors.ts";
@@ -61,5 +62,5 @@ export function shownError(error: TaskError | undefined): TaskError | undefined 
 /** Redacts and shortens a message, which may quote secrets such as the address of a database. */
 export function shownMessage(message: string): string {
   const text = readableText(message);
-  return text.length > messageLengthMax ? `${text.slice(0, messageLengthMax)}…` : text;
+  return shortened(text, messageLengthMax);
 }

@@ -9,6 +9,7 @@ import { sendIdText } from "../../runtime/outbox/outbox-caller.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import type { Registry } from "../../runtime/registry/registry.ts";
 import { entityName, splitEntityName, type EntityName } from "../../model/ids.ts";
+import { shortened } from "../../model/shown.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import type { FailedSend } from "../../state/envelope/failed-sends.ts";
 import type { OutboxEntry } from "../../state/envelope/outbox.ts";
@@ -59,5 +60,5 @@ export function inputText(input: Uint8Array, lengthMax = inputLengthMax): string
   if (input.length > Math.max(inputBytesMax, 4 * lengthMax))
     return `(${input.length.toLocaleString("en-US")} bytes)`;
   const json = JSON.stringify(valueToJson(decodeValue(input)));
-  return json.length > lengthMax ? `${json.slice(0, lengthMax)}…` : json;
+  return shortened(json, lengthMax);
 }

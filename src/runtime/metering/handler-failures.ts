@@ -6,6 +6,7 @@ import { refusalCodes } from "../../definition/contexts.ts";
 import { isError } from "../../model/any-realm.ts";
 import { DataError } from "../../model/data-error.ts";
 import type { ErrorCode, LatticeError } from "../../model/error.ts";
+import { shortened } from "../../model/shown.ts";
 import type { Clock } from "../../platform/platform.ts";
 import { readableText } from "../../platform/readable-fields.ts";
 import type { Turn } from "../turns/turn.ts";
@@ -64,7 +65,7 @@ export class HandlerFailures {
 
   /** Records that user code threw `thrown`, for which its caller will receive `error`. */
   threw(error: LatticeError, thrown: unknown): void {
-    this.#thrown.set(error, shortened(readableText(textOf(thrown))));
+    this.#thrown.set(error, shortened(readableText(textOf(thrown)), messageLengthMax));
   }
 
   /** Returns the redacted text of the exception behind an error. Only operators may see it. */
@@ -83,7 +84,7 @@ export class HandlerFailures {
       at: this.#clock.wallNow(),
       key: turn.request.address.key,
       code: error.code,
-      message: shortened(error.message),
+      message: shortened(error.message, messageLengthMax),
       thrown,
     });
   }
@@ -100,7 +101,7 @@ export class HandlerFailures {
       key,
       code: error.code,
       message: `${name} failed`,
-      thrown: shortened(readableText(error.message)),
+      thrown: shortened(readableText(error.message), messageLengthMax),
     });
   }
 
@@ -138,8 +139,4 @@ function textOf(thrown: unknown): string {
   } catch {
     return "a value that throws when it is read";
   }
-}
-
-function shortened(text: string): string {
-  return text.length > messageLengthMax ? `${text.slice(0, messageLengthMax)}…` : text;
 }

@@ -13,6 +13,7 @@ import {
   type ErrorDetails,
 } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
+import { shortened } from "../../model/shown.ts";
 import type { Logger } from "../../platform/platform.ts";
 import type { TurnOutcome } from "./ports.ts";
 import type { Turn } from "./turn.ts";
@@ -255,7 +256,7 @@ export function messageOf(thrown: unknown): string {
     // User code may have set `message` to something other than a string.
     const message: unknown = isError(thrown) ? thrown.message : textOf(thrown);
     const text = String(message);
-    return text.length > messageLengthMax ? `${text.slice(0, messageLengthMax)}…` : text;
+    return shortened(text, messageLengthMax);
   } catch {
     return unpresentable;
   }

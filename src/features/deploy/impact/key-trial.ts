@@ -5,6 +5,7 @@ import type { Shape } from "../../../definition/kinds.ts";
 import type { FindingType } from "../../../model/deploy-impact.ts";
 import { LatticeError } from "../../../model/error.ts";
 import { splitEntityName } from "../../../model/ids.ts";
+import { shortened } from "../../../model/shown.ts";
 import type { Value } from "../../../model/value.ts";
 import { readableText } from "../../../platform/readable-fields.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
@@ -118,8 +119,4 @@ function excerptOf(entity: Entity, shape: Shape): unknown {
 interface Rows {
   readonly size: number;
   readonly range: (options: { readonly limit: number }) => Value;
-}
-
-function shortened(text: string, lengthMax: number): string {
-  return text.length > lengthMax ? `${text.slice(0, lengthMax)}…` : text;
 }
