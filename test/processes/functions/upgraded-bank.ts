@@ -8,6 +8,8 @@ import { functions } from "./upgraded.ts";
 /** @param edition tells one deploy from another */
 export function functionsOf(edition: string) {
   const account = defineFunction({
+    // Calls wait out a slow restart, as those of `tally` do.
+    deadlineMs: 120_000,
     whenSplit: "refuse",
     state: { balance: crdt.counter(), booked: crdt.counter() },
     index: { booked: (state) => state.booked.value },

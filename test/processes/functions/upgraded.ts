@@ -8,6 +8,8 @@ const total = defineFunction({
 });
 
 const tally = defineFunction({
+  // A cluster of two has no majority while a node restarts, which takes long on a busy machine.
+  deadlineMs: 120_000,
   whenSplit: "refuse",
   state: { calls: crdt.counter(), rings: crdt.counter() },
   handlers: {
