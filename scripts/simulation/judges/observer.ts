@@ -268,7 +268,7 @@ export class Observer {
     const areLate = this.#isLossy || this.#faults.ledger.networkTroubleAt === Infinity;
     this.#violations.check("P3", length <= (areLate ? lateTermsMax : termsMax), () => {
       const window = `${Math.round(this.#now - since)} ms`;
-      return `partition ${partition} had ${length} metadata in ${window}`;
+      return `partition ${partition} had ${length} terms in ${window}`;
     });
   }
 

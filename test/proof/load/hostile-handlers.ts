@@ -19,7 +19,7 @@ import { exactly, none, type Proof, type ProofOptions, type Verdict } from "../p
 import { targets } from "../targets.ts";
 
 const functionsFile = "test/proof/load/hostile-handlers/functions.ts";
-/** Of handlers that never end; long enough for them to begin on a busy machine. */
+/** Of handlers that never end. */
 const shortTimeoutMs = 3_000;
 const lateTimeoutMs = 30_000;
 const input = { list: [1, 2, 3] };
@@ -183,7 +183,12 @@ class Stage {
     const handle = this.#client.get("hostile", key);
     await handle.prepare();
     const before = await this.#plain(key);
-    const parts = await endOf(hostile, handle);
+    let parts: string[] = [];
+    // On a busy machine, a short deadline may pass before its handler has begun.
+    await until("the handler has run", lateTimeoutMs, async () => {
+      parts = await endOf(hostile, handle);
+      return parts[0] !== "deadline_exceeded" || (await handle.aftermath()).runs > 0;
+    });
     if (hostile.late !== undefined) parts.push(`late: ${await this.#lateCode(key)}`);
     if (!isDeepStrictEqual(await this.#plain(key), before)) parts.push("state changed");
     await handle.add(1);
