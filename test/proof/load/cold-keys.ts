@@ -28,7 +28,12 @@ async function run(options: ProofOptions): Promise<Verdict> {
     );
     await using cluster = await DurableCluster.start({
       functionsFile: "test/proof/load/cold-keys/functions.ts",
-      flags: [`--max-old-space-size=${heapMb}`, "--max-semi-space-size=8"],
+      // The first stack trace would parse the source map of the whole bundle, which takes 30 MB.
+      flags: [
+        "--no-enable-source-maps",
+        `--max-old-space-size=${heapMb}`,
+        "--max-semi-space-size=8",
+      ],
       args: ["--cold-keys"],
       partitions,
       root: plant?.root,
