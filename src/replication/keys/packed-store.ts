@@ -134,8 +134,9 @@ export class PackedStore {
   summarize(top: number, summary: EntitySummary, interim?: InterimHash): number {
     const length = lengthOfSummary(summary) + (interim ? interimBytes : 0);
     const offset = this.#put(this.#bytes[top + at.flags]!, length, this.bytes(top));
-    this.#bytes.copyWithin(offset, top, this.#summaryStart(top));
-    this.#bytes[offset + at.summaryLength] = length;
+    // The new flags must stay: a small delta that a replay held by reference has become inline.
+    this.#bytes.copyWithin(offset, top, top + at.flags);
+    this.#bytes.copyWithin(offset + at.version, top + at.version, this.#summaryStart(top));
     this.#writeSummary(offset, summary);
     if (interim !== undefined) {
       const start = this.#summaryEnd(offset) - interimBytes;

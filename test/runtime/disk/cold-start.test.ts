@@ -16,7 +16,9 @@ const cart = defineFunction({
     put(ctx, sku: string) {
       ctx.state.lines.set(sku, note);
     },
+    fill: (ctx, [sku, length]: [string, number]) => ctx.state.lines.set(sku, "n".repeat(length)),
   },
+  queries: { length: ({ state }, sku: string) => state.lines.get(sku)?.length ?? 0 },
 });
 const functions = { cart };
 const keys = Array.from({ length: 40 }, (_, index) => `c${index}`);
@@ -90,4 +92,25 @@ test("a start packs the keys that it had to decode as it goes", async (t) => {
   const { copy } = await open({ coldKeys: true });
   assert.ok(awakeBytes[0]! < (keys.length * rounds * note.length) / 4, `${awakeBytes[0]} bytes`);
   assertComplete(copy, rounds);
+});
+
+test("a change of any size on a cold key's old image is read after a restart", async () => {
+  const options = { functions, seed: 1, partitionCount: 1, hasDisks: true, coldKeys: true };
+  const lengths = [10, 900, 1_100, 1_900, 2_100, 3_000];
+  for (const length of lengths) {
+    const cluster = await SimulatedCluster.create({ ...options, buggify: { evictAlways: true } });
+    const { time } = cluster;
+    const start = async () => {
+      cluster.start("a", { join: [] });
+      await time.sleep(3_000);
+      return time.settled(cluster.connect<typeof functions>(["a"]));
+    };
+    const before = (await start()).get("cart", "c");
+    await time.settled(before.fill(["large", 40_000]));
+    await time.sleep(3_000);
+    await time.settled(before.fill(["small", length]));
+    await time.sleep(1_000);
+    cluster.powerOff("a");
+    assert.equal(await time.settled((await start()).get("cart", "c").length("small")), length);
+  }
 });
