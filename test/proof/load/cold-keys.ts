@@ -26,6 +26,12 @@ async function run(options: ProofOptions): Promise<Verdict> {
       "slot.committed = entity;",
       "slot.committed = this.isCold(name) ? this.#factory.create(name) : entity;",
     );
+    // The key must lose its record too, or the store's own assertions would stop the run.
+    plant?.change(
+      "src/replication/keys/key-store.ts",
+      "if (isCurrent || this.#mayKeep(top))",
+      "if (slot.committed === entity && (isCurrent || this.#mayKeep(top)))",
+    );
     await using cluster = await DurableCluster.start({
       functionsFile: "test/proof/load/cold-keys/functions.ts",
       // The first stack trace would parse the source map of the whole bundle, which takes 30 MB.
