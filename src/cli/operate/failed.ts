@@ -64,22 +64,27 @@ async function list(command: WorkCommand): Promise<ExitCode> {
 }
 
 async function resolve(command: WorkCommand, action: TaskAction): Promise<void> {
-  const { operator, terminal, invocation, target } = command;
+  const { operator, terminal, invocation } = command;
   const { id, all, force, ...filter } = command.query;
   const isSink = id === messagesId && action === "discard";
   const query = isSink ? { kind: "message" } : filter;
   const view = isSink || all !== undefined ? await read({ ...command, query }) : undefined;
   if (view) for (const note of failedNotes(view)) terminal.comment(note);
-  const subject = printable(`${view ? failedTitle(view) : id!} in ${target || "the cluster"}`);
-  if (action === "discard") await confirmWarning(command, `${subject}. ${discardWarning}`);
-  else if (force !== undefined) await confirmWarning(command, `${subject}. ${forceWarning}`);
-  const wasAsked =
-    invocation.options["yes"] !== true && (action === "discard" || force !== undefined);
-  const confirmed = { ...command.query, ...(wasAsked && view && { countMax: `${view.count}` }) };
-  const sweep = followSweep({ ...command, query: confirmed }, action, `${action}-failed`, "item");
-  await unlessOlder(operator, sweep, "failed");
+  const order =
+    action === "discard" || force !== undefined ? await confirm(command, view) : command;
+  await unlessOlder(operator, followSweep(order, action, `${action}-failed`, "item"), "failed");
   if (action === "retry") terminal.comment("Work that fails again returns to the list.");
   terminal.next(["failed", ...givenNode(invocation)]);
+}
+
+/** Asks the user, and returns the command limited to as many items as the question named. */
+async function confirm(command: WorkCommand, view: FailedView | undefined): Promise<WorkCommand> {
+  const { invocation, action, target, query } = command;
+  const subject = `${view ? failedTitle(view) : query["id"]!} in ${target || "the cluster"}`;
+  const warning = action === "discard" ? discardWarning : forceWarning;
+  await confirmWarning(command, `${printable(subject)}. ${warning}`);
+  if (view === undefined || invocation.options["yes"] === true) return command;
+  return { ...command, query: { ...query, countMax: `${view.count}` } };
 }
 
 function read(command: WorkCommand): Promise<FailedView> {
