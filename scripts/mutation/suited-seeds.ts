@@ -49,10 +49,7 @@ const needs: readonly Need[] = [
   [(s) => s.isPatient && s.faults[0] === "bridge", /^live-primary/],
   [(s) => s.faultEveryMs > 4_000 && s.buggify.watermarkLagMs === undefined, /^reaped-/],
   [(s) => s.motionCallCount > 35, /^relays-/],
-  [
-    (s) => s.nodeCount > s.replicas && s.faults.includes("split") && s.faults.length < 6,
-    /^owner-set/,
-  ],
+  [(s) => s.faults.includes("wedge"), /^owner-set/],
   [(s) => s.serveShare > 0.5, /^fork-/],
   [(s) => s.weights.send > 0 && s.buggify.settledMin !== undefined, /^senders-/],
   [(s) => s.nodeCount > s.replicas, /^removed-/],

@@ -33,7 +33,7 @@ const commonFaults = [
 ] as const;
 /** Of nodes that are only busy. */
 const busyFaults = ["stalled-majority", "throttle"] as const;
-export const faultKinds = [...commonFaults, ...diskFaults, ...busyFaults];
+export const faultKinds = [...commonFaults, ...diskFaults, ...busyFaults, "wedge"] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
 export const operations = ["put", "tag", "send", "ask", "linger", "decline", "seen"] as const;
@@ -189,6 +189,7 @@ const aimedShare = 0.5;
 const standingShare = 0.05;
 const movingShare = 0.04;
 const busyShare = 0.08;
+const wedgeShare = 0.025;
 const diskShare = 0.35;
 const bucketShare = 0.2;
 const claimShare = 0.2;
@@ -216,6 +217,14 @@ const onlyBusy: Partial<Scenario> = {
   faultEveryMs: 5_000,
   lostShare: 0,
   serveShare: 1,
+};
+
+/** Splits that come just as a primary replaces an owner, each in a cluster that has recovered. */
+const onlyWedges: Partial<Scenario> = {
+  nodeCount: 5,
+  replicas: 3,
+  faults: ["wedge"],
+  faultEveryMs: 15_000,
 };
 
 export function scenarioOf(seed: number): Scenario {
@@ -251,6 +260,7 @@ function drawCluster(seed: number): Scenario {
   const scenario = drawScenario(seed);
   if (seededRandom(seed, "moving")() < movingShare) return { ...scenario, ...onlyMoves };
   if (seededRandom(seed, "busy")() < busyShare) return { ...scenario, ...onlyBusy };
+  if (seededRandom(seed, "wedges")() < wedgeShare) return { ...scenario, ...onlyWedges };
   return hasDisks ? withDisks(scenario) : scenario;
 }
 

@@ -30,6 +30,7 @@ const stepsMin = 2;
 const stepsMax = 6;
 /** How long others take to hold a silent primary lost, and a little more. */
 const successionMs = { from: 1_500, to: 4_500 } as const;
+const wedgeMs = { shunned: 20_000, split: 12_000, poll: 1 } as const;
 /** Steps that may follow each other, each as often as it is here. */
 const steps = [
   "deafen",
@@ -82,6 +83,33 @@ export class Ambush {
     if (this.#cast() === undefined) return false;
     this.#ledger.note(`ambush on partition ${this.#partition}`);
     this.#goOn();
+    return true;
+  }
+
+  /**
+   * Cuts off one follower until the primary's table replaces it, and then splits all followers from
+   * the rest. They are a majority of the old owners, and the primary's side is one of the new.
+   */
+  wedge(): boolean {
+    const cast = this.#cast();
+    if (cast === undefined || cast.followers.length < 2) return false;
+    const { network, call } = this.#options;
+    const { cluster } = this.#ledger;
+    const victim = this.#ledger.pick(cast.followers);
+    const relieve = network.shun(victim, wedgeMs.shunned);
+    const untilAt = cluster.time.now + wedgeMs.shunned;
+    const look = (): void => {
+      const owners = cluster.life(cast.primary).node?.parts.routes.ownersOf(this.#partition);
+      if (this.#ledger.isOver || owners === undefined || cluster.time.now >= untilAt) return;
+      if (owners.includes(victim)) {
+        this.#ledger.after(wedgeMs.poll, look);
+        return;
+      }
+      relieve();
+      network.separate(cast.followers, wedgeMs.split);
+      call(this.#target, 12, wedgeMs.split);
+    };
+    look();
     return true;
   }
 

@@ -204,6 +204,8 @@ export class Faults {
         return this.#leave();
       case "ambush":
         return new Ambush(this.#ambush).begin();
+      case "wedge":
+        return new Ambush(this.#ambush).wedge();
       case "storm":
         return this.#storm();
       case "wipe":

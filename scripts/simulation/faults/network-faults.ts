@@ -37,6 +37,13 @@ export class NetworkFaults {
     return this.#cutPaths(pairs, durationMs, `shun ${host}`);
   }
 
+  /** These nodes reach only each other; clients notice nothing. */
+  separate(side: readonly string[], durationMs: number): void {
+    const rest = this.#nodes().filter((node) => !side.includes(node));
+    const pairs = side.flatMap((a) => rest.flatMap((b) => both(a, b)));
+    this.#cutPaths(pairs, durationMs, `separate ${side.join(" ")}`);
+  }
+
   cutPair(from: string, to: string, isOneWay: boolean, durationMs: number): () => void {
     return this.#cutPaths(isOneWay ? [[from, to]] : both(from, to), durationMs, "cut");
   }
