@@ -32,6 +32,8 @@ export const sharesWithinKeys = {
 export const sharesAtStart = {
   /** A batch of records from the log. */
   logRecords: 1 / 32,
+  /** The records of all partitions that are collected while the log is verified. */
+  firstBatch: 0.25,
   /** A batch of patches from the bucket. */
   patches: 0.1,
 } as const;

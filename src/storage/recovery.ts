@@ -23,6 +23,8 @@ export interface RecoveryOptions {
 
 /** The callbacks of a second pass over the log. */
 export interface Rereader extends Pick<RecoveryOptions, "visit" | "progress"> {
+  /** Records below this address are left out. @default 0 */
+  readonly from?: number;
   /** Called after each group of records. Reading continues when it resolves. */
   readonly endGroup: () => Promise<void> | undefined;
 }
@@ -128,24 +130,27 @@ async function replay(
 /** Replays a recovered log once more, with the same addresses. */
 export async function reread(
   { folder, platform }: Pick<RecoveryOptions, "folder" | "platform">,
-  { oldest, end }: SyncedSegments,
-  { visit, progress, endGroup }: Rereader,
+  synced: SyncedSegments,
+  { from = 0, visit, progress, endGroup }: Rereader,
 ): Promise<void> {
-  if (oldest === undefined) return;
-  const segments = await findSegments(folder, oldest.log);
+  const first = synced.firstFrom(from);
+  if (first === undefined) return;
+  const all = await findSegments(folder, first.log);
+  const segments = all.slice(all.findIndex(({ path }) => path.endsWith(first.name)));
   const allBytes = segments.reduce((sum, { bytes }) => sum + bytes, 0);
   const reader = new Replay(folder, platform, {
     beginSegment: () => {},
-    record: visit,
+    record(partition, bytes, kind, address) {
+      if (address >= from) visit(partition, bytes, kind, address);
+    },
     endGroup,
     progress(readBytes) {
       progress(readBytes, allBytes);
     },
   });
-  const first = segments.findIndex(({ path }) => path.endsWith(oldest.name));
-  const found = await reader.run(segments.slice(first), oldest.address);
-  if (found.type !== "read" || found.nextAddress !== end)
-    throw new Error(`${oldest.log} has changed while it was read`);
+  const found = await reader.run(segments, first.address);
+  if (found.type !== "read" || found.nextAddress !== synced.end)
+    throw new Error(`${first.log} has changed while it was read`);
 }
 
 export function newMarker(random: Random): Buffer {

@@ -47,8 +47,10 @@ export class SyncedSegments {
     this.#folder = folder;
   }
 
-  get oldest(): SyncedSegment | undefined {
-    return this.#segments[0];
+  /** The oldest readable segment that has bytes at or after `address`. */
+  firstFrom(address: number): SyncedSegment | undefined {
+    if (address >= this.end) return undefined;
+    return this.#segments.findLast((segment) => segment.address <= address) ?? this.#segments[0];
   }
 
   /** Registers a segment that has its final file name. */

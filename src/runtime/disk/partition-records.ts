@@ -5,7 +5,8 @@
  */
 import { ByteWriter } from "../../codec/byte-writer.ts";
 import { isCold } from "../../model/cold-image.ts";
-import { PlacedImage } from "../../replication/keys/cold.ts";
+import type { PageDirectory } from "../../model/paged-image.ts";
+import { PlacedImage, type Place } from "../../replication/keys/cold.ts";
 import type { JournalEntry } from "../../replication/copy/journal.ts";
 import { Replay, type ReplayedEntry } from "../../replication/copy/replay.ts";
 import { Entity } from "../../state/entity.ts";
@@ -36,11 +37,15 @@ export class PartitionRecords {
   readonly replay: Replay<Entity>;
   /** The bytes of cold entities that had to be loaded, because there is no port to read them. */
   loadedBytes = 0;
-  readonly #from: number;
+  /** About how much memory the added records have taken, in all. */
+  addedBytes = 0;
+  readonly from: number;
   readonly #cold: ColdReader | undefined;
   readonly #writer = new ByteWriter();
   /** The entries that wait to be applied, most of them still encoded. */
   readonly #pieces: (Uint8Array | ReplayedEntry)[] = [];
+  /** The directories of the collected images. Only a verified log may tell them to the reader. */
+  readonly #directories: (readonly [Place, PageDirectory])[] = [];
   /** The entry whose parts are being joined. */
   #begun: { readonly head: LongEntry; readonly contents: JoinedContents } | undefined;
 
@@ -50,7 +55,7 @@ export class PartitionRecords {
    * @param cold reads cold entities. Without it, all entities are loaded into memory.
    */
   constructor(from = 0, cold?: ColdReader) {
-    this.#from = from;
+    this.from = from;
     this.#cold = cold;
     this.replay = new Replay(Entity, { packedDigest: packedDigestOf, cold });
   }
@@ -63,7 +68,12 @@ export class PartitionRecords {
 
   /** Collects the partition's next record, and returns about how much memory that takes. */
   add(bytes: Uint8Array, address: number): number {
-    if (address < this.#from) return 0;
+    const addedBytes = address < this.from ? 0 : this.#add(bytes, address);
+    this.addedBytes += addedBytes;
+    return addedBytes;
+  }
+
+  #add(bytes: Uint8Array, address: number): number {
     const record = decodeStored(bytes, address) ?? decodePart(bytes);
     if (record === undefined) return this.#addEntry(bytes, address);
     if (record.type === "stored" || record.type === "evicted") {
@@ -92,7 +102,7 @@ export class PartitionRecords {
     const entities = record.entities.map(({ name, summary, image, place }) => {
       if (cold !== undefined) {
         const directory = directoryOf(name, image, crcOf);
-        if (directory !== undefined) cold.paged.add(place, directory);
+        if (directory !== undefined) this.#directories.push([place, directory]);
         return { name, summary, image: new PlacedImage(cold, place) };
       }
       this.loadedBytes += image.length;
@@ -105,7 +115,7 @@ export class PartitionRecords {
   #addPart(part: ImagePart, address: number): void {
     if (part.type === "first") {
       // A full image after the last complete one was never finished.
-      const isUnfinished = isFullImage(part.head) && address > this.#from;
+      const isUnfinished = isFullImage(part.head) && address > this.from;
       this.#begun = isUnfinished ? undefined : { head: part.head, contents: new JoinedContents() };
     }
     if (this.#begun === undefined) return;
@@ -124,6 +134,8 @@ export class PartitionRecords {
    * @throws if a record cannot be read
    */
   async apply(pause: () => Promise<void>): Promise<void> {
+    for (const [place, directory] of this.#directories.splice(0))
+      this.#cold!.paged.add(place, directory);
     if (!this.#isReady) return;
     const take = this.replay.take.bind(this.replay);
     let bytes = 0;

@@ -1,7 +1,8 @@
 /**
  * Restores a node's identity and its copies of partitions at startup. The log may be much larger
  * than memory, so it is read twice: first to verify it and find each partition's last image, and
- * then to apply the records from there on (`restored-copies.ts`).
+ * then to apply the records from there on (`restored-copies.ts`). The second pass skips what the
+ * first could collect (`first-batch.ts`).
  */
 import { decodeValue } from "../../codec/value-bytes.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -13,6 +14,7 @@ import { ofNode, type ReadOutcome } from "../../storage/records.ts";
 import type { MemberIdentity } from "../../wire/membership-messages.ts";
 import type { FormatStages, Generation } from "../../wire/messages.ts";
 import type { Stamp } from "../keeper.ts";
+import { FirstBatch } from "./first-batch.ts";
 import { RestoredCopies, type RestoreOptions } from "./restored-copies.ts";
 
 /** How often a starting node logs its progress in reading the disk. */
@@ -53,15 +55,17 @@ interface DiskContents {
  *   version; or if it holds cold keys that do not fit in memory, or whose only copy is damaged
  */
 export async function readDisk(log: DiskLog, options: ReadOptions): Promise<DiskContents> {
-  const { outcome, owner, images } = await survey(log, options);
+  const first = new FirstBatch(options.cold, options.platform.heapBytesMax);
+  const { outcome, owner, images } = await survey(log, first, options);
   judge(outcome, options);
   // A damaged log may lack acknowledged writes, so this process must not answer for earlier
   // boots. It keeps the node id, or other nodes would keep waiting for that node.
   if (outcome.type === "damaged")
     return { owner: owner && { ...owner, lives: [] }, hasEarlierLife: false, replays: new Map() };
   if (owner?.isLoading === true) return { owner, hasEarlierLife: false, replays: new Map() };
-  const copies = new RestoredCopies(images, options);
+  const copies = new RestoredCopies(images, first, options);
   await log.reread({
+    from: first.end,
     visit(partition, bytes, _kind, address) {
       if (partition !== ofNode) copies.add(partition, bytes, address);
     },
@@ -79,13 +83,14 @@ interface Survey {
   readonly images: ReadonlyMap<PartitionId, number>;
 }
 
-async function survey(log: DiskLog, options: ReadOptions): Promise<Survey> {
+async function survey(log: DiskLog, first: FirstBatch, options: ReadOptions): Promise<Survey> {
   const images = new Map<PartitionId, number>();
   const begun = new Map<PartitionId, number>();
   let owner: DiskIdentity | undefined;
   const outcome = await log.read(
     (partition, bytes, kind, address) => {
       if (partition === ofNode) owner = decodeValue(bytes) as unknown as DiskIdentity;
+      else first.add(partition, bytes, kind, address);
       if (kind === "plain") return;
       if (kind !== "image-end") begun.set(partition, address);
       if (kind !== "image-begin") images.set(partition, begun.get(partition) ?? 0);

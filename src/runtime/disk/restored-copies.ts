@@ -10,6 +10,7 @@ import type { Replay } from "../../replication/copy/replay.ts";
 import type { Entity } from "../../state/entity.ts";
 import { isOverfull, keyBudgetOf } from "../partitions/key-budget.ts";
 import type { ColdReader } from "./cold-reader.ts";
+import type { FirstBatch } from "./first-batch.ts";
 import { PartitionRecords } from "./partition-records.ts";
 
 export interface RestoreOptions {
@@ -22,13 +23,20 @@ export interface RestoreOptions {
 export class RestoredCopies {
   readonly #images: ReadonlyMap<PartitionId, number>;
   readonly #options: RestoreOptions;
-  readonly #partitions = new Map<PartitionId, PartitionRecords>();
-  #batchBytes = 0;
+  readonly #partitions: Map<PartitionId, PartitionRecords>;
+  #batchBytes: number;
   #awakeBytes = 0;
   #packedBytes = 0;
 
   /** @param images the address at which each partition's last complete, full image begins */
-  constructor(images: ReadonlyMap<PartitionId, number>, options: RestoreOptions) {
+  constructor(
+    images: ReadonlyMap<PartitionId, number>,
+    first: FirstBatch,
+    options: RestoreOptions,
+  ) {
+    first.settle(images);
+    this.#partitions = first.partitions;
+    this.#batchBytes = first.bytes;
     this.#images = images;
     this.#options = options;
   }

@@ -7,6 +7,7 @@ import type { Copy } from "../../../src/replication/copy/copy.ts";
 import { Replay } from "../../../src/replication/copy/replay.ts";
 import { NodeDisk } from "../../../src/runtime/disk/node-disk.ts";
 import { Entity } from "../../../src/state/entity.ts";
+import { DiskLog } from "../../../src/storage/disk-log.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 const cart = defineFunction({
@@ -26,8 +27,8 @@ const note = "n".repeat(2_000);
 /** The keys take several times this much, so that the log is applied in many batches. */
 const heapBytesMax = 64_000;
 
-/** Writes each cart `rounds` times on a lone node, and cuts the power. */
-async function written(coldKeys: boolean, rounds = 3) {
+/** Writes each cart `rounds` times in each life of a lone node, which ends with a power cut. */
+async function written(coldKeys: boolean, rounds = 3, lives = 1) {
   const cluster = await SimulatedCluster.create({
     functions,
     seed: 1,
@@ -37,15 +38,20 @@ async function written(coldKeys: boolean, rounds = 3) {
     buggify: { evictAlways: coldKeys },
   });
   const { time } = cluster;
-  cluster.start("a", { join: [] });
-  await time.sleep(3_000);
-  const client = await time.settled(cluster.connect<typeof functions>(["a"]));
-  for (let round = 0; round < rounds; round++)
-    await time.settled(Promise.all(keys.map((key) => client.get("cart", key).put(`s${round}`))));
-  await time.sleep(3_000);
-  cluster.powerOff("a");
-  return async (options: { readonly coldKeys: boolean; readonly usedShare?: number }) => {
-    const platform = Object.assign(time.node("a"), { heapBytesMax });
+  for (let life = 0; life < lives; life++) {
+    cluster.start("a", { join: [] });
+    await time.sleep(3_000);
+    const client = await time.settled(cluster.connect<typeof functions>(["a"]));
+    for (let round = life * rounds; round < (life + 1) * rounds; round++)
+      await time.settled(Promise.all(keys.map((key) => client.get("cart", key).put(`s${round}`))));
+    await time.sleep(3_000);
+    await time.settled(client.close());
+    cluster.powerOff("a");
+  }
+  return async (options: { coldKeys: boolean; usedShare?: number; heapBytes?: number }) => {
+    const platform = Object.assign(time.node("a"), {
+      heapBytesMax: options.heapBytes ?? heapBytesMax,
+    });
     platform.memory.used = options.usedShare ?? 0;
     const folder = new VirtualFolder(cluster.disks.get("a")!, platform);
     const disk = await time.settled(NodeDisk.open({ folder, platform, ...options }));
@@ -66,6 +72,19 @@ test("a start neither reads nor decodes cold keys", async (t) => {
   assert.deepEqual([disk.coldReadCount, decode.mock.callCount()], [0, 0]);
   assert.ok(keys.every((key) => copy.keys.isCold(`cart/${key}`)));
   assertComplete(copy);
+});
+
+test("a start restores the same keys wherever its second pass begins, and may need none", async (t) => {
+  const open = await written(true, 1, 3);
+  const digest = (await open({ coldKeys: false })).copy.digest();
+  const reread = t.mock.method(DiskLog.prototype, "reread");
+  for (let heapBytes = heapBytesMax; heapBytes < 1e7; heapBytes *= 1.3) {
+    const { copy } = await open({ coldKeys: true, heapBytes });
+    assert.equal(copy.digest(), digest);
+    assertComplete(copy);
+  }
+  const starts = new Set(reread.mock.calls.map((call) => call.arguments[0].from));
+  assert.ok(starts.size > 8 && starts.has(Infinity), [...starts].join());
 });
 
 test("without the option, a start loads the cold keys or says that they do not fit", async () => {
