@@ -72,10 +72,16 @@ export class LayeredMap<V extends object> {
     return this.#changes === undefined ? this.#base.entries() : this.#entriesWith(this.#changes);
   }
 
+  /**
+   * Passes on the maps' own entries where it can. V8 may come to allocate an array literal in the old
+   * generation, which would make every later walk several times as slow.
+   */
   *#entriesWith(changes: Map<string, V | undefined>): IterableIterator<[string, V]> {
-    for (const [key, value] of this.#base) {
-      const current = changes.has(key) ? changes.get(key) : value;
-      if (current !== undefined) yield [key, current];
+    for (const entry of this.#base) {
+      const key = entry[0];
+      const changed = changes.get(key);
+      if (changed !== undefined) yield [key, changed];
+      else if (!changes.has(key)) yield entry;
     }
     for (const [key, value] of changes) {
       if (value !== undefined && !this.#base.has(key)) yield [key, value];

@@ -75,8 +75,11 @@ export class Copies {
   unsaved(): readonly UnsavedChange[] {
     const changes: UnsavedChange[] = [];
     for (const [place, copies] of this.#byPlace) {
-      const copy = [...copies.values()].find(isUnsaved);
-      if (copy !== undefined) changes.push({ place, isStored: copy.isStored });
+      for (const copy of copies.values()) {
+        if (!isUnsaved(copy)) continue;
+        changes.push({ place, isStored: copy.isStored });
+        break;
+      }
     }
     return changes;
   }
