@@ -1,27 +1,38 @@
 /** What a start may keep of the records that it collects before it knows the whole log. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ColdReader } from "../../../src/runtime/disk/cold-reader.ts";
+import { VirtualDisk } from "../../../src/platform/virtual/virtual-disk.ts";
+import { VirtualFolder } from "../../../src/platform/virtual/virtual-folder.ts";
+import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
+import { ColdReader } from "../../../src/runtime/disk/cold-reader.ts";
 import { encodeEntry } from "../../../src/runtime/disk/entry-codec.ts";
 import { FirstBatch } from "../../../src/runtime/disk/first-batch.ts";
+import { DiskLog } from "../../../src/storage/disk-log.ts";
 import type { RecordKind } from "../../../src/storage/records.ts";
 
 const entry = encodeEntry({ type: "promised", term: { number: 1, process: "a#1" } });
 type Logged = readonly [partition: number, kind?: RecordKind, bytes?: Uint8Array];
+
+function coldReader() {
+  const time = new VirtualTime({ seed: 1 });
+  const platform = time.node("a");
+  const folder = new VirtualFolder(new VirtualDisk(time.random), platform);
+  const log = new DiskLog({ folder, platform, onSynced: assert.fail, onFailed: assert.ifError });
+  return new ColdReader(log, platform, assert.ifError);
+}
 
 /**
  * Collects records at the addresses 1, 2, 3 and so on.
  * @param room the number of entries that fit in the batch
  */
 function collected(log: readonly Logged[], images: [number, number][], room = 1_000) {
-  const batch = new FirstBatch({} as ColdReader, 4 * room * entry.length - 1);
+  const batch = new FirstBatch(coldReader(), 4 * room * entry.length - 1);
   for (const [index, [partition, kind = "plain", bytes = entry]] of log.entries())
     batch.add(partition, bytes, kind, index + 1);
   batch.settle(new Map(images));
-  const counts = [...batch.partitions].map(([id, { addedBytes }]) => [
-    id,
-    addedBytes / entry.length,
-  ]);
+  const counts = [...batch.partitions].map(
+    ([id, { addedBytes }]) => [id, addedBytes / entry.length] as const,
+  );
   return { end: batch.end, counts: Object.fromEntries(counts) };
 }
 
