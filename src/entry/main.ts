@@ -159,7 +159,7 @@ export type {
   UniqueValue,
 } from "../definition/unique.ts";
 export type { Sender } from "../definition/calling/sender.ts";
-export type { Watch, WatchRequest } from "../definition/calling/watch.ts";
+export type { Watch, WatchMembers, WatchRequest } from "../definition/calling/watch.ts";
 export type {
   SchemaIssue,
   SchemaResult,

@@ -9,6 +9,7 @@ import {
   type ContextOf,
   type Emitter,
   type FailedTaskControls,
+  type Handle,
   type HandlerContext,
   type Queries,
   type QueryContext,
@@ -84,3 +85,8 @@ export const derived: Parameters<typeof order.handlers.place>[0] = {
   ...ctx,
   retryTask: () => true,
 };
+
+declare function states(): AsyncGenerator<never>;
+export const watched: Pick<Handle<typeof cart>, "watch"> = { watch: states };
+watched.watch().sync() satisfies Promise<boolean>;
+watched.watch().request.key satisfies string;
