@@ -50,7 +50,7 @@ export const watchFeature = (runtime: Runtime) => {
     onMessage: (client, message) => {
       if (message.type === "watch") server.watch(client, message);
       else if (message.type === "unwatch") server.unwatch(client.link, message.id);
-      else if (message.type === "sync") server.sync(client.link, message);
+      else if (message.type === "sync") server.sync(client, message);
       else return false;
       return true;
     },

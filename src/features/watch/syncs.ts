@@ -8,7 +8,7 @@ import type { Runtime } from "../../runtime/feature.ts";
 import { syncTimeoutMs, type SyncMessage } from "../../wire/messages.ts";
 import { confirmPrimary, servedPartitions, servesDegraded } from "./confirm-primary.ts";
 import type { ForwardedWatches } from "./forwarded-watches.ts";
-import { maxSyncsPerLink, queryAgainMs } from "./subscriptions/limits.ts";
+import { maxSyncsPerLink, maxSyncsPerNode, queryAgainMs } from "./subscriptions/limits.ts";
 import type { Selection } from "./subscriptions/selection.ts";
 import type { LinkId } from "./subscriptions/watcher.ts";
 import type { Watchers } from "./subscriptions/watchers.ts";
@@ -36,12 +36,17 @@ export class Syncs {
     this.#options = options;
   }
 
-  /** Answers a request, unless its watch ends first. The client then asks where it resumes. */
-  async answer(link: LinkId, { id, round }: SyncMessage): Promise<void> {
+  /**
+   * Answers a request, unless its watch ends first. The client then asks where it resumes.
+   * @param isOfNode whether the connection is that of a node, which asks for all its clients
+   */
+  async answer(link: LinkId, { id, round }: SyncMessage, isOfNode: boolean): Promise<void> {
     const { watchers, forwarded, flushSoon } = this.#options;
     const selection = watchers.selectionAt(link, id);
-    const isCurrent = await this.#withinLimit(link, () =>
-      selection === undefined ? forwarded.sync(link, id) : this.#catchUp(selection),
+    const isCurrent = await this.#withinLimit(
+      link,
+      isOfNode ? maxSyncsPerNode : maxSyncsPerLink,
+      () => (selection === undefined ? forwarded.sync(link, id) : this.#catchUp(selection)),
     );
     const synced = { type: "synced", id, round, isCurrent } as const;
     if (selection === undefined) forwarded.acknowledge(link, synced);
@@ -49,9 +54,13 @@ export class Syncs {
     flushSoon();
   }
 
-  async #withinLimit(link: LinkId, catchUp: () => Promise<boolean>): Promise<boolean> {
+  async #withinLimit(
+    link: LinkId,
+    countMax: number,
+    catchUp: () => Promise<boolean>,
+  ): Promise<boolean> {
     const count = this.#counts.get(link) ?? 0;
-    if (count >= maxSyncsPerLink) return false;
+    if (count >= countMax) return false;
     this.#counts.set(link, count + 1);
     try {
       return await catchUp();

@@ -144,10 +144,10 @@ export class WatchServer {
     });
   }
 
-  sync(link: LinkId, message: SyncMessage): void {
+  sync({ link, principal }: ConnectedClient, message: SyncMessage): void {
     this.#inTurn(() => {
       this.#syncs
-        .answer(link, message)
+        .answer(link, message, principal === ofNodes)
         .catch((error: unknown) => this.#runtime.defects.note(error));
     });
   }

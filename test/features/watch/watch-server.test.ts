@@ -169,3 +169,18 @@ void test("syncs beyond a connection's limit are answered as unsure, and those o
   assert.deepEqual(answers(), [{ type: "synced", id: 1, round: 9_999, isCurrent: true }]);
   await cluster.end();
 });
+
+void test("a node may have more syncs under way than a client, since it asks for many", async () => {
+  const cluster = new VirtualCluster(1);
+  await cluster.form(["a", "b"]);
+  cluster.network.setLink("a", "b", { delayMs: () => 50, bytesPerMs: 1_000_000 });
+  const token = cluster.node("a").parts.foundation.access.ownToken;
+  const peer = await dialClient(cluster, "client", "a", { token });
+  peer.channel.send(watch({ key: cluster.keyLedBy("a") }));
+  for (let round = 0; round <= maxSyncsPerLink; round++)
+    peer.channel.send({ type: "sync", id: 1, round });
+  await cluster.sleep(500);
+  const answers = peer.received.filter((message) => message.type === "synced");
+  assert.deepEqual(new Set(answers.map(({ isCurrent }) => isCurrent)), new Set([true]));
+  await cluster.end();
+});

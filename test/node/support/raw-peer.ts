@@ -4,7 +4,12 @@ import type { CloseReason } from "../../../src/transport/transport.ts";
 import { protocolMax, protocolMin } from "../../../src/wire/agreement.ts";
 import { clientFrameLimits } from "../../../src/wire/codecs/client-codecs.ts";
 import { nodeFrameLimits } from "../../../src/wire/codecs/node-codecs.ts";
-import type { ChannelName, Message, NodeIdentity } from "../../../src/wire/messages.ts";
+import {
+  credentialsFeature,
+  type ChannelName,
+  type Message,
+  type NodeIdentity,
+} from "../../../src/wire/messages.ts";
 import { callMessage, type CallChanges } from "../../support/call-message.ts";
 import type { VirtualCluster } from "./virtual-cluster.ts";
 
@@ -44,17 +49,18 @@ export async function dialClient(
   cluster: VirtualCluster,
   from: string,
   host: string,
-  protocol = protocolMax,
+  { protocol = protocolMax, token }: { protocol?: number; token?: string } = {},
 ): Promise<RawPeer> {
   const peer = await dialRaw(cluster, from, host);
   peer.channel.send({
     type: "hello",
     protocolMin: protocol,
     protocolMax: protocol,
-    features: [],
+    features: token === undefined ? [] : [credentialsFeature],
     channel: "data",
     cluster: "",
   });
+  if (token !== undefined) peer.channel.send({ type: "credentials", token });
   await cluster.until("a table comes", () => peer.received.some(({ type }) => type === "table"));
   return peer;
 }

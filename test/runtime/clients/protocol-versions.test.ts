@@ -9,7 +9,7 @@ void test("a client is spoken to in its own version, and gets no more than that 
   const cluster = new VirtualCluster(1);
   await cluster.form(["a"]);
   for (const protocol of [7, 8]) {
-    const peer = await dialClient(cluster, `client-${protocol}`, "a", protocol);
+    const peer = await dialClient(cluster, `client-${protocol}`, "a", { protocol });
     const [welcome] = peer.received;
     assert.equal(welcome?.type === "welcome" && welcome.protocol, protocol);
     assert.equal(peer.channel.protocol, protocol);

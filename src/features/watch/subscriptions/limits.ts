@@ -11,6 +11,8 @@ export const maxWatchersPerLink = 1_024;
  * watch, and perhaps some for watches that it has just ended.
  */
 export const maxSyncsPerLink = 2 * maxWatchersPerLink;
+/** The same on the connection of a node, which forwards the watches of all its clients. */
+export const maxSyncsPerNode = 2 * limits.watchesPerNodeMax;
 
 /**
  * Returns the reason to refuse another watch of an entity, or `undefined` if the counts are within
