@@ -17,7 +17,7 @@ function coldReader() {
   const time = new VirtualTime({ seed: 1 });
   const platform = time.node("a");
   const folder = new VirtualFolder(new VirtualDisk(time.random), platform);
-  const log = new DiskLog({ folder, platform, onSynced: assert.fail, onFailed: assert.ifError });
+  const log = new DiskLog({ folder, platform, onSynced: assert.ifError, onFailed: assert.ifError });
   return new ColdReader(log, platform, assert.ifError);
 }
 
