@@ -22,10 +22,7 @@ export interface Orders {
   readonly lineCount: number;
 }
 
-/**
- * What a shop holds: 180 MB at full size. With fewer small orders, half of the time measured for
- * reading them would be V8 compiling.
- */
+/** What a shop holds: 180 MB at full size. */
 export function stockOf(isSmoke: boolean) {
   const divisor = isSmoke ? 10 : 1;
   return {

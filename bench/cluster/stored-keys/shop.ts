@@ -24,6 +24,8 @@ export interface ShopReport {
 }
 
 const orderCallerCount = 32;
+/** A shorter measurement would depend on whether a full garbage collection happens to fall into it. */
+const readRounds = 2;
 const rowsPerCall = 500;
 /** Time for the log to write what answered calls have left. */
 const flushMs = 100;
@@ -64,7 +66,7 @@ async function measureReads(): Promise<void> {
 
   let ordersUs = 0;
   for (const orders of [small, large]) {
-    const read = await warmCost(orders.count / 2, async (at) => {
+    const read = await warmCost(readRounds * orders.count, async (at) => {
       assert.equal(await orderAt(orders, at).status(), `placed ${orderKeyOf(orders, at)}`);
     });
     const orderUs = jsonUs(plainOrder(orders), "read");
