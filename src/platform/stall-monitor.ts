@@ -2,6 +2,11 @@
 export interface StallMonitor {
   /** Starts reporting event-loop stalls to `watcher`. Returns a function that stops reporting. */
   watch(watcher: StallWatcher): () => void;
+  /**
+   * Loads the task module now, because during a stall the machine may be too busy. Without this
+   * call, the first task loads it.
+   */
+  prepareTasks(): void;
   /** Ends the process immediately, without running exit listeners or any other code. */
   exit(): void;
 }

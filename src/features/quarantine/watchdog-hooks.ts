@@ -40,6 +40,8 @@ export function watchdogHooks(
     },
     onNode: ({ type }) => {
       if (type === "started") endWatch = monitor.watch(watchdog);
+      // A node that is alone has nobody to warn, and saves loading the code for that.
+      else if (type === "linked") monitor.prepareTasks();
       else if (type === "leaving") leaks.stop();
       else if (type === "reloaded") running.learn();
       else if (type === "stopped") {

@@ -30,6 +30,8 @@ const connected = 1;
  */
 const taskDone = 2;
 const exitTaskMs = 3_000;
+/** The message that tells the watchdog thread to load the task module. */
+const prepare = "prepare";
 /**
  * Code that blocks the event loop is reported as filling the memory once it has used this fraction
  * of the previously free heap, or `fillingBytes` if that is less.
@@ -47,10 +49,11 @@ const threadSource = `
 const { Session } = require("node:inspector");
 const { parentPort, workerData } = require("node:worker_threads");
 const { counter, probeName, taskUrl } = workerData;
-// Loaded now: during a stall, the machine may be too busy.
-const task = taskUrl && import(taskUrl);
-const run = async (input) => (await task).runTask(input);
+let task;
+const load = () => (task ??= taskUrl && import(taskUrl));
+const run = async (input) => (await load()).runTask(input);
 parentPort.on("message", async (input) => {
+  if (input === "${prepare}") return load();
   await run(input).catch(() => {});
   Atomics.store(counter, ${taskDone}, 1);
   Atomics.notify(counter, ${taskDone});
@@ -106,6 +109,8 @@ class NodeStallMonitor implements StallMonitor {
   readonly #watchers = new Set<StallWatcher>();
   readonly #awaited = new Map<number, (result: unknown) => void>();
   #taskCount = 0;
+  #expectsTasks = false;
+  #thread: Worker | undefined;
   /** The heartbeat counter and flags shared with the watchdog thread, once that has started. */
   #counter: Int32Array | undefined;
   #endHeartbeat: (() => void) | undefined;
@@ -136,6 +141,11 @@ class NodeStallMonitor implements StallMonitor {
     };
   }
 
+  prepareTasks(): void {
+    this.#expectsTasks = true;
+    this.#thread?.postMessage(prepare);
+  }
+
   exit(): void {
     // The watchdog kills the process. An exit from here would print that it waits for a debugger.
     Atomics.store(this.#counter!, 0, dying);
@@ -155,6 +165,8 @@ class NodeStallMonitor implements StallMonitor {
       for (const watcher of this.#watchers) watcher.failed(error);
     });
     thread.unref();
+    this.#thread = thread;
+    if (this.#expectsTasks) this.prepareTasks();
     process.on("uncaughtExceptionMonitor", (error) => (this.#uncaught = error));
     const runTask = (input: unknown): void => {
       Atomics.store(counter, taskDone, 0);

@@ -16,6 +16,8 @@ export class Stage {
   readonly cluster = new VirtualCluster();
   /** Hosts whose watchdog has ended their process. */
   readonly exits: string[] = [];
+  /** Hosts whose watchdog has loaded the code that warns other nodes. */
+  readonly prepared = new Set<string>();
   /** What the handler `run` does in the place of a loop. */
   onRun: (key: string) => void = () => undefined;
   readonly ledger = ledgerWith((key) => {
@@ -117,6 +119,7 @@ export class Stage {
           this.#watchers.set(host, watcher);
           return () => undefined;
         },
+        prepareTasks: () => void this.prepared.add(host),
         exit: () => void this.exits.push(host),
       },
       meter: {

@@ -124,3 +124,11 @@ test("code outside of any call is logged once, and nothing is quarantined or end
   assert.deepEqual(stage.exits, []);
   await stage.cluster.end();
 });
+
+test("only nodes that have others to warn load the code for that ahead of a stall", async () => {
+  for (const hosts of [["a"], ["a", "b"]]) {
+    const stage = await Stage.form(hosts);
+    assert.deepEqual(stage.prepared, new Set(hosts.length > 1 ? hosts : []));
+    await stage.cluster.end();
+  }
+});
