@@ -7,6 +7,7 @@ import { median } from "../../lib/statistics.ts";
 export interface Cost {
   /** The processor time of all threads, in microseconds. */
   readonly us: number;
+  readonly elapsedUs: number;
   /** Only Linux reports this. Elsewhere it is `NaN`. */
   readonly writtenBytes: number;
 }
@@ -16,10 +17,14 @@ const repetitions = 5;
 
 /** Starts measuring. The returned function gives the cost so far, divided by a number of calls. */
 export function startMeter(): (callCount?: number) => Cost {
-  const [bytes, usage] = [writtenBytes(), process.cpuUsage()];
+  const [bytes, usage, startedAt] = [writtenBytes(), process.cpuUsage(), performance.now()];
   return (callCount = 1) => {
     const { user, system } = process.cpuUsage(usage);
-    return { us: (user + system) / callCount, writtenBytes: (writtenBytes() - bytes) / callCount };
+    return {
+      us: (user + system) / callCount,
+      elapsedUs: (1_000 * (performance.now() - startedAt)) / callCount,
+      writtenBytes: (writtenBytes() - bytes) / callCount,
+    };
   };
 }
 

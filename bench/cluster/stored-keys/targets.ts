@@ -31,6 +31,8 @@ const timeAims = {
 /** Release 0.3.0 decoded every key whole. Reading only what is used aims at this multiple of its speed. */
 const lazyGainMin = 3;
 const lastEagerRelease = "b709d9a";
+/** A start is also judged by how long its user waits, as V8 compiles and collects on other threads. */
+const clocks = { us: "processor time", elapsedUs: "elapsed time" };
 const writtenBytesAims = { "change 20 KB": 4_000, "append a row": 100_000 };
 
 export async function measureStoredKeys(isSmoke: boolean): Promise<JudgedTarget[]> {
@@ -62,12 +64,14 @@ export async function compareColdReads(
     }
   }
   const limit = commit.startsWith(lastEagerRelease) ? lazyGainMin : 1;
-  return Object.keys(runs[0]![0]!).map((work) => {
-    const [own = [], other = []] = runs.map((all) => all.map((costs) => costs[work]!.us));
-    const says = `${work}: speed by processor time (${time(median(own))}), beside ${commit} (${time(median(other))})`;
+  const compare = (work: string, clock: keyof typeof clocks): JudgedTarget => {
+    const [own = [], other = []] = runs.map((all) => all.map((costs) => costs[work]![clock]));
+    const says = `${work}: speed by ${clocks[clock]} (${time(median(own))}), beside ${commit} (${time(median(other))})`;
     const ratios = own.map((us, round) => other[round]! / us);
     return judgeMedian({ name: coldReadsName, says, limit }, ratios);
-  });
+  };
+  const works = Object.keys(runs[0]![0]!);
+  return [...works.map((work) => compare(work, "us")), compare("start", "elapsedUs")];
 }
 
 /** One client reads a single order, first alone and then while another reads all the large ones. */
