@@ -7,7 +7,8 @@ import { idleBench } from "./bench.ts";
 
 const { name } = idleBench;
 const percentMax = 0.5;
-const fullSize = { keyCount: orderCounts.many, packingS: 60, restS: 20 };
+/** The first period is long enough for V8 to shrink the heap, which it does once a process falls idle. */
+const fullSize = { keyCount: orderCounts.many, packingS: 120, restS: 20 };
 const smokeSize = { keyCount: 2_000, packingS: 1, restS: 1 };
 
 export async function measureIdle(
