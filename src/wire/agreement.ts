@@ -10,7 +10,7 @@ import type { ClusterSettings, NodeIdentity, RefusalCode, RefusedMessage } from 
  * every message.
  */
 export const protocolMin = 7;
-export const protocolMax = 11;
+export const protocolMax = 12;
 /**
  * The oldest protocol version allowed between nodes, which is that of the previous release. Older
  * versions are supported only for clients.
@@ -19,7 +19,7 @@ export const nodeProtocolMin = protocolMax - 1;
 
 /** The advice for operators whose nodes speak only versions before `nodeProtocolMin`. */
 export const tooOldAdvice =
-  "nodes older than version 0.3.0 must be upgraded to 0.3.0 first, one at a time and release by " +
+  "nodes older than version 0.4.0 must be upgraded to 0.4.0 first, one at a time and release by " +
   "release; or stop them all, and start the new version on their data folders or restore a " +
   "backup into it";
 

@@ -79,6 +79,8 @@ export interface FormatStages {
   readonly stage10: FormatStage;
   /** How far the node is in the upgrade from cluster format 10 to 11. */
   readonly stage11: FormatStage;
+  /** How far the node is in the upgrade from cluster format 11 to 12. */
+  readonly stage12: FormatStage;
 }
 
 /**

@@ -265,6 +265,7 @@ const fields: Fields = {
     stage: fc.constantFrom(...formatStages),
     stage10: fc.constantFrom(...formatStages),
     stage11: fc.constantFrom(...formatStages),
+    stage12: fc.constantFrom(...formatStages),
   }),
   hello: record<Omit<MessageOf<"hello">, "type">>(
     {

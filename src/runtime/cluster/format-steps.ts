@@ -61,4 +61,11 @@ export const formatSteps = [
       "watched queries that follow other keys",
     ],
   },
+  {
+    format: 12,
+    field: "stage12",
+    logVersion: 5,
+    bucketFormat: 3,
+    unlocks: ["cursors that reveal nothing"],
+  },
 ] as const satisfies readonly Step[];

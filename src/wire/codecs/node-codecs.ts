@@ -29,7 +29,8 @@ export const nodeCodecs = tableOf({
   format: {
     stage: oneOf(formatStages),
     stage10: oneOf(formatStages),
-    stage11: since(11, oneOf(formatStages), "upgrading"),
+    stage11: oneOf(formatStages),
+    stage12: since(12, oneOf(formatStages), "upgrading"),
   },
   generation: { genesis: name, restoredAt: varint, heldAt: varint },
   behind: { isBehind: bool },

@@ -34,7 +34,7 @@ test("an unfinished upgrade outlasts all nodes, and so does a finish in an idle 
   await bank.time.sleep(25_000);
   bank.kill(["b", "c"]);
   await bank.start(["d"]);
-  assert.deepEqual(formatsOf(bank, "d"), [newestFormat, 2]);
+  assert.deepEqual(formatsOf(bank, "d"), [newestFormat, 3]);
   assert.equal(await bank.total("d"), money);
   bank.assertNoDefects();
 });

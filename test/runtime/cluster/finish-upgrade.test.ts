@@ -25,13 +25,13 @@ const ids = ["a", "b", "c"];
 /** Three nodes with disks, which have replaced those of the last release at one of its stages. */
 async function upgraded(
   seed = 1,
-  stages: Partial<FormatStages> = { stage: "native", stage10: "native" },
+  stages: Partial<FormatStages> = { stage: "native", stage10: "native", stage11: "native" },
 ): Promise<SimulatedCluster> {
   const options = { functions, seed, partitionCount: 8, hasDisks: true };
   const cluster = await SimulatedCluster.create(options);
   cluster.start("a", { join: [] });
   await atRest(cluster);
-  partsOf(cluster, "a").format.advance({ ...stages, stage11: "upgrading" });
+  partsOf(cluster, "a").format.advance({ ...stages, stage12: "upgrading" });
   for (const id of ["b", "c"]) cluster.start(id, { join: ["a"] });
   await atRest(cluster);
   return cluster;
@@ -42,7 +42,7 @@ function partsOf(cluster: SimulatedCluster, id: string): NodeParts {
 }
 
 function stagesOf(cluster: SimulatedCluster): string[] {
-  return cluster.running().map(({ parts }) => parts.format.stages.stage11);
+  return cluster.running().map(({ parts }) => parts.format.stages.stage12);
 }
 
 async function atRest(cluster: SimulatedCluster): Promise<void> {
@@ -65,16 +65,16 @@ for (const { stages, format: before } of releasedStages) {
     const cluster = await upgraded(1, stages);
     const { format } = partsOf(cluster, "c");
     assert.equal(format.current, before);
-    assert.throws(() => format.require(11, "a marvel"), {
+    assert.throws(() => format.require(12, "a marvel"), {
       code: "failed_precondition",
-      message: /^a marvel needs cluster format 11.*`latticework upgrade finish`$/,
+      message: /^a marvel needs cluster format 12.*`latticework upgrade finish`$/,
     });
-    assert.deepEqual(await finish(cluster), { format: 11, changed: true, unconfirmed: [] });
+    assert.deepEqual(await finish(cluster), { format: 12, changed: true, unconfirmed: [] });
     for (const node of cluster.running()) {
-      node.parts.format.require(11, "a marvel");
-      assert.equal(node.status().format, 11);
+      node.parts.format.require(12, "a marvel");
+      assert.equal(node.status().format, 12);
     }
-    assert.deepEqual(await finish(cluster, "b"), { format: 11, changed: false, unconfirmed: [] });
+    assert.deepEqual(await finish(cluster, "b"), { format: 12, changed: false, unconfirmed: [] });
   });
 
   test(`what needs format ${before} works in the middle of a finish from ${stage}`, async () => {
@@ -153,7 +153,7 @@ test("nobody switches while one promise is not on its disk; the command can be r
   cluster.disks.get("b")!.failsNextSync = true;
   await assert.rejects(finish(cluster), { code: "unavailable", message: /interrupted.*again$/ });
   assert.deepEqual(stagesOf(cluster), ["promised", "promised", "promised"]);
-  assert.throws(() => partsOf(cluster, "a").format.require(11, "a marvel"));
+  assert.throws(() => partsOf(cluster, "a").format.require(12, "a marvel"));
   await cluster.time.sleep(10_000);
   assert.equal((await finish(cluster, "c")).changed, true);
 });
@@ -190,13 +190,13 @@ async function disturbFinish(cluster: SimulatedCluster, seed: number): Promise<s
   faults[seed % faults.length]!(cluster, ids[randomBelow(time.random, ids.length)]!);
   await time.settled(Promise.race([finishing, time.sleep(30_000)]));
   const hasSwitched = cluster.allLives.some(
-    ({ node }) => node?.parts.format.stages.stage11 === "finished",
+    ({ node }) => node?.parts.format.stages.stage12 === "finished",
   );
   for (const id of ids) cluster.powerOff(id);
   cluster.network.split(...[...cluster.lives.keys()].map((id) => [id]));
   for (const id of ids) cluster.start(id, { join: [] });
   await time.sleep(1_000);
-  const mayGoBack = ids.filter((id) => formatDemandedAt(partsOf(cluster, id).format.stages) < 11);
+  const mayGoBack = ids.filter((id) => formatDemandedAt(partsOf(cluster, id).format.stages) < 12);
   if (hasSwitched) assert.deepEqual(mayGoBack, [], `seed ${seed}`);
   return hasSwitched ? "switched" : mayGoBack.length < ids.length ? "halfway" : "not begun";
 }
