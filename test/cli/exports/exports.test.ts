@@ -7,6 +7,7 @@ import { startNode, type StateEntry } from "latticework/node";
 import * as tables from "../../node/data-folders/tables/functions.ts";
 import { functions as kinds } from "../backups/functions.ts";
 import { functions as underWay } from "../backups/under-way.ts";
+import { functions as versioned } from "../backups/versioned.ts";
 import { runCli } from "../cli-process.ts";
 import { functions } from "./functions.ts";
 import { price } from "./versions.ts";
@@ -16,6 +17,7 @@ const samples = [
   "../backups/format-2/exported.ndjson",
   "../backups/tables/exported.ndjson",
   "../backups/0.3.0/exported.ndjson",
+  "../backups/0.4.0/exported.ndjson",
   "0.2.0.ndjson",
   "versions.ndjson",
 ];
@@ -23,7 +25,7 @@ const samples = [
 for (const sample of samples) {
   test(`${sample} is imported, and exported again as it was`, async () => {
     await using node = await startNode({
-      functions: { ...kinds, ...underWay, ...functions, price, ...tables.functionsThat() },
+      functions: { ...kinds, ...underWay, ...functions, price, ...versioned },
       partitions: 16,
       listen: { port: 0 },
       logger: "silent",
@@ -50,6 +52,26 @@ for (const sample of ["tables", "0.3.0"]) {
     assert.deepEqual(await node.get("room", "lobby").read(), ["tea", tables.rows]);
     const { stdout } = await runCli(["state", "backup", "-", "--node", node.address]);
     assert.match(stdout, /^\{"format":3,/m);
+  });
+}
+
+for (const sample of ["0.4.0"]) {
+  test(`the backup ${sample} is restored with its table, unique values and versions`, async () => {
+    await using node = await startNode({
+      functions: versioned,
+      partitions: 16,
+      listen: { port: 0 },
+      logger: "silent",
+    });
+    const folder = path.join(import.meta.dirname, "../backups", sample);
+    const restored = await runCli(["state", "restore", folder, "--node", node.address]);
+    assert.equal(restored.how, 0, restored.stderr);
+    assert.deepEqual(await node.get("room", "lobby").read(), ["tea", tables.rows]);
+    assert.equal(await node.get("item", "migrated").price(), 301);
+    assert.equal(await node.get("item", "untouched").price(), 300);
+    const bob = node.get("user", "bob");
+    await assert.rejects(bob.take("held@example.com"), { code: "already_exists" });
+    await bob.take("freed@example.com");
   });
 }
 

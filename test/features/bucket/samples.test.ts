@@ -11,13 +11,14 @@ import { until } from "../../../scripts/cluster/until.ts";
 import { filledThing } from "../../node/data-folders/filled-thing.ts";
 import { rows } from "../../node/data-folders/tables/functions.ts";
 import { collect } from "../../support/collect.ts";
-import { functionsThat } from "./samples/functions.ts";
+import { functionsThat, secret } from "./samples/functions.ts";
 
 for (const [sample, format] of [
   ["format-1", 10],
   ["0.3.0", 10],
   ["format-2", 11],
   ["format-2-patches", 11],
+  ["0.4.0", 11],
 ] as const) {
   test(`a cluster goes on from a bucket of ${sample}, in cluster format ${format}`, async (t) => {
     const folder = await mkdtemp(path.join(tmpdir(), "bucket-sample-"));
@@ -26,6 +27,7 @@ for (const [sample, format] of [
     await using node = await startNode({
       functions: functionsThat({ isOpen: true }),
       bucket: pathToFileURL(folder).href,
+      secret,
       listen: { port: 0 },
       logger: "silent",
     });

@@ -37,13 +37,14 @@ async function formatsOf(sample: string): Promise<string[]> {
 const kindFormats = await formatsOf(".");
 const eventFormats = await formatsOf("events-and-texts");
 const taskFormats = await formatsOf("tasks");
-const coldSamples = ["cold-keys/format-3", "cold-keys/0.3.0"];
+const coldSamples = ["cold-keys/format-3", "cold-keys/0.3.0", "cold-keys/format-4"];
+const partSamples = ["image-parts/format-3", "image-parts/format-4"];
 
 test("there are data folders of the first format", () => {
   assert.ok(kindFormats.includes("format-1") && eventFormats.includes("format-1"));
 });
 
-for (const format of [...kindFormats, "image-parts/format-3", ...coldSamples]) {
+for (const format of [...kindFormats, ...partSamples, ...coldSamples]) {
   test(`a cluster goes on with its data folders of ${format}`, async (t) => {
     const nodes = await open(t, format, functionsThat({ isOpen: true }));
     // The fifth is there once what was sent before has arrived.
@@ -58,43 +59,45 @@ for (const format of [...kindFormats, "image-parts/format-3", ...coldSamples]) {
     const hasGeneration = nodes[0]!.parts.fence.features.some((each) =>
       each.startsWith("restored="),
     );
-    assert.equal(hasGeneration, ["format-3", ...coldSamples].includes(format));
+    assert.equal(hasGeneration, !["format-1", "format-2", ...partSamples].includes(format));
   });
 }
 
-test("a sink resends its rejected messages from data folders of format-4", async (t) => {
-  const taken: unknown[] = [];
-  const nodes = await open(t, "sinks/format-4", sinks.functionsThat({ isOpen: true }, taken));
-  await sinks.sinkOf(nodes).resend();
-  await until("both are published", patienceMs, () => new Set(taken).size === 2);
-  assert.deepEqual([...new Set(taken)], sinks.messages);
-});
+for (const format of ["format-4", "0.4.0"]) {
+  test(`a sink resends its rejected messages from data folders of ${format}`, async (t) => {
+    const taken: unknown[] = [];
+    const nodes = await open(t, `sinks/${format}`, sinks.functionsThat({ isOpen: true }, taken));
+    await sinks.sinkOf(nodes).resend();
+    await until("both are published", patienceMs, () => new Set(taken).size === 2);
+    assert.deepEqual([...new Set(taken)], sinks.messages);
+  });
 
-test("keys keep their unique values in data folders of format-4", async (t) => {
-  const bob = unique.userOf(await open(t, "unique/format-4", unique.functionsThat()), "bob");
-  await assert.rejects(bob.take("held@example.com"), { code: "already_exists" });
-  await bob.take("freed@example.com");
-});
+  test(`keys keep their unique values in data folders of ${format}`, async (t) => {
+    const bob = unique.userOf(await open(t, `unique/${format}`, unique.functionsThat()), "bob");
+    await assert.rejects(bob.take("held@example.com"), { code: "already_exists" });
+    await bob.take("freed@example.com");
+  });
 
-test("keys keep their versions in data folders of format-4", async (t) => {
-  const nodes = await open(t, "migrations/format-4", migrations.functionsThat({ isOpen: true }));
-  assert.equal(await migrations.itemOf(nodes, "migrated").price(), 301);
-  assert.equal(await migrations.itemOf(nodes, "untouched").price(), 300);
-});
+  test(`keys keep their versions in data folders of ${format}`, async (t) => {
+    const nodes = await open(t, `migrations/${format}`, migrations.functionsThat({ isOpen: true }));
+    assert.equal(await migrations.itemOf(nodes, "migrated").price(), 301);
+    assert.equal(await migrations.itemOf(nodes, "untouched").price(), 300);
+  });
 
-test("excerpts and a changed cold table are used from data folders of format-4", async (t) => {
-  const functions = excerpts.functionsThat();
-  const nodes = await open(t, "excerpts/format-4", functions);
-  const searcher = searcherOf<typeof functions>(nodes[0]!.reader);
-  const { sum } = await searcher.total("room", { sum: "said", timeoutMs: patienceMs });
-  const long = excerpts.roomOf(nodes, "long");
-  assert.deepEqual(
-    [sum, await long.read(0), await long.read(100)],
-    [103, "message 0", "message 100"],
-  );
-  assert.ok(nodes.some(({ parts }) => parts.feature(searchFeature)!.excerpts.foundCount > 0));
-  assert.ok(nodes.some(({ parts }) => parts.foundation.disk!.cold!.branchCount > 0));
-});
+  test(`excerpts and a changed cold table are used from data folders of ${format}`, async (t) => {
+    const functions = excerpts.functionsThat();
+    const nodes = await open(t, `excerpts/${format}`, functions);
+    const searcher = searcherOf<typeof functions>(nodes[0]!.reader);
+    const { sum } = await searcher.total("room", { sum: "said", timeoutMs: patienceMs });
+    const long = excerpts.roomOf(nodes, "long");
+    assert.deepEqual(
+      [sum, await long.read(0), await long.read(100)],
+      [103, "message 0", "message 100"],
+    );
+    assert.ok(nodes.some(({ parts }) => parts.feature(searchFeature)!.excerpts.foundCount > 0));
+    assert.ok(nodes.some(({ parts }) => parts.foundation.disk!.cold!.branchCount > 0));
+  });
+}
 
 for (const format of eventFormats) {
   test(`events, followers and texts go on from data folders of ${format}`, async (t) => {
@@ -156,7 +159,7 @@ for (const format of taskFormats) {
   });
 }
 
-for (const format of ["format-3", "0.3.0"]) {
+for (const format of ["format-3", "0.3.0", "format-4"]) {
   test(`a task replays the order, causes and buffers in data folders of ${format}`, async (t) => {
     const functions = outcomes.functionsThat({ isOpen: true });
     const job = outcomes.jobOf(await open(t, `task-outcomes/${format}`, functions));

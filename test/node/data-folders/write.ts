@@ -1,9 +1,9 @@
 /**
  * Writes what the disks of a cluster of two hold after a power cut:
- * `node --import tsx test/node/data-folders/write.ts format-4`, and the same with
- * `events-and-texts/format-4`, `tables/format-4`, `tasks/format-4`, `sinks/format-4`, `unique/format-4`,
- * `migrations/format-4`, `cold-keys/format-4`, `excerpts/format-4`, `task-outcomes/format-4`
- * and `transactions/format-4`.
+ * `node --import tsx test/node/data-folders/write.ts format-5`, and the same with
+ * `events-and-texts/format-5`, `tables/format-5`, `tasks/format-5`, `sinks/format-5`, `unique/format-5`,
+ * `migrations/format-5`, `cold-keys/format-5`, `excerpts/format-5`, `task-outcomes/format-5`
+ * and `transactions/format-5`.
  * Every format that was released has its folders, which are never written again. Compress large
  * files with `gzip` afterwards.
  */
@@ -28,9 +28,9 @@ import { functionsThat as taskFunctionsThat } from "./tasks/functions.ts";
 import * as transactions from "./transactions/functions.ts";
 import * as unique from "./unique/functions.ts";
 
-const releasedFormats = ["format-1", "format-2", "format-3", "0.3.0"];
+const releasedFormats = ["format-1", "format-2", "format-3", "0.3.0", "format-4", "0.4.0"];
 
-const [format = "format-4"] = process.argv.slice(2);
+const [format = "format-5"] = process.argv.slice(2);
 if (releasedFormats.includes(path.basename(format))) {
   throw new Error(`${format} is released, so its samples are frozen: name the newest format`);
 }

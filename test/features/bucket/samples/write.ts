@@ -1,5 +1,5 @@
 /**
- * Writes a sample bucket: `node --import tsx test/features/bucket/samples/write.ts format-2-patches`.
+ * Writes a sample bucket: `node --import tsx test/features/bucket/samples/write.ts format-3`.
  * The sample of a format that was released is never written again.
  */
 import { rmSync } from "node:fs";
@@ -12,15 +12,15 @@ import { newestFormat } from "../../../../src/model/version.ts";
 import { recentLimits } from "../../../../src/replication/copy/recent-commits.ts";
 import { partitionCount, type Known } from "../../../node/data-folders/functions.ts";
 import { fill as fillTasks } from "../../../node/data-folders/tasks/fill.ts";
-import { functionsThat } from "./functions.ts";
+import { functionsThat, secret } from "./functions.ts";
 
 // With these, even a small sample has checkpoints, deltas and patches.
 chainLimits.checkpointEvery = 3;
 Object.assign(recentLimits, { tableBytesMin: 1, shareMax: 0 });
 
-const releasedFormats = ["format-1", "0.3.0"];
+const releasedFormats = ["format-1", "0.3.0", "format-2", "format-2-patches", "0.4.0"];
 
-const [format = "format-2-patches"] = process.argv.slice(2);
+const [format = "format-3"] = process.argv.slice(2);
 if (releasedFormats.includes(format)) {
   throw new Error(`${format} is released, so its sample is frozen: name the newest format`);
 }
@@ -29,6 +29,7 @@ const node = await launchInspectable(
   {
     functions: functionsThat({ isOpen: false }),
     bucket: { url: pathToFileURL(folder).href, everyMs: 1_000 },
+    secret,
     listen: { port: 0 },
     // Nobody listens at this address, so a node that opens the sample finds no member.
     advertise: "ws://127.0.0.1:1",

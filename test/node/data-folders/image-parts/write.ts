@@ -1,5 +1,5 @@
 /**
- * Writes `format-4`: the folders of `../format-2`, followed by an image in parts of each partition, and
+ * Writes `format-5`: the folders of `../format-2`, followed by an image in parts of each partition, and
  * another that lacks its last part. A node would cut only images that are too large for a sample.
  */
 import { cpSync, rmSync } from "node:fs";
@@ -16,7 +16,7 @@ const platform = nodePlatform({ logLevel: "silent" });
 const ignore = (): void => undefined;
 
 for (const id of ["a", "b"]) {
-  const target = path.join(import.meta.dirname, "format-4", id);
+  const target = path.join(import.meta.dirname, "format-5", id);
   rmSync(target, { recursive: true, force: true });
   cpSync(path.join(import.meta.dirname, "../format-2", id), target, { recursive: true });
   const disk = await NodeDisk.open({ folder: nodeFolder(target), platform });
