@@ -18,6 +18,11 @@ export function isUnknown(error: unknown): boolean {
   return isRefused && tokenFromEnvironment() === undefined;
 }
 
+/** Whether a request failed because what it names does not exist. */
+export function isNotFound(error: unknown): boolean {
+  return error instanceof LatticeError && error.code === "not_found";
+}
+
 export function reportFailure(error: unknown, terminal: Terminal): ExitCode {
   if (error instanceof UsageError) {
     say(terminal, "usage", error.message);

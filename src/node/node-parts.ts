@@ -363,7 +363,7 @@ export class NodeParts {
   /** Tells a node whether it should slow down its calls for this one. */
   tellIfBehind(node: NodeId): void {
     const { isBehind } = this.partitions.intake;
-    if (this.format.speaks(node, 10)) this.links.send(node, "data", { type: "behind", isBehind });
+    this.links.send(node, "data", { type: "behind", isBehind });
   }
 
   catalogueChanged(): void {

@@ -66,8 +66,6 @@ const answersToClients: readonly MessageType[] = [
 
 /** The protocol version that introduced each newer message between clients and nodes. */
 const newWithClients = { echo: 8, time: 8, credentials: 8, renew: 8, sync: 11, synced: 11 };
-/** The protocol version that introduced each newer message between nodes. */
-const newBetweenNodes = { format: 9, generation: 10, behind: 10 };
 
 const betweenNodes = {
   messageBytesMax: limits.nodeFrameBytesMax - frameSlackBytes,
@@ -75,7 +73,7 @@ const betweenNodes = {
   sealBytes,
   namesMax: 4096,
   nameBytesMax: 512,
-  acceptedSince: accepting(nodeMessages, newBetweenNodes),
+  acceptedSince: accepting(nodeMessages),
 };
 
 export const linkRules: Readonly<Record<LinkKind, LinkRules>> = {

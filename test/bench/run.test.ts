@@ -10,7 +10,7 @@ import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { bundle } from "../../scripts/programs/bundle.ts";
 import { parseBenchArguments } from "../../bench/lib/arguments.ts";
 import type { Report } from "../../bench/lib/report.ts";
-import { earlierRelease, earliestRelease, lastRelease } from "../support/last-release.ts";
+import { lastRelease, releases } from "../support/last-release.ts";
 
 interface Run {
   readonly status: number | null;
@@ -81,7 +81,7 @@ test("live lists are measured in their smoke size", () => {
   assert.match(stdout, /query, .* until a write shows .* (met|missed)$/m);
 });
 
-for (const commit of [earliestRelease, earlierRelease, lastRelease]) {
+for (const commit of [releases.prerelease, releases["0.2.0"], lastRelease]) {
   test(`--against compares the processor time of a call with the release at ${commit}`, () => {
     const { stdout } = bench("sends", "--against", commit, ...smallest, "--ms", "20");
     assert.match(stdout, /processor time per call.* (met|missed)$/m);
@@ -89,7 +89,7 @@ for (const commit of [earliestRelease, earlierRelease, lastRelease]) {
 }
 
 test("--against runs the commit's own code, and fails if that lacks what a bench uses", () => {
-  const { status, stderr } = bench("cold-reads", "--against", earlierRelease, ...smallest);
+  const { status, stderr } = bench("cold-reads", "--against", releases["0.2.0"], ...smallest);
   assert.equal(status, 1);
   assert.match(stderr, /table is not a function/);
 });

@@ -188,10 +188,12 @@ test("the list is whole after a failover, and says what is missing without a maj
 });
 
 for (const format of [9, 10] as const) {
-  test(`in format ${format} all is retried, but a filter that old nodes ignore is refused`, async () => {
+  test(`in format ${format} failed work is chosen by its kind, and retried`, async () => {
     const { cluster, world, act } = await broken({ format });
-    await assert.rejects(act("discard", "all=true&kind=timer"), /upgrade finish/);
     world.isDown = false;
+    await act("retry", "all=true&kind=send");
+    const sendCount = world.done.length;
+    assert.ok(sendCount > 0 && sendCount < 4, `${sendCount} were retried`);
     assert.deepEqual((await act("retry", "all=true")).problems, []);
     assert.equal(world.done.length, format === 9 ? 4 : 10);
     await cluster.end();

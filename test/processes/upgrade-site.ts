@@ -1,4 +1,4 @@
-/** Nodes `n0`, `n1` … on fixed ports, each of which runs any of four versions, and their operator. */
+/** Nodes `n0`, `n1` … on fixed ports, each of which runs any version, and their operator. */
 import assert from "node:assert/strict";
 import {
   cpSync,
@@ -20,25 +20,20 @@ import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import type { Overview } from "../../src/views/views.ts";
 import { CliProcess, type Ended } from "../cli/cli-process.ts";
-import {
-  buildRelease,
-  earlierRelease,
-  earliestRelease,
-  lastRelease,
-} from "../support/last-release.ts";
+import { buildRelease, lastRelease, releases } from "../support/last-release.ts";
 import { pickPorts } from "../support/pick-ports.ts";
 import type { Functions } from "./functions/upgraded-bank.ts";
 import type { Attempt } from "./functions/upgraded-orders.ts";
 
-/** The last three releases, and this checkout. */
-export const versions = ["oldest", "older", "old", "new"] as const;
+/** The earlier releases, the last one, and this checkout. */
+export const versions = ["prerelease", "0.2.0", "0.3.0", "old", "new"] as const;
 type Version = (typeof versions)[number];
 type Packages = Readonly<Record<Version, string>>;
 
 export interface SiteOptions {
   readonly hasDisks: boolean;
   readonly hasBucket?: boolean;
-  /** Leave it out for the oldest release, which always has 1,024. */
+  /** Leave it out for the prerelease, which always has 1,024. */
   readonly partitionCount?: number;
   /** Matches the problems that a test causes on purpose. The cluster counts as whole despite them. */
   readonly expectedTrouble?: RegExp;
@@ -114,7 +109,7 @@ export class Site {
     if (hasDisks) words.push("--data-dir", this.dataDir(at));
     if (hasBucket) words.push("--bucket", this.bucket, "--bucket-every", "3s");
     if (partitionCount !== undefined) words.push("--partitions", `${partitionCount}`);
-    if (version !== "oldest") words.push("--accept-deploys");
+    if (version !== "prerelease") words.push("--accept-deploys");
     return this.#spawn(version, [...words, ...(flags ?? this.joining(...this.#nodes.keys()))]);
   }
 
@@ -149,12 +144,13 @@ export class Site {
     await this.succeed(version, at, "deploy", "deployed.ts");
   }
 
-  /** Connects a version's client to the running nodes, until the test ends. */
-  async connect(version: Version): Promise<Client<Functions>> {
+  /** Connects a version's client to the running nodes or to one of them, until the test ends. */
+  async connect(version: Version, only?: number): Promise<Client<Functions>> {
     const entry = pathToFileURL(path.join(this.#packages[version], "dist/entry/client.js"));
     const library = (await import(entry.href)) as { connect: typeof connect };
-    const nodes = [...this.#nodes.keys()].map((at) => this.#address(at));
-    const client = await library.connect<Functions>({ nodes, timeoutMs: patienceMs });
+    const direct = only === undefined;
+    const nodes = (direct ? [...this.#nodes.keys()] : [only]).map((at) => this.#address(at));
+    const client = await library.connect<Functions>({ nodes, direct, timeoutMs: patienceMs });
     this.#clients.push(client);
     return client;
   }
@@ -218,12 +214,11 @@ export class Site {
 }
 
 async function buildPackages(): Promise<Packages> {
-  const [oldest, older, old] = await Promise.all([
-    buildRelease(earliestRelease),
-    buildRelease(earlierRelease),
-    buildRelease(lastRelease),
-  ]);
-  return { oldest, older, old, new: repositoryRoot };
+  const built = versions.map(async (version) => {
+    if (version === "new") return [version, repositoryRoot];
+    return [version, await buildRelease(version === "old" ? lastRelease : releases[version])];
+  });
+  return Object.fromEntries(await Promise.all(built)) as Packages;
 }
 
 /** Writes a user's project that has the functions, and one version of the package installed. */

@@ -1,4 +1,4 @@
-/** Processes of the last three releases and of this version together, driven as an operator would. */
+/** Processes of the earlier releases and of this version together, driven as an operator would. */
 import assert from "node:assert/strict";
 import { describe, test, type TestContext } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
@@ -11,11 +11,11 @@ import { nextOf } from "../support/next-of.ts";
 import { requires } from "../support/requires.ts";
 import { Site, versions } from "./upgrade-site.ts";
 
-const lastVersion = "0.3.0";
+const lastVersion = "0.4.0";
 const lastFormat = newestFormat - 1;
 const partitionCount = 16;
 const keys = Array.from({ length: 40 }, (_, at) => `{k${at}}`);
-const wayOut = /must be upgraded to 0\.3\.0 first.*on their data folders/;
+const wayOut = /must be upgraded to 0\.4\.0 first.*on their data folders/;
 
 describe("with earlier releases", { ...requires("history"), concurrency: 4 }, () => {
   test("a cluster with disks, tables and a bucket goes up, back and up under load, and then shuts old nodes out", async (t) => {
@@ -52,7 +52,7 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     await checkEdition(site, "before going back");
     await site.replace("new", 0, 1, 2);
     const advice = await site.run("new", 1, "doctor");
-    assert.match(advice.stdout, /✔ version \S+ on 3 nodes.*format 10.*\n.*upgrade finish/);
+    assert.match(advice.stdout, /✔ version \S+ on 3 nodes.*format 11.*\n.*upgrade finish/);
 
     await finish(site);
     await site.stop(2);
@@ -87,46 +87,42 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     assert.match((await site.launch("old", 0).ended).stderr, /written by a later version/);
   });
 
-  test("old searches work through every node, and new forms wait for the finish", async (t) => {
-    const site = await Site.open(t, { hasDisks: false, partitionCount });
-    await site.add("old", 0);
+  test("searches and their watches work through every node of a mixed cluster, also in format 10", async (t) => {
+    const site = await Site.open(t, { hasDisks: true, partitionCount });
+    await site.add("0.3.0", 0);
+    await site.replace("old", 0);
     await site.add("new", 1);
+    assert.equal((await site.whole(1)).format, 10);
     await site.deploy("new", 1, "first");
     const client = await site.connect("new");
     const book = (key: string, result: number) =>
       client.get("account", key).book({ result } as never);
+    // Each of these clients stays with one node, which then hosts its watch.
+    const counts = [0, 1].map(async (at) => {
+      const staying = await site.connect("new", at);
+      const next = nextOf(staying.total("account", { where: { booked: { gt: 10 } } }).watch());
+      assert.equal((await next()).count, 0);
+      return next;
+    });
+    const watches = await Promise.all(counts);
     await Promise.all(keys.map((key, at) => book(key, at + 1)));
+    for (const next of watches) while ((await next()).count < 30);
     const where = '{"booked":{"gt":10}}';
-    const keysIn = (text: string) => text.match(/{k\d+}/g);
     for (const [command, at] of [
       ["new", 0],
       ["old", 1],
+      ["0.3.0", 1],
     ] as const) {
       const found = await site.succeed(command, at, "find", "account", where, "--order", "booked");
-      assert.deepEqual(keysIn(found), keys.slice(10));
-      assert.match(
-        await site.succeed(command, at, "total", "account", where, "--sum", "booked"),
-        /30 +765/,
-      );
-    }
-    const forms = [
-      ['find account {"booked":{"in":[4,5]}}', keys.slice(3, 5)],
-      ['find account {"booked":{"ne":1}} --order booked', keys.slice(1)],
-      ["find account --order booked --offset 38", keys.slice(38)],
-      ["find account --order booked --query booked", keys],
-      ["query account booked {k2} {k1}", ["{k2}", "{k1}"]],
-    ] as const;
-    for (const [line] of forms) {
-      for (const at of [0, 1]) {
-        const { stdout, stderr } = await site.run("new", at, ...line.split(" "));
-        assert.equal(stdout, "");
-        assert.match(stderr, /upgrade finish/, `${line} through n${at}: ${stderr}`);
-      }
+      assert.deepEqual(found.match(/{k\d+}/g), keys.slice(10));
     }
     await site.replace("new", 0);
-    await finish(site);
-    for (const [line, expected] of forms)
-      assert.deepEqual(keysIn(await site.succeed("new", 0, ...line.split(" "))), expected);
+    const page = await client.find("account", { booked: { in: [4, 5] } }).page({ query: "booked" });
+    assert.deepEqual(
+      page.items.map(({ result }) => result),
+      [4, 5],
+    );
+    assert.equal((await site.whole(1)).format, 10);
   });
 
   test("an empty new node at a member's address ends no old node, and may be the first to use format 9", async (t) => {
@@ -165,11 +161,11 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     assert.match(joined.stderr, wayOut);
 
     // An older node dials a new one, which has taken the place of a member.
-    await site.add("oldest", 1);
+    await site.add("prerelease", 1);
     await site.stop(1, "SIGKILL");
     const replaced = site.launch("new", 1, ["--data-dir", "empty"]);
     await site.logged(0, wayOut);
-    assert.equal(await site.succeed("oldest", 0, "call", "total/kept", "count"), "1\n");
+    assert.equal(await site.succeed("prerelease", 0, "call", "total/kept", "count"), "1\n");
     replaced.signal("SIGKILL");
     await replaced.ended;
 
@@ -181,12 +177,12 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     await checkKept(site);
   });
 
-  test("an old node's finish takes a mixed cluster from format 8 to 10, and no further", async (t) => {
+  test("an old node's finish takes a mixed cluster from format 8 to 11, and no further", async (t) => {
     const site = await openInFormat8(t);
     await site.replace("old", 0);
     await site.add("new", 1);
     assert.equal((await site.whole(1)).format, 8);
-    assert.match(await site.succeed("new", 0, "upgrade", "finish"), /is finished.*format 10/);
+    assert.match(await site.succeed("new", 0, "upgrade", "finish"), /is finished.*format 11/);
     assert.equal((await site.whole(1)).format, lastFormat);
     await site.deploy("new", 1, "first");
     await checkBank(site);
@@ -196,7 +192,7 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
 
   test("a cluster that is halfway from format 9 to 10 keeps its features, up, back and up", async (t) => {
     const site = await Site.open(t, { hasDisks: true, partitionCount });
-    await site.add("older", 0);
+    await site.add("0.2.0", 0);
     await site.stop(0);
     await interruptFinish(site.dataDir(0));
     await site.add("old", 0);
@@ -217,15 +213,15 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     await site.add("old", 0, 1);
     await site.succeed("old", 0, "call", "total/kept", "add");
     await site.replace("new", 0, 1);
-    await site.logged(1, /"stage10":"fresh","stage11":"upgrading"/);
+    await site.logged(1, /"stage11":"fresh","stage12":"upgrading"/);
     await finish(site);
     await site.deploy("new", 0, "first");
     await checkBank(site);
     await checkKept(site);
 
     const joined = await site.launch("old", 2).ended;
-    assert.match(joined.stderr, /finished its upgrade to format 11.*upgrade this node/);
-    site.start("older", 2);
+    assert.match(joined.stderr, /finished its upgrade to format 12.*upgrade this node/);
+    site.start("0.3.0", 2);
     await site.logged(2, wayOut);
     await site.logged(2, /serving alone/);
   });
@@ -331,15 +327,15 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
   });
 });
 
-/** Opens a site where `n0` runs the oldest release, and has counted `total/kept` once. */
+/** Opens a site where `n0` runs the prerelease, and has counted `total/kept` once. */
 async function openInFormat8(t: TestContext): Promise<Site> {
   const site = await Site.open(t, { hasDisks: true });
-  await site.add("oldest", 0);
-  await site.succeed("oldest", 0, "call", "total/kept", "add");
+  await site.add("prerelease", 0);
+  await site.succeed("prerelease", 0, "call", "total/kept", "add");
   return site;
 }
 
-/** Leaves a data folder as the last release does if it dies between the two rounds of a finish. */
+/** Leaves a data folder as version 0.3.0 does if it dies between the two rounds of a finish. */
 async function interruptFinish(dataDir: string): Promise<void> {
   const platform = nodePlatform({ logLevel: "silent" });
   const disk = await NodeDisk.open({ folder: nodeFolder(dataDir), platform });
@@ -351,7 +347,7 @@ async function interruptFinish(dataDir: string): Promise<void> {
 /** Finishes the upgrade through `n0`, and checks the format of `n1` before and after. */
 async function finish(site: Site, formatBefore = lastFormat): Promise<void> {
   assert.equal((await site.whole(1)).format, formatBefore);
-  assert.match(await site.succeed("new", 0, "upgrade", "finish"), /is finished.*format 11/);
+  assert.match(await site.succeed("new", 0, "upgrade", "finish"), /is finished.*format 12/);
   const { format, upgrade } = await site.whole(1);
   assert.deepEqual([format, upgrade], [newestFormat, undefined]);
 }

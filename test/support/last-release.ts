@@ -5,12 +5,15 @@ import path from "node:path";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { runNode } from "./run-command.ts";
 
-/** The commit of version 0.3.0, whose nodes form one cluster with today's. */
-export const lastRelease = "b709d9a";
-/** The commit of version 0.2.0, with protocol 9. */
-export const earlierRelease = "4b9877f";
-/** The commit of the 0.2.0 prerelease, with protocol 8. It was the first to store data. */
-export const earliestRelease = "9f73823";
+/** The commits of the releases that store data, by version. */
+export const releases = {
+  prerelease: "9f73823",
+  "0.2.0": "4b9877f",
+  "0.3.0": "b709d9a",
+  "0.4.0": "1f23734",
+} as const;
+/** The commit of the release whose nodes form one cluster with today's. */
+export const lastRelease = releases["0.4.0"];
 
 /** Resolves with the folder of the package. It is built once, and uses today's dependencies. */
 export async function buildRelease(commit: string): Promise<string> {

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { processorCount } from "../../src/platform/node/processors.ts";
 import { chromiumPath } from "./chromium-path.ts";
-import { earliestRelease } from "./last-release.ts";
+import { releases } from "./last-release.ts";
 
 export type Need =
   | "caddy"
@@ -51,10 +51,10 @@ const checks: Readonly<Record<Need, () => string | undefined>> = {
   "redis-server": () => spawnSync("redis-server", ["--version"]).error?.message,
   curl: () => spawnSync("curl", ["--version"]).error?.message,
   history: () =>
-    spawnSync("git", ["cat-file", "-e", `${earliestRelease}^{commit}`], { cwd: repositoryRoot })
+    spawnSync("git", ["cat-file", "-e", `${releases.prerelease}^{commit}`], { cwd: repositoryRoot })
       .status === 0
       ? undefined
-      : `git does not find ${earliestRelease}, the commit of an earlier release`,
+      : `git does not find ${releases.prerelease}, the commit of an earlier release`,
   openssl: () => spawnSync("openssl", ["version"]).error?.message,
   pidns: () => problemOf(spawnSync("unshare", ["--pid", "--fork", "true"], { encoding: "utf8" })),
   processors: () => (processorCount() < 2 ? "this machine has only one" : undefined),

@@ -19,10 +19,10 @@ test("a call larger than a frame arrives whole, and in order", () => {
   fc.assert(arrives, { numRuns: 8 });
 });
 
-test("fragments are neither sent to nor taken from clients and older nodes", () => {
+test("fragments are neither sent to nor taken from clients", () => {
   const call = callOf(limits.nodeFrameBytesMax);
   const [fragment = assert.fail()] = new Link().frames([call]);
-  for (const link of [new Link("data", 9), new Link("from-client"), new Link("greeting")]) {
+  for (const link of [new Link("from-client"), new Link("greeting")]) {
     assert.throws(() => link.frames([call]), { code: "too_large" });
     assert.notEqual(link.receive(fragment).advice, undefined);
   }

@@ -214,16 +214,16 @@ test("a sender is told when a message is too large for its link", () => {
     "too_large",
     /a call of 17,0\d\d bytes, at most 16,384 on a control link/,
   );
-  const data = new Link("data", 9);
+  const bulk = new Link("bulk");
   refuses(
     () => {
-      data.encoder.write(callMessage({ input: new Uint8Array(limits.nodeFrameBytesMax) }));
+      bulk.encoder.write(callMessage({ input: new Uint8Array(limits.nodeFrameBytesMax) }));
     },
     "too_large",
-    /on a data link/,
+    /on a bulk link/,
   );
-  const most = callMessage({ input: new Uint8Array(linkRules.data.messageBytesMax - 100) });
-  const [frame] = data.frames([callMessage({ input: new Uint8Array(60_000) }), most]);
+  const most = callMessage({ input: new Uint8Array(linkRules.bulk.messageBytesMax - 100) });
+  const [frame] = bulk.frames([callMessage({ input: new Uint8Array(60_000) }), most]);
   assert.ok(frame!.length <= limits.nodeFrameBytesMax);
 });
 

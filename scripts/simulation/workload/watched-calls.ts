@@ -107,13 +107,11 @@ export class WatchedCalls {
   async finish(rest: () => Promise<void>): Promise<void> {
     const { cluster } = this.#setting;
     await this.#all(this.#actions);
-    if (cluster.running().every(({ parts }) => parts.format.current >= 11)) {
-      this.#openAll();
-      await cluster.time.sleep(patience.quietMs);
-      await rest();
-      await this.#judgeRecovery();
-      await this.#judgeQuietChanges(rest);
-    }
+    this.#openAll();
+    await cluster.time.sleep(patience.quietMs);
+    await rest();
+    await this.#judgeRecovery();
+    await this.#judgeQuietChanges(rest);
     for (const watcher of this.#watchers) watcher.close();
     await this.#judgeRelease();
   }

@@ -16,12 +16,6 @@ export async function checkDeploy(
   terminal: Terminal,
 ): Promise<ExitCode> {
   const operator = await Operator.reach(invocation);
-  if (((await operator.status()).newestFormat ?? 0) < 11) {
-    throw new LatticeError(
-      "incompatible",
-      `${operator.address} is too old for --check: upgrade it`,
-    );
-  }
   terminal.progress("trying it on one node …");
   const page = `check-deploy?${String(new URLSearchParams(query))}`;
   const { keyCount, impact } = await whileAlive(operator, async (signal) => {

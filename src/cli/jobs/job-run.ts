@@ -13,7 +13,7 @@ import {
   type JobPlan,
   type StepResult,
 } from "../../model/job.ts";
-import { isNotFound } from "../operate/older-node.ts";
+import { isNotFound } from "../failure.ts";
 import { Progress } from "../progress.ts";
 import { Patience, type Cluster } from "../state/cluster.ts";
 import type { Terminal } from "../terminal.ts";

@@ -20,7 +20,6 @@ import { targetOf } from "../target.ts";
 import { timeText } from "../time-text.ts";
 import { UsageError } from "../usage-error.ts";
 import type { Invocation, RunVerb } from "../verb.ts";
-import { unlessOlder } from "./older-node.ts";
 import { confirmWarning, followSweep } from "./resolve-tasks.ts";
 import { pathOf, workCommandOf, type WorkCommand } from "./work-command.ts";
 
@@ -64,7 +63,7 @@ async function list(command: WorkCommand): Promise<ExitCode> {
 }
 
 async function resolve(command: WorkCommand, action: TaskAction): Promise<void> {
-  const { operator, terminal, invocation } = command;
+  const { terminal, invocation } = command;
   const { id, all, force, ...filter } = command.query;
   const isSink = id === messagesId && action === "discard";
   const query = isSink ? { kind: "message" } : filter;
@@ -72,7 +71,7 @@ async function resolve(command: WorkCommand, action: TaskAction): Promise<void> 
   if (view) for (const note of failedNotes(view)) terminal.comment(note);
   const order =
     action === "discard" || force !== undefined ? await confirm(command, view) : command;
-  await unlessOlder(operator, followSweep(order, action, `${action}-failed`, "item"), "failed");
+  await followSweep(order, action, `${action}-failed`, "item");
   if (action === "retry") terminal.comment("Work that fails again returns to the list.");
   terminal.next(["failed", ...givenNode(invocation)]);
 }
@@ -89,5 +88,5 @@ async function confirm(command: WorkCommand, view: FailedView | undefined): Prom
 
 function read(command: WorkCommand): Promise<FailedView> {
   const { operator } = command;
-  return unlessOlder(operator, operator.gather<FailedView>(pathOf(command, "failed")), "failed");
+  return operator.gather<FailedView>(pathOf(command, "failed"));
 }

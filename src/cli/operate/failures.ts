@@ -12,12 +12,11 @@ import { tablesOf } from "../table.ts";
 import { timeText } from "../time-text.ts";
 import type { RunVerb } from "../verb.ts";
 import { warnOf } from "./advice-text.ts";
-import { unlessOlder } from "./older-node.ts";
 import { Operator } from "./operator.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
   const operator = await Operator.reach(invocation);
-  const view = await unlessOlder(operator, operator.view("failures", ...invocation.words));
+  const view = await operator.view("failures", ...invocation.words);
   const latest = latestFailures(view).map((failure) => failureRow(failure, timeText));
   terminal.result(view, () => tablesOf(view.handlers.map(handlerRow), latest) || "No failed calls");
   for (const note of [...hiddenNotes(latest), ...notReportedNotes(view.notReported)]) {

@@ -17,14 +17,13 @@ import { tablesOf } from "../table.ts";
 import { targetOf } from "../target.ts";
 import { timeText } from "../time-text.ts";
 import type { RunVerb } from "../verb.ts";
-import { unlessOlder } from "./older-node.ts";
 import { Operator } from "./operator.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
   const { functionName, key } = targetOf(invocation.words[0]);
   const name = `${functionName}/${key}`;
   const operator = await Operator.reach(invocation);
-  const view = await unlessOlder(operator, operator.view("inspect", name));
+  const view = await operator.view("inspect", name);
   const { work } = view;
   if (work === undefined) {
     terminal.result(view, () => notInspectedText(view));

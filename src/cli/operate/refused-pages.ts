@@ -1,7 +1,6 @@
 /** Reads, page by page, the cluster's list of `ctx.send` calls that their targets refused. */
 import { json } from "node:stream/consumers";
 import { refusedPageMax, type RefusedSendView, type RefusedView } from "../../views/views.ts";
-import { unlessOlder } from "./older-node.ts";
 import type { Operator } from "./operator.ts";
 
 /**
@@ -22,7 +21,7 @@ export async function readRefused(
     const pageLength = Math.min(refusedPageMax, wanted - sends.length);
     const query = String(new URLSearchParams({ after, limit: String(pageLength) }));
     const path = `refused/${encodeURIComponent(sender)}?${query}`;
-    const page = (await unlessOlder(operator, json(operator.read(path)))) as RefusedView;
+    const page = (await json(operator.read(path))) as RefusedView;
     if (after === "") wanted = Math.min(wanted, page.count);
     missingPartitions = Math.max(missingPartitions, page.missingPartitions);
     sends.push(...page.sends);

@@ -2,17 +2,12 @@
 import { counted, printable } from "../../views/wording.ts";
 import { givenNode } from "../given-node.ts";
 import type { RunVerb } from "../verb.ts";
-import { unlessOlder } from "./older-node.ts";
 import { Operator } from "./operator.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
   const [target = ""] = invocation.words;
   const operator = await Operator.reach(invocation);
-  const answer = await unlessOlder(
-    operator,
-    operator.post<{ released: number }>(`release/${encodeURIComponent(target)}`),
-    "quarantine",
-  );
+  const answer = await operator.post<{ released: number }>(`release/${encodeURIComponent(target)}`);
   terminal.result(
     answer,
     () => `released ${counted(answer.released, "quarantined call")} of ${printable(target)}`,

@@ -11,7 +11,7 @@ import { targetOf } from "../target.ts";
 import type { Terminal } from "../terminal.ts";
 import { UsageError } from "../usage-error.ts";
 import type { Invocation, RunVerb } from "../verb.ts";
-import { isNotFound, unlessOlder } from "./older-node.ts";
+import { isNotFound } from "../failure.ts";
 import { Operator } from "./operator.ts";
 import { readRefused } from "./refused-pages.ts";
 
@@ -135,7 +135,7 @@ async function resolveOneByOne(task: Task, from: string): Promise<void> {
 async function resolveOne(task: Task, sender: string, id: string): Promise<void> {
   const { order, operator } = task;
   const path = `${order}/${encodeURIComponent(sender)}?id=${encodeURIComponent(id)}`;
-  await unlessOlder(operator, operator.send(path, ""));
+  await operator.send(path, "");
   printDone(task, sender, id);
 }
 

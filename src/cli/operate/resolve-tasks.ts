@@ -4,7 +4,6 @@ import { forceWarning, sweepText } from "../../views/task-rows.ts";
 import type { TaskAction, SweepProgress } from "../../views/task-views.ts";
 import { counted, printable } from "../../views/wording.ts";
 import { UsageError } from "../usage-error.ts";
-import { unlessOlder } from "./older-node.ts";
 import { pathOf, readTasks, type WorkCommand } from "./work-command.ts";
 
 const done = { retry: "retried", discard: "discarded" } as const;
@@ -14,7 +13,7 @@ export async function resolveTasks(command: WorkCommand, action: TaskAction): Pr
   const { id } = query;
   if (id === undefined) return resolveAll(command, action);
   await confirm(command, 1);
-  await unlessOlder(operator, operator.send(pathOf(command, `${action}-tasks`), ""), "tasks");
+  await operator.send(pathOf(command, `${action}-tasks`), "");
   const text = printable(`${done[action]} task ${id} of ${target}`);
   terminal.result({ key: target, [done[action]]: id }, () => text);
 }

@@ -2,13 +2,11 @@
 import { heldWork } from "../../views/bucket-views.ts";
 import { givenNode } from "../given-node.ts";
 import type { RunVerb } from "../verb.ts";
-import { unlessOlder } from "./older-node.ts";
 import { Operator } from "./operator.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
   const operator = await Operator.reach(invocation);
-  const asked = operator.send<{ readonly wasHeld: boolean }>("resume", "");
-  const answer = await unlessOlder(operator, asked, "tasks");
+  const answer = await operator.send<{ readonly wasHeld: boolean }>("resume", "");
   terminal.result(answer, () =>
     answer.wasHeld
       ? `the copy now runs its ${heldWork}, beginning with all that is overdue`

@@ -4,12 +4,11 @@ import { givenNode } from "../given-node.ts";
 import { tableOf } from "../table.ts";
 import { timeText } from "../time-text.ts";
 import type { RunVerb } from "../verb.ts";
-import { unlessOlder } from "./older-node.ts";
 import { Operator } from "./operator.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
   const operator = await Operator.reach(invocation);
-  const view = await unlessOlder(operator, operator.view("slow", ...invocation.words), "slow");
+  const view = await operator.view("slow", ...invocation.words);
   const tables = slowLists(view).map(
     ({ title, calls }) => `${title}\n${tableOf(calls.map((call) => slowCallRow(call, timeText)))}`,
   );

@@ -7,7 +7,6 @@ import type { Terminal } from "../terminal.ts";
 import { timeOfFlag } from "../time-flag.ts";
 import { UsageError } from "../usage-error.ts";
 import type { Invocation } from "../verb.ts";
-import { unlessOlder } from "./older-node.ts";
 import { Operator } from "./operator.ts";
 
 type Query = Readonly<Record<string, string>>;
@@ -56,7 +55,7 @@ export function readTasks<N extends "task" | "tasks">(
   more?: Query,
 ): Promise<Views[N]> {
   const { operator } = command;
-  return unlessOlder(operator, operator.gather<Views[N]>(pathOf(command, view, more)), "tasks");
+  return operator.gather<Views[N]>(pathOf(command, view, more));
 }
 
 function actionOf({ options }: Invocation): TaskAction | undefined {

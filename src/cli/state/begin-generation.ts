@@ -2,7 +2,7 @@
  * Gives a cluster a new identity (generation) before data from another cluster is loaded, so that
  * nodes of that other cluster cannot join it.
  */
-import { isNotFound } from "../operate/older-node.ts";
+import { isNotFound } from "../failure.ts";
 import { Patience, type Cluster } from "./cluster.ts";
 
 /**

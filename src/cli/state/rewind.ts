@@ -9,7 +9,6 @@ import {
 } from "../../views/bucket-views.ts";
 import { printable } from "../../views/wording.ts";
 import { givenNode } from "../given-node.ts";
-import { unlessOlder } from "../operate/older-node.ts";
 import { Operator } from "../operate/operator.ts";
 import { pasteable } from "../pasteable.ts";
 import { targetOf } from "../target.ts";
@@ -41,12 +40,11 @@ export const run: RunVerb = async (invocation, terminal) => {
   const operator = await Operator.reach(invocation);
   if (as === undefined && yes !== true) time = await confirmed(operator, terminal, name, time);
   const query = new URLSearchParams({ to: instantText(time), ...(as !== undefined && { as }) });
-  const answer = operator.send<Rewound>(
+  const rewound = await operator.send<Rewound>(
     `rewind/${pathOf(target)}?${String(query)}`,
     "",
     patienceMs,
   );
-  const rewound = await unlessOlder(operator, answer, "tasks");
   const { at, undoAt } = rewound;
   const written = as ?? name;
   const source = as === undefined ? "it" : printable(name);

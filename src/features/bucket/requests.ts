@@ -52,7 +52,7 @@ export interface UploadOrder extends Plan {
   readonly partitions: readonly number[];
   /** Whether the cluster has lost its prefix or its majority, and saves its state aside. */
   readonly isAside: boolean;
-  /** The folder below `aside/`. Version 0.3.0 always takes the cluster's id. */
+  /** The folder below `aside/`, if the state is saved aside. */
   readonly asideName?: string;
 }
 

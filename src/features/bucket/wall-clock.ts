@@ -16,11 +16,10 @@ const timeoutMs = 2_000;
  * tie, and stands in for a node that does not answer.
  */
 export async function measureWall(runtime: Runtime): Promise<number> {
-  const { requests, format, platform, clusterNow } = runtime;
+  const { requests, platform, clusterNow } = runtime;
   const askedAt = clusterNow();
   const ownMs = platform.clock.wallNow() - askedAt;
   const ask = async (node: NodeId): Promise<number> => {
-    if (!format.speaks(node, 11)) return 0;
     const wall = await requests.ask(node, wallRequest, null, { timeoutMs });
     // A difference that the round trip can explain is none.
     return Math.min(Math.max(ownMs, wall - clusterNow()), wall + 1 - askedAt);

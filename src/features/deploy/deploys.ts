@@ -12,7 +12,7 @@ import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { CodeStore } from "./code-store.ts";
 import { definitionsIn, deployPlans, rollbackPlans, type Definitions } from "./impact/plan.ts";
-import { canExamine, efforts, survey, warningsOf, type Effort } from "./impact/survey.ts";
+import { efforts, survey, warningsOf, type Effort } from "./impact/survey.ts";
 import {
   newerOf,
   numberOf,
@@ -95,9 +95,7 @@ export class Deploys {
     source: Uint8Array,
     trialMs?: number,
   ): Promise<AsyncIterable<CheckProgress>> {
-    const { platform, requests } = this.#runtime;
-    const older = requests.peers.find((node) => !canExamine(this.#runtime, node));
-    if (older !== undefined) throw refusal(`${older} is too old to check its keys: upgrade it`);
+    const { platform } = this.#runtime;
     const bundle = this.#bundleOf(`0-${platform.ids.unique()}`, file, source);
     return this.#try(bundle, source, trialMs, efforts.check);
   }

@@ -31,7 +31,7 @@ export interface Requests {
   readonly piece: readonly [readonly [bundleId: string, index: number], Uint8Array | null];
   /**
    * Asks a node what other code would do to the keys that it leads. The answer is `null` if it has
-   * not verified that code. Needs protocol 11.
+   * not verified that code.
    */
   readonly examine: readonly [Assignment, Examined | null];
 }

@@ -6,7 +6,6 @@ import { heardPrefix, onPrefix, relayOperation, rerouteOperation } from "../even
 
 export type SendKind = "send" | "event" | "timer";
 
-/** Nodes of 0.3.0 would ignore this filter and take every send, so it needs format 11. */
 export type SendFilter = Readonly<{
   kinds: readonly string[];
   /** The handler that was called, or "" for any. */
@@ -34,7 +33,7 @@ export function kindOf(sender: EntityName, send: FailedSend): SendKind {
   return isTimer ? "timer" : kindOfOperation(send.operation);
 }
 
-export function kindOfOperation(operation: string): SendKind {
+function kindOfOperation(operation: string): SendKind {
   const isOnItsWay = operation === rerouteOperation || operation === relayOperation;
   return isOnItsWay || handlerOf(operation) !== operation ? "event" : "send";
 }

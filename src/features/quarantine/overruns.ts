@@ -23,7 +23,7 @@ export interface Overrun extends CallName {
   /** The key whose outbox holds the send. */
   readonly sender?: string | undefined;
   readonly missCount: number;
-  /** The time since the last missed deadline. Older nodes do not report it. */
+  /** The time since the last missed deadline. */
   readonly sinceMissMs?: number;
   readonly deadlineMs: number;
 }

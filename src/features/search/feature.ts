@@ -12,7 +12,6 @@ import { OwnSearches } from "./own-searches.ts";
 import { checkMayList } from "../../model/principal.ts";
 import { batchOperation, runBatch, skipUnlessMatching } from "./pages/batch.ts";
 import { findOf, isPaged, Pages } from "./pages/pages.ts";
-import { changesOperation, PolledSearches } from "./polled-searches.ts";
 import { queryOf } from "./query-of.ts";
 import { scanOperation, Searches } from "./searches.ts";
 
@@ -28,8 +27,7 @@ export const searchFeature = (runtime: Runtime) => {
   const searches = new Searches(runtime, indexes);
   const pages = new Pages(runtime, searches);
   const own = new OwnSearches(runtime);
-  const polled = new PolledSearches(runtime, indexes, (name) => watches.changed(name));
-  const live = new LiveSearches(runtime, pages, polled);
+  const live = new LiveSearches(runtime, pages);
   watches.addRunner(searchOperation, (selection, tag) => live.run(selection, tag), bindWatcher);
   interests.beforeCatchUp(async () => {
     for (const tracked of indexes.tracked) await tracked.catchUp();
@@ -58,7 +56,6 @@ export const searchFeature = (runtime: Runtime) => {
         },
       },
       ...answering(scanOperation, (request) => searches.scan(request)),
-      ...answering(changesOperation, (request) => polled.changes(request)),
       ...answering(batchOperation, (request) => runBatch(runtime, request)),
     },
     beforeHandler: (turn, entity) => skipUnlessMatching(turn, entity, runtime),

@@ -11,7 +11,6 @@ import type { IndexStats } from "./index-stats.ts";
 import { indexNamesOf, type Computed } from "./indexed-values.ts";
 import { PartitionIndex } from "./partition-index.ts";
 import { answerTo, type Found } from "./query/answer.ts";
-import type { ChangeLog } from "./query/change-log.ts";
 import { only } from "./query/conditions.ts";
 import { IndexTable } from "./query/index-table.ts";
 import { addLeftOut, examplesMax } from "./query/left-out.ts";
@@ -45,8 +44,6 @@ export class FunctionIndex {
   readonly registered: RegisteredFunction;
   readonly table: IndexTable;
   readonly tracked: TrackedSearches;
-  /** The index's recent changes. They are recorded only once a search has been polled for. */
-  log: ChangeLog | undefined;
   readonly #runtime: Runtime;
   readonly #excerpts: Excerpts;
   readonly #onWork: (index: FunctionIndex) => void;
@@ -93,7 +90,6 @@ export class FunctionIndex {
   reset(partition: PartitionId): void {
     const { partitions } = this.#runtime;
     this.#resetCount += 1;
-    this.log?.reset();
     this.#led.get(partition)?.close();
     this.#led.delete(partition);
     this.#lost.delete(partition);
@@ -309,21 +305,16 @@ export class FunctionIndex {
     for (const partition of swept) if (!this.#hasRowsOf(partition)) this.reset(partition);
   }
 
-  #announce(rows: readonly Row[]): void {
-    this.log?.add(rows);
-    this.tracked.touch(rows);
-  }
-
   #store(
     partition: PartitionId,
     key: string,
     { values, unindexed, reason, error }: Computed,
   ): void {
     const rows = this.table.set(partition, key, values, unindexed);
-    this.#announce(rows);
+    this.tracked.touch(rows);
     if (this.#failed.set(partition, key, reason && { reason }).length === 0) return;
     // None of the key's values is known, so it concerns every watched search of its prefix.
-    this.#announce([{ key, values: {}, unindexed: indexNamesOf(this.registered) }]);
+    this.tracked.touch([{ key, values: {}, unindexed: indexNamesOf(this.registered) }]);
     const { clock, logger } = this.#runtime.platform;
     if (error === undefined || clock.now() < this.#failureLoggedAt + failureLogMs) return;
     this.#failureLoggedAt = clock.now();

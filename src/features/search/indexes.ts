@@ -6,12 +6,10 @@
 import type { Runtime } from "../../runtime/feature.ts";
 import { PacedScan, type Pace } from "../../runtime/scheduler/paced-scan.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
-import { randomBelow } from "../../model/random.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { IndexStats } from "./index-stats.ts";
 import { indexNamesOf } from "./indexed-values.ts";
 import { answerTo, pageLimit } from "./query/answer.ts";
-import { ChangeLog } from "./query/change-log.ts";
 import { KeyList } from "./query/key-list.ts";
 import type { IndexGap } from "./query/left-out.ts";
 import { shareOf } from "./query/page.ts";
@@ -130,19 +128,6 @@ export class Indexes {
     return [...this.#indexed].flatMap(([functionName, index]) =>
       index.gaps().map((gap) => ({ functionName, ...gap })),
     );
-  }
-
-  /**
-   * Returns a function's change log, or `undefined` if it has no index. Changes that cannot be
-   * indexed within one slice appear in the log later.
-   */
-  changesOf(functionName: string): ChangeLog | undefined {
-    const { clock, random } = this.#runtime.platform;
-    const index = this.#indexed.get(functionName);
-    if (index === undefined) return undefined;
-    const [steps, until] = [index.catchUp(), clock.now() + sliceMs];
-    while (clock.now() < until) if (steps.next().done === true) break;
-    return (index.log ??= new ChangeLog(randomBelow(random, 2 ** 52)));
   }
 
   statsOf(functionName: string): IndexStats | undefined {

@@ -16,8 +16,7 @@ import { plainPrincipal, type Principal } from "../../model/principal.ts";
 import { checkValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
 import type { Row } from "./query/row.ts";
-import { findOf, isPaged, runsQuery, type Pages } from "./pages/pages.ts";
-import type { PolledSearches } from "./polled-searches.ts";
+import { isPaged, runsQuery, type Pages } from "./pages/pages.ts";
 
 /** A watched search, with the client whose grants and identity apply to its query. */
 type BoundSearch = SearchInput & { readonly watcher?: Principal };
@@ -33,15 +32,13 @@ export function bindWatcher(input: Uint8Array, principal: Principal): Uint8Array
 export class LiveSearches {
   readonly #runtime: Runtime;
   readonly #pages: Pages;
-  readonly #polled: PolledSearches;
 
-  constructor(runtime: Runtime, pages: Pages, polled: PolledSearches) {
+  constructor(runtime: Runtime, pages: Pages) {
     this.#runtime = runtime;
     this.#pages = pages;
-    this.#polled = polled;
   }
 
-  /** Runs an already validated watched search. Without a tag, its changes are polled for. */
+  /** Runs an already validated watched search. */
   async run(selection: Selection, readTag: ReadTag): Promise<QueryOutcome> {
     try {
       const value = await this.#compute(selection, readTag);
@@ -57,8 +54,6 @@ export class LiveSearches {
     const search = decodeValue(selection.target.input) as unknown as BoundSearch;
     if (search.type === "queryMany")
       throw new LatticeError("invalid_argument", "queryMany cannot be watched: watch a page");
-    if (readTag === "")
-      this.#polled.add(functionName, selection, search.type === "page" ? findOf(search) : search);
     const isWanted = (): boolean => selection.watchers.size > 0;
     const requester = { ...plainMetadata, readTag };
     const options = { functionName, timeoutMs: limits.deadlineMsDefault, isWanted, requester };

@@ -12,16 +12,13 @@ import { heldType, type ValueType } from "./query/expected-types.ts";
 import { shareOf } from "./query/page.ts";
 import { expectedTypesOf, type FindQuery, type Query, type TotalQuery } from "./query/query.ts";
 
-/** The protocol and cluster format that brought `in`, `ne`, `offset`, arrays and digests. */
-export const listsSince = 11;
-
 export interface Scanned extends Reading {
   readonly version: number;
   /**
    * For each value type that the search expects, the type that the node's index actually holds (see
-   * `heldType`). Older nodes omit it.
+   * `heldType`).
    */
-  readonly types?: readonly (ValueType | null)[];
+  readonly types: readonly (ValueType | null)[];
 }
 
 export class Scanner {
@@ -56,7 +53,7 @@ export class Scanner {
     partitions: readonly PartitionId[],
     tag: ReadTag,
   ): Generator<void, Scanned> {
-    const { registry, format } = this.#runtime;
+    const { registry } = this.#runtime;
     const { version } = registry.find(functionName).settings;
     if (query.type === "keys")
       return {
@@ -71,8 +68,6 @@ export class Scanner {
     const index = this.#indexWith(functionName, names);
     const { columns } = index.table;
     const reading = yield* index.read(this.#limited(query, partitions.length), partitions, tag);
-    if (format.current < listsSince && names.some((name) => columns.get(name)!.hasArrays))
-      format.require(listsSince, "a search by an array");
     const types = expectedTypesOf(query).map((expected) =>
       heldType(expected, (name, type) => columns.get(name)!.holds(type)),
     );

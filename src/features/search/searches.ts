@@ -3,7 +3,6 @@
  * moved or are not ready, and merges the results. Each partition is counted once, whichever node
  * answers for it.
  */
-import { isRecord } from "../../definition/checks/options.ts";
 import type { IndexValue, LeftOut, SearchInput, Total } from "../../definition/search.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
@@ -21,7 +20,7 @@ import type { Row } from "./query/row.ts";
 import type { Subtotal } from "./query/sums.ts";
 import type { Indexes } from "./indexes.ts";
 import { queryOf } from "./query-of.ts";
-import { listsSince, Scanner, type Scanned } from "./scan.ts";
+import { Scanner, type Scanned } from "./scan.ts";
 import { hasTag, Shares, type Share } from "./shares.ts";
 
 /** The answer is `null` if the node does not know the digest. */
@@ -70,10 +69,7 @@ export class Searches {
   }
 
   async search(request: NodeRequest): Promise<Part | Total<IndexValue>> {
-    const { registry, format } = this.#runtime;
-    const query = queryOf(registry.find(request.functionName), request.input);
-    const form = format.current < listsSince ? newFormIn(query, request.input) : undefined;
-    if (form !== undefined) format.require(listsSince, `a search with \`${form}\``);
+    const query = queryOf(this.#runtime.registry.find(request.functionName), request.input);
     if (query.type === "total") return this.#total(request, query);
     if (query.type === "find" && query.offset > 0) return this.#skip(request, query);
     return pageOf(await this.#gather(request, query));
@@ -201,7 +197,7 @@ export class Searches {
     { node, partitions, digest }: Share,
     timeoutMs: number,
   ): Promise<Scanned> {
-    const { requests, routes, format } = this.#runtime;
+    const { requests, routes } = this.#runtime;
     const isWanted = (): boolean =>
       request.isWanted() && partitions.some((partition) => routes.primaryOf(partition) === node);
     const options = { functionName: request.functionName, timeoutMs, isWanted };
@@ -209,21 +205,9 @@ export class Searches {
     const scan = { search: request.input, ...(readTag && { readTag }) };
     const ask = (asked: Scan["partitions"]): Promise<Scanned | null> =>
       requests.ask(node, scanOperation, { partitions: asked, ...scan }, options);
-    const scanned =
-      digest !== undefined && format.speaks(node, listsSince) ? await ask(digest) : null;
+    const scanned = digest === undefined ? null : await ask(digest);
     return scanned ?? (await ask(partitions))!;
   }
-}
-
-/** Names a part of a valid search that nodes of 0.3.0 do not know, if there is one. */
-function newFormIn({ where }: Query, input: unknown): string | undefined {
-  const parts = [
-    (input as SearchInput).options,
-    ...Object.values(where as Record<string, unknown>),
-  ];
-  return ["in", "ne", "offset", "count", "brief"].find((name) =>
-    parts.some((part) => isRecord(part) && part[name] !== undefined),
-  );
 }
 
 function merged(query: Query, answers: readonly Scanned[]): Part {
@@ -248,8 +232,8 @@ function leftOutOf(answers: readonly Scanned[]): { readonly leftOut: LeftOut } |
  * none unless every partition has reported its types.
  */
 function mismatchIn({ query, answers, missing }: Gathering): LatticeError | undefined {
+  if (missing.length > 0) return undefined;
   const types = answers.map((answer) => answer.types);
-  if (missing.length > 0 || !types.every((told) => told !== undefined)) return undefined;
   return typeMismatch(query.type, expectedTypesOf(query), types);
 }
 

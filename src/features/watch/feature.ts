@@ -76,8 +76,6 @@ export const watchFeature = (runtime: Runtime) => {
       else if (event.type === "linked" || event.type === "unlinked") {
         tracked.doubt.raise();
         interests.linkChanged(event.node);
-        // A node that was alone may have joined a cluster of an older format.
-        if (runtime.format.current < 11) server.partitionEnded(anyPartition);
       }
     },
     pendingWork: (goal) =>

@@ -87,8 +87,7 @@ export class Syncs {
     if (!readsOthers(selection)) return true;
     const outcome = await tracked.catchUp();
     if (outcome === "degraded") return false;
-    // During an upgrade, searches are polled rather than tracked.
-    if (outcome === "doubtful" || !selection.isTracked) {
+    if (outcome === "doubtful") {
       // Another run settles the doubt, unless this node is on the smaller side of a split.
       if (!(await this.#confirmAll())) return false;
       watchers.invalidate(selection);

@@ -60,7 +60,7 @@ const arrivalsAtOnce = 64;
 
 /**
  * A function that computes a watched query's result directly, instead of going through the normal
- * execution of queries. Its reads carry the tag, which is "" until an upgrade is finished.
+ * execution of queries. Its reads carry the tag.
  */
 export type QueryRunner = (selection: Selection, tag: ReadTag) => Promise<QueryOutcome>;
 
@@ -325,13 +325,8 @@ export class WatchServer {
   }
 
   #checkQuery(functionName: string, name: string): void {
-    const { registry, format } = this.#runtime;
-    const operation = registry.operation(functionName, name);
-    if (!operation.isQuery)
+    if (!this.#runtime.registry.operation(functionName, name).isQuery)
       throw new LatticeError("invalid_argument", `${functionName}.${name} is not a query`);
-    // A watch stores nothing, so it must not settle the format of a new cluster.
-    if (format.current < 11 && followsReads(operation.function))
-      format.require(11, "a watch that follows other keys");
   }
 
   #minIntervalMs(functionName: string, message: WatchMessage): number {
@@ -421,7 +416,7 @@ export class WatchServer {
   }
 
   #startQuery(selection: Selection): void {
-    selection.isTracked = this.#runtime.format.current >= 11 && this.#readsOthers(selection);
+    selection.isTracked = this.#readsOthers(selection);
     if (selection.isTracked) this.tracked.run(selection);
     else this.#runQuery(selection, "", (outcome) => this.#answered(selection, outcome));
   }

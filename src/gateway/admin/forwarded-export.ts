@@ -39,8 +39,7 @@ const openMax = 256;
 /**
  * Streams a partition's export from another node, in chunks that may end in the middle of a line.
  * @param holder the node to ask, or "" for the partition's primary
- * @throws LatticeError `failed_precondition` if that node's version is too old; other errors are
- *   worth a retry
+ * @throws LatticeError of any code, which is worth a retry
  */
 export async function* forwardedLines(
   { parts }: LatticeNode,
@@ -57,28 +56,13 @@ export async function* forwardedLines(
   const isWanted = (): boolean => !parts.isStopped;
   for (let request: PageRequest = { id, begin: { ...options, partition } }; ; request = { id }) {
     const input = JSON.stringify(request);
-    const { bytes, isLast } = await parts.requests
-      .ask(leader, operation, input, { timeoutMs, isWanted })
-      .catch((error: unknown) => {
-        throw explained(error as LatticeError, leader);
-      });
+    const { bytes, isLast } = await parts.requests.ask(leader, operation, input, {
+      timeoutMs,
+      isWanted,
+    });
     yield decoder.decode(bytes, { stream: !isLast });
     if (isLast) return;
   }
-}
-
-/**
- * Translates the error of an older node, which mistakes an export request for a call with an
- * invalid name.
- */
-function explained(error: LatticeError, leader: NodeId): LatticeError {
-  if (error.code !== "invalid_argument") return error;
-  return new LatticeError(
-    "failed_precondition",
-    `${leader} runs a version that cannot export through another node: upgrade it, or run the ` +
-      "command where all nodes can be reached",
-    { cause: error },
-  );
 }
 
 /** Makes this node answer other nodes' requests to export the partitions that it leads. */

@@ -15,8 +15,7 @@ export type FailedQuery = ReturnType<typeof failedQueryOf>;
 
 /**
  * @param others the parameters that the route takes besides the filter
- * @throws LatticeError `failed_precondition` for a filter that older nodes would ignore, and as
- *   `taskQueryOf` does
+ * @throws LatticeError as `taskQueryOf` does
  */
 export function failedQueryOf(
   node: LatticeNode,
@@ -32,9 +31,6 @@ export function failedQueryOf(
   const hasCalls = callKinds.some((kind) => kinds.includes(kind));
   const isNarrow = narrowing.some((each) => given.has(each));
   const isFiltered = isNarrow || (hasCalls && !callKinds.every((kind) => kinds.includes(kind)));
-  const { format } = node.parts;
-  if (isFiltered && format.current < 11)
-    format.require(11, "choosing by name, by age, or among sends, events and timers");
   const filter = isFiltered ? { kinds, name, failed } : undefined;
   const started = [0, node.parts.clusterNow()] as const;
   return {

@@ -1,6 +1,6 @@
 /** Builds one list from the failed sends, the failed tasks and the messages that sinks have set aside. */
 import { checkKnownNames } from "../../definition/checks/known-names.ts";
-import { handlerOf, kindOfOperation } from "../../features/failed-sends/send-filter.ts";
+import { handlerOf } from "../../features/failed-sends/send-filter.ts";
 import { entityName } from "../../model/ids.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { Visibility } from "../../node/reports/visibility.ts";
@@ -82,7 +82,7 @@ async function callsOf(node: LatticeNode, { principal, calls, limit }: FailedQue
     gatherRefused(node, principal, calls, limit + 1),
     lostSendCountOf(node),
   ]);
-  const entries = found.map(({ cursor, send, kind = kindOfOperation(send.operation) }) => {
+  const entries = found.map(({ cursor, send, kind }) => {
     const { sender: key, operation, message, ...rest } = send;
     const name = handlerOf(operation);
     const reason = message && withoutLabel(message, `${send.target} ${operation}`);

@@ -4,7 +4,7 @@
  */
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";
-import { denial, type Principal } from "../../model/principal.ts";
+import { denial, plainPrincipal, type Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import {
   comparePlaces,
@@ -16,7 +16,6 @@ import { sum } from "../../views/sum.ts";
 import { refusedPageMax, type RefusedView, type Remark } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
 import { limitOf } from "./page-limit.ts";
-import { principalFor } from "./principal-for.ts";
 import { notReported, survey } from "./survey.ts";
 
 interface Wanted {
@@ -72,8 +71,8 @@ export async function gatherRefused(
     filter,
     limit,
   };
-  const answers = await survey(node, "refusedSends", (to) => [
-    JSON.stringify({ ...query, principal: principalFor(node, to, principal, sender) }),
+  const answers = await survey(node, "refusedSends", [
+    JSON.stringify({ ...query, principal: plainPrincipal(principal) }),
   ]);
   const reports = [...answers.values()];
   const found = reports

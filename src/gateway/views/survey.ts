@@ -18,15 +18,10 @@ export function membersOf({ parts }: LatticeNode): readonly MemberUpdate[] {
 export async function survey<T extends Topic>(
   node: LatticeNode,
   topic: T,
-  words: readonly string[] | ((to: string) => readonly string[]) = [],
+  words: readonly string[] = [],
 ): Promise<Survey<T>> {
   const asked = membersOf(node).map(async ({ id }) => {
-    const report = await reportOf(
-      node.parts,
-      id,
-      topic,
-      typeof words === "function" ? words(id) : words,
-    );
+    const report = await reportOf(node.parts, id, topic, words);
     return report === undefined ? [] : [[id, report] as const];
   });
   return new Map((await Promise.all(asked)).flat());

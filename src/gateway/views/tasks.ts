@@ -2,6 +2,7 @@
 import { checkKnownNames, quote } from "../../definition/checks/known-names.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";
+import { plainPrincipal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { reportOf } from "../../node/reports/reports.ts";
 import type { WantedTask } from "../../node/reports/task-detail.ts";
@@ -14,7 +15,6 @@ import type { Overview } from "../../views/views.ts";
 import { printable } from "../../views/wording.ts";
 import type { AdmittedRequest } from "../authorization.ts";
 import { demandInspection } from "./inspection.ts";
-import { principalFor } from "./principal-for.ts";
 import { notReported, survey } from "./survey.ts";
 import { cursorOf } from "./task-query.ts";
 
@@ -31,11 +31,10 @@ export async function tasksOf(node: LatticeNode, query: TaskQuery): Promise<Task
 /** Like `tasksOf`, but takes any name. */
 export async function gatherTasks(node: LatticeNode, query: TaskQuery): Promise<TasksView> {
   const { limit } = query;
-  const answers = await survey(node, "tasks", (to) => {
-    const principal = principalFor(node, to, query.principal, query.target);
-    // One extra task shows whether another page follows.
-    return [JSON.stringify({ ...query, principal, limit: limit + 1 })];
-  });
+  const principal = plainPrincipal(query.principal);
+  // One extra task shows whether another page follows.
+  const wanted = JSON.stringify({ ...query, principal, limit: limit + 1 });
+  const answers = await survey(node, "tasks", [wanted]);
   const reports = [...answers.values()];
   const tally = new TaskTally();
   for (const { kinds, errors } of reports) {
@@ -91,7 +90,7 @@ export async function taskOf(
   demandInspection(node, request, functionName, key);
   // Unlike `node.where`, this also finds the keys of a function that a release has removed.
   const primary = node.parts.routes.primaryOf(node.parts.partitions.partitionOf(entity));
-  const principal = principalFor(node, primary, request.principal, entity);
+  const principal = plainPrincipal(request.principal);
   const wanted: WantedTask = { principal, entity, id, onlyFailed };
   const task = await reportOf(node.parts, primary, "task", [JSON.stringify(wanted)]);
   if (task === undefined)

@@ -48,8 +48,7 @@ export interface RefusedReport {
   readonly page: readonly {
     readonly place: SendPlace;
     readonly send: RefusedSendView;
-    /** Nodes of 0.3.0 do not report the kind. */
-    readonly kind?: SendKind;
+    readonly kind: SendKind;
   }[];
 }
 

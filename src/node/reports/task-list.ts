@@ -26,7 +26,7 @@ export interface TaskQuery {
   readonly statuses: readonly string[];
   /** The earliest and the latest start, in cluster time. */
   readonly started: readonly [from: number, until: number];
-  /** The earliest and the latest failure. Nodes of 0.3.0 ignore it. */
+  /** The earliest and the latest failure. */
   readonly failed?: readonly [from: number, until: number];
   readonly after: TaskPlace | undefined;
   readonly limit: number;

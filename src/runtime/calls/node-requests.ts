@@ -22,7 +22,7 @@ export interface NodeRequestsOptions {
   /** Timers that are cancelled when the node stops. */
   readonly timers: Pick<Timers, "after">;
   readonly defects: Defects;
-  readonly links: Pick<Links, "upLinks">;
+  readonly links: Pick<Links, "link" | "upLinks">;
   readonly attempts: Attempts;
   readonly operations: Operations;
 }
@@ -43,6 +43,11 @@ export class NodeRequests {
   /** The other nodes to which a link is currently up. */
   get peers(): NodeId[] {
     return [...this.#options.links.upLinks()].map(({ identity }) => identity.id);
+  }
+
+  /** Whether a node is this one, or one of `peers`. */
+  reaches(node: NodeId): boolean {
+    return node === this.#options.self || this.#options.links.link(node) !== undefined;
   }
 
   /**

@@ -54,11 +54,8 @@ export const formatSteps = [
     unlocks: [
       "more room for the rejected messages of sinks",
       "migrating once through splits",
-      "pages and queryMany",
-      "searches with in, ne, offset or arrays",
       "smaller uploads to a bucket",
       "unique values",
-      "watched queries that follow other keys",
     ],
   },
   {

@@ -129,9 +129,8 @@ export class GenerationFence {
    * restore may have begun since the handshake.
    */
   linkUp(node: NodeId): void {
-    const { links, format } = this.#options;
-    if (this.#generation === undefined || !format.speaks(node, 10)) return;
-    links
+    if (this.#generation === undefined) return;
+    this.#options.links
       .link(node)
       ?.send("data", { type: "generation", ...this.#generation, heldAt: this.heldAt });
   }

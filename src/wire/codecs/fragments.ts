@@ -5,8 +5,6 @@
  */
 import { concatBytes } from "../../codec/concat-bytes.ts";
 
-/** The first protocol version with fragments. */
-export const fragmentsSince = 10;
 /** The maximum size of a message that is sent in fragments. */
 export const fragmentedBytesMax = 1024 ** 3;
 

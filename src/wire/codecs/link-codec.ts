@@ -19,13 +19,7 @@ import { oversizedInput, readReply, writeCall } from "./call-codec.ts";
 import { closeCodes, type CloseAdvice } from "../close-codes.ts";
 import type { EncodedTable } from "./encoded-table.ts";
 import type { Agreed, CallKeys, Incoming, Outgoing } from "./field.ts";
-import {
-  FragmentAssembly,
-  fragmentedBytesMax,
-  fragmentsOf,
-  fragmentsSince,
-  isFragment,
-} from "./fragments.ts";
+import { FragmentAssembly, fragmentedBytesMax, fragmentsOf, isFragment } from "./fragments.ts";
 import { ReceiverNames, SenderNames } from "./link-names.ts";
 import { linkRules, type LinkKind, type LinkRules } from "../link-rules.ts";
 import type { Codecs, MessageCodec } from "./message-codecs.ts";
@@ -172,7 +166,7 @@ export class LinkEncoder {
     const length = bytes.length - block;
     if (
       length > this.#rules.messageBytesMax &&
-      !fitsFragments(messageCodes[type], length, this.#rules, this.#to.agreed)
+      !fitsFragments(messageCodes[type], length, this.#rules)
     ) {
       const size = `${length.toLocaleString("en-US")} bytes`;
       const most = this.#rules.messageBytesMax.toLocaleString("en-US");
@@ -259,8 +253,7 @@ export class LinkDecoder {
   decode(frame: Uint8Array, handler: (message: Message) => void): CloseAdvice | undefined {
     assert(!this.#isDecoding, "a frame arrived while another was being handled");
     if (frame.length > this.#rules.frameBytesMax) return tooLarge("frame", frame.length);
-    if (!isFragment(frame) || !hasFragments(this.#rules, this.#from.agreed))
-      return this.#decodeWhole(frame, handler);
+    if (!isFragment(frame) || this.#rules.kind !== "data") return this.#decodeWhole(frame, handler);
     const fragments = (this.#fragments ??= new FragmentAssembly());
     if (fragments.byteCount > fragmentedBytesMax + this.#rules.frameBytesMax)
       return tooLarge("frame", fragments.byteCount);
@@ -307,10 +300,7 @@ export class LinkDecoder {
         return undefined;
       }
       const length = bytes.varint();
-      if (
-        length > this.#rules.messageBytesMax &&
-        !fitsFragments(code, length, this.#rules, this.#from.agreed)
-      ) {
+      if (length > this.#rules.messageBytesMax && !fitsFragments(code, length, this.#rules)) {
         this.#advice = tooLarge(nameOf(code), length);
         return undefined;
       }
@@ -352,17 +342,13 @@ export class LinkDecoder {
   }
 }
 
-function hasFragments({ kind }: LinkRules, { protocol }: Agreed): boolean {
-  return kind === "data" && protocol >= fragmentsSince;
-}
-
 /**
  * Whether a message above its link's limit may be sent in fragments. Only calls and replication
  * messages may, as they can carry a whole entity.
  */
-function fitsFragments(code: number, length: number, rules: LinkRules, agreed: Agreed): boolean {
+function fitsFragments(code: number, length: number, rules: LinkRules): boolean {
   const carriesKeys = code === callCode || code === messageCodes.replication;
-  return carriesKeys && length <= fragmentedBytesMax && hasFragments(rules, agreed);
+  return carriesKeys && length <= fragmentedBytesMax && rules.kind === "data";
 }
 
 function kindAfterHello(hello: HelloMessage): LinkKind {

@@ -13,7 +13,6 @@ import {
   list,
   name,
   optional,
-  since,
   struct,
   text,
   union,
@@ -273,6 +272,6 @@ const entry: Field<ReplicationMessage["entries"][number]> = {
 
 export const replicationField: Field<ReplicationMessage> = struct<ReplicationMessage>({
   entries: list(entry, itemsMax),
-  batch: { absent: since(9, optional(varint), undefined) },
-  receipt: { absent: since(9, optional(receipt), undefined) },
+  batch: { absent: optional(varint) },
+  receipt: { absent: optional(receipt) },
 });

@@ -262,10 +262,10 @@ test("a client needs grants for the prefix and each key, and finds no internal q
   await assert.rejects(reader.find("post", {}).page().then(), denied);
 });
 
-test("pages wait for the end of an upgrade", async () => {
+test("pages store nothing, and so work in a cluster of an older format", async () => {
   const { client } = await guardedCluster({ buggify: { format: 10 } });
-  await assert.rejects(client.find("post", {}).page().then(), /upgrade finish/);
-  await assert.rejects(client.queryMany("post", ["p0"], "rank"), /upgrade finish/);
+  assert.equal((await client.find("post", { rank: 1 }).page()).items.length, 1);
+  assert.deepEqual(await client.queryMany("post", ["p1"], "rank"), [1]);
 });
 
 test("a node may use internal queries", async () => {

@@ -1,4 +1,4 @@
-/** The parts of a search: its parser, sums, the order of texts and the change log. */
+/** The parts of a search: its parser, sums and the order of texts. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { IndexValue } from "../../../src/definition/search.ts";
@@ -6,7 +6,6 @@ import { LatticeError } from "../../../src/model/error.ts";
 import { randomBelow, type Random } from "../../../src/model/random.ts";
 import { seededRandom } from "../../../src/platform/seeded-random.ts";
 import { TotalMerger } from "../../../src/features/search/query/answer.ts";
-import { ChangeLog } from "../../../src/features/search/query/change-log.ts";
 import { IndexTable } from "../../../src/features/search/query/index-table.ts";
 import { compareTexts } from "../../../src/features/search/query/order.ts";
 import { parseQuery } from "../../../src/features/search/query/query.ts";
@@ -83,21 +82,5 @@ describe("search", () => {
       }
     }
     assert.ok(answeredCount > 50);
-  });
-
-  it("says whom changes concern, and everybody where it has forgotten them", () => {
-    const filters = [1, 2].map((a) =>
-      parseQuery({ type: "find", where: { a }, options: {} }, "f", names),
-    );
-    const log = new ChangeLog(100);
-    const row = { key: "k", values: { a: 1 } };
-    log.add([row]);
-    assert.deepEqual(log.touches(100, filters), [true, false]);
-    assert.deepEqual(log.touches(101, filters), [false, false]);
-    for (let count = 0; count < 20_000; count++) log.add([row]);
-    assert.deepEqual(log.touches(101, filters), [true, true]);
-    const { position } = log;
-    log.reset();
-    assert.deepEqual(log.touches(position, filters), [true, true]);
   });
 });

@@ -7,7 +7,6 @@ import { createTestCluster } from "../../../src/entry/testing.ts";
 import { SearchInterests } from "../../../src/features/search/query/interests.ts";
 import { Searches } from "../../../src/features/search/searches.ts";
 import { NodeRequests } from "../../../src/runtime/calls/node-requests.ts";
-import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 
 const issue = defineFunction({
@@ -165,23 +164,16 @@ test("many searches that change all the time run about five times a second", asy
   assert.ok(totals.every(({ value }) => value!.count === 100));
 });
 
-test("a watched search is polled until an upgrade is finished, and pushed afterward", async (t) => {
+test("a watched search stays current in a cluster of an older format", async (t) => {
   const cluster = new VirtualCluster();
   t.after(() => cluster.end());
-  cluster.settings = { functions, partitionCount: 16, buggify: { format: 10 } };
+  cluster.settings = { functions, partitionCount: 16, buggify: { format: 8 } };
   await cluster.form(["a", "b"]);
   const client = (await cluster.client("client", ["a"])) as unknown as Client<typeof functions>;
   const total = follow(client.total("issue").watch());
-  const { mock } = t.mock.method(NodeRequests.prototype, "ask");
-  const add = async (key: string) => {
+  for (const [count, key] of ["first", "second"].entries()) {
     await cluster.sleep(2_000);
-    mock.resetCalls();
+    assert.equal(total.value?.count, count);
     await cluster.settled(client.get("issue", key).move(1));
-    await cluster.sleep(500);
-    const isPolled = mock.calls.some((call) => call.arguments[1] === "(changes)");
-    return [total.value?.count, isPolled];
-  };
-  assert.deepEqual(await add("before"), [1, true]);
-  await cluster.settled(finishUpgrade(cluster.node("a").parts));
-  assert.deepEqual(await add("after"), [2, false]);
+  }
 });

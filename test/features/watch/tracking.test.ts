@@ -8,7 +8,6 @@ import { watchFeature } from "../../../src/features/watch/feature.ts";
 import { runsAtOnce } from "../../../src/features/watch/tracking/run-queue.ts";
 import { limits } from "../../../src/model/limits.ts";
 import type { NodeSettings } from "../../../src/node/options.ts";
-import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 import { nextOf } from "../../support/next-of.ts";
 
@@ -348,20 +347,6 @@ test("a query that has waited in the backlog is still shared between principals"
   await cluster.sleep(50);
   resume();
   for (const { next } of watches) assert.equal(await next(), 1);
-});
-
-test("until an upgrade is finished, only the watches that follow other keys are refused", async () => {
-  await using stage = await started({ buggify: { format: 10 } });
-  const { cluster, client, follow } = stage;
-  const watches = [
-    client.get("view", "p").watch("nested"),
-    client.get("pointer", "p").watch("text"),
-  ];
-  const refused = { code: "failed_precondition", message: /latticework upgrade finish/ };
-  for (const watch of watches) await assert.rejects(follow(watch).next(), refused);
-  assert.equal(await follow(client.get("ledger", "k").watch("text")).next(), "");
-  await cluster.settled(finishUpgrade(cluster.node("a").parts));
-  for (const watch of watches) assert.equal(await follow(watch).next(), "");
 });
 
 test("watches of one key spread over the nodes, outlive them, and work from nodes and HTTP", async () => {

@@ -12,7 +12,7 @@ import { HeadKeeper } from "../head-keeper.ts";
 import { withChangesKept, type Parent } from "../saving/next-instant.ts";
 import type { Buckets } from "../open-buckets.ts";
 import { saveCut } from "../saving/save-cut.ts";
-import { canSurvey, isWholeAfter, survey, type Survey } from "./survivors.ts";
+import { isWholeAfter, survey, type Survey } from "./survivors.ts";
 import { sweepBefore } from "../sweeping/sweep.ts";
 
 /** Earlier instants stay for at least this long, so that a copy has time to load one. */
@@ -37,12 +37,11 @@ export class Aside {
   triedAt = Infinity;
 
   constructor(runtime: Runtime, backups: Backups, buckets: Buckets) {
-    const { fence, platform } = runtime;
+    const { platform } = runtime;
     this.#runtime = runtime;
     this.#backups = backups;
     this.#buckets = buckets;
-    // Nodes of version 0.3.0 upload to a folder that is named after the cluster.
-    this.#name = canSurvey(runtime) ? platform.ids.unique() : fence.generation!.genesis;
+    this.#name = platform.ids.unique();
     this.#archive = buckets.own!.archive.aside(this.#name);
     this.#heads = new HeadKeeper(this.#archive, platform);
   }
@@ -57,11 +56,11 @@ export class Aside {
     this.triedAt = runtime.clusterNow();
     if (this.#parent === undefined) this.#origin = await this.#readOrigin();
     const marks = marksOf(this.#parent ?? this.#origin);
-    const survivors = canSurvey(runtime) ? await survey(runtime, marks) : undefined;
+    const survivors = await survey(runtime, marks);
     if (this.#parent === undefined) await markAside(this.#buckets.own!.archive, this.#name);
-    else if (survivors?.hasChanged === false) return this.#renew();
+    else if (!survivors.hasChanged) return this.#renew();
     const how = { generation: 1, isAside: true, asideName: this.#name, survivors };
-    const parent = survivors && (await this.#parentFor(survivors));
+    const parent = await this.#parentFor(survivors);
     await this.#commit(
       await saveCut(runtime, this.#backups, parent, how),
       this.#followedBy(survivors),
@@ -87,9 +86,9 @@ export class Aside {
     }
   }
 
-  #followedBy(survivors: Survey | undefined): string | undefined {
+  #followedBy(survivors: Survey): string | undefined {
     const origin = this.#origin;
-    return origin && survivors && isWholeAfter(survivors, marksOf(origin)) ? origin.key : undefined;
+    return origin && isWholeAfter(survivors, marksOf(origin)) ? origin.key : undefined;
   }
 
   /**

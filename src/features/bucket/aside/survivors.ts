@@ -73,11 +73,6 @@ export function copiesOf(
   return { process: processId(self, boot), copies };
 }
 
-/** Whether all linked nodes can take part. Those of version 0.3.0 cannot. */
-export function canSurvey({ requests, format }: Runtime): boolean {
-  return requests.peers.every((node) => format.speaks(node, 11));
-}
-
 /** Asks all nodes what they hold, which pauses no call. Those that do not answer are left out. */
 export async function survey(runtime: Runtime, since: CopiesQuery["since"] = []): Promise<Survey> {
   const { self, requests } = runtime;

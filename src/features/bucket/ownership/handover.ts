@@ -86,10 +86,9 @@ export class Handover {
   }
 
   #mayHandOverTo(successor: ProcessId): boolean {
-    const { cluster, requests, format } = this.#runtime;
+    const { cluster } = this.#runtime;
     const hasJoined = cluster.members.get(nodeOf(successor))?.boot === bootOf(successor);
-    if (hasJoined || this.isDraining || !this.#coordinator.isLeading) return false;
-    return requests.peers.every((node) => format.speaks(node, 11));
+    return !hasJoined && !this.isDraining && this.#coordinator.isLeading;
   }
 
   get #hasJustSaved(): boolean {

@@ -152,8 +152,8 @@ export class Ownership {
     input: Input,
     timeoutMs: number,
   ): Promise<Map<NodeId, Output | undefined>> {
-    const { self, requests, format } = this.#runtime;
-    const nodes = [self, ...requests.peers.filter((node) => format.speaks(node, 11))];
+    const { self, requests } = this.#runtime;
+    const nodes = [self, ...requests.peers];
     const answers = await Promise.all(
       nodes.map((node) => requests.ask(node, request, input, { timeoutMs }).catch(() => undefined)),
     );

@@ -151,9 +151,9 @@ export class BucketCommands {
   }
 
   async #saveForUndo(key: Key): Promise<Undo> {
-    const { routes, requests, format, self } = this.#runtime;
+    const { routes, requests, self } = this.#runtime;
     const coordinator = routes.primaryOf(0) || self;
-    if (coordinator !== self && !format.speaks(coordinator, 11)) return {};
+    if (!requests.reaches(coordinator)) return {};
     const input = { mayBeAside: false };
     const place = await requests.ask(coordinator, saveRequest, input, { timeoutMs: saveMs });
     if (place !== "prefix") return {};

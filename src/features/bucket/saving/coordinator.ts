@@ -31,7 +31,7 @@ import {
   type News,
 } from "../requests.ts";
 import { Superseded } from "../ownership/stamps.ts";
-import { canSurvey, survey, type Survey } from "../aside/survivors.ts";
+import { survey, type Survey } from "../aside/survivors.ts";
 import { Sweeper } from "../sweeping/sweeper.ts";
 
 /** A running cluster writes its head this often, to show that it is alive. */
@@ -158,7 +158,7 @@ export class Coordinator {
   async #isInCharge(): Promise<boolean> {
     const { self, boot, requests, fence, cluster } = this.#runtime;
     if (this.isLeading) return true;
-    if (fence.generation === undefined || !canSurvey(this.#runtime)) return false;
+    if (fence.generation === undefined) return false;
     const ask = (node: NodeId, timeoutMs: number): Promise<boolean> =>
       requests.ask(node, outranksRequest, processId(self, boot), { timeoutMs }).catch(() => false);
     // All nodes of a stopping cluster get here often, and for most of them one answer settles it.
@@ -204,9 +204,7 @@ export class Coordinator {
   }
 
   #shutDownAll(): Promise<boolean> {
-    const { requests, format } = this.#runtime;
-    const peers = requests.peers.filter((node) => format.speaks(node, 11));
-    return this.#all(shutDownRequest, null, peers);
+    return this.#all(shutDownRequest, null, this.#runtime.requests.peers);
   }
 
   /** Call this with the news from any coordinator. */
@@ -263,7 +261,7 @@ export class Coordinator {
 
   async #surveyIfInDoubt(occasion: Occasion): Promise<Survey | undefined> {
     const isRoutine = occasion === "due" && this.isLeading && this.#problem === "";
-    const found = isRoutine || !canSurvey(this.#runtime) ? undefined : await survey(this.#runtime);
+    const found = isRoutine ? undefined : await survey(this.#runtime);
     this.#isStranded = found?.isStranded === true && !this.#buckets.hasDisk;
     return found;
   }
@@ -365,7 +363,7 @@ export class Coordinator {
 
   /** Tells all nodes how things stand. This node comes last, because it may stop on hearing it. */
   async #tell(end: News["end"]): Promise<void> {
-    const { self, requests, format } = this.#runtime;
+    const { self, requests } = this.#runtime;
     const news = {
       ...this.#kept,
       currentAt: this.#currentAt,
@@ -376,7 +374,7 @@ export class Coordinator {
     };
     const tell = (node: string): Promise<unknown> =>
       requests.ask(node, newsRequest, news, { timeoutMs: answerMs }).catch(() => undefined);
-    const told = Promise.all(requests.peers.filter((node) => format.speaks(node, 10)).map(tell));
+    const told = Promise.all(requests.peers.map(tell));
     if (end !== "") await told;
     await tell(self);
   }

@@ -74,10 +74,10 @@ export class LastAnswers {
 
   /** Has the cluster saved, and gives the answers that waited for that. Returns whether it could. */
   async #save(isLast: boolean): Promise<boolean> {
-    const { self, requests, format } = this.#runtime;
+    const { self, requests } = this.#runtime;
     const turns = [...this.#held.keys()];
     // All nodes are asked, because the coordinator changes as they leave.
-    const nodes = [self, ...requests.peers.filter((node) => format.speaks(node, 11))];
+    const nodes = [self, ...requests.peers];
     const mayBeAside = !this.#isPrefixComplete;
     const asked = nodes.map((node) =>
       requests.ask(node, saveRequest, { mayBeAside }, { timeoutMs: saveMsMax }),

@@ -249,15 +249,13 @@ export class Member {
   }
 
   async upload(order: UploadOrder): Promise<Uploaded> {
-    const { fence, platform } = this.#runtime;
+    const { platform } = this.#runtime;
     const { archive } = this.#own;
     this.#uploadCount += 1;
     try {
       if (!order.isAside && !this.#isShared) await checkShared(archive, this.#runtime);
       this.#isShared ||= !order.isAside;
-      const target = order.isAside
-        ? archive.aside(order.asideName ?? fence.generation!.genesis)
-        : archive;
+      const target = order.isAside ? archive.aside(order.asideName!) : archive;
       const uploaded = await new Uploader(this.#runtime, this.#cuts, target, order).run();
       this.#uploadedAt = platform.clock.now();
       return uploaded;

@@ -32,7 +32,7 @@ const largeBytes = 4 * mebibyte;
 export interface Plan {
   readonly number: number;
   readonly isCheckpoint: boolean;
-  /** Whether the parent is a checkpoint. Version 0.3.0 does not say. */
+  /** Whether the parent is a checkpoint. */
   readonly followsCheckpoint?: boolean;
   /** For each partition, the position after which its changes are wanted; `null` for all of it. */
   readonly since: readonly (StreamPosition | null)[];

@@ -23,11 +23,11 @@ export class Outsiders {
 
   /** Asks the nodes that have linked since the last call. */
   look(): void {
-    const { requests, format } = this.#runtime;
+    const { requests } = this.#runtime;
     const { peers } = requests;
     for (const node of this.#answers.keys()) if (!peers.includes(node)) this.#answers.delete(node);
     for (const node of peers) {
-      if (this.#answers.has(node) || !format.speaks(node, 10)) continue;
+      if (this.#answers.has(node)) continue;
       this.#answers.set(node, true);
       requests.ask(node, sameBucketRequest, this.#url, { timeoutMs: answerMs }).then(
         (hasIt) => this.#answers.set(node, hasIt),

@@ -205,8 +205,7 @@ export class Founder {
     const waitMs = head.isStopping === true ? stoppingSilenceMs : silenceMs;
     const isGone = head.isClosed || readAt - since >= waitMs;
     if (own!.takeOver === true) {
-      if (!isGone)
-        return `${waiting} to hand over. If it cannot save, or has nodes of version 0.3.0, stop it yourself`;
+      if (!isGone) return `${waiting} to hand over. If it cannot save, stop it yourself`;
       // A cluster that has handed over has nothing newer in its data folders.
       if (head.isClosed && head.successor !== undefined) return undefined;
     }

@@ -42,7 +42,7 @@ export async function* survey(
   { usualMs, mostMs, patienceMs }: Effort,
 ): AsyncGenerator<CheckProgress> {
   const share = { usualMs: usualMs / plans.length, mostMs: mostMs / plans.length, patienceMs };
-  const able = nodes.filter((node) => canExamine(runtime, node));
+  const able = nodes.filter((node) => runtime.requests.reaches(node));
   const impact: Impact[] = [];
   let keyCount = 0;
   for (const plan of plans) {
@@ -65,10 +65,6 @@ export async function warningsOf(steps: AsyncIterable<CheckProgress>): Promise<r
       ({ findings, danger, keyCount, isComplete }) =>
         findings.length > 0 || danger !== undefined || (keyCount === 0 && !isComplete),
     );
-}
-
-export function canExamine({ self, format }: Runtime, node: NodeId): boolean {
-  return node === self || format.speaks(node, 11);
 }
 
 class FunctionSurvey {

@@ -20,7 +20,6 @@ import { cursorAfter, cutToSpan, positionOf } from "./cursor.ts";
 import { gatherResults, type Results } from "./gather-results.ts";
 
 const limitDefault = 100;
-const pagesFormat = 11;
 const text = {
   wanted: "a string",
   accepts: (value: unknown): value is string => typeof value === "string",
@@ -99,11 +98,7 @@ export class Pages {
   }
 
   answer(request: PageRequest): Promise<Page<{ readonly key: string }>> {
-    const { format } = this.#runtime;
-    const { type } = request.input;
-    // Nothing is stored, so a cluster that has the format need not be bound to it.
-    if (format.current < pagesFormat) format.require(pagesFormat, `${type}()`);
-    return type === "page" ? this.#page(request) : this.#queryMany(request);
+    return request.input.type === "page" ? this.#page(request) : this.#queryMany(request);
   }
 
   async #queryMany(request: PageRequest): Promise<Pick<Results, "items">> {

@@ -18,7 +18,7 @@ export interface Found {
   readonly count?: number;
   /** A total's count and sum with each key taken once. If absent, the groups add up to them. */
   readonly overall?: readonly Subtotal[];
-  /** The keys that the result leaves out. Older nodes do not report them. */
+  /** The keys that the result leaves out. */
   readonly leftOut?: LeftOut;
 }
 

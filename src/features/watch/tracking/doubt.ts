@@ -19,7 +19,8 @@ export class Doubt {
   /** A member without a link leaves doubt too: reads can reach it by a detour, but it cannot report. */
   get exists(): boolean {
     const runtime = this.#runtime;
-    const isCutOff = (id: NodeId): boolean => mayBeAlive(runtime, id) && !isReachable(runtime, id);
+    const isCutOff = (id: NodeId): boolean =>
+      mayBeAlive(runtime, id) && !runtime.requests.reaches(id);
     return this.isRaised || [...runtime.cluster.members.keys()].some(isCutOff);
   }
 
@@ -30,10 +31,6 @@ export class Doubt {
   clear(): void {
     this.#epoch = this.#runtime.routes.epoch;
   }
-}
-
-export function isReachable({ self, format }: Runtime, node: NodeId): boolean {
-  return node === self || format.speaks(node, 11);
 }
 
 export function mayBeAlive({ cluster }: Runtime, node: NodeId): boolean {

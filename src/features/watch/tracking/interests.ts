@@ -6,7 +6,7 @@
 import type { NodeId } from "../../../model/ids.ts";
 import type { Timer } from "../../../platform/platform.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
-import { isReachable, mayBeAlive } from "./doubt.ts";
+import { mayBeAlive } from "./doubt.ts";
 import { Ledger } from "./ledger.ts";
 import {
   gatherMs,
@@ -53,7 +53,9 @@ export class Interests {
   /** Whether a host within reach has yet to learn of a change. */
   get isBusy(): boolean {
     const hosts = [...this.#hosts.values()];
-    return hosts.some(({ node, ledger }) => ledger.isUrgent && isReachable(this.#runtime, node));
+    return hosts.some(
+      ({ node, ledger }) => ledger.isUrgent && this.#runtime.requests.reaches(node),
+    );
   }
 
   /**
@@ -174,7 +176,7 @@ export class Interests {
         },
         () => {
           // A host that was only taken for dead runs all its queries again when it is linked.
-          if (!isReachable(runtime, node) && !mayBeAlive(runtime, node)) this.#forget(host);
+          if (!runtime.requests.reaches(node) && !mayBeAlive(runtime, node)) this.#forget(host);
           else runtime.scheduler.after(gatherMs, () => this.#report(host));
         },
       )

@@ -7,7 +7,7 @@ import { limits } from "../../../model/limits.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { Selection } from "../subscriptions/selection.ts";
 import type { QueryOutcome } from "../subscriptions/watchers.ts";
-import { Doubt, isReachable } from "./doubt.ts";
+import { Doubt } from "./doubt.ts";
 import {
   gatherMs,
   owedOperation,
@@ -127,8 +127,7 @@ export class TrackedQueries {
   async #collect(): Promise<CatchUp> {
     const { requests, self } = this.#runtime;
     this.#hasRoundBegun = true;
-    const nodes = [self, ...requests.peers].filter((node) => isReachable(this.#runtime, node));
-    const asked = nodes.map(async (node) => {
+    const asked = [self, ...requests.peers].map(async (node) => {
       const report = await requests.ask(node, owedOperation, self, { timeoutMs: owedTimeoutMs });
       this.receive(report);
       if (report.isDegraded) return "degraded";
@@ -193,7 +192,7 @@ export class TrackedQueries {
   #releaseLater(node: NodeId, added: readonly ReadTag[]): void {
     const { scheduler, requests } = this.#runtime;
     // With its next link, the node reports again all that it holds.
-    if (!isReachable(this.#runtime, node)) return;
+    if (!this.#runtime.requests.reaches(node)) return;
     const tags = this.#unreleased.get(node) ?? [];
     tags.push(...added);
     if (this.#unreleased.has(node)) return;
