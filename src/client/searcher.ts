@@ -180,14 +180,26 @@ export function lazily<T>(make: () => Promise<T>): Pick<Promise<T>, "then" | "ca
   };
 }
 
-function blankIn(where: Readonly<Record<string, unknown>>): string | undefined {
+/**
+ * Refuses conditions that are `undefined`, or left empty by it. They would be dropped on the way to
+ * the node, so a missing user name would match every user's keys. A bound may be `undefined` beside
+ * a defined part, and a literal `{}` matches everything.
+ */
+function checkDefined(type: string, where: Readonly<Record<string, unknown>>): void {
+  const refusal = (name: string): LatticeError =>
+    invalid(type, `${name} is undefined: leave it out, or say null for keys without a value`);
   for (const [name, wanted] of Object.entries(where)) {
-    if (wanted === undefined) return name;
+    if (wanted === undefined) throw refusal(name);
     if (!isRecord(wanted)) continue;
-    const part = ["in", "ne"].find((each) => each in wanted && wanted[each] === undefined);
-    if (part !== undefined) return `${name}.${part}`;
+    const parts = Object.keys(wanted);
+    const blanks = parts.filter((part) => wanted[part] === undefined);
+    const blank = blanks.find((part) => part === "in" || part === "ne");
+    if (blank !== undefined) throw refusal(`${name}.${blank}`);
+    if (blanks.length > 0 && blanks.length === parts.length) {
+      const what = `${name}.${blanks[0]} is undefined, and leaves the condition empty`;
+      throw invalid(type, `${what}: to match every key, leave ${name} out`);
+    }
   }
-  return undefined;
 }
 
 function searchOf(
@@ -196,15 +208,7 @@ function searchOf(
   where: unknown = {},
   { timeoutMs = limits.deadlineMsDefault, signal, ...options }: Options = {},
 ): Search {
-  // An `undefined` condition would be dropped, so a missing user name would match every user's
-  // keys.
-  const blank = isRecord(where) && blankIn(where);
-  if (typeof blank === "string") {
-    throw invalid(
-      type,
-      `${blank} is undefined: leave it out, or say null for keys without a value`,
-    );
-  }
+  if (isRecord(where)) checkDefined(type, where);
   const input = checkValue({ type, where, options }, type) as unknown as SearchInput;
   const isUsual = timeoutMs === limits.deadlineMsDefault && signal === undefined;
   return {

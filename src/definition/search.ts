@@ -40,7 +40,7 @@ export type IndexedValues<F> = F extends { readonly index: infer I }
 
 /**
  * A condition that matches values within bounds, or strings with a prefix. Strings are ordered by
- * their UTF-8 bytes.
+ * their UTF-8 bytes. An `undefined` bound is ignored, but refused if the condition has nothing else.
  */
 export interface Range<V> {
   readonly gt?: V | undefined;

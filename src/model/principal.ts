@@ -22,6 +22,8 @@ export interface Principal<Exact extends ExactKeys = never> {
 /**
  * Gives a client permissions, optionally limited to certain functions and keys. Write
  * `Grant<ExactKeys>` to name exact keys: the plain type is for code that reads `keys` as strings.
+ * A client is refused if `functions` or `keys` is present but `undefined`, because a missing tenant
+ * would otherwise open everything.
  */
 export interface Grant<Exact extends ExactKeys = never> {
   readonly may: Permission | readonly Permission[];
@@ -187,7 +189,14 @@ export function checkPrincipal(principal: unknown): asserts principal is Princip
 }
 
 function checkGrant(grant: unknown): void {
-  const { may, functions, keys } = record("a grant", grant);
+  const fields = record("a grant", grant);
+  const { may, functions, keys } = fields;
+  const blank = ["functions", "keys"].find((name) => name in fields && fields[name] === undefined);
+  if (blank !== undefined) {
+    throw invalid(
+      `a grant's ${blank} is undefined: write ${blank}: [] to cover none, or leave it out to cover all`,
+    );
+  }
   const isPermission = (name: unknown): boolean =>
     (permissions as readonly unknown[]).includes(name);
   if (!(Array.isArray(may) ? may : [may]).every(isPermission)) {

@@ -195,3 +195,26 @@ test("a secret works when bytes come from another realm, as under jsdom", async 
   encode.mock.restore();
   for (const auth of auths) assert.equal(await outcome(auth, sign(bytesOf(secret))), "ann");
 });
+
+test("a principal ends with its token, unless it names an expiry of its own", async () => {
+  const exp = inSeconds(60);
+  const token = await sign(bytesOf(secret), { exp });
+  const admit = (principal: unknown, clockTolerance?: number) => {
+    const auth = jwtAuth({ key: secret, audience: "app", clockTolerance, principal } as JwtOptions);
+    return Promise.resolve(auth({ token, headers: {}, remoteAddress: "" }));
+  };
+  const id = "ann";
+  const ending = { id, expiresAt: exp * 1_000 };
+  const frozen = Object.freeze({ id });
+  for (const principal of [frozen, { id, expiresAt: undefined }, Promise.resolve(frozen)])
+    assert.deepEqual(await admit(() => principal), ending);
+  assert.deepEqual(await admit(undefined), ending);
+  assert.deepEqual(await admit(() => frozen, 5), { id, expiresAt: (exp + 5) * 1_000 });
+  for (const expiresAt of [1, Infinity])
+    assert.deepEqual(await admit(() => ({ id, expiresAt })), { id, expiresAt });
+  assert.deepEqual(await admit(() => Object.create({ id, grants: [] }) as object), {
+    ...ending,
+    grants: [],
+  });
+  assert.equal(await admit(() => undefined), undefined);
+});

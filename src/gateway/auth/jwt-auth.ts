@@ -44,8 +44,9 @@ export interface JwtOptions<Exact extends ExactKeys = never> {
    */
   readonly clockTolerance?: number | undefined;
   /**
-   * Maps a verified token's claims to a principal. Return `undefined` to refuse the token.
-   * @default `sub` as the id, `grants` as the grants, and `exp` as the expiry
+   * Maps a verified token's claims to a principal. Return `undefined` to refuse the token. A
+   * principal without `expiresAt` expires with its token.
+   * @default `sub` as the id, and `grants` as the grants
    */
   readonly principal?: ((claims: JwtClaims) => Principal<Exact> | undefined) | undefined;
 }
@@ -71,7 +72,13 @@ export function jwtAuth(options: JwtOptions<ExactKeys>): Authenticate<ExactKeys>
   const key = checkJwtKey(options.key);
   const rules = rulesOf(options, key);
   const lateS = options.clockTolerance ?? 0;
-  const principal = options.principal ?? ((claims: JwtClaims) => principalOf(claims, lateS));
+  const principalOf = options.principal ?? defaultPrincipalOf;
+  const principal = async (claims: JwtClaims): Promise<Principal<ExactKeys> | undefined> => {
+    const expiresAt = (claims.exp! + lateS) * 1_000;
+    // In JavaScript, the application's function may be asynchronous.
+    const found = await Promise.resolve(principalOf(claims));
+    return found && withExpiry(found, expiresAt);
+  };
   const verified = new VerifiedTokens();
   let library: typeof jose | undefined;
   let verifier: Verifier | undefined;
@@ -153,7 +160,14 @@ function refusal(why: string): LatticeError {
   return new LatticeError("unauthenticated", `the token is refused: ${why}`);
 }
 
-function principalOf({ sub = "", exp, grants }: JwtClaims, lateS: number): Principal {
-  const principal = { id: sub, expiresAt: (exp! + lateS) * 1_000 };
-  return grants === undefined ? principal : { ...principal, grants: grants as readonly Grant[] };
+function defaultPrincipalOf({ sub = "", grants }: JwtClaims): Principal<ExactKeys> {
+  return grants === undefined ? { id: sub } : { id: sub, grants: grants as readonly Grant[] };
+}
+
+/** Returns the principal if it has an expiry, and otherwise a copy with this one. */
+function withExpiry(principal: Principal<ExactKeys>, expiresAt: number): Principal<ExactKeys> {
+  if (principal.expiresAt !== undefined) return principal;
+  // Spreading skips the getters of a class, and a principal without its grants may do more.
+  const { id, grants } = principal;
+  return { ...principal, id, ...(grants !== undefined && { grants }), expiresAt };
 }

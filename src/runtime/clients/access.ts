@@ -60,6 +60,7 @@ export class Access {
   /** The token that authenticates this node's own watches, here and on its peers. */
   readonly ownToken: string;
   readonly #peerTokens = new Map<NodeId, string>();
+  #hasWarnedOfGrants = false;
 
   constructor(
     authenticate: Authenticate | undefined,
@@ -99,6 +100,7 @@ export class Access {
       const principal = await this.#ask(this.#authenticate, credentials);
       if (principal === undefined) throw refusal(credentials);
       if (principal !== ofTests) checkPrincipal(principal);
+      if (principal.grants === undefined && "grants" in principal) this.#warnOfGrants(principal);
       if ((principal.expiresAt ?? Infinity) > this.#platform.clock.wallNow()) return principal;
       throw new LatticeError("unauthenticated", "these credentials have expired: get new ones");
     } catch (error) {
@@ -107,6 +109,20 @@ export class Access {
       this.#platform.logger.error("the function `auth` failed", { error });
       throw new LatticeError("unauthenticated", "who you are could not be found out");
     }
+  }
+
+  /**
+   * `grants: undefined` may be a failed lookup. It is not refused, because it is also the usual way
+   * to give ordinary users the default, as in `grants: isOperator ? [...] : undefined`.
+   */
+  #warnOfGrants({ id }: Principal): void {
+    if (this.#hasWarnedOfGrants) return;
+    this.#hasWarnedOfGrants = true;
+    this.#platform.logger.warn(
+      "`auth` returned grants: undefined, which allows calling, querying and watching everything: " +
+        "write grants: [] to allow nothing, or leave it out if you mean that",
+      { principal: id },
+    );
   }
 
   #tryAgain(error: unknown): LatticeError {
