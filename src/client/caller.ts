@@ -376,11 +376,23 @@ export class Caller implements CallOwner {
 
   /** Fails all unsent calls, because the cluster refused the client's credentials. */
   denied(error: LatticeError): void {
+    this.#fail(error, (call) => !call.isSent);
+  }
+
+  /** Fails all calls, so that none is sent or retried as the next user. */
+  userChanged(error: LatticeError): void {
+    this.#fail(error, () => true);
+  }
+
+  #fail(error: LatticeError, isMeant: (call: PendingCall) => boolean): void {
     // Newest first, or the end of an ordered call would send the next.
     for (const call of this.#engine.open().reverse()) {
-      if (call.isSent) continue;
+      if (!isMeant(call)) continue;
+      const indeterminate = call.attempts?.mayHaveRun === true || (call.isSent && !call.isQuery);
       this.#settle(call, false);
-      call.reject(withDetails(error, { indeterminate: call.attempts?.mayHaveRun === true }));
+      call.reject(
+        withDetails(error, { function: call.functionName, key: call.key, indeterminate }),
+      );
     }
   }
 

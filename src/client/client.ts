@@ -26,7 +26,13 @@ import { traced } from "../platform/traced-call.ts";
 import { partitionOf } from "../ring/partition.ts";
 import { RoutingTable } from "../routing/routing-table.ts";
 import type { Transport } from "../transport/transport.ts";
-import type { Message, RefusedMessage, TableMessage, WelcomeMessage } from "../wire/messages.ts";
+import {
+  principalProtocol,
+  type Message,
+  type RefusedMessage,
+  type TableMessage,
+  type WelcomeMessage,
+} from "../wire/messages.ts";
 import { catalogueEntry, encodeInput } from "./call-preparation.ts";
 import { Caller } from "./caller.ts";
 import { ClusterTime } from "./cluster-time.ts";
@@ -34,6 +40,7 @@ import type { LiveDocument } from "./documents/live-document.ts";
 import type { CopyStore } from "./documents/local-copy.ts";
 import type * as Documents from "./documents/open-document.ts";
 import { EventReader } from "./event-reader.ts";
+import { Identity, userChangedError, userOfToken, type User } from "./identity.ts";
 import { Presence, type ClientEvent, type ClientStatus } from "./presence.ts";
 import {
   checkConnectOptions,
@@ -85,12 +92,12 @@ export interface Client<F> extends Searcher<F>, AsyncDisposable {
    * @throws LatticeError `failed_precondition` unless connected with `session: true` or a token
    */
   token(): string;
-  /** Returns whether the client is connected to a node, for instance to show "offline". */
+  /** Returns whether the client is connected to a node, for instance to show "offline", and as whom. */
   status(): ClientStatus;
   /**
    * Events of the connection from this call on: `for await (const event of client.events())`. Ends
    * when the client is closed; leaving the loop unsubscribes. A slow reader gets only the newest
-   * event.
+   * event, and the newest `user-changed`.
    * @throws LatticeError `overloaded` if there are 64 readers already
    */
   events(): AsyncIterableIterator<ClientEvent>;
@@ -147,7 +154,7 @@ export async function connectWith<F>(
       : send(request);
   const source: HandleCallee = { call, watch, lacks };
   const client = {
-    ...searcherOf<F>(source),
+    ...searcherOf<F>(source, () => connection.boundToUser(call)),
     get: <N extends keyof F & string>(functionName: N, key: string) => {
       checkKey(key);
       return handleOf(source, functionName, key) as HandleOf<F, N>;
@@ -173,7 +180,8 @@ export async function loadDocuments(): Promise<typeof Documents> {
 
 export class Connection implements NodeLinksEvents {
   readonly presence: Presence;
-  readonly dependants = new Set<{ close(): Promise<void> }>();
+  readonly identity: Identity;
+  readonly dependants = new Set<Documents.Dependant>();
   readonly #settings: ConnectSettings;
   readonly platform: Platform;
   readonly table = new RoutingTable();
@@ -240,7 +248,8 @@ export class Connection implements NodeLinksEvents {
       aborts,
       watchesMax,
     });
-    this.presence = new Presence(platform, () => links.problem());
+    this.identity = new Identity(settings.hasFixedToken);
+    this.presence = new Presence(platform, this.identity, () => links.problem());
     this.#endLooks = onDoubt?.(() => {
       links.look();
     });
@@ -250,10 +259,18 @@ export class Connection implements NodeLinksEvents {
     return this.#call;
   }
 
+  /** Returns a `call` that fails once the user has changed, for work that takes several calls. */
+  boundToUser(call = this.#call): Caller["call"] {
+    const { user } = this.identity;
+    return (request) =>
+      user === this.identity.user ? call(request) : Promise.reject(userChangedError());
+  }
+
   readonly watch: HandleCallee["watch"] = (request) => {
     const watch = this.#watches.watch(request);
     if (request.query !== eventStream) return watch;
-    return { ...watch, [Symbol.asyncIterator]: () => new EventReader(this, request) };
+    const read = () => new EventReader({ call: this.boundToUser(), watch: this.watch }, request);
+    return { ...watch, [Symbol.asyncIterator]: read };
   };
 
   readonly syncWatches = (): Promise<unknown> => this.#watches.syncAll();
@@ -271,8 +288,17 @@ export class Connection implements NodeLinksEvents {
     encodeInput(catalogueEntry(this.table, functionName), operation, input);
   }
 
-  async open<F>(functionName: string, key: string, store?: CopyStore): Promise<LiveDocument<F>> {
-    return (await loadDocuments()).openDocument(this, functionName, key, store);
+  /** @param user the user who asked for the document, and whose copy `store` holds */
+  async open<F>(
+    functionName: string,
+    key: string,
+    store?: CopyStore,
+    user = this.identity.user,
+  ): Promise<LiveDocument<F>> {
+    const { openDocument } = await loadDocuments();
+    if (user === this.identity.user) return openDocument(this, functionName, key, store);
+    await store?.close();
+    throw userChangedError();
   }
 
   token(): string {
@@ -298,13 +324,32 @@ export class Connection implements NodeLinksEvents {
     });
   }
 
-  welcomed(link: NodeLink, welcome: WelcomeMessage): void {
+  welcomed(link: NodeLink, welcome: WelcomeMessage): boolean {
+    this.#checkCluster(link, welcome.cluster);
+    const verdict = this.identity.meet(userOf(link, welcome), this.links.isConnected);
+    if (verdict === "changed") this.#userChanged(link);
+    return verdict !== "unsure";
+  }
+
+  #checkCluster(link: NodeLink, cluster: string): void {
     // The name is pinned, because another cluster may later reuse a dead node's address.
-    this.#cluster ||= welcome.cluster;
-    if (welcome.cluster === this.#cluster) return;
-    const message = `it belongs to cluster "${welcome.cluster}", not to "${this.#cluster}"`;
+    this.#cluster ||= cluster;
+    if (cluster === this.#cluster) return;
+    const message = `it belongs to cluster "${cluster}", not to "${this.#cluster}"`;
     this.#misfits.set(link.address, message);
     throw new LatticeError("incompatible", message);
+  }
+
+  /** Ends all that the former user has begun, before the link of the new one can carry it. */
+  #userChanged(link: NodeLink): void {
+    const error = userChangedError();
+    const message = `the client's user is now ${this.identity.principal}`;
+    this.platform.logger.warn(message);
+    this.#caller.userChanged(error);
+    this.#watches.userChanged(error);
+    this.links.dropOthers(link);
+    this.presence.userChanged(message);
+    for (const dependant of [...this.dependants]) dependant.userChanged(error);
   }
 
   message(link: NodeLink, message: Message): void {
@@ -470,4 +515,10 @@ export class Connection implements NodeLinksEvents {
       });
     });
   }
+}
+
+/** Returns the user as whom a node has admitted a link. */
+function userOf({ token }: NodeLink, { protocol, principal }: WelcomeMessage): User {
+  if (principal !== undefined) return { ...userOfToken(token), id: principal };
+  return protocol < principalProtocol ? userOfToken(token) : {};
 }

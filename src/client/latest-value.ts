@@ -17,6 +17,8 @@ export class LatestValue<T> implements AsyncIterableIterator<T> {
   /** The values not read yet, oldest first. */
   readonly #unread: { readonly value: T; readonly bytes: number }[] = [];
   #unreadBytes = 0;
+  /** An unread value that is older than the others, and that they do not displace. */
+  #lasting: { readonly value: T } | undefined;
   #failure: { readonly error: unknown } | undefined;
   #isOver = false;
 
@@ -42,6 +44,19 @@ export class LatestValue<T> implements AsyncIterableIterator<T> {
     while (this.#unread.length > 1 && this.#unreadBytes > this.#roomBytes) this.#takeOldest();
   }
 
+  /** Delivers a value in place of all unread ones. Only another such value can displace it. */
+  pushLasting(value: T): void {
+    this.dropUnread();
+    if (this.#readers.length > 0) this.push(value);
+    else this.#lasting = { value };
+  }
+
+  dropUnread(): void {
+    this.#lasting = undefined;
+    this.#unread.length = 0;
+    this.#unreadBytes = 0;
+  }
+
   #takeOldest(): T {
     const { value, bytes } = this.#unread.shift()!;
     this.#unreadBytes -= bytes;
@@ -60,6 +75,9 @@ export class LatestValue<T> implements AsyncIterableIterator<T> {
   }
 
   next(): Promise<IteratorResult<T>> {
+    const lasting = this.#lasting;
+    this.#lasting = undefined;
+    if (lasting !== undefined) return Promise.resolve({ value: lasting.value, done: false });
     if (this.#unread.length > 0) return Promise.resolve({ value: this.#takeOldest(), done: false });
     const failure = this.#failure;
     if (failure !== undefined) {
@@ -71,7 +89,7 @@ export class LatestValue<T> implements AsyncIterableIterator<T> {
   }
 
   return(): Promise<IteratorResult<T>> {
-    this.#unread.length = 0;
+    this.dropUnread();
     this.end();
     this.#failure = undefined;
     return Promise.resolve({ value: undefined, done: true });

@@ -54,9 +54,9 @@ export interface LinkOwner {
   readonly direct: boolean;
   /**
    * Called when the node's welcome completes the handshake, so the link can carry calls. Throw to
-   * reject the node.
+   * reject the node, or return false to connect again at once.
    */
-  welcomed(link: NodeLink, welcome: WelcomeMessage): void;
+  welcomed(link: NodeLink, welcome: WelcomeMessage): boolean;
   message(link: NodeLink, message: Message): void;
   /**
    * Called when a link changes in a way that affects routing: it became ready, it is slow to open,
@@ -86,6 +86,8 @@ export class NodeLink {
   #isBlocked = false;
   #uncheckedBytes = 0;
   #refused: RefusedMessage | undefined;
+  /** The token that `auth` last gave for this link. */
+  token: string | undefined;
   /** The link's latest connection problem, for error messages; "" for none. */
   problem = "";
   /** Calls sent and not answered. */
@@ -188,6 +190,15 @@ export class NodeLink {
     this.#timer?.cancel();
     this.#channel = undefined;
     this.#state = "idle";
+    channel?.terminate();
+  }
+
+  /** Ends the connection or the attempt at one, so that it carries nothing from now on. */
+  drop(why: string): void {
+    this.abandon();
+    if (this.#state !== "ready") return;
+    const channel = this.#channel;
+    this.#ended(closeCodes.normal, { type: "lost", message: why });
     channel?.terminate();
   }
 
@@ -307,6 +318,7 @@ export class NodeLink {
       .then(auth)
       .then((token) => {
         if (channel === undefined || channel !== this.#channel) return;
+        this.token = token;
         if (hello !== undefined) channel.send(hello);
         const bytes = utf8Length(token);
         const takenBytes = hello === undefined ? 0 : channel.bufferedBytes;
@@ -354,7 +366,11 @@ export class NodeLink {
   #greeted(message: Message): void {
     if (message.type === "welcome") {
       try {
-        this.#owner.welcomed(this, message);
+        if (!this.#owner.welcomed(this, message)) {
+          this.abandon();
+          this.dial();
+          return;
+        }
       } catch (error) {
         this.problem = error instanceof Error ? error.message : String(error);
         this.#channel?.close(closeCodes.handshake, "refused by the client");

@@ -30,8 +30,8 @@ export interface NodeLinksOptions {
 }
 
 export interface NodeLinksEvents {
-  /** Called when a node has answered the hello. Throws to refuse the node. */
-  welcomed(link: NodeLink, welcome: WelcomeMessage): void;
+  /** Called when a node has answered the hello. It refuses the node as `LinkOwner` says. */
+  welcomed(link: NodeLink, welcome: WelcomeMessage): boolean;
   message(link: NodeLink, message: Message): void;
   /** Called when the available routes have changed, so that waiting calls can be routed again. */
   routesChanged(): void;
@@ -197,8 +197,14 @@ export class NodeLinks implements LinkOwner {
     for (const link of this.#byAddress.values()) link.terminate();
   }
 
-  welcomed(link: NodeLink, welcome: WelcomeMessage): void {
-    this.#options.events.welcomed(link, welcome);
+  /** Ends the connections of all links but one, because they are those of a former user. */
+  dropOthers(kept: NodeLink): void {
+    for (const link of this.#byAddress.values())
+      if (link !== kept) link.drop("the user has changed");
+  }
+
+  welcomed(link: NodeLink, welcome: WelcomeMessage): boolean {
+    return this.#options.events.welcomed(link, welcome);
   }
 
   message(link: NodeLink, message: Message): void {

@@ -1,10 +1,11 @@
 /**
- * Whether a client is connected to a node, for applications that show "offline". Short gaps of some
- * milliseconds, while a client switches nodes, are not reported.
+ * Whether a client is connected to a node, for applications that show "offline", and as whom. Short
+ * gaps of some milliseconds, while a client switches nodes, are not reported.
  */
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
 import type { Platform, Timer } from "../platform/platform.ts";
+import type { Identity } from "./identity.ts";
 import { LatestValue } from "./latest-value.ts";
 
 /** A client without a node for this long counts as disconnected. */
@@ -17,6 +18,11 @@ export interface ClientStatus {
    * client keeps looking for a node. Stays true while the client switches nodes.
    */
   readonly connected: boolean;
+  /**
+   * The id of the client's user, as functions see it. It is absent if the nodes have no `auth`.
+   * Nodes of 0.4.0 do not tell it, so it is then the `sub` of the token, if that is a JWT.
+   */
+  readonly principal?: string;
 }
 
 /**
@@ -26,10 +32,16 @@ export interface ClientStatus {
 export type ClientEvent =
   /** No node has answered for a second. `message` gives the reason, as far as it is known. */
   | { readonly type: "disconnected"; readonly at: number; readonly message: string }
-  | { readonly type: "connected"; readonly at: number };
+  | { readonly type: "connected"; readonly at: number }
+  /**
+   * A node has admitted the client as another user, whom `status()` names. The calls, watches and
+   * documents of the former user have ended with `unauthenticated`. `connected` follows.
+   */
+  | { readonly type: "user-changed"; readonly at: number; readonly message: string };
 
 export class Presence {
   readonly #platform: Pick<Platform, "clock" | "timers">;
+  readonly #identity: Identity;
   readonly #problem: () => string;
   readonly #readers = new Set<LatestValue<ClientEvent>>();
   #isConnected = false;
@@ -37,13 +49,19 @@ export class Presence {
   #timer: Timer | undefined;
 
   /** @param problem returns the reason why no node can be reached */
-  constructor(platform: Pick<Platform, "clock" | "timers">, problem: () => string) {
+  constructor(
+    platform: Pick<Platform, "clock" | "timers">,
+    identity: Identity,
+    problem: () => string,
+  ) {
     this.#platform = platform;
+    this.#identity = identity;
     this.#problem = problem;
   }
 
   get status(): ClientStatus {
-    return { connected: this.#isConnected };
+    const { principal } = this.#identity;
+    return { connected: this.#isConnected, ...(principal !== undefined && { principal }) };
   }
 
   /**
@@ -76,6 +94,13 @@ export class Presence {
         this.#become({ type: "disconnected", at: this.#now(), message: this.#problem() });
       });
     }
+  }
+
+  /** Tells readers of the new user, whose first link is about to open. */
+  userChanged(message: string): void {
+    this.#isConnected = false;
+    const event = { type: "user-changed", at: this.#now(), message } as const;
+    for (const reader of this.#readers) reader.pushLasting(event);
   }
 
   close(): void {

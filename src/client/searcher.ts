@@ -34,12 +34,15 @@ interface Search {
   readonly options: CallOptions;
 }
 
-export function searcherOf<F, I extends boolean = false>({
-  call,
-  watch,
-}: Pick<HandleCallee, "call" | "watch">): Searcher<F, I> {
-  const ask = (search: Search): Promise<unknown> =>
-    call({ key: "*", operation: searchOperation, ...search });
+/** @param bound returns the `call` for all the requests of one loop or one `queryMany` */
+export function searcherOf<F, I extends boolean = false>(
+  { call, watch }: Pick<HandleCallee, "call" | "watch">,
+  bound = () => call,
+): Searcher<F, I> {
+  const asker =
+    (send = bound()) =>
+    (search: Search): Promise<unknown> =>
+      send({ key: "*", operation: searchOperation, ...search });
 
   // The key only selects a node. Equal searches get the same key, so that they are evaluated once.
   const live = (search: Search) => () => {
@@ -49,7 +52,7 @@ export function searcherOf<F, I extends boolean = false>({
 
   const pending = (search: Search) =>
     Object.assign(
-      lazily(() => ask(search)),
+      lazily(() => asker()(search)),
       { watch: live(search) },
     );
 
@@ -58,6 +61,7 @@ export function searcherOf<F, I extends boolean = false>({
     told: { leftOut?: LeftOut | undefined } = {},
   ): AsyncIterable<unknown> => ({
     async *[Symbol.asyncIterator]() {
+      const ask = asker();
       let { options } = search.input;
       told.leftOut = undefined;
       for (let next: Promise<unknown> | undefined = ask(search); next !== undefined;) {
@@ -89,20 +93,17 @@ export function searcherOf<F, I extends boolean = false>({
     total(name: string, { where, ...options }: Options & { readonly where?: unknown } = {}) {
       return pending(searchOf("total", name, where, options));
     },
-    queryMany: (
+    queryMany(
       name: string,
       keys: unknown,
       ...[query, input, options]: [string, unknown, Options?]
-    ) =>
-      allResults(keys, (some) =>
-        ask(
-          reading(searchOf("queryMany", name, {}, options), "queryMany", {
-            keys: some,
-            query,
-            input,
-          }),
-        ),
-      ),
+    ) {
+      const ask = asker();
+      return allResults(keys, (some) => {
+        const search = searchOf("queryMany", name, {}, options);
+        return ask(reading(search, "queryMany", { keys: some, query, input }));
+      });
+    },
   };
   return searcher as unknown as Searcher<F, I>;
 }

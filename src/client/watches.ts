@@ -284,6 +284,12 @@ export class Watches {
     for (const session of [...this.#sessions.values()]) session.values.end({ error });
   }
 
+  /** Ends all watches with this error, without the values that their loops have not read yet. */
+  userChanged(error: LatticeError): void {
+    for (const { values } of this.#sessions.values()) values.dropUnread();
+    this.fail(error);
+  }
+
   /** Ends all watches; their loops end normally. */
   close(): void {
     this.#isClosed = true;

@@ -133,17 +133,17 @@ function useStable<S extends WatchStore<unknown>>(client: unknown, store: S): S 
 }
 
 function useWatchState<T>(
-  client: unknown,
+  client: Pick<Client<unknown>, "status"> | undefined,
   store: WatchStore<PagesState<T>>,
   { keepPrevious = false, initial }: WatchOptions<T> = {},
 ): PagesState<T> & WatchResult<T> {
   let state = useSyncExternalStore(store.subscribe, store.get, () => loading as PagesState<T>);
   const shown = useRef<Shown<T>>(undefined);
   const last = shown.current;
-  const now = { client, id: store.id, initial };
+  const now = { client, principal: client?.status().principal, id: store.id, initial };
   const seed = state.status === "loading" ? seedOf(now, last) : undefined;
   if (state.status === "loading" && state.value === undefined) {
-    const isKept = keepPrevious && seed === undefined && last?.client === client;
+    const isKept = keepPrevious && seed === undefined && isOfSameUser(now, last);
     state = { ...state, value: isKept ? last?.value : seed };
   }
   useInsertionEffect(() => {
@@ -158,6 +158,7 @@ function useWatchState<T>(
 /** One render of a component's watch. */
 interface Shown<T> {
   readonly client: unknown;
+  readonly principal: string | undefined;
   readonly id: string;
   readonly initial: T | undefined;
   /** The `initial` that belongs to this watch, while it is loading. */
@@ -165,10 +166,15 @@ interface Shown<T> {
   readonly value?: T | undefined;
 }
 
+function isOfSameUser<T>(now: Shown<T>, last: Shown<T> | undefined): boolean {
+  return last !== undefined && last.client === now.client && last.principal === now.principal;
+}
+
 /** An `initial` belongs to the watch that it came with or, without a client, to the next one. */
-function seedOf<T>({ client, id, initial }: Shown<T>, last: Shown<T> | undefined): T | undefined {
+function seedOf<T>(now: Shown<T>, last: Shown<T> | undefined): T | undefined {
+  const { client, id, initial } = now;
   if (last === undefined) return initial;
-  if (client && last.client === client && last.id === id) return last.seed;
+  if (client && isOfSameUser(now, last) && last.id === id) return last.seed;
   // An inline object is new in each render, so the contents decide.
   if (initial !== last.initial && JSON.stringify(initial) !== JSON.stringify(last.initial))
     return initial;

@@ -30,7 +30,7 @@ export function scopeOf<F>(given: Client<F> & { readonly [simulation]?: Simulati
   if (scope === undefined) {
     const { client, timers } = given[simulation] ?? { client: given, timers: realTimers };
     const watches = new Map<string, SharedWatch>();
-    scope = { client, timers, watches, calls: new Calls(watches, timers) };
+    scope = { client, timers, watches, calls: new Calls(client, watches, timers) };
     scopes.set(given, scope);
   }
   return scope;

@@ -58,7 +58,7 @@ export class SharedWatch {
   }
 
   /** Starts the watch, unless it is running. @param calls those that it may not include yet */
-  start(calls: ReadonlySet<OptimisticCall>): void {
+  start(calls: readonly OptimisticCall[]): void {
     if (this.#feed !== undefined) return;
     this.#feed = this.#options.open({
       value: (value, isLoadingMore = false) => {

@@ -147,7 +147,12 @@ export interface WelcomeMessage {
   readonly features: readonly string[];
   readonly cluster: string;
   readonly node: NodeIdentity;
+  /** The id as which `auth` has admitted a client. Never set it before `principalProtocol`. */
+  readonly principal?: string;
 }
+
+/** The first protocol version in which `welcome` tells a client who it is. */
+export const principalProtocol = 12;
 
 /** Gives a client the cluster time, which it needs to set the expiry of its calls. */
 export interface TimeMessage {

@@ -9,6 +9,9 @@ const log = defineFunction({
       entries.push(entry);
       return entries.length;
     },
+    sign({ state: { entries }, caller }, entry: string) {
+      entries.push(`${entry} as ${caller.principal}`);
+    },
     join: (ctx) => ctx.whileConnected("churn"),
     churn({ state: { body } }) {
       for (let n = 0; n < 3_000; n++) body.insert(0, "x");

@@ -1,6 +1,7 @@
 /** For how long kept calls are repeated: on virtual time, over a stand-in for a browser's storage. */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
+import { Identity } from "../../src/client/identity.ts";
 import { CallQueue, refusedMsMax } from "../../src/client/offline/call-queue.ts";
 import type { Database, KeptCall } from "../../src/client/offline/database.ts";
 import type { HandleCall } from "../../src/definition/calling/handle.ts";
@@ -35,7 +36,8 @@ function stage(t: TestContext, code: ErrorCode) {
   const links = { isConnected: true, hurry: () => undefined };
   const call = ({ operation }: HandleCall) =>
     operation === "first" ? Promise.reject(new LatticeError(code, "no")) : Promise.resolve("ran");
-  const sender = { platform: time.node("page"), links, call };
+  const identity = new Identity(false);
+  const sender = { platform: time.node("page"), links, identity, boundToUser: () => call };
   const settled: unknown[] = [];
   const load = async (forMs: number): Promise<void> => {
     const queue = new CallQueue(database, sender, {

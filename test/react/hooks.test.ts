@@ -261,7 +261,7 @@ test("a guess that throws or changes its value is logged, and its call is made",
   assert.equal(logged.splice(0).length, 2);
   stop();
   await cluster.advance(1);
-  assert.deepEqual([scopeOf(client).watches.size, scopeOf(client).calls.open.size], [0, 0]);
+  assert.deepEqual([scopeOf(client).watches.size, scopeOf(client).calls.open.length], [0, 0]);
 });
 
 test("a guess goes although its call changed nothing", async (t) => {

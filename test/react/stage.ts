@@ -7,6 +7,7 @@ import { compileFunction } from "node:vm";
 import { buildSync } from "esbuild";
 import { Window } from "happy-dom";
 import type { Client } from "../../src/entry/client.ts";
+import type { Authenticate } from "../../src/entry/node.ts";
 import { createTestCluster } from "../../src/entry/testing.ts";
 import { functions, type Functions } from "./functions.ts";
 import type * as Kit from "./kit.ts";
@@ -36,9 +37,9 @@ function load(major: number): typeof Kit {
 }
 
 /** The test fails if anything is left in `logged`, such as a warning of React. */
-export async function stage(t: TestContext, major = 19) {
+export async function stage(t: TestContext, major = 19, auth?: Authenticate) {
   const kit = kits.get(major) ?? load(major);
-  const cluster = await createTestCluster({ functions, partitions: 8 });
+  const cluster = await createTestCluster({ functions, partitions: 8, auth });
   const hooks = kit.createHooks<Functions>();
   const logged: unknown[][] = [];
   const roots: { unmount(): void }[] = [];

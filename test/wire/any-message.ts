@@ -277,7 +277,10 @@ const fields: Fields = {
     },
     { node: identity },
   ),
-  welcome: plain({ protocol: count, features: listOf(text), cluster: text, node: identity }),
+  welcome: record<Omit<MessageOf<"welcome">, "type">>(
+    { protocol: count, features: listOf(text), cluster: text, node: identity },
+    { principal: text },
+  ),
   refused: record<Omit<MessageOf<"refused">, "type">>(
     { code: fc.constantFrom("settings_mismatch", "same_node", "malformed"), message: text },
     { rememberedBoot: count },

@@ -30,7 +30,13 @@ export interface DocumentHost extends Pick<HandleCallee, "call"> {
   readonly presence: { readonly status: { readonly connected: boolean } };
   readonly isClosing: boolean;
   /** The open documents and other resources that the client closes before it closes itself. */
-  readonly dependants: Set<{ close(): Promise<void> }>;
+  readonly dependants: Set<Dependant>;
+}
+
+/** Something that lives on a client, and is told when the client closes or has another user. */
+export interface Dependant {
+  close(): Promise<void>;
+  userChanged(error: LatticeError): void;
 }
 
 const openMsMax = 30_000;
@@ -139,6 +145,11 @@ class OpenDocument {
     if (this.#host.presence.status.connected)
       await this.#until(() => this.isSaved, closeMsMax).catch(() => false);
     await this.#finish();
+  }
+
+  /** Closes the document at once, because its unsaved edits must not be sent as another user. */
+  userChanged(error: LatticeError): void {
+    void this.#finish(error);
   }
 
   /**

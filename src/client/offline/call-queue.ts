@@ -2,12 +2,14 @@
  * A stored queue of calls that survives closing the page. All tabs append to it, and the tab that
  * holds the lock sends the calls one by one. Each call has an idempotency key, so it may be resent
  * for as long as nodes remember the key. To enforce this limit, the time of the first attempt is
- * stored before the call is sent.
+ * stored before the call is sent. A tab sends only the calls of its own user: the others are kept
+ * until their users connect again.
  */
 import type { HandleCall, HandleCallee } from "../../definition/calling/handle.ts";
 import { LatticeError, type ErrorCode, type ErrorDetails } from "../../model/error.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Platform } from "../../platform/platform.ts";
+import type { Identity } from "../identity.ts";
 import {
   between,
   committed,
@@ -18,12 +20,20 @@ import {
 } from "./database.ts";
 import type { OfflineOptions, SettledCall } from "./offline-options.ts";
 
-export interface Sender extends Pick<HandleCallee, "call"> {
+export interface Sender {
   readonly platform: Platform;
+  readonly identity: Pick<Identity, "user" | "isConfirmed" | "mayBe">;
+  /** Returns a function that makes calls, and refuses them once the user has changed. */
+  boundToUser(): HandleCallee["call"];
   readonly links: { readonly isConnected: boolean; hurry(): void };
 }
 
 type Outcome = Pick<SettledCall, "value" | "error">;
+
+interface Waiting {
+  readonly isUserAssumed: boolean;
+  readonly settle: (outcome: Outcome) => void;
+}
 
 /**
  * A message between tabs: the outcome of the call `id`, or, without an id, news that a call was
@@ -58,11 +68,13 @@ export class CallQueue {
   readonly #sender: Sender;
   readonly #onSettled: OfflineOptions["onSettled"];
   readonly #tabs: InstanceType<typeof BroadcastChannel>;
-  readonly #waiting = new Map<string, (outcome: Outcome) => void>();
+  /** The calls whose promises are pending in this tab, by id. */
+  readonly #waiting = new Map<string, Waiting>();
   readonly #end = new AbortController();
   #attempt: { readonly sentAt: number; readonly end: AbortController } | undefined;
   #running: Promise<void> | undefined;
   #hasWork = false;
+  #hasToldOfOthers = false;
 
   constructor(database: Database, sender: Sender, { name, onSettled }: OfflineOptions) {
     this.#name = `${name} calls`;
@@ -74,20 +86,25 @@ export class CallQueue {
       const { id, value, error } = (event as { readonly data: Notice }).data;
       if (id === undefined) this.#wake();
       else
-        this.#waiting.get(id)?.(
-          error ? { error: new LatticeError(error.code, error.message, error) } : { value },
-        );
+        this.#waiting
+          .get(id)
+          ?.settle(
+            error ? { error: new LatticeError(error.code, error.message, error) } : { value },
+          );
     };
     this.#wake();
   }
 
   add(call: HandleCall): Promise<unknown> {
     const id = this.#sender.platform.ids.unique();
+    const { user, isConfirmed } = this.#sender.identity;
+    const isUserAssumed = !isConfirmed;
     return new Promise((resolve, reject) => {
-      this.#waiting.set(id, ({ value, error }) =>
-        error === undefined ? resolve(value) : reject(error),
-      );
-      this.#store({ id, call }).then(() => {
+      this.#waiting.set(id, {
+        isUserAssumed,
+        settle: ({ value, error }) => (error === undefined ? resolve(value) : reject(error)),
+      });
+      this.#store({ id, call, user, isUserAssumed }).then(() => {
         if (!this.#end.signal.aborted) this.#tabs.postMessage({} satisfies Notice);
         this.#wake();
       }, reject);
@@ -111,7 +128,17 @@ export class CallQueue {
     this.#tabs.close();
     const message = "the client was closed; the call is kept, and runs when another one connects";
     const error = new LatticeError("cancelled", message, { indeterminate: true });
-    for (const settle of this.#waiting.values()) settle({ error });
+    for (const { settle } of this.#waiting.values()) settle({ error });
+  }
+
+  /** Rejects the promises of the former user's calls, and looks for those of the new one. */
+  userChanged(): void {
+    const message =
+      "the client now has another user; the call is kept, and runs when its own user connects again";
+    const error = new LatticeError("unauthenticated", message, { indeterminate: true });
+    for (const { isUserAssumed, settle } of this.#waiting.values())
+      if (!isUserAssumed) settle({ error });
+    this.#wake();
   }
 
   #wake(): void {
@@ -138,14 +165,25 @@ export class CallQueue {
     this.#running = undefined;
   }
 
-  /** Sends stored calls in order, if this tab gets the lock. Returns whether the queue is empty. */
+  /** Sends stored calls in order, if this tab gets the lock. Returns whether none is left to send. */
   async #drain(): Promise<boolean> {
+    const { identity } = this.#sender;
     const release = await tryLock(this.#name);
+    const { user } = identity;
+    const send = this.#sender.boundToUser();
     try {
-      while (release !== undefined && !this.#end.signal.aborted) {
-        const kept = await this.#database.get("calls", between(0, Infinity));
+      for (let from = 0; release !== undefined && !this.#end.signal.aborted;) {
+        const kept = await this.#database.get("calls", between(from, Infinity));
+        if (user !== identity.user) break;
         if (kept === undefined) return true;
-        const outcome = await this.#send(kept);
+        from = kept.number! + 1;
+        const isOwn = identity.mayBe(kept.user);
+        if (!isOwn && kept.isUserAssumed !== true) {
+          this.#tellOfOthers();
+          continue;
+        }
+        if (!isOwn && !identity.isConfirmed) break;
+        const outcome = isOwn ? await this.#send(kept, send) : { error: ownerless(kept.call) };
         if (outcome === undefined) break;
         this.#report(kept, outcome);
         await this.#database.delete("calls", kept.number!);
@@ -158,9 +196,16 @@ export class CallQueue {
     }
   }
 
+  #tellOfOthers(): void {
+    if (this.#hasToldOfOthers) return;
+    this.#hasToldOfOthers = true;
+    this.#sender.platform.logger.warn("kept calls of another user wait until that user connects");
+  }
+
   /** Makes one attempt at a stored call. Returns `undefined` if it must be retried. */
-  async #send(kept: KeptCall): Promise<Outcome | undefined> {
-    const { platform, links } = this.#sender;
+  async #send(stored: KeptCall, send: HandleCallee["call"]): Promise<Outcome | undefined> {
+    const { platform, links, identity } = this.#sender;
+    const kept = { ...stored, user: identity.user, isUserAssumed: false };
     const { call, sentAt = platform.clock.wallNow() } = kept;
     if (this.#isForgotten(sentAt)) return { error: forgotten(call) };
     if (!links.isConnected) {
@@ -170,7 +215,7 @@ export class CallQueue {
     if (kept.sentAt === undefined) await this.#store({ ...kept, sentAt });
     const begunAt = platform.clock.now();
     try {
-      return { value: await this.#attemptOf(kept, sentAt) };
+      return { value: await this.#attemptOf(kept, sentAt, send) };
     } catch (thrown) {
       const error = thrown as LatticeError;
       if (!isPassing(error)) return { error };
@@ -185,7 +230,7 @@ export class CallQueue {
     }
   }
 
-  #attemptOf({ id, call }: KeptCall, sentAt: number): Promise<unknown> {
+  #attemptOf({ id, call }: KeptCall, sentAt: number, send: HandleCallee["call"]): Promise<unknown> {
     const { timers } = this.#sender.platform;
     const end = new AbortController();
     this.#attempt = { sentAt, end };
@@ -202,7 +247,7 @@ export class CallQueue {
       whenSplit: "refuse",
       signal: end.signal,
     } as const;
-    return this.#sender.call({ ...call, options }).finally(() => end.abort());
+    return send({ ...call, options }).finally(() => end.abort());
   }
 
   /**
@@ -230,7 +275,7 @@ export class CallQueue {
     const { value, error } = outcome;
     const told = error && Object.assign({ message: error.message }, error);
     this.#tabs.postMessage({ id, value, error: told } satisfies Notice);
-    this.#waiting.get(id)?.(outcome);
+    this.#waiting.get(id)?.settle(outcome);
   }
 
   #report({ id, call: { functionName, key, operation, input } }: KeptCall, outcome: Outcome): void {
@@ -257,10 +302,24 @@ function isPassing({ code, retryable, call }: LatticeError): boolean {
   );
 }
 
-function forgotten({ functionName, key, operation }: HandleCall): LatticeError {
+function forgotten(call: HandleCall): LatticeError {
   const what =
     "it was sent long ago and never answered; it may have taken effect: check before you repeat it";
-  return new LatticeError("indeterminate", `${functionName}/${key} ${operation}: ${what}`, {
+  return errorOf(call, "indeterminate", what);
+}
+
+/** The error for a call that either of two users may have made. */
+function ownerless(call: HandleCall): LatticeError {
+  const what = "it was made before the client knew its user, who has changed; the call did not run";
+  return errorOf(call, "unauthenticated", what);
+}
+
+function errorOf(
+  { functionName, key, operation }: HandleCall,
+  code: ErrorCode,
+  what: string,
+): LatticeError {
+  return new LatticeError(code, `${functionName}/${key} ${operation}: ${what}`, {
     function: functionName,
     key,
   });

@@ -4,19 +4,27 @@ import type { HandleCall } from "../../definition/calling/handle.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { TableMessage } from "../../wire/messages.ts";
 import type { CopyHead, CopyRecord } from "../documents/local-copy.ts";
+import type { User } from "../identity.ts";
 
-export interface KeptCall {
+/** A stored call or copy. Those of releases before 0.5.0 have no user until `storeUser` adds one. */
+interface Owned {
+  readonly user?: User;
+}
+
+export interface KeptCall extends Owned {
   /** The call's position in the queue, assigned by IndexedDB. */
   readonly number?: number;
   readonly id: string;
   readonly call: HandleCall;
+  /** Whether the call was made before any node had confirmed that `user` was the client's user. */
+  readonly isUserAssumed?: boolean;
   /** The wall-clock time of the first attempt that may have run, stored before it is sent. */
   readonly sentAt?: number | undefined;
   /** The total time spent on refused attempts of this call, including the pauses after them. */
   readonly refusedMs?: number;
 }
 
-export interface KeptCopy {
+export interface KeptCopy extends Owned {
   readonly id: string;
   readonly functionName: string;
   readonly key: string;
@@ -26,7 +34,8 @@ export interface KeptCopy {
 }
 
 interface Schema extends DBSchema {
-  cluster: { key: "table"; value: TableMessage };
+  /** The routing table, and the user who was last connected. */
+  cluster: { key: "table" | "user"; value: TableMessage | User };
   calls: { key: number; value: KeptCall };
   copies: {
     key: string;
@@ -75,6 +84,22 @@ export async function openDatabase(name: string): Promise<Database> {
       copies.createIndex("unsavedCount", "unsavedCount");
     },
   }).catch(storageFailed);
+}
+
+/** Stores who is connected. The first user of a store gets all that it holds without a user. */
+export async function storeUser(database: Database, user: User): Promise<void> {
+  const transaction = database.transaction(["cluster", "calls", "copies"], "readwrite");
+  const cluster = transaction.objectStore("cluster");
+  const claim = async (): Promise<void> => {
+    const isFirst = (await cluster.get("user")) === undefined;
+    await cluster.put(user, "user");
+    for (const name of isFirst ? (["calls", "copies"] as const) : []) {
+      const store = transaction.objectStore(name);
+      for (const kept of await store.getAll())
+        if ((kept.user?.id ?? kept.user?.subject) === undefined) await store.put({ ...kept, user });
+    }
+  };
+  await Promise.all([claim(), transaction.done]);
 }
 
 export function storageFailed(cause: unknown): never {

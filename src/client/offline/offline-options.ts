@@ -3,8 +3,8 @@ import type { LatticeError } from "../../model/error.ts";
 export interface OfflineOptions {
   /**
    * The name of the offline store. Clients of one origin with the same name share their calls and
-   * documents. Use one name per user and cluster, because a stored call is sent with the
-   * credentials in use at that time.
+   * documents. Use one name per user and cluster: a client that starts without a node may be unable
+   * to tell its user from the last one.
    */
   readonly name: string;
   /**

@@ -7,18 +7,28 @@ import { LatticeError } from "../../model/error.ts";
 import { pause } from "../../platform/pause.ts";
 import type { RoutingTable } from "../../routing/routing-table.ts";
 import type { Transport } from "../../transport/transport.ts";
+import type { TableMessage } from "../../wire/messages.ts";
+import type { Credentials } from "../connect-options.ts";
 import type { LiveDocument } from "../documents/live-document.ts";
 import type { CopyStore } from "../documents/local-copy.ts";
 import type { DocumentHost } from "../documents/open-document.ts";
+import type { Identity, User } from "../identity.ts";
 import { CallQueue, type Sender } from "./call-queue.ts";
-import { openDatabase, storageFailed, type Database, type KeptCopy } from "./database.ts";
+import {
+  openDatabase,
+  storageFailed,
+  storeUser,
+  type Database,
+  type KeptCopy,
+} from "./database.ts";
 import type { OfflineOptions } from "./offline-options.ts";
 import { StoredCopies } from "./stored-copies.ts";
 
 /** What offline mode needs of a client's connection. */
 export interface OfflineHost extends Sender, DocumentHost {
   readonly table: RoutingTable;
-  readonly links: Sender["links"] & { start(): void };
+  readonly identity: Identity;
+  readonly links: Sender["links"] & { readonly auth: Credentials | undefined; start(): void };
   opened(): Promise<void>;
   close(): Promise<void>;
   /**
@@ -26,7 +36,12 @@ export interface OfflineHost extends Sender, DocumentHost {
    * @throws LatticeError for an unknown function or an invalid input
    */
   check(call: HandleCall): void;
-  open<F>(functionName: string, key: string, store?: CopyStore): Promise<LiveDocument<F>>;
+  open<F>(
+    functionName: string,
+    key: string,
+    store: CopyStore | undefined,
+    user: User,
+  ): Promise<LiveDocument<F>>;
 }
 
 /** How long `connect` waits for a node before it starts from stored data. */
@@ -52,6 +67,8 @@ export class Offline {
   #copies!: StoredCopies;
   #calls: CallQueue | undefined;
   #storedFunctions: unknown;
+  /** The user as last stored by this client, in JSON. An unknown user is not worth storing. */
+  #storedUser = "{}";
   /**
    * The ids of locally stored documents whose edits could not be saved because of a non-retryable
    * error. They are skipped until the next page load.
@@ -99,20 +116,57 @@ export class Offline {
   async #start(host: OfflineHost): Promise<void> {
     const { table, links, platform } = (this.#host = host);
     this.#database = await openDatabase(this.#options.name);
-    this.#copies = new StoredCopies(this.#database, platform);
+    this.#copies = new StoredCopies(this.#database, platform, host.identity);
     host.dependants.add(this);
     const known = await this.#database.get("cluster", "table");
     if (known === undefined) await host.opened();
     else {
-      table.apply(known);
+      table.apply(known as TableMessage);
       links.start();
     }
     const until = platform.clock.now() + startMs;
     while (!links.isConnected && platform.clock.now() < until)
       await pause(platform.timers, startLookMs, this.#end.signal);
-    await this.#storeTable();
+    await this.#assumeUser();
+    await Promise.all([this.#storeTable(), this.#storeUser()]);
     this.#calls = new CallQueue(this.#database, host, this.#options);
     void this.#keepUp();
+  }
+
+  async #assumeUser(): Promise<void> {
+    const { identity } = this.#host;
+    const last = ((await this.#database.get("cluster", "user")) ?? {}) as User;
+    const canTokenTell = !identity.isConfirmed && last.subject !== undefined;
+    identity.assume(last, canTokenTell ? await this.#tokenSoon() : undefined);
+  }
+
+  /** Returns the client's token, unless `auth` fails or is slow, as it may be without a network. */
+  async #tokenSoon(): Promise<string | undefined> {
+    const { links, platform } = this.#host;
+    const end = new AbortController();
+    const late = pause(platform.timers, startMs, end.signal).then(() => undefined);
+    try {
+      return await Promise.race([links.auth?.(), late]);
+    } catch {
+      return undefined;
+    } finally {
+      end.abort();
+    }
+  }
+
+  userChanged(): void {
+    this.#calls?.userChanged();
+    this.#storeUser().catch((error: unknown) => {
+      this.#host.platform.logger.error("the user could not be stored in the browser", { error });
+    });
+  }
+
+  async #storeUser(): Promise<void> {
+    const { user, isConfirmed } = this.#host.identity;
+    const text = JSON.stringify(user);
+    if (!isConfirmed || text === this.#storedUser) return;
+    await storeUser(this.#database, user);
+    this.#storedUser = text;
   }
 
   /**
@@ -130,10 +184,11 @@ export class Offline {
   };
 
   async open<F>(functionName: string, key: string): Promise<LiveDocument<F>> {
+    const { user } = this.#host.identity;
     const store = this.#host.isClosing
       ? undefined
       : await this.#copies.take(functionName, key).catch(storageFailed);
-    return this.#host.open(functionName, key, store);
+    return this.#host.open(functionName, key, store, user);
   }
 
   async close(): Promise<void> {
@@ -151,9 +206,11 @@ export class Offline {
       await pause(platform.timers, upkeepMs, signal);
       if (signal.aborted) return;
       if (!links.isConnected) continue;
-      await Promise.all([this.#storeTable(), this.#saveLeftOver()]).catch((error: unknown) => {
-        if (!signal.aborted) platform.logger.warn("kept edits could not be saved", { error });
-      });
+      await Promise.all([this.#storeTable(), this.#storeUser(), this.#saveLeftOver()]).catch(
+        (error: unknown) => {
+          if (!signal.aborted) platform.logger.warn("kept edits could not be saved", { error });
+        },
+      );
     }
   }
 
@@ -176,22 +233,25 @@ export class Offline {
     );
   }
 
-  /** Sends the unsaved edits of stored documents that no tab has open. */
+  /** Sends the user's unsaved edits of stored documents that no tab has open. */
   async #saveLeftOver(): Promise<void> {
+    const { identity } = this.#host;
+    const { user } = identity;
     for (const copy of await this.#copies.unsaved()) {
       const store = this.#givenUp.has(copy.id) ? undefined : await this.#copies.tryTake(copy);
       if (store === undefined) continue;
-      await this.#save(copy, store).catch((error: unknown) => {
+      await this.#save(copy, store, user).catch((error: unknown) => {
+        if (user !== identity.user) return;
         if (!(error as LatticeError).retryable) this.#givenUp.add(copy.id);
         throw error;
       });
     }
   }
 
-  async #save({ functionName, key }: KeptCopy, store: CopyStore): Promise<void> {
+  async #save({ functionName, key }: KeptCopy, store: CopyStore, user: User): Promise<void> {
     const { platform, links } = this.#host;
     const { signal } = this.#end;
-    const document = await this.#host.open(functionName, key, store);
+    const document = await this.#host.open(functionName, key, store, user);
     document.on("refused", (reason) =>
       platform.logger.warn("a kept edit was refused", { functionName, key, reason }),
     );

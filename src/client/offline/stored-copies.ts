@@ -1,13 +1,14 @@
 /**
  * Stores copies of documents in IndexedDB. Each browser tab locks a copy of its own. If two tabs
  * shared the same unsaved edits, both would merge them into a fresh document, which would duplicate
- * them.
+ * them. A client sees only the copies of its user.
  */
 import type { Platform } from "../../platform/platform.ts";
 import { LocalCopy, type CopyRecord, type CopyStore } from "../documents/local-copy.ts";
+import type { Identity } from "../identity.ts";
 import { between, committed, tryLock, type Database, type KeptCopy } from "./database.ts";
 
-type CopyName = Pick<KeptCopy, "id" | "functionName" | "key">;
+type CopyName = Pick<KeptCopy, "id" | "functionName" | "key" | "user">;
 
 /** How long to wait for a copy's lock, which a reloading page holds for a moment. */
 const reloadMs = 300;
@@ -15,8 +16,10 @@ const reloadMs = 300;
 export class StoredCopies {
   readonly #database: Database;
   readonly #platform: Platform;
+  readonly #identity: Identity;
 
-  constructor(database: Database, platform: Platform) {
+  constructor(database: Database, platform: Platform, identity: Identity) {
+    this.#identity = identity;
     this.#database = database;
     this.#platform = platform;
   }
@@ -26,7 +29,10 @@ export class StoredCopies {
    * all are locked, creates a new copy from one of them, without its unsaved edits.
    */
   async take(functionName: string, key: string): Promise<CopyStore> {
-    const copies = await this.#database.getAllFromIndex("copies", "entity", [functionName, key]);
+    const { user } = this.#identity;
+    const copies = this.#own(
+      await this.#database.getAllFromIndex("copies", "entity", [functionName, key]),
+    );
     copies.sort(
       (a, b) => Math.sign(b.unsavedCount) - Math.sign(a.unsavedCount) || b.writtenAt - a.writtenAt,
     );
@@ -40,13 +46,23 @@ export class StoredCopies {
     const records =
       latest === undefined ? await this.#blank(functionName) : savedOf(await this.#read(latest.id));
     return {
-      ...(await this.tryTake({ id: this.#platform.ids.unique(), functionName, key }))!,
+      ...(await this.tryTake({ id: this.#platform.ids.unique(), functionName, key, user }))!,
       records,
     };
   }
 
-  unsaved(): Promise<readonly KeptCopy[]> {
-    return this.#database.getAllFromIndex("copies", "unsavedCount", between(1, Infinity));
+  async unsaved(): Promise<readonly KeptCopy[]> {
+    return this.#own(
+      await this.#database.getAllFromIndex("copies", "unsavedCount", between(1, Infinity)),
+    );
+  }
+
+  /** Picks the current user's copies. One that has no user yet gets this one when it is written. */
+  #own(copies: readonly KeptCopy[]): KeptCopy[] {
+    const { user } = this.#identity;
+    return copies
+      .filter((copy) => this.#identity.mayBe(copy.user))
+      .map((copy) => ({ ...copy, user }));
   }
 
   async tryTake(name: CopyName): Promise<CopyStore | undefined> {

@@ -90,12 +90,12 @@ export function jwtAuth(options: JwtOptions<ExactKeys>): Authenticate<ExactKeys>
       const keys = verifier.currentKeys();
       const known = verified.claimsOf(token, keys);
       if (known !== undefined && isValidNow(known, rules.clockTolerance, lateS))
-        return principal(known);
+        return await principal(known);
       const { payload } = await verifier.verify(token, rules);
       // `jose` applies one tolerance to both `nbf` and `exp`, so `exp` is checked again.
       if (payload.exp! + lateS <= wallNow() / 1_000) throw refusal("it has expired");
       verified.add(token, keys, payload);
-      return principal(payload);
+      return await principal(payload);
     } catch (error) {
       if (!(error instanceof library.errors.JOSEError)) throw error;
       if (error instanceof library.errors.JWTClaimValidationFailed && error.claim === "nbf") {

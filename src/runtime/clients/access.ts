@@ -100,7 +100,7 @@ export class Access {
       const principal = await this.#ask(this.#authenticate, credentials);
       if (principal === undefined) throw refusal(credentials);
       if (principal !== ofTests) checkPrincipal(principal);
-      if (principal.grants === undefined && "grants" in principal) this.#warnOfGrants(principal);
+      this.#warnOfMissingGrants(principal);
       if ((principal.expiresAt ?? Infinity) > this.#platform.clock.wallNow()) return principal;
       throw new LatticeError("unauthenticated", "these credentials have expired: get new ones");
     } catch (error) {
@@ -115,13 +115,14 @@ export class Access {
    * `grants: undefined` may be a failed lookup. It is not refused, because it is also the usual way
    * to give ordinary users the default, as in `grants: isOperator ? [...] : undefined`.
    */
-  #warnOfGrants({ id }: Principal): void {
-    if (this.#hasWarnedOfGrants) return;
+  #warnOfMissingGrants(principal: Principal): void {
+    const isMissing = "grants" in principal && principal.grants === undefined;
+    if (!isMissing || this.#hasWarnedOfGrants) return;
     this.#hasWarnedOfGrants = true;
     this.#platform.logger.warn(
       "`auth` returned grants: undefined, which allows calling, querying and watching everything: " +
         "write grants: [] to allow nothing, or leave it out if you mean that",
-      { principal: id },
+      { principal: principal.id },
     );
   }
 

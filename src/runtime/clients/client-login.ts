@@ -98,9 +98,9 @@ export class ClientLogin implements MessageHandlers {
   }
 
   #known(principal: Principal): void {
-    // Watches are checked only when they begin. A client that connects again begins them anew.
-    if (this.#principal !== undefined && !mayKeepWatches(this.#principal, principal)) {
-      this.#refuse(new LatticeError("unavailable", "your grants have changed: connect again"));
+    const change = this.#principal && changeBetween(this.#principal, principal);
+    if (change !== undefined) {
+      this.#refuse(new LatticeError("unavailable", `${change}: connect again`));
       return;
     }
     this.#principal = principal;
@@ -143,7 +143,13 @@ export class ClientLogin implements MessageHandlers {
   }
 }
 
-function mayKeepWatches(before: Principal, after: Principal): boolean {
+/**
+ * Describes why a connection cannot go on with renewed credentials, if so. A connection has one user
+ * for life, and its watches are checked only when they begin.
+ */
+function changeBetween(before: Principal, after: Principal): string | undefined {
+  if (before.id !== after.id) return "your new credentials are those of another user";
   const forWatches = ["watch", "list", "observe", "operate"] as const;
-  return before.id === after.id && forWatches.every((may) => keepsPermission(before, after, may));
+  const isKept = forWatches.every((may) => keepsPermission(before, after, may));
+  return isKept ? undefined : "your grants have changed";
 }

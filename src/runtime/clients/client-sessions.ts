@@ -14,6 +14,7 @@ import { encodeTable, type EncodedTable } from "../../wire/codecs/encoded-table.
 import {
   callerFeature,
   credentialsFeature,
+  principalProtocol,
   stayingFeature,
   type HelloMessage,
   type Message,
@@ -183,7 +184,9 @@ export class ClientSessions {
     made?.(session);
     this.#sessions.set(link, session);
     this.#file(session, (others) => [...others, session]);
-    channel.send(this.#options.welcome(hello));
+    const welcome = this.#options.welcome(hello);
+    const isTold = principal.id !== "" && welcome.protocol >= principalProtocol;
+    channel.send(isTold ? { ...welcome, principal: principal.id } : welcome);
     channel.become({ incoming: "from-client", outgoing: "to-client" });
     // A node that has just started may not know the cluster's time yet, and the client may.
     if (channel.protocol >= 8 && calls.knowsTime) {

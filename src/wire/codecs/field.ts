@@ -214,6 +214,17 @@ export function optional<T>(of: Field<T>): Field<T | undefined> {
   };
 }
 
+/** A codec for the last field of a message, which takes no bytes if it is `undefined`. */
+export function trailing<T>(of: Field<T>): Field<T | undefined> {
+  return {
+    bytesMin: 0,
+    write(to, value) {
+      if (value !== undefined) of.write(to, value);
+    },
+    read: (from) => (from.bytes.remaining > 0 ? of.read(from) : undefined),
+  };
+}
+
 /**
  * A codec for a field added in protocol version `protocol`. With an older peer, it writes nothing
  * and reads as `before`. For an optional property, use `{ absent: since(8, optional(…), undefined)

@@ -1,6 +1,6 @@
 /**
  * The wire format of the handshake messages, which is the same in all protocol versions (see
- * `link-codec.ts`).
+ * `link-codec.ts`). Only a `welcome` may end with more, because it knows its reader's version.
  */
 import {
   absent,
@@ -10,6 +10,7 @@ import {
   prose,
   struct,
   text,
+  trailing,
   varint,
   type Field,
   type FieldsOf,
@@ -29,6 +30,8 @@ const featuresMax = 64;
 const featureBytesMax = 64;
 const clusterBytesMax = 384;
 const zoneBytesMax = 512;
+/** The wire limit for a principal's id: 256 characters of 3 bytes. */
+const principalBytesMax = 768;
 
 const features = list(text(featureBytesMax), featuresMax);
 const cluster = text(clusterBytesMax);
@@ -62,6 +65,7 @@ export const welcomeFields: FieldsOf<Omit<WelcomeMessage, "type">> = {
   features,
   cluster,
   node: identity,
+  principal: { absent: trailing(text(principalBytesMax)) },
 };
 
 export const refusedFields: FieldsOf<Omit<RefusedMessage, "type">> = {

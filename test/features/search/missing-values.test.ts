@@ -21,7 +21,7 @@ const emptied = [
 const allRefused = emptied.flatMap(() => ["invalid_argument", "invalid_argument"]);
 
 /** Runs both kinds of search with each of the conditions, and returns the codes of their errors. */
-async function refusals(search: Pick<Required<FunctionSearcher>, "find" | "total">) {
+async function refusals(search: FunctionSearcher) {
   const codeOf = async (run: () => PromiseLike<unknown>): Promise<string> => {
     try {
       return JSON.stringify(await run());

@@ -1,0 +1,90 @@
+/**
+ * Keeps track of the user for whom a client acts. Each connection is authenticated anew, and by
+ * then `auth` or a cookie may stand for somebody else.
+ */
+import { LatticeError } from "../model/error.ts";
+
+/** What a client knows about a user. It may know nothing, for instance if nodes have no `auth`. */
+export interface User {
+  /** The principal's id, which nodes tell from protocol 12 on. */
+  readonly id?: string;
+  /** The `sub` of the user's token, if that is a JWT. It stands in where the id is unknown. */
+  readonly subject?: string;
+}
+
+/** If this many connections in a row each have another user, ids do not stand for people. */
+const strangersMax = 3;
+
+export class Identity {
+  /** The current user. The object gains what is learned later, and is replaced only by a change. */
+  user: User = {};
+  /** Whether a node has welcomed the client. Until then, `user` is only what was stored offline. */
+  isConfirmed = false;
+  readonly #hasFixedToken: boolean;
+  /** The other users as whom the latest connections were welcomed, beside an open one. */
+  #strangers: User[] = [];
+
+  constructor(hasFixedToken: boolean) {
+    this.#hasFixedToken = hasFixedToken;
+  }
+
+  /** The name of the current user, if it is known. */
+  get principal(): string | undefined {
+    return this.user.id ?? this.user.subject;
+  }
+
+  /**
+   * Takes note of the user of a new connection. Beside an open connection, another user counts only
+   * when seen twice, because some applications make up a guest's id for each connection.
+   * @returns `unsure` if the connection must be opened again
+   */
+  meet(user: User, isConnected: boolean): "kept" | "changed" | "unsure" {
+    this.isConfirmed = true;
+    const isKept = this.mayBe(user);
+    if (!isKept && isConnected) {
+      // Nodes may name one token's user differently while a new `auth` is rolled out.
+      if (this.#hasFixedToken) return "kept";
+      if (!this.#strangers.some((stranger) => isSameUser(stranger, user))) {
+        if (this.#strangers.length + 1 === strangersMax) return "kept";
+        this.#strangers.push(user);
+        return "unsure";
+      }
+    }
+    this.#strangers = [];
+    this.user = isKept ? Object.assign(this.user, user) : user;
+    return isKept ? "kept" : "changed";
+  }
+
+  /** Whether this is the current user, as far as is known. */
+  mayBe(user: User = {}): boolean {
+    return isSameUser(this.user, user);
+  }
+
+  /** Takes the user to be the `last` one of an offline store, unless a node or a token names another. */
+  assume(last: User, token: string | undefined): void {
+    if (!this.isConfirmed) Object.assign(this.user, userOfToken(token));
+    if (this.mayBe(last)) Object.assign(this.user, { ...last, ...this.user });
+  }
+}
+
+function isSameUser(a: User, b: User): boolean {
+  if (a.id !== undefined && b.id !== undefined) return a.id === b.id;
+  return a.subject === undefined || b.subject === undefined || a.subject === b.subject;
+}
+
+/** Returns what a token says about its user. It is not verified, and never decides about access. */
+export function userOfToken(token = ""): User {
+  try {
+    const claims = atob(token.split(".")[1]!.replaceAll("-", "+").replaceAll("_", "/"));
+    const { sub } = JSON.parse(claims) as { readonly sub?: unknown };
+    return typeof sub === "string" ? { subject: sub } : {};
+  } catch {
+    return {};
+  }
+}
+
+/** The error that ends the calls, watches and documents of a client's former user. */
+export function userChangedError(): LatticeError {
+  const message = "the client now has another user, for whom this was not meant";
+  return new LatticeError("unauthenticated", message);
+}

@@ -1,0 +1,68 @@
+/** What hooks and stores do when their client gets another user. */
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { callStore, watchStore } from "../../src/entry/stores.ts";
+import { pause } from "../../src/platform/pause.ts";
+import { stage } from "./stage.ts";
+
+async function signedIn(t: TestContext) {
+  const all = await stage(t, 19, ({ token = "" }) => ({ id: token }));
+  const { cluster } = all;
+  let user = "ann";
+  const client = await cluster.connect({ auth: () => user, direct: false });
+  const becomeBob = (): void => {
+    user = "bob";
+    for (const { id } of cluster.nodes) cluster.network.reset("client-2", id);
+  };
+  return { ...all, client, becomeBob };
+}
+
+test("a watch ends at a change of user, and its value is not kept for the next", async (t) => {
+  const { mount, useWatch, useConnection, cluster, client, becomeBob } = await signedIn(t);
+  await client.get("log", "ann").append("Ann's");
+  const view = mount(() => {
+    const { principal } = useConnection();
+    const own = useWatch((client) => principal && client.get("log", principal).watch("read"), {
+      keepPrevious: true,
+    });
+    return { principal, own, fixed: useWatch((client) => client.get("log", "a").watch("read")) };
+  });
+  view.render(client);
+  await cluster.advance(100);
+  assert.equal(view.now().own.value, "Ann's");
+  // React renders the error and the new user at once.
+  becomeBob();
+  await cluster.advance(2_000);
+  const asBob = view.renders.filter(({ principal }) => principal === "bob");
+  assert.deepEqual(new Set(asBob.map(({ own }) => own.value)), new Set([undefined, ""]));
+  assert.equal(view.now().fixed.error?.code, "unauthenticated");
+  view.now().fixed.retry();
+  await cluster.advance(100);
+  assert.equal(view.now().fixed.status, "live");
+});
+
+test("a call that a store holds back is not sent as the next user", async (t) => {
+  const { cluster, client, becomeBob } = await signedIn(t);
+  const log = watchStore(client, (client) => client.get("log", "a").watch("read"));
+  t.after(log.subscribe(() => {}));
+  await cluster.advance(100);
+  const sent: string[] = [];
+  const write = (text: string, delayMs = 0) =>
+    callStore(client).call(
+      async (client) => {
+        sent.push(`${text} as ${client.status().principal}`);
+        if (delayMs > 0) await pause(cluster.time.timers, delayMs);
+        return client.get("log", "a").append(text);
+      },
+      (guess) => guess.updateAll("log", "read", (before) => before + text),
+    );
+  // Behind a slow call and five quick ones, the store pauses.
+  void write("slow", 20_000);
+  for (const text of "12345") void write(text);
+  await cluster.advance(200);
+  const held = write("held");
+  becomeBob();
+  await cluster.advance(3_000);
+  await assert.rejects(held, { code: "unauthenticated" });
+  assert.equal(sent.at(-1), "5 as ann");
+});
