@@ -35,6 +35,7 @@ import { LatticeError } from "../model/error.ts";
 import { EnvelopeDraft } from "./drafts/envelope-draft.ts";
 import { expiryTimerId, expiryValue } from "./envelope/expiry.ts";
 import { Feed, type StoredEvent } from "./envelope/feed.ts";
+import { isHousekeeping, isRewriting, neverChanged } from "./housekeeping.ts";
 import {
   authorsField,
   claimsField,
@@ -49,7 +50,7 @@ import {
 import { failedTaskRecords, scalarBytesOf } from "./envelope/failed-task-records.ts";
 import { TaskRecords, taskRecordsBytes } from "./envelope/task-records.ts";
 import type { EndedCall } from "./envelope/call-record.ts";
-import type { EndOperation, Path } from "./operation.ts";
+import type { EndOperation, Operation, Path } from "./operation.ts";
 import { OperationList } from "./drafts/operation-list.ts";
 import { historyBytesDefault, type HistoryRule } from "./documents/fresh-document.ts";
 import { documentIdOf, documentOf } from "./documents/refit.ts";
@@ -156,6 +157,8 @@ export class Draft<S extends Shape = Shape> {
   #broughtUpTo: Value | undefined;
   /** How many bytes that run has added to the tables. */
   #broughtUpBytes = 0;
+  /** Whether that run has written to a field. `Scope.isWritten` then tells only of the handler. */
+  #hasBroughtUpFields = false;
   #fields: FieldDrafts | undefined;
   #live: Live<S> | undefined;
   #view: View<S> | undefined;
@@ -191,7 +194,8 @@ export class Draft<S extends Shape = Shape> {
 
   /** Whether this turn has written to the state, deleted it, sent a call or emitted an event. */
   get hasChanges(): boolean {
-    return this.#scope.isWritten || this.#scope.isDeleted || this.hasOutput;
+    const { isWritten, isDeleted } = this.#scope;
+    return isWritten || isDeleted || this.#hasBroughtUpFields || this.hasOutput;
   }
 
   /** Whether this turn has sent a call or emitted an event. */
@@ -228,7 +232,7 @@ export class Draft<S extends Shape = Shape> {
     return !isTermWriter(this.#scope.writer);
   }
 
-  /** The timestamp of this turn's commit. */
+  /** The timestamp of this turn's commit, unless that is only housekeeping (`housekeeping.ts`). */
   get hybridTime(): HybridTime {
     return this.#hybridTime;
   }
@@ -313,6 +317,8 @@ export class Draft<S extends Shape = Shape> {
     this.#scope.tableBudget.allowMigration();
     migrate();
     this.#broughtUpBytes = this.tableGrowth();
+    this.#hasBroughtUpFields = this.#scope.isWritten;
+    this.#scope.isWritten = false;
   }
 
   /** Sets the entity's expiry time, in milliseconds since the epoch. `Infinity` means never. */
@@ -649,6 +655,7 @@ export class Draft<S extends Shape = Shape> {
     if (entity.context.writerCount >= retireAt) this.#collectRetirement(retireAt);
     const operations = gathered.take();
     if (this.#migration !== undefined) operations.unshift(this.#migration.operation);
+    this.#keepTimeOfHousekeeping(operations, incarnation, hasContent);
     const id = { entity: entity.name, writer, sequence };
     const body = { incarnation, hybridTime: this.#hybridTime, operations, begins };
     const commit = new StateCommit(id, body, this.#scope.document?.working);
@@ -663,6 +670,24 @@ export class Draft<S extends Shape = Shape> {
 
   get #isMigrated(): boolean {
     return this.#migration !== undefined || this.#broughtUpTo !== undefined;
+  }
+
+  /** Gives a commit of housekeeping the entity's timestamp, except on a fork, whose merge needs its own. */
+  #keepTimeOfHousekeeping(
+    operations: readonly Operation[],
+    incarnation: number,
+    hasContent: boolean,
+  ): void {
+    const isRewrite = this.#isCompaction || (this.#hasBroughtUpFields && !this.#scope.isWritten);
+    if (!operations.every(isRewrite ? isRewriting : isHousekeeping)) return;
+    const { entity } = this;
+    const createsOrDeletes = incarnation !== this.#incarnation || (hasContent && entity.isBlank);
+    if (createsOrDeletes || this.#whole !== undefined || this.isFork) return;
+    this.#hybridTime = Math.max(entity.hybridTime, neverChanged);
+  }
+
+  get #isCompaction(): boolean {
+    return this.#scope.document?.compacts === "if it pays";
   }
 
   #historyRule(upkeep: Upkeep): HistoryRule {
@@ -752,7 +777,7 @@ export class Draft<S extends Shape = Shape> {
 
   #renewExpiry(): void {
     // Compaction does not count as using the entity.
-    if (this.#scope.document?.compacts === "if it pays") return;
+    if (this.#isCompaction) return;
     if (this.#whole !== undefined && this.#bringsExpiry(this.#whole)) return;
     const { entity, isBlank } = this.#scope;
     const present = isBlank ? 0 : (entity.expireAt ?? 0);

@@ -456,7 +456,7 @@ export class Entity implements EntityParts {
     return Math.floor(this.incarnation / 2);
   }
 
-  /** The timestamp of the entity's newest commit. */
+  /** The timestamp of the entity's newest change. Housekeeping does not raise it. */
   get hybridTime(): HybridTime {
     return joinHalves(this.#timeHigh, this.#timeLow);
   }

@@ -59,7 +59,7 @@ export interface WholeState {
    * The Yjs updates of the entity's document. Unlike plain text fields, they preserve its history.
    */
   readonly document?: readonly Uint8Array[];
-  /** The timestamp of the state's newest commit, or 0 if it is unknown. */
+  /** The timestamp of the state's newest change, or 0 if it is unknown. */
   readonly changedAt: HybridTime;
   /**
    * The keys of the fields that this state replaces. Other fields keep their values, except

@@ -3,6 +3,7 @@
  * never overwrites a later change, so it is safe to repeat without deduplication.
  */
 import { decodeValue } from "../../codec/value-bytes.ts";
+import { expireOperation } from "../../definition/expiry.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
@@ -75,15 +76,41 @@ export function adoptionOperation(
     if (input.isOnlyIfEmpty === true && isTaken && !entity.isReserved) return "later";
     try {
       const state = replacingExpired(input.state, entity, services);
-      const adoption = adoptState(draft, state, input);
+      const { isDryRun, load } = input;
+      const before = isTaken ? input.before : cutoffForAbsent(turn, input, services);
+      const adoption = adoptState(draft, state, { before, isDryRun, load });
       if (adoption !== "written") return adoption;
-      if (!input.isDryRun && input.load?.isLast !== false) finish(turn, input);
+      if (!isDryRun && load?.isLast !== false) finish(turn, input);
       return secureClaims(turn, services, state, input);
     } catch (error) {
       throw error instanceof LatticeError ? turn.refuse(error) : error;
     }
   };
   return draftOperation(services.registry, adopt, { mayCreate: true });
+}
+
+/**
+ * `AdoptInput.before` for a key that does not exist. An undated state creates it, however recently it
+ * was deleted or has expired.
+ * @throws LatticeError `unavailable` until the `onExpire` of an expired key has seen its old state
+ */
+function cutoffForAbsent(
+  { operation, name, draft }: Turn,
+  { state, before, isDryRun }: AdoptInput,
+  { expiryNow }: Runtime,
+): HybridTime {
+  if (state.changedAt > 0 || !isLive(state, expiryNow())) return before;
+  const hasOnExpire = operation.function.operations.has(expireOperation);
+  if (hasOnExpire && !isDryRun && draft!.entity.expiryTimer(expireOperation) !== undefined)
+    throw new LatticeError("unavailable", `${name} has expired, and its onExpire has yet to run`);
+  return Number.MAX_SAFE_INTEGER;
+}
+
+/** Whether a state holds anything and has not expired. Writing an expired one again would repeat `onExpire`. */
+function isLive({ fields, load }: WholeState, now: number): boolean {
+  if (load === undefined && Object.keys(fields).length === 0) return false;
+  const expireAt = (fields[expiryField] as number | undefined) ?? 0;
+  return expireAt === 0 || expireAt > now;
 }
 
 /**

@@ -28,7 +28,7 @@ export interface StateEntry {
   readonly expiresAt?: number;
   /**
    * When the key last changed, in milliseconds since the epoch. An import does not overwrite a
-   * later change. Without this time, the key is imported only if it does not exist.
+   * later change. Without this time, the key is imported only if it does not exist, or no longer.
    */
   readonly changedAt?: number;
 }

@@ -8,8 +8,9 @@ import { nothing, turnError } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Draft } from "../../state/draft.ts";
 import { relayRoom } from "../../state/envelope/outbox.ts";
+import { freedOperation } from "../../state/housekeeping.ts";
 import { claimFunction, claimsIn, hasClaims } from "./claims.ts";
-import { awaitDisks, awaitMajority, freedOperation } from "./requests.ts";
+import { awaitDisks, awaitMajority } from "./requests.ts";
 import { standingOf, type Standing } from "./rules.ts";
 
 export function candidateOperations(runtime: Runtime): Record<string, TurnOperation> {

@@ -5,8 +5,9 @@ import { limits } from "../../model/limits.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import type { Draft } from "../../state/draft.ts";
+import { freedOperation } from "../../state/housekeeping.ts";
 import { claimKeyOf } from "./claims.ts";
-import { awaitDisks, freedOperation, request, type Requests } from "./requests.ts";
+import { awaitDisks, request, type Requests } from "./requests.ts";
 import { obstacleTo, type Bid, type Pointer } from "./rules.ts";
 
 const shape = { pointer: crdt.register<Pointer | null>(null) };

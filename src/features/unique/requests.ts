@@ -24,9 +24,6 @@ export interface Requests {
   "(claim-contest)": (id: string) => Standing;
 }
 
-/** The send with which a key tells a claim key that it may have freed the value. */
-export const freedOperation = "(claim-freed)";
-
 export interface Asking {
   readonly runtime: Runtime;
   /** When whoever waits for the answer gives up, on the monotonic clock. */

@@ -63,7 +63,7 @@ type HeadTuple = readonly [
   asideBytes?: number,
 ];
 
-const headTable = "head";
+export const headTable = "head";
 const pinsTable = "pins";
 const unplacedTable = "unplaced";
 /** Matches the tables that only say who follows whom (`features/events/messages.ts`). */
