@@ -6,7 +6,7 @@ import type { TaskError } from "../../definition/task-view.ts";
 import type { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import { isLocalRefusal } from "../../runtime/turns/deliberate-refusal.ts";
+import { isDeliberate } from "../../runtime/turns/deliberate-refusal.ts";
 import type { FailedTask } from "./failed-tasks.ts";
 import { storable } from "./step-errors.ts";
 import type { StepRecord } from "./stored-task.ts";
@@ -35,7 +35,7 @@ export function onEndFailure(
   error: LatticeError,
 ): KeptError | undefined {
   const isThere = runtime.registry.hasOperation(splitEntityName(entity).functionName, onEnd);
-  if (runtime.format.current < 10 || !isThere || isLocalRefusal(error)) return undefined;
+  if (runtime.format.current < 10 || !isThere || isDeliberate(error)) return undefined;
   const { operatorMessage } = thrownBy(runtime, onEnd, error);
   return {
     error: { code: error.code, message: storable(`onEnd failed: ${error.message}`) },

@@ -4,7 +4,7 @@ import type { LatticeError } from "../../model/error.ts";
 import { giveAge } from "../../runtime/context/ask.ts";
 import { chainFrom } from "../../runtime/context/call-chain.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import { deliberate } from "../../runtime/turns/deliberate-refusal.ts";
+import { accidental } from "../../runtime/turns/deliberate-refusal.ts";
 import { turnError } from "../../runtime/turns/turn-failures.ts";
 import { isUnattended } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
@@ -48,7 +48,7 @@ async function win(turn: Turn, runtime: Runtime, id: string, name: string): Prom
     // Most rivals hold the value, which they can say without waiting for their handlers.
     let standing = await request(asking, rival.candidate, "(claim-peek)", id);
     if (standing !== "held") standing = await contest(turn, runtime, id, rival);
-    if (standing === "held") throw taken(turn, name);
+    if (standing === "held") throw taken(turn, runtime, name);
     if (standing !== "free") throw contended();
   }
 }
@@ -78,7 +78,10 @@ async function contest(
   }
 }
 
-function taken(turn: Turn, name: string): LatticeError {
+function taken(turn: Turn, { turns }: Runtime, name: string): LatticeError {
   const what = `another key holds this ${name}`;
-  return deliberate(turnError(turn, "already_exists", what, { data: { name } }));
+  const error = turnError(turn, "already_exists", what, { data: { name } });
+  // Without a caller to tell, it counts among the handler's errors rather than its refusals.
+  if (isUnattended(turn.request)) turns.meter.failures.threw(error, error);
+  return accidental(error);
 }

@@ -8,10 +8,20 @@ import type { Turn } from "./turn.ts";
 
 const mark = "(deliberate)";
 const chosen = new WeakSet<LatticeError>();
+const ofRuntime = new WeakSet<LatticeError>();
 
 /** Notes that `ctx.fail` made an error. It is not marked yet, because the handler may catch it. */
 export function deliberate(error: LatticeError): LatticeError {
   chosen.add(error);
+  return error;
+}
+
+/**
+ * Notes an error with which the runtime refuses what a handler asks for. A caller gets it unchanged,
+ * like that of `ctx.fail`. But the handler did not choose it, so background work keeps it as failed.
+ */
+export function accidental(error: LatticeError): LatticeError {
+  ofRuntime.add(error);
   return error;
 }
 
@@ -22,11 +32,12 @@ export function markIfDeliberate({ request }: Turn, error: LatticeError): Lattic
   return (isSend || isTimer) && chosen.has(error) ? withDetails(error, { data: mark }) : error;
 }
 
-export function isDeliberate({ data }: LatticeError): boolean {
-  return data === mark;
+/** Whether `ctx.fail` made an error, on this node or another. */
+export function isDeliberate(error: LatticeError): boolean {
+  return error.data === mark || chosen.has(error);
 }
 
-/** Whether `ctx.fail` made an error that has not left this node, and so needs no mark. */
+/** Whether an error is a deliberate or accidental refusal that has not left this node. */
 export function isLocalRefusal(error: LatticeError): boolean {
-  return chosen.has(error);
+  return chosen.has(error) || ofRuntime.has(error);
 }
