@@ -39,11 +39,19 @@ export function expiryInTurns(services: Runtime): Hooks {
     beforeCommit: ({ operation, draft }) => {
       const { ttlMs } = operation.function.settings;
       if (ttlMs === undefined) return;
-      // Housekeeping keeps the present expiry, even if it deletes the state and writes it anew.
-      const latestAt = operation.isUpkeep === true ? (draft!.entity.expireAt ?? 0) : Infinity;
+      const latestAt =
+        operation.isUpkeep === true ? expiryAfter(operation.name, draft!.entity) : Infinity;
       draft!.keepUntil(Math.min(latestAt, Math.ceil(clusterMs(services) + ttlMs)));
     },
   };
+}
+
+/**
+ * The latest expiry that an operation of upkeep may leave. It keeps the present one, even if it
+ * deletes the state and writes it anew. Only the handler of a job gives one to a key that has none.
+ */
+function expiryAfter(operation: string, { expireAt }: Entity): number {
+  return expireAt ?? (isInternalName(operation) ? 0 : Infinity);
 }
 
 /** The timers that an entity still has to run: those that are due before it expires, and `onExpire`. */
