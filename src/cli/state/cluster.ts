@@ -29,7 +29,6 @@ export class Cluster {
   #gone: ReadonlySet<string> = new Set();
   #leaders: ReadonlyMap<number, Operator> = new Map();
   #turn = 0;
-  #neededFormat = 0;
 
   private constructor(entry: Operator, all: AllNodes) {
     this.name = all.status.cluster;
@@ -55,20 +54,10 @@ export class Cluster {
     return nodes.every(({ keys = 0 }) => keys === 0);
   }
 
-  /**
-   * Returns the node to read a partition from: its primary, or else a node that forwards to it.
-   * @throws LatticeError `unavailable` if neither is reachable
-   */
+  /** Returns the node to read a partition from: its primary, or else a node that forwards to it. */
   sourceOf(partition: number): Source {
     const leader = this.#leaders.get(partition);
-    if (leader !== undefined) return { operator: leader, forwards: false };
-    const forwarder = this.#reached.find(({ status }) => status.members[0]?.boot !== undefined);
-    // The version that reports boots is the one that forwards.
-    if (forwarder !== undefined) return { operator: forwarder.operator, forwards: true };
-    const message =
-      `partition ${partition} has no reachable primary: run latticework status, ` +
-      "and run this command on a machine that can reach all nodes";
-    throw new LatticeError("unavailable", message);
+    return { operator: leader ?? this.#reached[0]!.operator, forwards: leader === undefined };
   }
 
   /**
@@ -86,28 +75,13 @@ export class Cluster {
     return this.#reached[this.#turn % this.#reached.length]!.operator;
   }
 
-  /** Like `next`, but passes over nodes that are not upgraded yet, which refuse newer lines. */
+  /** Like `next`, but passes over nodes that are not upgraded yet. */
   nextOfNewest(): Operator {
-    const format = this.#newestFormat;
-    const newest = this.#reached.filter(({ status }) => (status.newestFormat ?? 0) === format);
-    if (format < this.#neededFormat)
-      throw new LatticeError("unavailable", "no upgraded node answers");
+    const formatOf = ({ status }: ReachedNode): number => status.newestFormat ?? 0;
+    const format = Math.max(...this.#reached.map(formatOf));
+    const newest = this.#reached.filter((node) => formatOf(node) === format);
     this.#turn += 1;
     return newest[this.#turn % newest.length]!.operator;
-  }
-
-  /**
-   * Ensures that `nextOfNewest` picks only nodes that know a cluster format.
-   * @throws LatticeError `incompatible` if none is reachable
-   */
-  require(format: number, feature: string): void {
-    this.#neededFormat = format;
-    if (this.#newestFormat >= format) return;
-    throw new LatticeError("incompatible", `the nodes are too old for ${feature}: upgrade them`);
-  }
-
-  get #newestFormat(): number {
-    return Math.max(...this.#reached.map(({ status }) => status.newestFormat ?? 0));
   }
 
   /**

@@ -26,10 +26,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     cluster,
     page: "import?delete=",
     refused: ({ text }, problem) => {
-      const why =
-        problem?.code === "invalid_argument"
-          ? "a node runs a version that cannot delete keys; upgrade it, and run this again"
-          : (problem?.message ?? "it changed in the meantime");
+      const why = problem?.message ?? "it changed in the meantime";
       throw new LatticeError("failed_precondition", `${text} was not deleted: ${why}`);
     },
   });
@@ -65,11 +62,7 @@ async function keyCountOf(name: string, cluster: Cluster): Promise<number> {
   throw new LatticeError("not_found", `no removed function ${quote(name)} has keys${advice}`);
 }
 
-/**
- * Strips exported lines down to their function and key, for a delete request. A node too old to
- * support `delete` treats that request as an import, and the missing state makes it refuse the
- * lines.
- */
+/** Strips exported lines down to their function and key, for a delete request. */
 function keysIn(lines: Buffer): readonly Line[] {
   const texts = lines.toString().split("\n").slice(0, -1);
   return texts.map((text, at) => {

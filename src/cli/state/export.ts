@@ -91,7 +91,7 @@ async function exportToFile(
   }
 }
 
-/** Applies `--no-versions`. The nodes cannot, because an older one may forward the request. */
+/** Applies `--no-versions`. */
 function edited(lines: Buffer, { options }: Invocation): Buffer {
   if (options["versions"] !== false) return lines;
   const versioned = /^(\{"function":"[^"]*","key":"(?:[^"\\]|\\.)*"),"version":\d+/gm;

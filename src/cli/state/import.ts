@@ -23,12 +23,11 @@ export const run: RunVerb = async (invocation, terminal) => {
   const { path, dryRun = false } = given;
   const nodes = givenNode(invocation);
   const cluster = await Cluster.reach(invocation);
-  if (given.fromVersion !== undefined) cluster.require(11, "--from-version");
   const csv = await csvOf(given, cluster, terminal);
   const flags = await withReplaceTime(given, cluster, terminal);
   const page = pageOf(flags);
   // An empty request has the node check the flags.
-  if (flags.fromVersion !== undefined) await cluster.nextOfNewest().send(page, "");
+  if (flags.fromVersion !== undefined) await cluster.next().send(page, "");
   const report = new ImportReport(flags, csv?.header.text);
   if (!dryRun && (await cluster.isEmpty())) await beginGeneration(cluster);
   const { admits, refused, warned } = report;
@@ -55,7 +54,6 @@ async function csvOf(
 ): Promise<CsvFile | undefined> {
   const { function: name, path, fromVersion } = flags;
   if (name === undefined) return undefined;
-  cluster.require(11, "CSV");
   const page = `fields/${encodeURIComponent(name)}`;
   const { fields, migrates } = await cluster.nextOfNewest().get<FieldTypes>(page);
   const csv = await openCsv(path, fields, { ...flags, function: name });

@@ -98,7 +98,6 @@ async function* readPartition(
       return;
     } catch (error) {
       if (holder !== undefined && isNotFound(error)) throw new CutLost(error);
-      if (query.get("forward") === "" && (await isLeaderBack(cluster, partition, error))) continue;
       await patience.after(error);
     }
   }
@@ -125,21 +124,6 @@ function sourceOf(cluster: Cluster, partition: number, holder: string | undefine
 
 function isNotFound(error: unknown): error is LatticeError {
   return error instanceof LatticeError && error.code === "not_found";
-}
-
-/**
- * Whether a failed export can be retried directly on the partition's primary. True if `error` says
- * that the primary's version is too old for forwarded exports, and it is now reachable without
- * forwarding.
- */
-async function isLeaderBack(cluster: Cluster, partition: number, error: unknown): Promise<boolean> {
-  if (!isLeaderTooOld(error)) return false;
-  await cluster.look();
-  return !cluster.sourceOf(partition).forwards;
-}
-
-function isLeaderTooOld(error: unknown): boolean {
-  return error instanceof LatticeError && error.code === "failed_precondition";
 }
 
 async function* wholeLines(source: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer> {

@@ -124,7 +124,7 @@ export class LineWriter {
       let answer: Answer;
       try {
         const body = left.map(({ text }) => text).join("\n");
-        answer = await cluster.nextOfNewest().send<Answer>(page, body, timeoutMsOf(body));
+        answer = await cluster.next().send<Answer>(page, body, timeoutMsOf(body));
       } catch (error) {
         await patience.after(error);
         continue;

@@ -73,7 +73,7 @@ test("an import retries lines while others free their values, and reports a swap
   };
   const refused: number[] = [];
   const writer = new LineWriter({
-    cluster: { nextOfNewest: () => ({ send }) } as never,
+    cluster: { next: () => ({ send }) } as never,
     page: "import",
     retriesTaken: true,
     refused: ({ number }) => void refused.push(number),
