@@ -409,7 +409,7 @@ export const verbs: readonly Verb[] = [
     group: "Operate",
     summary: "Run a handler once on every key",
     details:
-      "INPUT is read as for call. Without --resume, each command is a new job, which runs the handler again. Exits with code 1 if a key fails or is not reached.",
+      "INPUT is read as for call. Keys that are created after the start are left out. Without --resume, each command is a new job, which runs the handler again. Exits with code 1 if a key fails or is not reached.",
     options: [
       anyNode,
       keyPrefix,

@@ -28,6 +28,12 @@ export interface JobPlan {
   readonly nodes: readonly NodeCode[];
 }
 
+/** A node's answer once it has listed the keys on which a job's handler is to run. */
+export interface JobListing {
+  /** False or absent if a node of 0.4.0 takes part, which also visits keys that are created later. */
+  readonly isListed?: boolean;
+}
+
 /** The code that a member of the cluster runs for a function. */
 export interface NodeCode {
   readonly node: NodeId;

@@ -66,14 +66,15 @@ test("old fields must stay while a key fails or a node runs older code", async (
   assert.match(await run("migrate account"), /^0: 0 keys .*version 2: 19 keys\nAll keys are up/s);
 });
 
-test("an interrupted job is resumed, but only with its own id and input", async (t) => {
-  const { words, run, euros } = await start(t);
+test("an interrupted job is resumed, but only with its own id, input and keys", async (t) => {
+  const { node, words, run, euros } = await start(t);
   const slow = new CliProcess(words("each account add 10 --rate 0.001"));
   const [resume] = await slow.said(/--resume \S+/);
   await until("a key is done", patienceMs, async () => (await euros()).includes(11));
   slow.signal("SIGINT");
   assert.equal((await slow.ended).how, 1);
   assert.match(slow.output, /not finished: interrupted/);
+  for (const key of keys) await node.get("account", `new-${key}`).add(1);
   assert.match(await run(`each account add 20 ${resume}`), /^1: .*another job/);
   assert.match(await run(`each account add 10 ${resume}`), /^0: .*has run on 20 keys/s);
   assert.deepEqual(new Set(await euros()), new Set([11]));

@@ -1,13 +1,15 @@
 /** `latticework each cart recount`: runs a handler once on every key. */
-import type { Job } from "../../model/job.ts";
+import { LatticeError } from "latticework";
+import type { Job, JobListing } from "../../model/job.ts";
 import { counted } from "../../views/wording.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { Cluster } from "../state/cluster.ts";
+import type { Terminal } from "../terminal.ts";
 import { UsageError } from "../usage-error.ts";
 import { inputOf, jsonOf } from "../values.ts";
 import type { Invocation, RunVerb } from "../verb.ts";
 import { jobFlagsOf } from "./job-flags.ts";
-import { JobRun, planOf } from "./job-run.ts";
+import { JobRun, listKeys, planOf } from "./job-run.ts";
 import { examplesText, isComplete, troubleLines } from "./report-text.ts";
 
 function jobOf(invocation: Invocation) {
@@ -35,7 +37,9 @@ export const run: RunVerb = async (invocation, terminal) => {
   const cluster = await Cluster.reach(invocation);
   const plan = await planOf(cluster, job);
   const way = `repeat the command within 24 hours of its start, with --resume ${plan.id}`;
-  // The id comes first, because this process may be killed.
+  if (!job.isDryRun && !(await hasListed(listKeys(cluster, job, plan), terminal)))
+    return exitCodes.failed;
+  // The id comes before any handler runs, because this process may be killed.
   if (!job.isDryRun) terminal.result({ id: plan.id }, () => `If this is interrupted, ${way}`);
   const report = await new JobRun({ cluster, terminal, job, plan, rate }).finish();
   const keys = `${counted(report.keys - report.failed, "key")} of ${functionName}`;
@@ -49,3 +53,18 @@ export const run: RunVerb = async (invocation, terminal) => {
   if (!job.isDryRun) terminal.comment(`To run it on the remaining keys only, ${way}`);
   return exitCodes.failed;
 };
+
+/** Awaits the listing of the keys, and says what has gone wrong with it. */
+async function hasListed(listing: Promise<JobListing>, terminal: Terminal): Promise<boolean> {
+  try {
+    if ((await listing).isListed !== true)
+      terminal.comment(
+        "Some nodes run an older Latticework, so the handler may also run on keys that are created from now on.",
+      );
+    return true;
+  } catch (error) {
+    if (!(error instanceof LatticeError)) throw error;
+    terminal.comment(`Nothing has run, because not all keys could be listed: ${error.message}`);
+    return false;
+  }
+}

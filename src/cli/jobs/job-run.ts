@@ -10,10 +10,10 @@ import {
   noCounts,
   type Job,
   type JobCounts,
+  type JobListing,
   type JobPlan,
   type StepResult,
 } from "../../model/job.ts";
-import { isNotFound } from "../failure.ts";
 import { Progress } from "../progress.ts";
 import { Patience, type Cluster } from "../state/cluster.ts";
 import type { Terminal } from "../terminal.ts";
@@ -22,6 +22,8 @@ const partitionsAtOnce = 4;
 const failuresKept = 10_000;
 /** The least time between two searches for new primaries. */
 const lookMs = 1_000;
+/** How long the nodes may take to list the keys, of which they manage millions in a few seconds. */
+const listingMs = 5 * 60_000;
 
 export interface JobReport extends JobCounts {
   /** False if the answer to a step was lost. The keys that it changed are then not in `changed`. */
@@ -48,17 +50,21 @@ interface Cursor {
 }
 
 /** Has any node check a job. */
-export async function planOf(cluster: Cluster, job: Job): Promise<JobPlan> {
+export function planOf(cluster: Cluster, job: Job): Promise<JobPlan> {
+  return patiently(cluster, () => cluster.next().send("job", JSON.stringify(job)));
+}
+
+/** Has the nodes note which keys exist. For a job that is resumed, they keep what they have noted. */
+export function listKeys(cluster: Cluster, job: Job, { id }: JobPlan): Promise<JobListing> {
+  const body = JSON.stringify({ ...job, id });
+  return patiently(cluster, () => cluster.nextOfNewest().send("job/list", body, listingMs));
+}
+
+async function patiently<T>(cluster: Cluster, ask: () => Promise<T>): Promise<T> {
   for (const patience = new Patience(cluster); ;) {
-    const operator = cluster.next();
     try {
-      return await operator.send<JobPlan>("job", JSON.stringify(job));
+      return await ask();
     } catch (error) {
-      // A wrong name is `not_found` too, but a node that has the route refuses a GET otherwise.
-      if (isNotFound(error) && (await operator.get("job").catch(isNotFound)) === true) {
-        const message = `this command needs a newer Latticework on ${operator.address}: upgrade first`;
-        throw new LatticeError("incompatible", message);
-      }
       await patience.after(error);
     }
   }

@@ -2,12 +2,11 @@
  * Gives a cluster a new identity (generation) before data from another cluster is loaded, so that
  * nodes of that other cluster cannot join it.
  */
-import { isNotFound } from "../failure.ts";
 import { Patience, type Cluster } from "./cluster.ts";
 
 /**
  * Gives the cluster a new identity (generation), so that it refuses the nodes of the cluster whose
- * data is being copied into it. Does nothing on nodes before version 0.3.0.
+ * data is being copied into it.
  */
 export async function beginGeneration(cluster: Cluster): Promise<void> {
   const patience = new Patience(cluster);
@@ -16,7 +15,6 @@ export async function beginGeneration(cluster: Cluster): Promise<void> {
       await cluster.next().post("generation");
       return;
     } catch (error) {
-      if (isNotFound(error)) return;
       await patience.after(error);
     }
   }

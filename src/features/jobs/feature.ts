@@ -11,8 +11,10 @@ import {
   type TurnOperation,
 } from "../../runtime/operations.ts";
 import type { Code } from "../../state/envelope/code-version.ts";
-import { eachPrefix } from "./job-turn.ts";
+import { eachPrefix, type AdmittedJob } from "./job-turn.ts";
+import { listKeys, listOperation, listPartition } from "./starting-keys.ts";
 import { runStep, stepOperation } from "./step.ts";
+import { listOperations } from "./stored-list.ts";
 
 declare module "../../runtime/hooks.ts" {
   interface FeatureReports {
@@ -20,10 +22,17 @@ declare module "../../runtime/hooks.ts" {
   }
 }
 
-export function jobsFeature(runtime: Runtime): Hooks {
+interface Jobs extends Hooks {
+  readonly listKeys: (job: AdmittedJob) => ReturnType<typeof listKeys>;
+}
+
+export function jobsFeature(runtime: Runtime): Jobs {
   const { registry } = runtime;
   return {
+    listKeys: (job) => listKeys(runtime, job),
     operations: {
+      ...listOperations(runtime),
+      ...answering(listOperation, ({ input }) => listPartition(runtime, input)),
       ...answering(stepOperation, ({ input }) => runStep(runtime, input)),
       [eachPrefix]: handlerOfJob(runtime),
       [deleteOperation]: draftOperation(registry, (draft) => draft.delete(), { isUpkeep: true }),

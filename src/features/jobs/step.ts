@@ -1,6 +1,7 @@
 /** Runs one step of a job on the primary of a partition. The node keeps nothing between steps. */
 import { noop } from "../../model/empty.ts";
 import { LatticeError } from "../../model/error.ts";
+import type { EntityName } from "../../model/ids.ts";
 import {
   examplesMax,
   jobRememberedMs,
@@ -20,6 +21,7 @@ import type { Entity } from "../../state/entity.ts";
 import { versionOf } from "../../state/envelope/code-version.ts";
 import { tryMigration } from "../migration/migration.ts";
 import { runTurn, type AdmittedJob, type KeyOutcome } from "./job-turn.ts";
+import { startingKeys } from "./starting-keys.ts";
 
 type Step = AdmittedJob & JobStep;
 
@@ -35,14 +37,13 @@ const batchMax = { keys: 16, bytes: 256 * 1024 };
 /** @throws LatticeError; if it is retryable, the step may have been done in part */
 export async function runStep(runtime: Runtime, step: Step): Promise<StepResult> {
   const { clock } = runtime.platform;
-  if (step.action === "call" && !step.isDryRun) checkRemembered(runtime, step);
+  if (isCalling(step)) checkRemembered(runtime, step);
   const untilAt = clock.now() + stepMs;
   const counts = noCounts();
   let batch: Promise<void>[] = [];
   let bytes = 0;
   let next: string | null = null;
-  for await (const [key, entity] of walkKeys(runtime, step)) {
-    if (step.isOneKey && key !== step.prefix) break;
+  for await (const [key, entity] of keysOf(runtime, step)) {
     bytes += entity.stateBytes;
     const visited = visit(runtime, step, counts, [key, entity]);
     // The walk may fail before the batch is awaited.
@@ -58,6 +59,21 @@ export async function runStep(runtime: Runtime, step: Step): Promise<StepResult>
   }
   await Promise.all(batch);
   return { ...counts, next, at: Math.floor(runtime.clusterNow()) };
+}
+
+function isCalling({ action, isDryRun }: Step): boolean {
+  return action === "call" && !isDryRun;
+}
+
+/** Yields the keys that a step concerns. */
+async function* keysOf(runtime: Runtime, step: Step): AsyncGenerator<readonly [string, Entity]> {
+  let existed: ((name: EntityName) => boolean) | undefined;
+  for await (const [key, entity] of walkKeys(runtime, step)) {
+    if (step.isOneKey && key !== step.prefix) return;
+    // Most partitions of a small job have no key, and so need not read a list.
+    if (isCalling(step)) existed ??= await startingKeys(runtime, step);
+    if (existed?.(entity.name) !== false) yield [key, entity];
+  }
 }
 
 /** Checks that the keys still know of the job's earlier calls, and have room to remember more. */

@@ -2,16 +2,18 @@
  * The requests with which the command line runs a job (`model/job.ts`). Any node answers them.
  *
  *   POST /admin/job        checks the `Job` in the body, and returns its `JobPlan`
+ *   POST /admin/job/list   notes which keys exist, so that a handler runs only on those
  *   POST /admin/job/step   has a partition's primary run a step; the body is a `Job` and a `JobStep`
  */
 import { encodeValue } from "../../codec/value-bytes.ts";
 import { boolean, checkOptions, integer, invalid } from "../../definition/checks/options.ts";
 import { applySchema } from "../../definition/handler.ts";
+import { jobsFeature } from "../../features/jobs/feature.ts";
 import type { AdmittedJob } from "../../features/jobs/job-turn.ts";
 import { stepOperation } from "../../features/jobs/step.ts";
 import { noBytes } from "../../model/empty.ts";
 import { LatticeError } from "../../model/error.ts";
-import type { Job, JobPlan, JobStep, StepResult } from "../../model/job.ts";
+import type { Job, JobListing, JobPlan, JobStep, StepResult } from "../../model/job.ts";
 import { limits } from "../../model/limits.ts";
 import { checkFunctionName } from "../../model/names.ts";
 import { denial, isGrantedForPrefix } from "../../model/principal.ts";
@@ -56,7 +58,7 @@ const rules = {
 export async function answerJob(
   node: LatticeNode,
   request: AdmittedRequest,
-): Promise<JobPlan | StepResult> {
+): Promise<JobPlan | JobListing | StepResult> {
   // Like an export, a job shows the names of keys, and what their code throws.
   demand(request, "observe");
   const body = inputOf(bodyText(await request.http.readBody(limits.clientPayloadBytesMax)));
@@ -65,14 +67,17 @@ export async function answerJob(
   const input = value === undefined ? noBytes : encodeValue(value);
   const job = { ...given, input, principal: request.principal.id };
   await checkJob(node, request, job, value);
-  checkNodes(node);
   // Under another principal or input, keys would not recognize the calls that they have had.
   const seal = idOf([job.principal, job.functionName, job.prefix, job.handler, given.input]);
-  const isStep = request.path[1] === "step";
-  if ((isStep || job.id !== "") && job.id !== sealed(job.id.replace(/-\w*$/, ""), seal)) {
+  const [isStep, isListing] = [request.path[1] === "step", request.path[1] === "list"];
+  if (
+    (isStep || isListing || job.id !== "") &&
+    job.id !== sealed(job.id.replace(/-\w*$/, ""), seal)
+  ) {
     const same = "the same function, handler, input, prefix and principal";
     throw invalid("job", `this id is mistyped, or belongs to another job: resume it with ${same}`);
   }
+  if (isListing) return { isListed: await node.parts.feature(jobsFeature)!.listKeys(job) };
   return isStep ? forward(node, job) : planOf(node, job, seal);
 }
 
@@ -97,13 +102,6 @@ async function checkJob(
   if (!isGrantedForPrefix(request.principal, permission, functionName, prefix))
     throw denial(request.principal, permission, functionName, `${prefix}*`);
   if (schema !== undefined) await applySchema(schema, input);
-}
-
-function checkNodes({ parts }: LatticeNode): void {
-  const older = parts.requests.peers.filter((peer) => !parts.format.speaks(peer, 11));
-  if (older.length === 0) return;
-  const message = `this command needs a newer Latticework on ${older.join(", ")}: upgrade first`;
-  throw new LatticeError("incompatible", message);
 }
 
 /** Appends a checksum, because a mistyped id would run the handler on every key again. */

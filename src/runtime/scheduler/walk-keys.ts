@@ -23,12 +23,7 @@ export async function* walkKeys(
   { partitions, pacer, self }: Pick<Runtime, "partitions" | "pacer" | "self">,
   { functionName, partition, prefix = "", after = "" }: KeyRange,
 ): AsyncGenerator<readonly [key: string, entity: Entity]> {
-  const led = (): Replica<Entity> => {
-    const replica = partitions.replica(partition);
-    if (replica?.showsAll === true) return replica;
-    const message = `${self} does not lead partition ${partition} with a majority of its owners`;
-    throw new LatticeError("unavailable", message);
-  };
+  const led = (): Replica<Entity> => ledReplica({ partitions, self }, partition);
   const start = `${functionName}/`;
   const [wanted, last] = [start + prefix, start + after];
   const names = [...led().entityNames()].filter((name) => name.startsWith(wanted) && name > last);
@@ -37,4 +32,15 @@ export async function* walkKeys(
     const entity = led().glance(name);
     if (entity !== undefined) yield [name.slice(start.length), entity];
   }
+}
+
+/** @throws LatticeError `unavailable` if this node may lack an acknowledged write of the partition */
+export function ledReplica(
+  { partitions, self }: Pick<Runtime, "partitions" | "self">,
+  partition: PartitionId,
+): Replica<Entity> {
+  const replica = partitions.replica(partition);
+  if (replica?.showsAll === true) return replica;
+  const message = `${self} does not lead partition ${partition} with a majority of its owners`;
+  throw new LatticeError("unavailable", message);
 }

@@ -2,11 +2,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
+import { jobsFeature } from "../../../src/features/jobs/feature.ts";
 import type { AdmittedJob } from "../../../src/features/jobs/job-turn.ts";
 import { stepOperation } from "../../../src/features/jobs/step.ts";
+import { listIn, readList, writeList } from "../../../src/features/jobs/stored-list.ts";
 import { memoryFeature } from "../../../src/features/memory/feature.ts";
 import { noBytes } from "../../../src/model/empty.ts";
 import { jobRememberedMs, type JobStep } from "../../../src/model/job.ts";
+import type { Runtime } from "../../../src/runtime/feature.ts";
 import {
   SimulatedCluster,
   type SimulatedClusterOptions,
@@ -27,6 +30,10 @@ const item = defineFunction({
     async report(ctx) {
       ctx.state.count.add(1);
       await ctx.get(tally, "all").add();
+    },
+    copy(ctx): void {
+      ctx.state.count.add(1);
+      ctx.send(item, `new ${ctx.key}`).add();
     },
     async remove(ctx) {
       await ctx.sleep(500);
@@ -100,7 +107,9 @@ async function stage(ids: readonly string[], options: Partial<SimulatedClusterOp
   ];
   const run = (job: Parameters<typeof walk>[0] = {}) => time.settled(walk(job));
   const upgrade = () => node.reload({ item: withRows, tally });
-  return { cluster, time, node, client, walk, run, counts, upgrade };
+  const list = (job: Partial<AdmittedJob>) =>
+    time.settled(node.parts.feature(jobsFeature)!.listKeys({ ...plainStep, ...job }));
+  return { cluster, time, node, client, walk, run, list, counts, upgrade };
 }
 
 test("a handler and its calls take effect once, though a node dies and the job starts over", async () => {
@@ -116,6 +125,92 @@ test("a handler and its calls take effect once, though a node dies and the job s
     assert.equal((await run(job)).failed, 0);
     assert.deepEqual([await counts(), await count()], [[2], 100]);
   }
+});
+
+test("a handler runs on the keys that existed at the start, whatever has happened since", async () => {
+  const cold = { hasDisks: true, coldKeys: true, buggify: { evictAlways: true } };
+  const { cluster, time, node, client, run, list, counts } = await stage(["a", "b", "c"], cold);
+  const add = (key: string) => time.settled(client.get("item", key).add());
+  const job = { action: "call", handler: "copy" } as const;
+  await add("deleted");
+  await time.settled(client.get("item", "deleted").remove());
+  await time.sleep(5_000);
+  const readCount = node.figures().coldReads!.count;
+  assert.equal(await list(job), true);
+  assert.equal(node.figures().coldReads!.count, readCount);
+  for (const key of [...keys, "deleted", "young"]) await add(key);
+  await time.settled(client.get("item", "k0").remove());
+  for (const key of ["k0", "k0"]) await add(key);
+  cluster.crash("b");
+  await time.sleep(60_000);
+  assert.equal((await run(job)).changed, 100);
+  await time.sleep(5_000);
+  // As a resumed job does, now that all copies exist.
+  await list(job);
+  assert.deepEqual(await run(job), { keys: 100, changed: 0, failed: 0, expired: 0 });
+  assert.deepEqual(await counts(), [3]);
+});
+
+test("a partition that was empty at the start is not visited, and the lists go after a day", async () => {
+  const { time, node, client, run, list } = await stage(["a"]);
+  const job = { action: "call", functionName: "tally", handler: "add" } as const;
+  const add = (key: string) => time.settled(client.get("tally", key).add());
+  const lists = () =>
+    [...node.parts.partitions.held()]
+      .flatMap(([, replica]) => [...replica.entityNames()])
+      .filter((name) => name.startsWith("latticework.job/"));
+  await add("old");
+  await list(job);
+  assert.equal(lists().length, 2);
+  for (const key of keys) await add(key);
+  await list(job);
+  assert.equal((await run(job)).keys, 1);
+  await time.sleep(jobRememberedMs + 2 * 3_600_000);
+  assert.deepEqual(lists(), []);
+});
+
+test("a list of several parts is read whole, and not at all while its last part is missing", async () => {
+  const { time, node } = await stage(["a"]);
+  const { caller, clusterNow, partitions, foundation } = node.parts;
+  const runtime = { caller, clusterNow, platform: foundation.platform } as unknown as Runtime;
+  const numbers = Array.from({ length: 70_000 }, (_, n) => 2 ** 52 + n);
+  const name = "latticework.job/test";
+  let callCount = 0;
+  const change: typeof runtime.caller.change = (...words) =>
+    ++callCount < 3 ? runtime.caller.change(...words) : Promise.reject(new Error("cut off"));
+  const failing = { ...runtime, caller: { change } } as typeof runtime;
+  const others = numbers.map((number) => -number);
+  await assert.rejects(time.settled(writeList(failing, name, others)), { code: "unavailable" });
+  assert.equal(await time.settled(readList(runtime, name)), undefined);
+  await time.settled(writeList(runtime, name, numbers));
+  const entity = partitions.replica(partitions.partitionOf(name))!.glance(name);
+  assert.deepEqual(listIn(entity), numbers);
+});
+
+test("a handler gives a lifetime to a key that it writes and that has none, and a migration does not", async () => {
+  const { time, node, client, run } = await stage(["a"]);
+  const counts = () =>
+    time.settled(
+      Promise.all(["written", "read", "migrated"].map((key) => client.get("tally", key).count())),
+    );
+  for (const key of ["written", "read", "migrated"])
+    await time.settled(client.get("tally", key).add());
+  const mortal = defineFunction({
+    ttlMs,
+    version: 2,
+    state: { count: crdt.counter(), old: crdt.flag() },
+    migrate: (state) => state.old.enable(),
+    handlers: { add: (ctx) => ctx.state.count.add(1), read: (ctx) => ctx.state.count.value },
+    queries: { count: (ctx) => ctx.state.count.value },
+  });
+  await node.reload({ item, tally: mortal });
+  await run({ functionName: "tally" });
+  await run({ action: "call", functionName: "tally", handler: "add", prefix: "written" });
+  await run({ action: "call", functionName: "tally", handler: "read", prefix: "read" });
+  await time.sleep(ttlMs - 10_000);
+  assert.deepEqual(await counts(), [2, 1, 1]);
+  await time.sleep(20_000);
+  assert.deepEqual(await counts(), [0, 1, 1]);
 });
 
 test("a job is remembered longer than other calls, and refused once keys may have forgotten it", async () => {

@@ -1,0 +1,130 @@
+/**
+ * Lists the keys that exist when `each` starts, so that its handler never runs on keys that it has
+ * made. A key does not know its age, and recording that would cost every key memory.
+ *
+ * Each primary stores the hashes of its partition's keys in that partition, which reads no cold key.
+ * Most partitions of a small job are empty, so they share one list of their numbers. That list is
+ * written last, and shows that the listing is over.
+ *
+ * A partition that is in no list has all its keys visited. That happens where a node of 0.4.0 led it.
+ */
+import { hash53 } from "../../codec/hash53.ts";
+import { LatticeError } from "../../model/error.ts";
+import { entityName, type EntityName, type NodeId, type PartitionId } from "../../model/ids.ts";
+import type { Job } from "../../model/job.ts";
+import { idOf } from "../../runtime/context/call-id.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { RequestName } from "../../runtime/operations.ts";
+import { ledReplica } from "../../runtime/scheduler/walk-keys.ts";
+import { listIn, readList, writeList } from "./stored-list.ts";
+
+type ListedJob = Required<Pick<Job, "id" | "functionName" | "prefix">>;
+type Listing = ListedJob & { readonly partition: PartitionId };
+
+/** Has a primary list a partition's keys, unless it has. The answer is whether there are any. */
+export const listOperation: RequestName<Listing, boolean> = "(job-list)";
+
+/** The function name of the keys that hold the lists. It has no definition. */
+const listFunction = "latticework.job";
+const partitionsAtOnce = 32;
+const listingMs = 60_000;
+
+/**
+ * Lists a job's keys in all partitions, unless that has been done. It is safe to repeat.
+ * @returns false if a node of an older release leads a partition, and so may visit newer keys
+ * @throws LatticeError `unavailable`
+ */
+export async function listKeys(runtime: Runtime, job: ListedJob): Promise<boolean> {
+  const { routes } = runtime;
+  const all = Array.from({ length: routes.partitionCount }, (_, partition) => partition);
+  const listable = all.filter((partition) => !isOlder(runtime, routes.primaryOf(partition)));
+  const name = emptyListOf(runtime, job);
+  if (name === undefined || (await readList(runtime, name)) === undefined) {
+    const empty = await listPartitions(runtime, job, listable);
+    if (name !== undefined) await writeList(runtime, name, empty);
+  }
+  return listable.length === all.length;
+}
+
+/** Returns the partitions that have no keys. */
+async function listPartitions(
+  { routes, requests }: Runtime,
+  { id, functionName, prefix }: ListedJob,
+  partitions: PartitionId[],
+): Promise<readonly PartitionId[]> {
+  const empty: PartitionId[] = [];
+  const list = async (partition: PartitionId): Promise<void> => {
+    const primary = routes.primaryOf(partition);
+    if (primary === "")
+      throw new LatticeError("unavailable", `partition ${partition} has no primary`);
+    const how = { timeoutMs: listingMs, isWanted: () => routes.primaryOf(partition) === primary };
+    const listing = { id, functionName, prefix, partition };
+    if (!(await requests.ask(primary, listOperation, listing, how))) empty.push(partition);
+  };
+  for (let from = 0; from < partitions.length; from += partitionsAtOnce)
+    await Promise.all(partitions.slice(from, from + partitionsAtOnce).map(list));
+  return empty;
+}
+
+/** Answers `listOperation`. */
+export async function listPartition(runtime: Runtime, listing: Listing): Promise<boolean> {
+  const { functionName, prefix, partition } = listing;
+  const { pacer, expiryNow } = runtime;
+  const [start, now] = [`${functionName}/${prefix}`, expiryNow()];
+  const hashes: number[] = [];
+  for (const name of [...ledReplica(runtime, partition).entityNames()]) {
+    if (!name.startsWith(start)) continue;
+    if (pacer.mustWait()) await pacer.wait(functionName);
+    const replica = ledReplica(runtime, partition);
+    // A key whose first change is still being replicated has neither.
+    const { stateBytes = 1, expireAt = Infinity } =
+      replica.awakeEntity(name) ?? replica.summary(name) ?? {};
+    if (stateBytes > 0 && expireAt > now) hashes.push(hash53(name));
+  }
+  if (hashes.length === 0) return false;
+  const name = keyListOf(runtime, listing);
+  if (listIn(ledReplica(runtime, partition).glance(name)) === undefined)
+    await writeList(runtime, name, hashes);
+  return true;
+}
+
+/**
+ * Returns a test of whether a key of a partition that this node leads existed when the job started.
+ * @throws LatticeError `unavailable`
+ */
+export async function startingKeys(
+  runtime: Runtime,
+  listing: Listing,
+): Promise<(name: EntityName) => boolean> {
+  const { partition } = listing;
+  const list = listIn(ledReplica(runtime, partition).glance(keyListOf(runtime, listing)));
+  if (list !== undefined) {
+    const hashes = new Set(list);
+    return (name) => hashes.has(hash53(name));
+  }
+  const name = emptyListOf(runtime, listing);
+  const empty = name === undefined ? undefined : await readList(runtime, name);
+  const wasEmpty = empty?.includes(partition) === true;
+  return () => !wasEmpty;
+}
+
+/** Finds a name for a partition's list that lies in that partition. */
+function keyListOf({ partitions }: Runtime, { id, partition }: Listing): EntityName {
+  const stem = entityName(listFunction, idOf([id]));
+  for (let count = 0; ; count++) {
+    const name = `${stem} ${count}`;
+    if (partitions.partitionOf(name) === partition) return name;
+  }
+}
+
+/** The name of the list of empty partitions, or `undefined` if its primary is too old to serve it. */
+function emptyListOf(runtime: Runtime, { id }: ListedJob): EntityName | undefined {
+  const name = entityName(listFunction, idOf([id]));
+  const primary = runtime.routes.primaryOf(runtime.partitions.partitionOf(name));
+  return isOlder(runtime, primary) ? undefined : name;
+}
+
+/** Whether a node is linked to this one, and does not know the lists. */
+function isOlder({ format }: Runtime, node: NodeId): boolean {
+  return format.speaks(node, 11) && !format.speaks(node, 12);
+}
