@@ -14,7 +14,7 @@ import { letOthersRun } from "../platform/pause.ts";
 import type { Timer, Timers } from "../platform/platform.ts";
 
 const headerBytes = 8;
-/** How much of a file is read at a time. Smaller files are not compacted. */
+/** How much of a file is read at a time. Smaller files are not compacted for their size. */
 const windowBytes = 32 * 1024;
 /** Waiting records are written early once they take this much memory. */
 const batchBytes = 2 * 1024 * 1024;
@@ -27,6 +27,8 @@ const filesAtOnce = 4;
 const recordsPerSlice = 512;
 /** A file must have grown by this factor since its last compaction to get another. */
 const growthMin = 1.5;
+/** How long a purge waits for those of other partitions. */
+const purgeMs = 1_000;
 
 export interface CacheOptions {
   /** The name of the files' folder. */
@@ -47,6 +49,7 @@ export class CacheFiles {
   readonly #compactedBytes = new Map<PartitionId, number>();
   #waitingBytes = 0;
   #timer: Timer | undefined;
+  #isPurging = false;
   #writing: Promise<void> | undefined;
   #isClosed = false;
 
@@ -68,6 +71,13 @@ export class CacheFiles {
     this.#untidy.add(partition);
     this.#waitingFor(partition);
     this.#schedule();
+  }
+
+  /** Like `tidy`, but within about a second, because the records may hold deleted data. */
+  purge(partition: PartitionId): void {
+    if (!this.#isPurging) this.#cancelTimer();
+    this.#isPurging = true;
+    this.tidy(partition);
   }
 
   /** A partition's records, including those that are not written yet. It reads synchronously. */
@@ -93,12 +103,18 @@ export class CacheFiles {
     if (this.#isClosed || this.#writing !== undefined || this.#waiting.size === 0) return;
     const write = (): void => void (this.#writing ??= this.#writeAll());
     if (this.#waitingBytes >= batchBytes) write();
-    else this.#timer ??= this.#timers.after(this.#options.lingerMs, write);
+    else
+      this.#timer ??= this.#timers.after(this.#isPurging ? purgeMs : this.#options.lingerMs, write);
+  }
+
+  #cancelTimer(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
   }
 
   async #writeAll(): Promise<void> {
-    this.#timer?.cancel();
-    this.#timer = undefined;
+    this.#cancelTimer();
+    this.#isPurging = false;
     if (this.#waitingBytes > 0) await this.#folder.makeFolder(this.#options.name).catch(noop);
     const partitions = [...this.#waiting.keys()].values();
     const work = async (): Promise<void> => {
@@ -113,8 +129,14 @@ export class CacheFiles {
     const waiting = this.#waitingFor(partition);
     const records = [...waiting];
     try {
-      if (this.#untidy.delete(partition)) await this.#compact(partition);
-      if (records.length > 0) await this.#append(partition, framed(records));
+      let wanted = records;
+      if (this.#untidy.delete(partition)) {
+        await this.#compact(partition);
+        wanted = records.filter(
+          (record) => this.#options.currentKey(partition, record) !== undefined,
+        );
+      }
+      if (wanted.length > 0) await this.#append(partition, framed(wanted));
     } catch {
       this.#untidy.add(partition);
     }
@@ -135,15 +157,19 @@ export class CacheFiles {
     const keys = new Set<string>();
     const writer = new ByteWriter();
     let count = 0;
-    for (const record of this.#stored(partition)) {
-      const key = this.#options.currentKey(partition, record);
+    const stored = this.#stored(partition);
+    let next = stored.next();
+    for (; next.done !== true; next = stored.next()) {
+      const key = this.#options.currentKey(partition, next.value);
       if (key !== undefined && !keys.has(key)) {
         keys.add(key);
-        frame(writer, record);
+        frame(writer, next.value);
       }
       if (++count % recordsPerSlice === 0) await letOthersRun({ timers: this.#timers });
     }
     this.#compactedBytes.set(partition, writer.length);
+    const isIntact = next.value;
+    if (isIntact && keys.size === count) return;
     await this.#folder.remove(this.#pathOf(partition)).catch(noop);
     if (keys.size > 0) await this.#folder.append(this.#pathOf(partition), writer.take());
   }

@@ -1,6 +1,7 @@
 /**
  * Keeps the small fields of indexed keys on disk, so that an index can be built without reading
- * cold keys. An excerpt counts only while its key has the same digest, and so the same commits.
+ * cold keys. An excerpt counts only while its key has not expired, and has the same digest, and so
+ * the same commits.
  *
  *     record = layout u8 · name · digest · state bytes · excerpt
  */
@@ -80,6 +81,7 @@ export class Excerpts {
     const name = reader.string(record.length);
     if (!name.startsWith(prefix)) return undefined;
     const key = replica.awakeEntity(name) ?? replica.summary(name);
+    if ((key?.expireAt ?? Infinity) <= this.#runtime.expiryNow()) return undefined;
     // Joining another cluster's copy can drop the code version without a commit, so sizes count too.
     const isCurrent = key?.digest === reader.f64() && key.stateBytes === reader.varint();
     return isCurrent ? { name, bytes: reader.raw(reader.remaining) } : undefined;

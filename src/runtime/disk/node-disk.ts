@@ -132,6 +132,8 @@ export class NodeDisk {
       allowParts: () => this.#events?.allowParts() === true,
       ask: this.#ask,
       queued: (journal) => this.#pacer.add(journal),
+      // Deleted data leaves the caches no later than the log.
+      superseding: (partition) => this.#caches.forEach((cache) => cache.purge(partition)),
     };
   }
 
@@ -309,10 +311,13 @@ export class NodeDisk {
 
   /** Opens files that spare the node reads of cold keys; `undefined` without `coldKeys`. */
   openCache(options: CacheOptions): CacheFiles | undefined {
-    if (!this.#host.hasColdKeys) return undefined;
     const { folder, platform } = this.#options;
-    this.#caches.push(new CacheFiles(folder, platform.timers, options));
-    return this.#caches.at(-1);
+    const { hasColdKeys } = this.#host;
+    // The files of an earlier process that had cold keys must go too.
+    const currentKey = hasColdKeys ? options.currentKey : () => undefined;
+    const cache = new CacheFiles(folder, platform.timers, { ...options, currentKey });
+    this.#caches.push(cache);
+    return hasColdKeys ? cache : undefined;
   }
 
   journalOf(partition: PartitionId): Journal {

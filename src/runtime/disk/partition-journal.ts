@@ -50,6 +50,8 @@ export interface JournalHost {
   ask(journal: PartitionJournal, mark: number): void;
   /** Schedules calls of the journal's `writeQueued` until its queue is empty. */
   queued(journal: PartitionJournal): void;
+  /** Called when an entry begins that supersedes all earlier entries of its partition. */
+  superseding(partition: PartitionId): void;
 }
 
 /** A journal entry that has not been fully appended to the disk log yet. */
@@ -115,7 +117,7 @@ export class PartitionJournal implements Journal {
 
   write(entry: JournalEntry): void {
     const { log } = this.#host;
-    if (isWhole(entry)) this.#dropQueue();
+    if (isWhole(entry)) this.#supersede();
     if (entry.type === "evicted") this.#writeEviction(entry);
     else if (mayBeLong(entry) && this.#isLong(contentsOf(entry))) {
       const bytes = backlogOf(imageBytes(contentsOf(entry)));
@@ -138,7 +140,7 @@ export class PartitionJournal implements Journal {
       encoded.push(next.value);
       bytes += bytesOfEntity(next.value);
       if (!this.#needsParts(bytes) && !this.#mayGoCold(next.value)) continue;
-      this.#dropQueue();
+      this.#supersede();
       const records = cutIntoParts(head, chain(encoded, entities), this.#host.hasColdKeys);
       const unpin = this.#host.pin();
       const releaseBoth = (): void => {
@@ -226,6 +228,11 @@ export class PartitionJournal implements Journal {
     // small images have parts, and need not wait for their turn.
     this.writeQueued(this.#host.hasColdKeys && !this.#host.log.isBehind ? partBytes : 1);
     if (!this.isIdle) this.#host.queued(this);
+  }
+
+  #supersede(): void {
+    this.#dropQueue();
+    this.#host.superseding(this.partition);
   }
 
   #dropQueue(count = this.#queue.length): void {

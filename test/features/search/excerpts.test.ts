@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { searcherOf } from "../../../src/client/searcher.ts";
 import { crdt, defineFunction, type View } from "../../../src/entry/main.ts";
+import { VirtualFolder } from "../../../src/platform/virtual/virtual-folder.ts";
 import type { Buggify } from "../../../src/runtime/buggify.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
@@ -35,12 +36,16 @@ async function filled(ids = ["a"], buggify: Buggify = {}) {
           state.text.insert(0, "abc");
         },
         price: ({ state }, cents: number) => state.cents.set(cents),
+        tag({ state }, tag: string) {
+          state.tags.clear();
+          state.tags.add(tag);
+        },
         expire: (ctx) => ctx.expireIn(600_000),
         remove: (ctx) => ctx.delete(),
       },
     });
   const functions = { order: release(2) };
-  const cluster = await SimulatedCluster.create({
+  const options = {
     functions,
     seed: 1,
     partitionCount: 4,
@@ -48,7 +53,8 @@ async function filled(ids = ["a"], buggify: Buggify = {}) {
     hasDisks: true,
     coldKeys: true,
     buggify: { evictAlways: true, ...buggify },
-  });
+  };
+  const cluster = await SimulatedCluster.create(options);
   const { time } = cluster;
   for (const id of ids) cluster.start(id, { join: id === "a" ? [] : ["a"] });
   await time.sleep(45_000);
@@ -68,7 +74,7 @@ async function filled(ids = ["a"], buggify: Buggify = {}) {
     cluster.start("a", { join: [] });
     await time.sleep(3_000);
   }
-  return { cluster, time, node, helpers, order, total, readCount, restart };
+  return { cluster, options, time, node, helpers, order, total, readCount, restart };
 }
 
 test("the first search after a start reads no cold key, and runs the new code", async () => {
@@ -147,4 +153,39 @@ test("a new primary builds its index without reading cold keys", async () => {
 test("no excerpts are written until the upgrade is finished", async () => {
   const { cluster } = await filled(["a"], { format: 10 });
   assert.equal(cluster.disks.get("a")!.root.find("excerpts"), undefined);
+});
+
+test("deleted, expired and overwritten values leave the excerpts when their partition's log is compacted", async () => {
+  const { cluster, options, time, node, order, total, readCount, restart } = await filled();
+  const secrets = ["k0", "k1", "k2", "k3"];
+  const found = (): string[] => {
+    const folder = new VirtualFolder(cluster.disks.get("a")!, time.node("reader"));
+    const bytes = Buffer.alloc(32 * 1024);
+    const texts = [0, 1, 2, 3]
+      .filter((partition) => cluster.disks.get("a")!.root.find(`excerpts/${partition}`))
+      .map((partition) =>
+        bytes.toString("latin1", 0, folder.readSync(`excerpts/${partition}`, 0, bytes)),
+      );
+    return secrets.filter((key) => texts.join().includes(`secret of ${key}`));
+  };
+  const compact = async (): Promise<void> => {
+    for (let partition = 0; partition < 4; partition++)
+      node().parts.partitions.writeImage(partition);
+    await time.sleep(2_000);
+  };
+  for (const key of secrets) await time.settled(order(key).tag(`secret of ${key}`));
+  await time.sleep(200_000);
+  await time.settled(
+    Promise.all([order("k0").remove(), order("k1").expire(), order("k2").tag("")]),
+  );
+  await time.sleep(800_000);
+  assert.deepEqual(found(), secrets);
+  await compact();
+  assert.deepEqual(found(), ["k3"]);
+  await restart();
+  assert.deepEqual([await total(), readCount()], [8, 0]);
+  options.coldKeys = false;
+  await restart();
+  await compact();
+  assert.deepEqual(found(), []);
 });
