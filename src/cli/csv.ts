@@ -5,9 +5,21 @@
 
 type Row = Readonly<Record<string, string | number | boolean | null>>;
 
+/** The words for booleans in English, German, French, Spanish, Italian, Portuguese and Dutch spreadsheets. */
+export const trueWords = "true|wahr|vrai|verdadero|vero|verdadeiro|waar";
+export const falseWords = "false|falsch|faux|falso|onwaar";
+const englishMonths = "jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec";
+/** The months of the other languages that do not begin like the English ones. */
+const otherMonths =
+  "märz?|mrz|mai|okt(?:ober)?|dez(?:ember|embro)?|févr?|février|avr(?:il)?|juin|juil(?:let)?|août|déc(?:embre)?|" +
+  "ene(?:ro)?|abr(?:il)?|ago(?:sto)?|dic(?:i?embre)?|gen(?:naio)?|mag(?:gio)?|giu(?:gno)?|lug(?:lio)?|" +
+  "set(?:tembre|embro)?|ott(?:obre)?|fev(?:ereiro)?|maio|out(?:ubro)?|mrt|maart|mei";
+
 /** Matches text that a spreadsheet might take for a formula, number, boolean or date. */
-const convertible =
-  /^(?:[^\p{L}]|(?:true|false)$|(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)\p{L}*[\s./-]*\d)/iu;
+const convertible = new RegExp(
+  `^(?:[^\\p{L}]|(?:${trueWords}|${falseWords})$|(?:${englishMonths})\\p{L}*[\\s./-]*\\d|(?:${otherMonths})[\\s./-]+\\d)`,
+  "iu",
+);
 
 /**
  * Formats rows as CSV, below a header. The caller adds the final line feed.
@@ -28,12 +40,21 @@ export function csvLines(columns: readonly string[], rows: readonly Row[]): stri
 /** Removes the apostrophes with which `csvOf` protects a text. */
 export function unescaped(text: string): string {
   const rest = text.startsWith("'") && convertible.test(text.slice(1)) ? text.slice(1) : text;
-  return rest.replaceAll(/(?<=[;\t\r\n])'(?=[\s"]*[=+@-])/g, "");
+  return beforeFormulas(rest, (lead) => lead.replaceAll(/(?<=[;\t\r\n])'/g, ""));
 }
 
 function cellOf(cell: Row[string] = ""): string {
-  if (typeof cell !== "string") return String(cell ?? "");
-  // Where semicolons or tabs separate the columns, a formula could also begin after one of them.
-  const text = cell.replaceAll(/(?<=[;\t\r\n])(?=[\s"]*[=+@-])/g, "'");
+  // A spreadsheet with a decimal comma would take 1.234 for 1234.
+  if (typeof cell !== "string") return String(cell ?? "").replace(/\.\d{3}$/, "$&0");
+  const text = beforeFormulas(cell, (lead) => lead.replaceAll(/[;\t\r\n]/g, "$&'"));
   return `"${convertible.test(text) ? "'" : ""}${text.replaceAll('"', '""')}"`;
+}
+
+/**
+ * Edits each stretch that leads from a separator to the sign of a formula, where a cell could begin
+ * if semicolons or tabs separate the columns. A stretch may hold apostrophes of its own, so that
+ * escaping it can be undone.
+ */
+function beforeFormulas(text: string, edit: (lead: string) => string): string {
+  return text.replaceAll(/[;\t\r\n][\s"']*([=+@-])?/g, (lead, sign) => (sign ? edit(lead) : lead));
 }

@@ -822,7 +822,7 @@ export const verbs: readonly Verb[] = [
       { flags: "--key <column>", says: "CSV: the column that holds the keys (default: key or id)" },
       {
         flags: "--column <name=type>",
-        says: "CSV: read a column as text, number, boolean, time or json, or skip it; repeatable",
+        says: "CSV: read a column as text, number, boolean, time, json or an array such as text[], or skip it; repeatable",
         isList: true,
       },
       { flags: "--decimal <mark>", says: "CSV: the decimal mark, . or ," },

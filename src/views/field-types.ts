@@ -1,6 +1,8 @@
 /** What a function's fields hold, as far as their kinds and initial values tell. */
 export interface FieldTypes {
   readonly fields: Readonly<Record<string, FieldType>>;
+  /** The `json` fields that hold arrays. Nodes of 0.4.0 do not report them. */
+  readonly arrays?: readonly string[];
   readonly migrates: boolean;
 }
 

@@ -14,6 +14,8 @@ export interface Surroundings {
   /** Another version of the command. @default today's */
   readonly file?: string;
   readonly cwd?: string;
+  /** What is piped into the command. */
+  readonly input?: string;
   readonly env?: Readonly<Record<string, string>>;
 }
 
@@ -29,15 +31,19 @@ export class CliProcess {
   #isOver = false;
   #heard = (): void => undefined;
 
-  constructor(words: readonly string[], { file = program, cwd, env = {} }: Surroundings = {}) {
+  constructor(
+    words: readonly string[],
+    { file = program, cwd, env = {}, input }: Surroundings = {},
+  ) {
     this.#words = words;
     // Of the shell that runs the tests, nothing is wanted that changes what is printed.
     const { NODE_TEST_CONTEXT: _context, npm_command: _npm, ...inherited } = process.env;
     const child = spawn(process.execPath, [file, ...words], {
       cwd,
       env: { ...inherited, ...env },
-      stdio: ["ignore", "pipe", "pipe"],
+      stdio: "pipe",
     });
+    child.stdin.end(input);
     this.#child = child;
     child.stdout.setEncoding("utf8").on("data", (text: string) => {
       this.#stdout += text;

@@ -25,6 +25,8 @@ export interface CopyingIn extends LineWriterOptions {
 export interface Batch {
   readonly lines: readonly ReadLine[];
   readonly bytesRead: number;
+  /** Precedes the progress while the file is only being read. */
+  readonly label?: string;
 }
 
 export interface ReadLine extends Line {
@@ -48,7 +50,7 @@ export async function copyIn(copying: CopyingIn): Promise<Pick<LineWriter, "writ
   const writer = new LineWriter(copying);
   const progress = new Progress(terminal);
   let lineCount = 0;
-  for await (const { lines: read, bytesRead } of batches) {
+  for await (const { lines: read, bytesRead, label = copying.label } of batches) {
     const lines: Line[] = [];
     for (const line of read) {
       if (line.problem !== undefined)
@@ -57,7 +59,7 @@ export async function copyIn(copying: CopyingIn): Promise<Pick<LineWriter, "writ
     }
     await writer.write(lines);
     lineCount += lines.length;
-    progress.show(lineCount, size && bytesRead / size, copying.label);
+    progress.show(lineCount, size && bytesRead / size, label);
   }
   await writer.end();
   return writer;

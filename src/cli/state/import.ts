@@ -3,6 +3,7 @@
  * changes are not overwritten, so the command is safe to repeat.
  */
 import type { FieldTypes } from "../../views/field-types.ts";
+import { printable } from "../../views/wording.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { givenNode } from "../given-node.ts";
 import { pasteable } from "../pasteable.ts";
@@ -55,11 +56,13 @@ async function csvOf(
   const { function: name, path, fromVersion } = flags;
   if (name === undefined) return undefined;
   const page = `fields/${encodeURIComponent(name)}`;
-  const { fields, migrates } = await cluster.nextOfNewest().get<FieldTypes>(page);
-  const csv = await openCsv(path, fields, { ...flags, function: name });
+  const types = await cluster.nextOfNewest().get<FieldTypes>(page);
+  const csv = await openCsv(path, types, { ...flags, function: name }, (note) =>
+    terminal.comment(printable(note)),
+  );
   if (csv.header.line > 1)
     terminal.comment(`The header is line ${csv.header.line}; what is above it is skipped.`);
-  if (migrates && fromVersion === undefined)
+  if (types.migrates && fromVersion === undefined)
     terminal.comment(
       "The rows count as the running version. If they have an older layout, import them with --from-version, and --replace for keys that exist.",
     );

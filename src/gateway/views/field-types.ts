@@ -6,7 +6,13 @@ import type { FieldType, FieldTypes } from "../../views/field-types.ts";
 
 export function fieldTypesOf({ shape, code }: RegisteredFunction): FieldTypes {
   const fields = Object.entries(shape).map(([name, kind]) => [name, typeOf(kind)] as const);
-  return { fields: Object.fromEntries(fields), migrates: code.migrates };
+  const arrays = Object.keys(shape).filter((name) => holdsArray(shape[name]!));
+  return { fields: Object.fromEntries(fields), arrays, migrates: code.migrates };
+}
+
+function holdsArray(kind: AnyKind): boolean {
+  if (kind.kind === "register") return Array.isArray((kind as RegisterKind<unknown>).default);
+  return kind.kind === "set" || kind.kind === "list";
 }
 
 const byKind: Partial<Record<KindName, FieldType>> = {

@@ -9,14 +9,12 @@ import fc from "fast-check";
 import { crdt, defineFunction } from "latticework";
 import { startNode } from "latticework/node";
 import { valueOf } from "../../../src/cli/state/csv/cells.ts";
-import { openCsv, type CsvFlags } from "../../../src/cli/state/csv/csv-file.ts";
-import { collect } from "../../support/collect.ts";
 import { runCli } from "../cli-process.ts";
+import { readerOf, sample, user } from "./read-rows.ts";
 
 const folder = mkdtempSync(path.join(tmpdir(), "csv-"));
 after(() => rmSync(folder, { recursive: true }));
 const file = path.join(folder, "users.csv");
-const sample = (name: string): Buffer => readFileSync(path.join(import.meta.dirname, name));
 
 const fields = {
   firstName: "text",
@@ -26,7 +24,7 @@ const fields = {
   tags: "json",
   extra: "unknown",
 } as const;
-const user = (key: string, state: object) => ({ function: "user", key, state });
+const read = readerOf({ fields });
 const users = [
   user("9007199254740993", {
     firstName: 'Zoë "Z", 5 €',
@@ -38,17 +36,6 @@ const users = [
   user("2", { firstName: " two\nlines", zip: "", balance: -1.234, active: false }),
   user("3", { balance: 7, tags: [] }),
 ];
-
-/** Returns the entry of each row, or its problem. */
-async function read(content: string | Buffer, flags?: Partial<CsvFlags>): Promise<unknown[]> {
-  writeFileSync(file, content);
-  const { batches } = await openCsv(file, fields, { function: "user", ...flags });
-  return (await collect(batches))
-    .flatMap(({ lines }) => lines)
-    .map(({ number, text, problem }): unknown =>
-      problem === undefined ? JSON.parse(text) : `line ${number}: ${problem}`,
-    );
-}
 
 test("files from databases are read alike, however they were saved again", async () => {
   const text = String(sample("postgres.csv"));
@@ -119,7 +106,7 @@ test("a number in any locale's notation is read as it was meant, or refused", ()
 test("the command imports CSV, and says what is doubtful in it and in JSON lines", async () => {
   const account = defineFunction({
     version: 2,
-    state: { euros: crdt.register(0), cents: crdt.register(0) },
+    state: { euros: crdt.register(0), cents: crdt.register(0), tags: crdt.set<string>() },
     migrate: (state) => state.cents.set(state.euros.value * 100),
     handlers: { close: (ctx) => ctx.delete() },
     queries: { cents: (ctx) => ctx.state.cents.value },
@@ -144,6 +131,12 @@ test("the command imports CSV, and says what is doubtful in it and in JSON lines
   assert.equal(readFileSync(rejects, "utf8"), "id;cents\nann;1\n");
   assert.equal(await node.get("account", "ann").cents(), 12.5);
   assert.match(await state(...csv, "--replace", "now"), /^2 .*no column: euros/s);
+  const piped = await runCli(
+    ["state", "import", "-", "--function", "account", "--node", node.address],
+    { input: 'id,cents,tags\nbob,1.250,"{a,b}"\n' },
+  );
+  assert.match(piped.stderr, /1.250 is read as 1.25/);
+  assert.match(await state("export"), /"bob".*"cents":1.25,"tags":\["a","b"\]/);
   assert.match(await state("export", "--no-versions"), /"key":"ann","state"/);
   writeFileSync(file, '{"function":"account","key":"ann","state":{"euros":"7"}}\n'.repeat(2));
   assert.match(

@@ -2,18 +2,21 @@
 import { checkJsonNumbers } from "../../../codec/json-numbers.ts";
 import { quote } from "../../../definition/checks/known-names.ts";
 import { parseIsoTime } from "../../../platform/iso-time.ts";
+import { falseWords, trueWords } from "../../csv.ts";
 import { UsageError } from "../../usage-error.ts";
+import { postgresArrayIn, type ArrayItem } from "./postgres-array.ts";
 import type { Cell } from "./records.ts";
 
 export const cellTypes = ["text", "number", "boolean", "time", "json"] as const;
-export type CellType = (typeof cellTypes)[number] | "unknown";
+type ItemType = (typeof cellTypes)[number] | "unknown";
+export type CellType = ItemType | `${ItemType}[]`;
 export type DecimalMark = "." | ",";
 
 export interface Notation {
-  /** The file's decimal mark, if it is known. */
+  /** The file's decimal mark, if the user has stated it. */
   readonly decimal?: DecimalMark | undefined;
-  /** Whether 1.234 is a fraction even if the decimal mark is not known. */
-  readonly prefersPoint?: boolean;
+  /** The decimal mark for those numbers of a column that can be read in two ways (`decimal-marks.ts`). */
+  readonly likelyDecimal?: DecimalMark | undefined;
   /** The text that stands for a missing value, if the user has stated it. */
   readonly null?: string | undefined;
 }
@@ -43,6 +46,8 @@ export function valueOf(cell: Cell, type: CellType, notation: Notation): unknown
         text,
         "may be text or not, and the field starts as null: add --column NAME=text, or =number, =boolean or =json",
       );
+    default:
+      return arrayOf(text, type.slice(0, -2) as ItemType);
   }
 }
 
@@ -74,11 +79,10 @@ export function readingsOf(text: string): ReadonlyMap<DecimalMark, string> {
   return readings;
 }
 
-function numberOf(text: string, { decimal, prefersPoint }: Notation): number {
+function numberOf(text: string, { decimal, likelyDecimal }: Notation): number {
   const readings = readingsOf(text);
   if (readings.size === 0) throw refusal(text, "is not a number");
-  const isPlain = prefersPoint === true && readings.has(".") && !text.includes(",");
-  const mark = decimal ?? (isPlain ? "." : undefined);
+  const mark = decimal ?? (readings.size > 1 ? likelyDecimal : undefined);
   const [literal, other] = mark === undefined ? new Set(readings.values()) : [readings.get(mark)];
   if (literal === undefined)
     throw refusal(text, `does not fit the file's decimal mark, '${mark!}'`);
@@ -92,9 +96,12 @@ function numberOf(text: string, { decimal, prefersPoint }: Notation): number {
   return Number(literal);
 }
 
+const truePattern = new RegExp(`^(?:${trueWords}|t|yes|y|on|1)$`, "i");
+const falsePattern = new RegExp(`^(?:${falseWords}|f|no|n|off|0)$`, "i");
+
 function booleanOf(text: string): boolean {
-  if (/^(?:true|t|yes|y|on|1)$/i.test(text)) return true;
-  if (/^(?:false|f|no|n|off|0)$/i.test(text)) return false;
+  if (truePattern.test(text)) return true;
+  if (falsePattern.test(text)) return false;
   throw refusal(text, "is not true or false, t or f, yes or no, 1 or 0");
 }
 
@@ -113,6 +120,34 @@ function jsonOf(text: string): unknown {
   }
   checkJsonNumbers(text);
   return json;
+}
+
+/** Reads an array as PostgreSQL prints it, or else JSON. Only `{}` is both. */
+function arrayOf(text: string, itemType: ItemType): unknown {
+  const items = postgresArrayIn(text);
+  if (items === undefined) return jsonOf(text);
+  if (itemType === "unknown" && !areTexts(items))
+    throw refusal(
+      text,
+      "may hold texts or not: add --column NAME=text[], or =number[], =boolean[] or =json[]",
+    );
+  const converted = (item: ArrayItem): unknown => {
+    if (item === null) return null;
+    if (!("text" in item)) return item.map(converted);
+    const type = itemType === "unknown" ? "text" : itemType;
+    return valueOf({ ...item, isQuoted: true }, type, { decimal: "." }) ?? null;
+  };
+  return items.map(converted);
+}
+
+/** Matches what PostgreSQL prints for a number, a boolean, or a JSON object or array. */
+const notOnlyText =
+  /^(?:(?:-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]\d+)?|NaN|-?Infinity|t|f|true|false)$|[[{])/;
+
+/** All items of an array have one type, so one that can only be a text speaks for the others. */
+function areTexts(items: readonly ArrayItem[]): boolean {
+  const cells = (items as readonly unknown[]).flat(Infinity).filter((item) => item !== null);
+  return cells.length === 0 || (cells as Cell[]).some(({ text }) => !notOnlyText.test(text));
 }
 
 export function refusal(text: string, problem: string): UsageError {

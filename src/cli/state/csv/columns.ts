@@ -24,6 +24,8 @@ export function matching(wanted: string, names: readonly string[]): readonly str
   const folded = (name: string): string =>
     name
       .normalize()
+      // `find --csv` protects a name such as _id with an apostrophe.
+      .replace(/^'/, "")
       .toLowerCase()
       .replaceAll(/[\s_-]/g, "");
   const exact = names.filter((name) => name === wanted);
@@ -37,7 +39,7 @@ export function keyNamesOf({ key }: ColumnFlags): readonly string[] {
 /** @throws UsageError unless there is one key column, and every other column has its own field */
 export function columnsOf(
   header: Header,
-  fields: FieldTypes["fields"],
+  { fields, arrays }: FieldTypes,
   flags: ColumnFlags,
 ): readonly Column[] {
   const key = keyIn(header, flags);
@@ -61,7 +63,8 @@ export function columnsOf(
     if (taken.has(field)) throw refusal(`is the second column for ${field}`);
     if (type === "table") throw refusal("is a table, whose rows need JSON lines");
     taken.add(field);
-    return { ...column, field: { name: field, type: stated ?? type } };
+    const isArray = arrays?.includes(field) === true;
+    return { ...column, field: { name: field, type: stated ?? (isArray ? "unknown[]" : type) } };
   });
 }
 
@@ -76,11 +79,12 @@ function keyIn({ line, names }: Header, flags: ColumnFlags): string {
 }
 
 function parsed(statement: string, { names }: Header): [name: string, Column["stated"]] {
-  const [, wanted = "", word] = /^(.*)=(\w+)$/.exec(statement) ?? [];
-  const type = [...cellTypes, "skip" as const].find((each) => each === word);
+  const [, wanted = "", word] = /^(.*)=(\w+(?:\[\])?)$/.exec(statement) ?? [];
+  const arrayTypes = cellTypes.map((each) => `${each}[]` as const);
+  const type = [...cellTypes, ...arrayTypes, "skip" as const].find((each) => each === word);
   if (type === undefined)
     throw new UsageError(
-      `--column takes NAME=${cellTypes.join(", ")} or skip; got ${quote(statement)}`,
+      `--column takes NAME=${cellTypes.join(", ")}, an array such as text[], or skip; got ${quote(statement)}`,
     );
   const [name] = matching(wanted, names);
   if (name !== undefined) return [name, type];

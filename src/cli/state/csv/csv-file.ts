@@ -5,9 +5,11 @@ import { unescaped } from "../../csv.ts";
 import { UsageError } from "../../usage-error.ts";
 import type { Batch, ReadLine } from "../copy-in.ts";
 import { openText } from "../text-lines.ts";
-import { readingsOf, refusal, valueOf, type DecimalMark, type Notation } from "./cells.ts";
+import { refusal, valueOf, type Notation } from "./cells.ts";
 import { columnsOf, keyNamesOf, matching, type Column, type ColumnFlags } from "./columns.ts";
+import { DecimalMarks } from "./decimal-marks.ts";
 import { openRecords, type Cell, type CsvRecord, type Header } from "./records.ts";
+import { Spool } from "./spool.ts";
 
 export interface CsvFlags extends ColumnFlags {
   readonly function: string;
@@ -26,13 +28,16 @@ export interface CsvFile {
 
 /**
  * Opens a CSV file and checks its header.
+ * @param tell receives what has been assumed about the file's numbers
  * @throws UsageError
  */
 export async function openCsv(
   path: string,
-  fields: FieldTypes["fields"],
+  types: FieldTypes,
   flags: CsvFlags,
+  tell: (note: string) => void,
 ): Promise<CsvFile> {
+  const { fields } = types;
   const decimal = ([".", ","] as const).find((mark) => mark === flags.decimal);
   if (decimal !== flags.decimal) throw new UsageError("--decimal takes . or ,");
   if (![undefined, "keep", "remove"].includes(flags.apostrophes))
@@ -44,49 +49,69 @@ export async function openCsv(
     (name) => matching(name, expected).length > 0,
   );
   checkDecoded(header.text, flags);
-  const columns = columnsOf(header, fields, flags);
+  const columns = columnsOf(header, types, flags);
   // Files that were joined repeat their header.
   const isData = ({ text }: CsvRecord): boolean => text.trim() !== header.text.trim();
-  async function* converted(): AsyncGenerator<Batch> {
-    let notation: Notation | undefined;
-    for await (const records of batches) {
-      notation ??= {
-        null: flags.null,
-        ...(decimal ? { decimal } : decimalIn(records, columns, header)),
-      };
-      const lines = records
-        .filter(isData)
-        .map((record) => lineOf(record, columns, notation!, flags));
-      yield { lines, bytesRead: file.bytesRead };
-    }
+  async function* read(): AsyncGenerator<Rows> {
+    for await (const records of batches)
+      yield { records: records.filter(isData), bytesRead: file.bytesRead };
   }
+  const convert = ({ records, bytesRead }: Rows, marks?: DecimalMarks): Batch => {
+    const notations = columns.map((_, at) => ({
+      null: flags.null,
+      decimal,
+      ...marks?.notationOf(at),
+    }));
+    return { lines: records.map((record) => lineOf(record, columns, notations, flags)), bytesRead };
+  };
+  const marks = new DecimalMarks(decimal === undefined ? columns : [], header);
   const missingFields = Object.keys(fields).filter(
     (name) => !columns.some(({ field }) => field?.name === name),
   );
-  return { header, missingFields, batches: converted() };
+  return { header, missingFields, batches: converted(read(), marks, convert, tell) };
 }
 
-/** Learns the decimal mark from the numbers that can be read in only one way, if they agree. */
-function decimalIn(
-  records: readonly CsvRecord[],
-  columns: readonly Column[],
-  { delimiter }: Header,
-): Notation {
-  const marks = new Set<DecimalMark>(
-    records
-      .flatMap(({ cells }) => cells.filter((_, at) => columns[at]?.field?.type === "number"))
-      .map(({ text }) => [...readingsOf(text.trim()).keys()])
-      .flatMap((fitting) => (fitting.length === 1 ? fitting : [])),
+interface Rows {
+  readonly records: readonly CsvRecord[];
+  readonly bytesRead: number;
+}
+
+/**
+ * Converts rows as they come, up to the first number that can be read in two ways. From there on
+ * they wait for the end of the file, any row of which may show what that number means.
+ */
+async function* converted(
+  source: AsyncIterable<Rows>,
+  marks: DecimalMarks,
+  convert: (rows: Rows, marks?: DecimalMarks) => Batch,
+  tell: (note: string) => void,
+): AsyncGenerator<Batch> {
+  const waiting = new Spool<Rows>();
+  try {
+    for await (const rows of source) {
+      marks.add(rows.records);
+      if (marks.isInDoubt) {
+        await waiting.add(rows).catch(noRoom);
+        yield { lines: [], bytesRead: rows.bytesRead, label: "checking numbers  " };
+      } else yield convert(rows);
+    }
+    for (const note of marks.notes) tell(note);
+    for await (const rows of waiting.items()) yield convert(rows, marks);
+  } finally {
+    await waiting.close();
+  }
+}
+
+function noRoom({ message }: Error): never {
+  throw new UsageError(
+    `the rows cannot be set aside until their decimal mark is known (${message}): add --decimal . or --decimal , or point TMPDIR to a folder with room`,
   );
-  if (marks.size === 1) return { decimal: [...marks][0] };
-  // Spreadsheets with a decimal comma separate cells with semicolons or tabs.
-  return { prefersPoint: marks.size === 0 && delimiter !== ";" && delimiter !== "\t" };
 }
 
 function lineOf(
   { line, text, cells }: CsvRecord,
   columns: readonly Column[],
-  notation: Notation,
+  notations: readonly Notation[],
   flags: CsvFlags,
 ): ReadLine {
   const refused = (problem: string): ReadLine => ({ number: line, text, problem });
@@ -101,8 +126,9 @@ function lineOf(
     try {
       const cell = withoutEscapes(cells[at]!, flags);
       checkDecoded(cell.text, flags);
-      if (isKey) entry.key = keyOf(cell, column, notation);
-      if (field !== undefined) entry.state[field.name] = valueOf(cell, field.type, notation);
+      if (cell === cells[at]) checkUnedited(cell.text, column);
+      if (isKey) entry.key = keyOf(cell, notations[at]!);
+      if (field !== undefined) entry.state[field.name] = valueOf(cell, field.type, notations[at]!);
       else if (!isKey && cell.text.trim() !== "")
         throw refusal(cell.text, 'has no header: add one, or --column "=skip"');
     } catch (error) {
@@ -115,25 +141,39 @@ function lineOf(
   return { number: line, text: JSON.stringify(entry), original: text };
 }
 
+/** Returns the cell itself unless it is escaped. Quotes are no clue, because spreadsheets drop them. */
 function withoutEscapes(cell: Cell, { apostrophes }: CsvFlags): Cell {
   const text = apostrophes === "keep" ? cell.text : unescaped(cell.text);
-  if (apostrophes === "remove") return { ...cell, text };
-  if (text === cell.text || !cell.isQuoted) return cell;
+  if (text === cell.text) return cell;
+  if (apostrophes === "remove") return { text, isQuoted: true };
   const way = "add --apostrophes remove, or keep";
   throw refusal(cell.text, `may be escaped for a spreadsheet, as find --csv does: ${way}`);
 }
 
-function keyOf(cell: Cell, { stated }: Column, notation: Notation): string {
+function keyOf(cell: Cell, notation: Notation): string {
   const key = (valueOf(cell, "text", notation) ?? "") as string;
   if (key === "") throw new UsageError("the key is missing");
-  if (stated === "text") return key;
-  const way = "correct it, or keep it with --column NAME=text";
-  if (key !== key.trim()) throw refusal(key, `has spaces around it: ${way}`);
-  if (/^\d(?:[.,]\d+)?E\+\d\d$/.test(key))
-    throw refusal(key, `looks rounded by a spreadsheet: ${way}`);
-  if (/^(?:(?:grand |sub)?totals?|sum):?$/i.test(key))
-    throw refusal(key, `looks like a row of totals: ${way}`);
   return key;
+}
+
+/** How spreadsheets save a long run of digits that they took for a number. */
+const roundedText = /^\d(?:[.,]\d+)?E\+\d{2,3}$/;
+/** How they save numbers from 12 digits on, and tiny ones: with only the first few digits. */
+const roundedNumber =
+  /^-?\d(?:(?:[.,]\d{1,5})?E\+0?(?:1[1-9]|[2-9]\d|[1-9]\d\d)|[.,]\d\dE-\d{2,3})$/;
+
+/** Refuses what a spreadsheet or its user seems to have changed, unless `--column` states the type. */
+function checkUnedited(text: string, { isKey, field, stated }: Column): void {
+  if (isKey ? stated === "text" : stated !== undefined) return;
+  const type = isKey ? "text" : field?.type;
+  const way = `correct it, or keep it with --column NAME=${type ?? "text"}`;
+  const isRounded =
+    type === "text" ? roundedText.test(text) : type === "number" && roundedNumber.test(text.trim());
+  if (isRounded) throw refusal(text, `looks rounded by a spreadsheet: ${way}`);
+  if (!isKey) return;
+  if (text !== text.trim()) throw refusal(text, `has spaces around it: ${way}`);
+  if (/^(?:(?:grand |sub)?totals?|sum):?$/i.test(text))
+    throw refusal(text, `looks like a row of totals: ${way}`);
 }
 
 function checkDecoded(text: string, { encoding }: CsvFlags): void {
