@@ -84,11 +84,12 @@ export class EventsRoute {
     const input = eventsInput("now", task);
     const watch = () =>
       node.reader.watch({ functionName, key, query: eventsOperation, input, options: {} });
-    const leave = this.#watches.follow(JSON.stringify([functionName, key, task]), watch, stream);
+    const name = JSON.stringify([functionName, key, task]);
+    const subscription = this.#watches.follow(name, watch, stream);
     const expiry = endWithCredentials(this.#platform, principal, stream);
     stream.onEnd = () => {
       expiry?.cancel();
-      leave();
+      subscription.leave();
     };
     return { status: 200, headers: streamHeaders, body: stream };
   }

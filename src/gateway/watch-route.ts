@@ -10,6 +10,7 @@ import {
   type CallOptions,
 } from "../definition/calling/call-options.ts";
 import type { Reply } from "../definition/calling/reply.ts";
+import type { Watch } from "../definition/calling/watch.ts";
 import { checkOption } from "../definition/checks/options.ts";
 import { LatticeError } from "../model/error.ts";
 import { entityName } from "../model/ids.ts";
@@ -37,7 +38,7 @@ import { checkMethod } from "./router.ts";
 /** The methods of a function's handle that are needed to watch it. */
 interface Watchable {
   with(options: CallOptions): Watchable;
-  watch(query?: string, input?: unknown): AsyncIterable<unknown>;
+  watch(query?: string, input?: unknown): Watch<unknown>;
 }
 
 const rateParameter = "maxUpdatesPerSecond";
@@ -69,13 +70,13 @@ export class WatchRoute {
       options,
       operation === undefined ? "" : principal.id,
     ]);
-    const watch = (): AsyncIterable<unknown> =>
+    const watch = (): Watch<unknown> =>
       handle.with({ ...options, awaitWatches: false }).watch(operation, input);
-    const leave = this.#watches.follow(name, watch, stream);
+    const subscription = this.#watches.follow(name, watch, stream);
     const expiry = endWithCredentials(this.#platform, principal, stream);
     stream.onEnd = () => {
       expiry?.cancel();
-      leave();
+      subscription.leave();
     };
     return { status: 200, headers: streamHeaders, body: stream };
   }

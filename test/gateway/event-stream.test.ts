@@ -22,9 +22,17 @@ function makeWatches() {
   const timers = new HeldTimers();
   const source = new EventEmitter();
   let watchCount = 0;
-  async function* watch() {
+  let current: unknown;
+  function watch() {
     watchCount += 1;
-    for await (const [value] of on(source, "value", { close: ["end"] })) yield value as unknown;
+    const changes = on(source, "value", { close: ["end"] });
+    if (current !== undefined) source.listeners("value").at(-1)!(current);
+    const next = async () => {
+      const { done = false, value } = await changes.next();
+      return { done, value: (value as unknown[] | undefined)?.[0] };
+    };
+    const values = { next, return: () => changes.return!() };
+    return { [Symbol.asyncIterator]: () => values, sync: () => Promise.resolve(true) };
   }
   const watches = new SharedWatches(eventOf);
   return {
@@ -32,11 +40,12 @@ function makeWatches() {
     source,
     follow: () => {
       const stream = new EventStream(timers as unknown as Timers, "");
-      stream.onEnd = watches.follow("it", watch, stream);
+      const subscription = watches.follow("it", watch, stream);
+      stream.onEnd = () => subscription.leave();
       return stream;
     },
     show: async (value: unknown) => {
-      source.emit("value", value);
+      source.emit("value", (current = value));
       await turn();
     },
     watches: () => [watchCount, source.listenerCount("value")],
@@ -72,16 +81,16 @@ test("a reader who waits for long gets a comment, which keeps proxies from hangi
 
 test("what is followed is watched once, and until the last reader leaves", async () => {
   const { follow, show, watches } = makeWatches();
-  const readers = [follow(), follow()] as const;
+  const readers = [follow(), follow(), follow()] as const;
   await show(1);
   const late = follow();
   assert.equal(dataOf(await late.next()), "1");
-  assert.deepEqual(watches(), [1, 1]);
+  assert.deepEqual(watches(), [3, 1]);
   for (const reader of [...readers, late]) await reader.return();
   await show(2);
-  assert.deepEqual(watches(), [1, 0]);
+  assert.deepEqual(watches(), [3, 0]);
   await follow().return();
-  assert.deepEqual(watches()[0], 2);
+  assert.deepEqual(watches()[0], 4);
 });
 
 test("a stream that its node ends is cleaned up, so that no timer keeps the process alive", async () => {

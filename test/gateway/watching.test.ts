@@ -55,7 +55,7 @@ test("many followers of one key are one watch", async () => {
   const followers = Array.from({ length: 20 }, () => eventsOf("crowded"));
   const first = await Promise.all(followers.map((events) => events.next()));
   assert.equal(new Set(first.map(({ value }) => String(value))).size, 1);
-  assert.equal(node.status().watches, 1);
+  await until("they share one", patienceMs, () => node.status().watches === 1);
   await Promise.all(followers.map((events) => events.return(undefined)));
 });
 
@@ -96,7 +96,7 @@ test("followers with a limit on updates share a watch with that limit, and get t
     eventsOf("paced?maxUpdatesPerSecond=2"),
   ];
   await Promise.all(followers.map((events) => events.next()));
-  assert.equal(node.status().watches, 2);
+  await until("the limited ones share", patienceMs, () => node.status().watches === 2);
   const beganAt = performance.now();
   for (let count = 0; count < 30; count += 1) await cart.add({ sku: "tea" });
   let text = "";

@@ -5,7 +5,6 @@
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { HandleCallee, HandleWatch } from "../../definition/calling/handle.ts";
-import type { Watch } from "../../definition/calling/watch.ts";
 import type { LinkId } from "./subscriptions/watcher.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { Value } from "../../model/value.ts";
@@ -16,7 +15,7 @@ import type {
   WatchMessage,
 } from "../../wire/messages.ts";
 import { watchFailureOf } from "./query-outcome.ts";
-import { SharedWatches, type Follower } from "./shared-watches.ts";
+import { SharedWatches, type Follower, type Subscription } from "./shared-watches.ts";
 
 type ForwardedNews = SnapshotMessage | SyncedMessage | WatchEndMessage;
 
@@ -33,7 +32,7 @@ type Shown = Pick<SnapshotMessage, "version" | "value">;
 
 export class ForwardedWatches {
   readonly #options: ForwardedWatchesOptions;
-  readonly #shared: SharedWatches<Shown, Watch<unknown>>;
+  readonly #shared: SharedWatches<Shown>;
   readonly #links = new Map<LinkId, ForwardingLink>();
   #versions = 0;
 
@@ -59,9 +58,6 @@ export class ForwardedWatches {
     const { id, functionName, key, field, query, input } = message;
     this.unwatch(link, id);
     const on = this.#linkOf(link);
-    const follower = new ForwardedWatch(id, message.resume, on, () => {
-      this.#forget(link, id);
-    });
     const asked = query ? [field, input.join(), principal] : [];
     const options = { maxUpdatesPerSecond: message.maxUpdatesPerSecond, awaitWatches: false };
     const name = JSON.stringify([functionName, key, options, ...asked]);
@@ -73,26 +69,29 @@ export class ForwardedWatches {
       options,
       input: input.length === 0 ? undefined : decodeValue(input),
     };
+    const follower = new ForwardedWatch(id, message.resume, on, request, () => {
+      this.#forget(link, id);
+    });
     on.watches.set(id, follower);
-    this.#follow(follower, name, request);
+    this.#follow(follower, name);
   }
 
-  #follow(follower: ForwardedWatch, name: string, request: HandleWatch): void {
-    follower.leave();
+  #follow(follower: ForwardedWatch, name: string): void {
+    follower.subscription?.leave();
     follower.upstream = name;
-    follower.leave = this.#shared.follow(name, () => this.#options.follow(request), follower);
+    const watch = () => this.#options.follow(follower.request);
+    follower.subscription = this.#shared.follow(name, watch, follower);
   }
 
   /** Resolves with whether this node has a value for a watch that includes all answered calls. */
   async sync(link: LinkId, id: number): Promise<boolean> {
     const follower = this.#links.get(link)?.watches.get(id);
     if (follower === undefined) return false;
-    const { request } = this.#shared.sourceOf(follower.upstream)!;
     // A sync overrides the rate limit, which must still hold for the other clients.
     const own = `${link}/${id}`;
-    const isLimited = (request.options.maxUpdatesPerSecond ?? 0) > 0;
-    if (isLimited && follower.upstream !== own) this.#follow(follower, own, request);
-    return this.#shared.sourceOf(follower.upstream)!.sync();
+    const isLimited = (follower.request.options.maxUpdatesPerSecond ?? 0) > 0;
+    if (isLimited && follower.upstream !== own) this.#follow(follower, own);
+    return follower.subscription!.sync();
   }
 
   /** Sends the answer to a `sync` behind the newest value. */
@@ -101,7 +100,7 @@ export class ForwardedWatches {
   }
 
   unwatch(link: LinkId, id: number): void {
-    this.#links.get(link)?.watches.get(id)?.leave();
+    this.#links.get(link)?.watches.get(id)?.subscription?.leave();
     this.#forget(link, id);
   }
 
@@ -156,9 +155,17 @@ class ForwardedWatch implements Follower<Shown> {
   #synced: SyncedMessage | undefined;
   /** The name of the shared watch that supplies the values. */
   upstream = "";
-  leave: () => void = () => undefined;
+  subscription: Subscription | undefined;
+  readonly request: HandleWatch;
 
-  constructor(id: number, version: string, link: ForwardingLink, ended: () => void) {
+  constructor(
+    id: number,
+    version: string,
+    link: ForwardingLink,
+    request: HandleWatch,
+    ended: () => void,
+  ) {
+    this.request = request;
     this.#id = id;
     this.#version = version;
     this.#link = link;

@@ -84,7 +84,11 @@ export class Syncs {
 
   async #catchUpReads(selection: Selection): Promise<boolean> {
     const { tracked, watchers, readsOthers } = this.#options;
-    if (!readsOthers(selection)) return true;
+    if (!readsOthers(selection)) {
+      // Reading other keys makes a query personal. This one follows none, so only a run can tell.
+      if (selection.target.principal !== undefined) watchers.invalidate(selection);
+      return true;
+    }
     const outcome = await tracked.catchUp();
     if (outcome === "degraded") return false;
     if (outcome === "doubtful") {

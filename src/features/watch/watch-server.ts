@@ -416,8 +416,7 @@ export class WatchServer {
   }
 
   #startQuery(selection: Selection): void {
-    selection.isTracked = this.#readsOthers(selection);
-    if (selection.isTracked) this.tracked.run(selection);
+    if (this.#readsOthers(selection)) this.tracked.run(selection);
     else this.#runQuery(selection, "", (outcome) => this.#answered(selection, outcome));
   }
 

@@ -48,6 +48,7 @@ test("many such watches of one key are one at its primary", async () => {
   const counts = (): number[] => cluster.nodes.map((node) => node.status().watches);
   const watched = Array.from({ length: 20 }, () => game.watch()[Symbol.asyncIterator]());
   for (const values of watched) await values.next();
+  await cluster.advance(100);
   assert.equal(cluster.node(primary).status().watches, 1);
   assert.deepEqual(counts().sort(), [0, 1, 20]);
   for (const values of watched) await values.return?.();

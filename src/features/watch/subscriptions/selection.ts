@@ -64,8 +64,6 @@ export class Selection {
   isStale = true;
   /** Whether the watched query is running now. */
   isRunning = false;
-  /** Whether the query follows what it reads on other nodes (`../tracking`). */
-  isTracked = false;
   /**
    * Whether the query turned out to read its caller's principal, so that watchers cannot share its
    * result.

@@ -160,10 +160,8 @@ export class Watchers {
     watcher: Omit<Watcher, "fromRun" | "isUrgent">,
   ): void {
     const selection = this.#selectionOf(entity, target);
-    // The news of a change that this watcher knows of may still be on its way from another node.
-    if (selection.isTracked) selection.isStale = true;
-    // A pending sync has caught up only with the selection that the watcher comes from.
-    if (watcher.synced !== undefined) selection.isStale = true;
+    // A query may read what it does not follow, or the news of a change may still be on its way.
+    if (target.query) selection.isStale = true;
     const watch = { ...watcher, selection, fromRun: 0, isUrgent: true };
     this.#watchesOf(watch.link).set(watch.id, watch);
     selection.watchers.add(watch);
