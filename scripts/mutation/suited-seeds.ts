@@ -18,6 +18,7 @@ const needs: readonly Need[] = [
     /watche|^only-one-reader|^personal-|^reports-|^sync-|^searches-miss/,
   ],
   [(s) => s.claimBurstCount > 0, /^claims-/],
+  [(s) => s.deployCount > 0, /old-code/],
   [(s) => s.tableBurstCount > 0, /-rows$|-page$/],
   [(s) => s.editCount > 0, /edit/],
   [(s) => s.hasText, /^texts-/],

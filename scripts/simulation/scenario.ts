@@ -107,6 +107,8 @@ export interface Scenario {
   readonly claimBurstCount: number;
   /** Calls that change what watched queries over several keys show. */
   readonly watchedCallCount: number;
+  /** How often the nodes change to another version of a function with a migration. */
+  readonly deployCount: number;
   /** How often a client falls asleep with calls under way. */
   readonly napCount: number;
   /** Calls that ask each other, once everybody is well again. */
@@ -194,6 +196,7 @@ const diskShare = 0.35;
 const bucketShare = 0.2;
 const claimShare = 0.2;
 const watchedShare = 0.15;
+const deployShare = 0.15;
 /** The share of the runs with disks in which keys go cold. */
 const coldShare = 0.6;
 /** The share of the other runs in which keys are packed after every commit. */
@@ -318,6 +321,7 @@ function drawScenario(seed: number): Scenario {
     tableBurstCount: drawTableBursts(seededRandom(seed, "table bursts")),
     claimBurstCount: seededRandom(seed, "claim bursts")() < claimShare ? 16 : 0,
     watchedCallCount: seededRandom(seed, "watched calls")() < watchedShare ? 30 : 0,
+    deployCount: seededRandom(seed, "deploy count")() < deployShare ? 10 : 0,
     napCount: drawNaps(seededRandom(seed, "naps")),
     crossingAskCount: drawCrossingAsks(seededRandom(seed, "crossing ask calls")),
     upgradeAfterMs: drawUpgrade(seededRandom(seed, "upgrade")),

@@ -28,6 +28,8 @@ import { Backups } from "./workload/backups.ts";
 import { bankFunctions } from "./workload/bank-functions.ts";
 import { judgeBackup } from "./judges/backup-judge.ts";
 import { committedEntity } from "./judges/committed-entity.ts";
+import { DeployCalls } from "./workload/deploy-calls.ts";
+import { shopFunctions } from "./workload/deploy-functions.ts";
 import { Editors, editedFunctions } from "./workload/editors.ts";
 import { FlowCalls } from "./workload/flow-calls.ts";
 import { flowFunctions } from "./workload/flow-functions.ts";
@@ -126,6 +128,7 @@ class Simulation {
   #motion: MotionCalls | undefined;
   #editors: Editors | undefined;
   #watched: WatchedCalls | undefined;
+  readonly #deploys: DeployCalls | undefined;
   readonly #flow: FlowCalls;
   readonly #backups: Backups;
   readonly #transactions: TransactionCalls;
@@ -145,6 +148,8 @@ class Simulation {
     this.#unique = setting.unique;
     this.#transactions = new TransactionCalls(cluster, scenario, this.#violations);
     this.#tables = new TableCalls(cluster, scenario, this.#violations);
+    if (scenario.deployCount > 0)
+      this.#deploys = new DeployCalls({ ...setting, violations: this.#violations });
     this.#transcript = new Transcript(() => cluster.time.now, isReadable);
     const note = (text: string): void => this.#transcript.note(text);
     this.#bucket =
@@ -171,6 +176,7 @@ class Simulation {
       ...(scenario.flowBurstCount > 0 && flowFunctions),
       ...(scenario.tableBurstCount > 0 && tableFunctions),
       ...(scenario.watchedCallCount > 0 && watchedFunctions(1)),
+      ...(scenario.deployCount > 0 && shopFunctions(1)),
       ...(scenario.bucket && { series }),
       ...tasks.functions,
       ...unique.functions,
@@ -261,6 +267,7 @@ class Simulation {
       this.#flow.start(workload.protectedClient);
       this.#tables.start();
       this.#unique.start(this.#cluster);
+      this.#deploys?.start();
       this.#bucket?.start();
       armUpgrade(this.#cluster, this.#scenario);
       this.#lost.begin();
@@ -271,6 +278,7 @@ class Simulation {
       this.#transactions.end();
       this.#flow.end();
       this.#unique.end();
+      this.#deploys?.end();
       this.#bucket?.end();
       faults.stop();
       this.#lost.end();
@@ -345,6 +353,7 @@ class Simulation {
     await this.#editors?.finish(() => this.#judgeRest(healedAt));
     const tasks = await this.#tasks.finish(workload.protectedClient);
     await this.#watched?.finish(() => this.#judgeRest(healedAt));
+    await this.#deploys?.finish(() => this.#judgeRest(healedAt));
     const final = await this.#readAll(workload);
     // Meanwhile a partition may be handed over to its preferred primary.
     await this.#judgeRest(healedAt);

@@ -40,6 +40,8 @@ export interface NodeCode {
   /** 0 if the node lacks the function; absent if it does not answer. */
   readonly version?: number;
   readonly migrates?: boolean;
+  /** How often the node has gone back to a lower version. Nodes of 0.4.0 do not report it. */
+  readonly rollbackCount?: number;
 }
 
 /** About a second of a job's work in one partition. A step is safe to repeat. */

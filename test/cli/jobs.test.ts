@@ -66,6 +66,24 @@ test("old fields must stay while a key fails or a node runs older code", async (
   assert.match(await run("migrate account"), /^0: 0 keys .*version 2: 19 keys\nAll keys are up/s);
 });
 
+test("old fields must stay if the code was rolled back while the job ran", async (t) => {
+  const { node, words, run } = await start(t);
+  let migrationCount = 0;
+  const { state } = second;
+  const migrate = () => void (migrationCount += 1);
+  const counted = defineFunction({ version: 2, state, migrate, handlers: {} });
+  await node.reload({ account: counted as never });
+  const job = new CliProcess(words("migrate account --rate 10"));
+  await until("the job has begun", patienceMs, () => migrationCount > 0);
+  job.signal("SIGSTOP");
+  await node.reload({ account: first });
+  await node.reload({ account: counted as never });
+  job.signal("SIGCONT");
+  const { how, stdout } = await job.ended;
+  assert.match(`${how}: ${stdout}`, /^5: .*Keep the old.*rolled back meanwhile/s);
+  assert.match(await run("migrate account"), /^0: .*All keys are up/s);
+});
+
 test("an interrupted job is resumed, but only with its own id, input and keys", async (t) => {
   const { node, words, run, euros } = await start(t);
   const slow = new CliProcess(words("each account add 10 --rate 0.001"));

@@ -1,6 +1,6 @@
 /**
  * What must hold in every simulated run, by name. M: membership, P: the promises of replication and
- * placement, C: state and calls, U: unique values, W: watched queries, S: saving to a bucket,
+ * placement, C: state and calls, U: unique values, V: versions of code, W: watched queries, S: saving to a bucket,
  * L: liveness, B: bounds. A failure names one of these; anything else that goes wrong
  * (an exception out of the node's code) is reported as what it is.
  */
@@ -58,6 +58,8 @@ export const invariants = {
   U1: "two keys never hold one unique value at the same time",
   U2: "a claim is refused, and a lookup names a key, only if the value was held meanwhile",
   U3: "in the end, exactly the values that are held have claim keys",
+  V1: "a key that passes for migrated holds nothing that `migrate` has not seen",
+  V2: "once a job has migrated all keys, older code writes none",
   W1: "once writes stop, a watched query shows what a fresh call returns",
   W2: "no principal is shown another's result",
   W3: "a watch whose sync gave true includes every call that was answered before",

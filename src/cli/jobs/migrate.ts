@@ -47,9 +47,11 @@ export const run: RunVerb = async (invocation, terminal) => {
 /** Names the nodes that may have written old fields since the job began, or may yet do so. */
 function nodeObstacles(nodes: readonly NodeCode[], newest: number): string[] {
   return [...new Set(nodes.map(({ node }) => node))].flatMap((id) => {
-    const versions = nodes.flatMap(({ node, version }) => (node === id ? (version ?? []) : []));
-    const oldest = Math.min(...versions);
-    if (oldest === newest) return [];
+    const own = nodes.filter(({ node }) => node === id);
+    const oldest = Math.min(...own.flatMap(({ version }) => version ?? []));
+    const [before, after] = own.map(({ rollbackCount }) => rollbackCount);
+    const wentBack = before !== undefined && after !== undefined && after > before;
+    if (oldest === newest) return wentBack ? `${id} was rolled back meanwhile: run this again` : [];
     if (oldest < newest) return `${id} ran older code: update it to version ${newest}`;
     return `${id} does not answer, and may run older code: start it, or use latticework forget`;
   });

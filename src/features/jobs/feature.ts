@@ -1,6 +1,7 @@
 /** Jobs: migrate, call or delete all keys of a function, or those with a prefix. */
 import { isThenable } from "../../model/any-realm.ts";
 import { noop } from "../../model/empty.ts";
+import type { NodeCode } from "../../model/job.ts";
 import { TurnContext } from "../../runtime/context/turn-context.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
@@ -10,7 +11,6 @@ import {
   draftOperation,
   type TurnOperation,
 } from "../../runtime/operations.ts";
-import type { Code } from "../../state/envelope/code-version.ts";
 import { eachPrefix, type AdmittedJob } from "./job-turn.ts";
 import { listKeys, listOperation, listPartition } from "./starting-keys.ts";
 import { runStep, stepOperation } from "./step.ts";
@@ -18,7 +18,7 @@ import { listOperations } from "./stored-list.ts";
 
 declare module "../../runtime/hooks.ts" {
   interface FeatureReports {
-    functionVersion(words: readonly string[]): Code;
+    functionVersion(words: readonly string[]): Omit<NodeCode, "node">;
   }
 }
 
@@ -38,8 +38,10 @@ export function jobsFeature(runtime: Runtime): Jobs {
       [deleteOperation]: draftOperation(registry, (draft) => draft.delete(), { isUpkeep: true }),
     },
     reports: {
-      functionVersion: ([name = ""]) =>
-        registry.has(name) ? registry.find(name).code : { version: 0, migrates: false },
+      functionVersion: ([name = ""]) => ({
+        ...(registry.has(name) ? registry.find(name).code : { version: 0, migrates: false }),
+        rollbackCount: registry.rollbackCountOf(name),
+      }),
     },
   };
 }

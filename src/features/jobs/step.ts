@@ -11,6 +11,7 @@ import {
   type StepResult,
 } from "../../model/job.ts";
 import { sharesWithinKeys } from "../../model/memory-shares.ts";
+import { pause } from "../../platform/pause.ts";
 import { readableText } from "../../platform/readable-fields.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
@@ -30,6 +31,7 @@ export const stepOperation: RequestName<Step, StepResult> = "(job-step)";
 /** A step ends after this time, or this many failures, all of which it reports. */
 const stepMs = 1_000;
 const failuresMax = 256;
+const oldCodeLookMs = 50;
 const errorLengthMax = 1_024;
 /** A batch of keys is replicated before the next begins, so a call waits behind few of them. */
 const batchMax = { keys: 16, bytes: 256 * 1024 };
@@ -40,6 +42,8 @@ export async function runStep(runtime: Runtime, step: Step): Promise<StepResult>
   if (isCalling(step)) checkRemembered(runtime, step);
   const untilAt = clock.now() + stepMs;
   const counts = noCounts();
+  if (step.action === "migrate" && !(await outlastsOldCode(runtime, step, untilAt)))
+    return { ...counts, next: step.after, at: Math.floor(runtime.clusterNow()) };
   let batch: Promise<void>[] = [];
   let bytes = 0;
   let next: string | null = null;
@@ -59,6 +63,19 @@ export async function runStep(runtime: Runtime, step: Step): Promise<StepResult>
   }
   await Promise.all(batch);
   return { ...counts, next, at: Math.floor(runtime.clusterNow()) };
+}
+
+/**
+ * Waits for the handlers that began before a deploy, which could write a key after the walk has
+ * passed it. Returns false if some are still running at `untilAt`.
+ */
+async function outlastsOldCode(runtime: Runtime, step: Step, untilAt: number): Promise<boolean> {
+  const { turns, platform, scheduler } = runtime;
+  while (turns.hasReplacedHandler(step.functionName, step.partition)) {
+    if (platform.clock.now() >= untilAt) return false;
+    await pause(scheduler, oldCodeLookMs);
+  }
+  return true;
 }
 
 function isCalling({ action, isDryRun }: Step): boolean {

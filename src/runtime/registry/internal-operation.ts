@@ -48,6 +48,7 @@ const unknownFunction: RegisteredFunction = {
     description: "",
   },
   code: { version: 1, migrates: false },
+  isReplaced: false,
   definition: {},
   userCode: new UserCode(),
   handlers: [],

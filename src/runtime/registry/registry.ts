@@ -52,6 +52,7 @@ export class Registry {
    * handlers still refer to them.
    */
   readonly #names = new WeakMap<AnyFunction, string>();
+  readonly #rollbackCounts = new Map<string, number>();
 
   /**
    * Registers a node's functions.
@@ -84,9 +85,20 @@ export class Registry {
    * @throws LatticeError `invalid_argument` for invalid definitions, and then nothing is replaced
    */
   replace(functions: Functions): void {
-    this.#functions = registerAll(functions, this.userCode);
+    const next = registerAll(functions, this.userCode);
+    for (const [name, old] of this.#functions) {
+      old.isReplaced = true;
+      if ((next.get(name)?.code.version ?? Infinity) < old.code.version)
+        this.#rollbackCounts.set(name, this.rollbackCountOf(name) + 1);
+    }
+    this.#functions = next;
     this.#hidden = this.#hiddenNames();
     this.#learnNames(functions);
+  }
+
+  /** How often this process has gone back to a lower `version` of a function. */
+  rollbackCountOf(functionName: string): number {
+    return this.#rollbackCounts.get(functionName) ?? 0;
   }
 
   /**
@@ -315,6 +327,8 @@ export interface RegisteredFunction {
   readonly isStateless: boolean;
   readonly settings: FunctionSettings;
   readonly code: Code;
+  /** Whether a deploy has replaced this code. No further turn begins with it. */
+  isReplaced: boolean;
   /**
    * The user's definition, from which features read their settings. It is empty for a function that
    * this node lacks.
@@ -412,6 +426,7 @@ function register(
     isStateless: definition.isStateless,
     settings: definition.settings,
     code: codeOf(definition),
+    isReplaced: false,
     definition,
     userCode,
     handlers: Object.keys(definition.handlers),

@@ -66,6 +66,11 @@ export function moving(turn: Turn, retryAfterMs: number): LatticeError {
   return turnError(turn, "unavailable", `${why}; ${nothing}`, { retryAfterMs });
 }
 
+export function redefined(turn: Turn): LatticeError {
+  const why = "a deploy has removed it while it waited, or changed who may call it";
+  return turnError(turn, "unavailable", `${why}; ${nothing}, try again`);
+}
+
 export function splitRefused(turn: Turn): LatticeError {
   const isDurable = turn.acks === "durable";
   const what = isDurable ? "the call is to be durable" : 'whenSplit is "refuse"';

@@ -83,7 +83,8 @@ export interface OpenAsk {
 
 export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   readonly request: TurnRequest;
-  readonly operation: RegisteredOperation;
+  /** The code to run. A deploy replaces it until the turn begins. */
+  operation: RegisteredOperation;
   /**
    * The deadline on the monotonic clock. A call from an outbox or a trigger, such as a timer, gets
    * a new deadline when it starts to run.

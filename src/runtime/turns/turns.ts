@@ -12,8 +12,9 @@
  * A call that is sent twice waits behind its first attempt and is then answered from the dedupe
  * table.
  */
+import type { Acks } from "../../model/acks.ts";
 import { noBytes } from "../../model/empty.ts";
-import { callId, type EntityName } from "../../model/ids.ts";
+import { callId, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { acksFor } from "../../model/call-metadata.ts";
 import { LatticeError, ofCall } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
@@ -171,19 +172,24 @@ export class Turns implements TurnWatcher, TurnEnds {
     return queue === undefined ? 0 : queue.waitingCount + (queue.running === undefined ? 0 : 1);
   }
 
+  /** Whether a handler that began before a deploy may still change a key of this partition. */
+  hasReplacedHandler(functionName: string, partition: PartitionId): boolean {
+    return this.#open.values().some((turn) => {
+      const { address } = turn.request;
+      const isThere = address.partition === partition && address.functionName === functionName;
+      return (
+        isThere && turn.phase !== "waiting" && !turn.operation.isQuery && runsReplacedCode(turn)
+      );
+    });
+  }
+
   /**
    * Submits a call to be run. Passes its outcome to `request.settle` exactly once, possibly before
    * this returns.
    */
   submit(request: TurnRequest): SubmittedTurn {
-    let operation: RegisteredOperation;
-    try {
-      operation = this.#operationOf(request);
-    } catch (error) {
-      if (!(error instanceof LatticeError)) throw error;
-      if (!request.metadata.outbox) return refuse(request, error);
-      operation = this.#refusing(request, error);
-    }
+    const operation = this.#operationOf(request);
+    if (operation instanceof LatticeError) return refuse(request, operation);
     const turn = this.#turnOf(request, operation);
     const refusal = this.#admission(turn);
     if (refusal !== undefined) {
@@ -203,12 +209,17 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   #turnOf(request: TurnRequest, operation: RegisteredOperation): Turn {
-    const { settings } = operation.function;
-    const bounds = {
-      deadlineAt: deadlineOf(request, settings.deadlineMs),
-      acks: acksFor(request.metadata, settings.acks ?? this.#services.settings.acksDefault),
-    };
-    return new Turn(request, operation, bounds, this);
+    const deadlineAt = deadlineOf(request, operation.function.settings.deadlineMs);
+    return new Turn(
+      request,
+      operation,
+      { deadlineAt, acks: this.#acksOf(request, operation) },
+      this,
+    );
+  }
+
+  #acksOf({ metadata }: TurnRequest, { function: { settings } }: RegisteredOperation): Acks {
+    return acksFor(metadata, settings.acks ?? this.#services.settings.acksDefault);
   }
 
   #enlist(turn: Turn): void {
@@ -356,11 +367,36 @@ export class Turns implements TurnWatcher, TurnEnds {
     this.#release(queue, turn);
   }
 
-  #operationOf(request: TurnRequest): RegisteredOperation {
+  /** Looks up the code of a call, and returns the error for its caller if there is none. */
+  #operationOf(request: TurnRequest): RegisteredOperation | LatticeError {
     const { address, operation } = request;
-    const internal = isInternalName(operation) ? this.#hooks.operations.get(operation) : undefined;
-    if (internal?.runsOn === "turn") return internal.resolve(request);
-    return this.#services.registry.operation(address.functionName, operation);
+    try {
+      const internal = isInternalName(operation)
+        ? this.#hooks.operations.get(operation)
+        : undefined;
+      if (internal?.runsOn === "turn") return internal.resolve(request);
+      return this.#services.registry.operation(address.functionName, operation);
+    } catch (error) {
+      if (!(error instanceof LatticeError)) throw error;
+      return request.metadata.outbox ? this.#refusing(request, error) : error;
+    }
+  }
+
+  /**
+   * Gives the current code to a turn that has waited across a deploy, so that the keys of its
+   * transaction get the same version as its own. Returns false if it has failed instead.
+   */
+  #takeCurrentCode(turn: Turn): boolean {
+    const { request, operation: old } = turn;
+    const next = this.#operationOf(request);
+    if (next instanceof LatticeError || !isAdmittedAlike(old, next)) {
+      // The retry passes all checks anew, and so a timer waits for its handler, for example.
+      this.settle(turn, failed(failures.redefined(turn)));
+      return false;
+    }
+    turn.operation = next;
+    turn.acks = this.#acksOf(request, next);
+    return true;
   }
 
   /**
@@ -546,6 +582,7 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   /** Starts a turn; `queue` is that of its entity, if there is one. */
   #begin(turn: Turn, queue: EntityQueue | undefined, now: number): void {
+    if (runsReplacedCode(turn) && !this.#takeCurrentCode(turn)) return;
     const { request, operation } = turn;
     if (isUnattended(request)) {
       turn.deadlineAt = Math.min(request.deadlineAt, now + operation.function.settings.deadlineMs);
@@ -724,6 +761,20 @@ function deadlineOf(request: TurnRequest, deadlineMs: number): number {
   const lastStartAt = deadlineAt - deadlineMs;
   if (isUnattended(request) && lastStartAt > arrivedAt) return lastStartAt;
   return Math.min(deadlineAt, arrivedAt + deadlineMs);
+}
+
+function runsReplacedCode({ operation }: Turn): boolean {
+  return operation.function.isReplaced && !operation.isInternal;
+}
+
+/** Whether the grants, the route and the queue that were chosen for one operation suit the other. */
+function isAdmittedAlike(one: RegisteredOperation, other: RegisteredOperation): boolean {
+  return (
+    one.isQuery === other.isQuery &&
+    one.isForClients === other.isForClients &&
+    one.permission === other.permission &&
+    one.function.isStateless === other.function.isStateless
+  );
 }
 
 function refuse(request: TurnRequest, error: LatticeError): SubmittedTurn {
