@@ -136,11 +136,12 @@ exports.layers = {
     imports: ["platform/node", "transport", "transport/node"],
     builtins: ["*"],
   },
+  "features/search/cursor-keys": { imports: ["platform/node"] },
   "features/search/query": { imports: [], ...pure },
   "features/watch/subscriptions": { imports: [], ...pure },
   views: { imports: [], ...pure },
   node: {
-    imports: allBelowNode,
+    imports: [...allBelowNode, "features/search/cursor-keys/key-store"],
     globals: ["Buffer"],
     builtins: ["*"],
   },
@@ -266,7 +267,7 @@ exports.layers = {
 
 /** The features that a feature may import; those without a row import none. Keep it free of cycles. */
 exports.featureUses = {
-  backup: ["timers", "events", "deploy", "unique"],
+  backup: ["timers", "events", "deploy", "search", "unique"],
   broadcast: ["watch"],
   bucket: ["backup", "deploy"],
   connectors: ["events"],

@@ -81,7 +81,7 @@ export interface Match<V> {
 /** The keys that may belong in the result of a search, but are left out of it. */
 export interface LeftOut {
   readonly count: number;
-  /** The first five of the keys. */
+  /** The first five of the keys. It is empty in the searches of functions, which pass results on. */
   readonly examples: readonly LeftOutKey[];
 }
 

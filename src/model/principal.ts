@@ -124,7 +124,7 @@ export function plainPrincipal({ id, grants }: Principal): Principal {
 }
 
 /** Whether a grant's `keys` are exact ones. On a node, those of any `Principal` may be. */
-export function isExact(keys: unknown): keys is ExactKeys {
+function isExact(keys: unknown): keys is ExactKeys {
   return typeof keys === "object" && keys !== null && "exact" in keys;
 }
 

@@ -1,4 +1,5 @@
 /** Gathers a node's status from its parts and its features. */
+import { secretsName } from "../features/search/cursor-keys/key-store.ts";
 import type { NodeId, PartitionId } from "../model/ids.ts";
 import { newestFormat, version } from "../model/version.ts";
 import { lostLinesOf } from "../platform/steady-logger.ts";
@@ -118,7 +119,9 @@ function partitionStatus(
   let copies = 0;
   let unconfirmedCommits = 0;
   let forkedCommits = 0;
-  let entities = 0;
+  // The secrets of cursors are not among the user's keys.
+  const ofSecrets = parts.partitions.replica(parts.partitions.partitionOf(secretsName));
+  let entities = ofSecrets?.stateBytes(secretsName) ? -1 : 0;
   for (const [partition, replica] of parts.partitions.held()) {
     if (replica.role !== "absent") copies += 1;
     forkedCommits += replica.forkCommits;

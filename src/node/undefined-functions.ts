@@ -4,6 +4,7 @@
  */
 import { codeFunction } from "../features/deploy/code-store.ts";
 import { relayFunction } from "../features/events/messages.ts";
+import { cursorFunction } from "../features/search/cursor-keys/key-store.ts";
 import { claimFunction } from "../features/unique/claims.ts";
 import { splitEntityName } from "../model/ids.ts";
 import type { NodeParts } from "./node-parts.ts";
@@ -31,7 +32,8 @@ export function undefinedFunctionsOf({
         counts.set(functionName, (counts.get(functionName) ?? 0) + 1);
     }
   }
-  for (const name of [relayFunction, codeFunction, claimFunction]) counts.delete(name);
+  for (const name of [relayFunction, codeFunction, claimFunction, cursorFunction])
+    counts.delete(name);
   return [...counts]
     .map(([name, entities]) => ({ name, entities }))
     .sort((a, b) => (a.name < b.name ? -1 : 1));

@@ -115,7 +115,10 @@ export interface Runtime extends TurnServices {
    * The cluster's format version. It restricts what may be stored and sent, so that members running
    * an older release can still read it.
    */
-  readonly format: Pick<ClusterFormat, "current" | "require" | "speaks" | "stages" | "inherit">;
+  readonly format: Pick<
+    ClusterFormat,
+    "current" | "require" | "claim" | "speaks" | "stages" | "inherit"
+  >;
   readonly clients: Pick<
     ClientSessions,
     "isConnected" | "push" | "hasRoom" | "announceLeaving" | "close"

@@ -22,6 +22,7 @@ import { loadedYjs, loadYjs } from "../../state/yjs.ts";
 import type { RegisteredFunction, Registry } from "../../runtime/registry/registry.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { codeFunction } from "../deploy/code-store.ts";
+import { cursorFunction } from "../search/cursor-keys/key-store.ts";
 import { claimKeyOf, hasClaims, plainClaimsOf } from "../unique/claims.ts";
 import { checkWhole, cutEntryOf } from "./cut-entry.ts";
 import type { HeldCuts } from "./held-cuts.ts";
@@ -187,7 +188,8 @@ export function entryOf(
   const { functionName, key } = splitEntityName(entity.name);
   const definition = registry.has(functionName) ? registry.find(functionName) : undefined;
   const shape = definition?.shape;
-  if (shape === undefined && functionName === codeFunction) return undefined;
+  if (shape === undefined && [codeFunction, cursorFunction].includes(functionName))
+    return undefined;
   const state = writtenOf(entity, shape);
   const hidden = hiddenIn(entity);
   if (Object.keys(state).length + Object.keys(hidden).length === 0) return undefined;

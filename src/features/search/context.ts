@@ -1,10 +1,14 @@
-/** `find`, `total` and `queryMany` as members of `ctx`, and of a task's `step`. */
-import type { HandleCallee } from "../../definition/calling/handle.ts";
+/**
+ * `find`, `total` and `queryMany` as members of `ctx`, and of a task's `step`. They need no grant,
+ * and functions pass their results on to users. So these name no key but the matches themselves.
+ */
+import type { HandleCall, HandleCallee } from "../../definition/calling/handle.ts";
 import { searcherOf } from "../../client/searcher.ts";
 import { invalid } from "../../definition/checks/options.ts";
 import { isFunctionDefinition } from "../../definition/function-definition.ts";
 import type { FunctionSearcher } from "../../definition/function-searcher.ts";
-import type { LatticeError } from "../../model/error.ts";
+import type { LeftOut } from "../../definition/search.ts";
+import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { passOnFailure, tooDeep } from "../../runtime/context/ask.ts";
 import { chainFrom, readable } from "../../runtime/context/call-chain.ts";
@@ -12,8 +16,8 @@ import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import { TurnPromise } from "../../runtime/context/turn-promise.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
-import type { OwnSearches } from "./own-searches.ts";
-import { isBadCursor } from "./pages/cursor.ts";
+import type { OwnSearches, Searching } from "./own-searches.ts";
+import { CursorError } from "./pages/cursor.ts";
 
 type Verb = keyof FunctionSearcher;
 type Method = (target: unknown, ...rest: unknown[]) => unknown;
@@ -45,7 +49,7 @@ export function searchContext(runtime: Runtime, own: OwnSearches): Record<Verb, 
       const { request, trace, deadlineAt, signal } = turn;
       const { principal, readTag } = request.metadata;
       const requester = { principal, chain, trace: trace.traceparent, readTag };
-      return own.call(call, { requester, deadlineAt, signal });
+      return searchDiscreetly(own, call, { requester, deadlineAt, signal });
     };
   const lazy = (verb: Verb) => (turn: Turn) =>
     methodOf(runtime, verb, (call) => promised(turn, verb, () => callOf(turn)(call)));
@@ -59,8 +63,26 @@ export function searchContext(runtime: Runtime, own: OwnSearches): Record<Verb, 
   };
 }
 
+/** Runs a search, and takes out of its outcome the keys that the function's caller must not learn. */
+function searchDiscreetly(own: OwnSearches, call: HandleCall, by: Searching): Promise<unknown> {
+  return own.call(call, by).then(
+    (answer) => {
+      const found = answer as { readonly leftOut?: LeftOut } | undefined;
+      if (found?.leftOut === undefined) return answer;
+      return { ...found, leftOut: { count: found.leftOut.count, examples: [] } };
+    },
+    (cause: unknown) => {
+      const { code, key, retryable, retryAfterMs } = cause as LatticeError;
+      // Only retryable errors reach the function's caller by themselves.
+      if (key === undefined || !retryable) throw cause;
+      const message = `the search of ${call.functionName}: one of its keys cannot be read now`;
+      throw new LatticeError(code, message, { function: call.functionName, retryAfterMs, cause });
+    },
+  );
+}
+
 function failureIn(turn: Turn, error: LatticeError): LatticeError {
-  return isBadCursor(error) ? turn.letPass(error) : passOnFailure(turn, error);
+  return error instanceof CursorError ? turn.letPass(error) : passOnFailure(turn, error);
 }
 
 export function stepSearcher(
@@ -70,7 +92,7 @@ export function stepSearcher(
 ): FunctionSearcher {
   const call: HandleCallee["call"] = (search) => {
     const requester = { principal, chain: [readable(entity)], trace: "", readTag: "" };
-    return own.call(search, { requester, deadlineAt: Infinity, signal: abort.signal });
+    return searchDiscreetly(own, search, { requester, deadlineAt: Infinity, signal: abort.signal });
   };
   return {
     find: methodOf(runtime, "find", call),

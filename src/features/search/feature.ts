@@ -6,6 +6,7 @@ import type { Hooks } from "../../runtime/hooks.ts";
 import { answering } from "../../runtime/operations.ts";
 import { watchFeature } from "../watch/feature.ts";
 import { searchContext, stepSearcher, type SearchingStep } from "./context.ts";
+import { KeyRing } from "./cursor-keys/key-ring.ts";
 import { Indexes } from "./indexes.ts";
 import { bindWatcher, LiveSearches } from "./live-searches.ts";
 import { OwnSearches } from "./own-searches.ts";
@@ -25,7 +26,8 @@ export const searchFeature = (runtime: Runtime) => {
   const { server: watches, interests } = runtime.use(watchFeature);
   const indexes = new Indexes(runtime);
   const searches = new Searches(runtime, indexes);
-  const pages = new Pages(runtime, searches);
+  const keyRing = new KeyRing(runtime);
+  const pages = new Pages(runtime, searches, keyRing);
   const own = new OwnSearches(runtime);
   const live = new LiveSearches(runtime, pages);
   watches.addRunner(searchOperation, (selection, tag) => live.run(selection, tag), bindWatcher);
@@ -57,6 +59,7 @@ export const searchFeature = (runtime: Runtime) => {
       },
       ...answering(scanOperation, (request) => searches.scan(request)),
       ...answering(batchOperation, (request) => runBatch(runtime, request)),
+      ...keyRing.operations,
     },
     beforeHandler: (turn, entity) => skipUnlessMatching(turn, entity, runtime),
     pendingWork: (goal) => {

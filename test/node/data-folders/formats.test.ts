@@ -14,6 +14,7 @@ import { searchFeature } from "../../../src/features/search/feature.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import type { StateEntry } from "../../../src/features/backup/state-entry.ts";
 import { collect } from "../../support/collect.ts";
+import * as cursors from "./cursors/functions.ts";
 import { hasFreshDocument } from "./events-and-texts/fill.ts";
 import * as events from "./events-and-texts/functions.ts";
 import * as excerpts from "./excerpts/functions.ts";
@@ -98,6 +99,15 @@ for (const format of ["format-4", "0.4.0"]) {
     assert.ok(nodes.some(({ parts }) => parts.foundation.disk!.cold!.branchCount > 0));
   });
 }
+
+test("encrypted cursors stay the same in data folders of format-5", async (t) => {
+  const cursor =
+    "eCRADmng9PofYSvvUKfH46YcN5CuxQ7MQCMJfMfqs0_ujixOgqAUy-XQ8kV_4en2cQA26Jp_f8_2AQN_nEOgp6K9r_eU5zOcLszC5WtO47sPcuGc4Dk0HhTvAPOebtBuXeR-aJf7ayXoYBdC64djLH8CBXLTsMsGl6WPPWLiDd6P70F1agjx5MQqujRcywNM6";
+  const nodes = await open(t, "cursors/format-5", cursors.functionsThat());
+  const shop = cursors.shopOf(nodes).with({ timeoutMs: patienceMs });
+  assert.deepEqual((await shop.page(cursor)).items, [{ key: "second", values: { cents: 2 } }]);
+  assert.equal((await shop.page()).cursor, cursor);
+});
 
 for (const format of eventFormats) {
   test(`events, followers and texts go on from data folders of ${format}`, async (t) => {

@@ -2,7 +2,8 @@
  * Writes what the disks of a cluster of two hold after a power cut:
  * `node --import tsx test/node/data-folders/write.ts format-5`, and the same with
  * `events-and-texts/format-5`, `tables/format-5`, `tasks/format-5`, `sinks/format-5`, `unique/format-5`,
- * `migrations/format-5`, `cold-keys/format-5`, `excerpts/format-5`, `task-outcomes/format-5`
+ * `migrations/format-5`, `cold-keys/format-5`, `excerpts/format-5`, `cursors/format-5`,
+ * `task-outcomes/format-5`
  * and `transactions/format-5`.
  * Every format that was released has its folders, which are never written again. Compress large
  * files with `gzip` afterwards.
@@ -15,6 +16,7 @@ import { launchInspectable } from "../../../scripts/cluster/launch-inspectable.t
 import { until } from "../../../scripts/cluster/until.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
+import * as cursors from "./cursors/functions.ts";
 import { fill } from "./events-and-texts/fill.ts";
 import { functionsThat as eventFunctionsThat } from "./events-and-texts/functions.ts";
 import * as excerpts from "./excerpts/functions.ts";
@@ -46,6 +48,7 @@ const samples = {
   migrations,
   unique,
   excerpts,
+  cursors,
 };
 const sample = samples[path.dirname(format) as keyof typeof samples];
 const folder = mkdtempSync(path.join(tmpdir(), "data-folders-"));

@@ -1,15 +1,21 @@
 /**
  * A page's cursor: the position of its last match, as URL-safe text. It needs no signature, because
- * conditions and grants apply whatever the position is.
+ * conditions and grants apply whatever the position is. Functions get it encrypted (`../cursor-keys`).
  */
-import { invalid } from "../../../definition/checks/options.ts";
 import type { SearchPage } from "../../../definition/search.ts";
 import { spanGrowth } from "../../../model/cursor-span.ts";
-import type { LatticeError } from "../../../model/error.ts";
+import { LatticeError } from "../../../model/error.ts";
 import { checkValue } from "../../../model/value-check.ts";
 import { isIndexValue } from "../query/conditions.ts";
 import type { FindQuery } from "../query/query.ts";
 import { sortValue, type Row } from "../query/row.ts";
+
+/** The refusal of a search for its cursor, which usually comes from a function's caller. */
+export class CursorError extends LatticeError {
+  constructor(origin: string) {
+    super("invalid_argument", `page: cursor must come from an earlier page ${origin}`);
+  }
+}
 
 export function cursorAfter(row: Row, { order = "", descending }: FindQuery): string {
   return Buffer.from(JSON.stringify([order, descending, row.key, sortValue(row, order)])).toString(
@@ -27,7 +33,7 @@ export function positionOf(cursor: string, { order = "", descending }: FindQuery
     isIndexValue(value)
   )
     return { key, values: { [order]: value } };
-  throw invalid("page", "cursor must come from an earlier page of a search in the same order");
+  throw new CursorError("of a search in the same order");
 }
 
 /** Drops the matches behind the cursor `to`. If they do not reach it, their first part is returned. */
@@ -38,11 +44,6 @@ export function cutToSpan(found: SearchPage<Row>, to: string, search: FindQuery)
   return hasMore && side(items.at(-1)!) < 0
     ? { ...found, items: items.slice(0, Math.ceil(items.length / spanGrowth)) }
     : { ...found, items: items.filter((row) => side(row) <= 0), hasMore: false };
-}
-
-/** Whether a search was refused for its cursor, which usually comes from a function's caller. */
-export function isBadCursor({ code, message }: LatticeError): boolean {
-  return code === "invalid_argument" && message.startsWith("page: cursor must");
 }
 
 function partsOf(cursor: string): readonly unknown[] {

@@ -9,6 +9,7 @@ import { limits } from "../../../model/limits.ts";
 import type { Value } from "../../../model/value.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { NodeRequest } from "../../../runtime/operations.ts";
+import type { KeyRing } from "../cursor-keys/key-ring.ts";
 import { queryOf } from "../query-of.ts";
 import type { FindQuery } from "../query/query.ts";
 import type { Row } from "../query/row.ts";
@@ -16,7 +17,7 @@ import type { Searches } from "../searches.ts";
 import { checkMayList } from "../../../model/principal.ts";
 import { checkMayRead } from "./access.ts";
 import { checkQuery, type Batch } from "./batch.ts";
-import { cursorAfter, cutToSpan, positionOf } from "./cursor.ts";
+import { cursorAfter, CursorError, cutToSpan, positionOf } from "./cursor.ts";
 import { gatherResults, type Results } from "./gather-results.ts";
 
 const limitDefault = 100;
@@ -91,8 +92,10 @@ function withUnindexed(
 export class Pages {
   readonly #runtime: Runtime;
   readonly #searches: Searches;
+  readonly #keyRing: KeyRing;
 
-  constructor(runtime: Runtime, searches: Searches) {
+  constructor(runtime: Runtime, searches: Searches, keyRing: KeyRing) {
+    this.#keyRing = keyRing;
     this.#runtime = runtime;
     this.#searches = searches;
   }
@@ -131,7 +134,7 @@ export class Pages {
     const last = hasMore || keyCount < rows.length ? rows[keyCount - 1] : undefined;
     return {
       items: withUnindexed(items, rows),
-      ...(last && { cursor: cursorAfter(last, search) }),
+      ...(last && { cursor: await this.#cursorFor(request, cursorAfter(last, search)) }),
       ...totals,
     };
   }
@@ -142,7 +145,9 @@ export class Pages {
     { cursor, count }: { readonly cursor: string | null | undefined; readonly count: boolean },
   ): Promise<SearchPage<Row>> {
     const { where, options: given } = request.input;
-    const { from, to } = endsOf(cursor ?? "");
+    const ends = endsOf(cursor ?? "");
+    const from = ends.from && (await this.#plain(ends.from));
+    const to = ends.to && (await this.#plain(ends.to));
     const limit = given.limit ?? limitDefault;
     const options = {
       ...given,
@@ -156,6 +161,18 @@ export class Pages {
       input: { type: "find", where, options },
     })) as SearchPage<Row>;
     return to === undefined ? found : cutToSpan(found, to, search);
+  }
+
+  /** Encrypts the cursor of a function's search, which its caller may not be allowed to read. */
+  #cursorFor({ requester }: PageRequest, cursor: string): string | Promise<string> {
+    const isOfFunction = requester !== undefined && requester.chain.length > 0;
+    return isOfFunction ? this.#keyRing.seal(cursor) : cursor;
+  }
+
+  async #plain(cursor: string): Promise<string> {
+    const plain = await this.#keyRing.open(cursor);
+    if (plain !== undefined) return plain;
+    throw new CursorError("of this cluster, and this one is damaged or from another");
   }
 
   #batchOf(request: PageRequest, query: string, input: Value | undefined): Omit<Batch, "keys"> {

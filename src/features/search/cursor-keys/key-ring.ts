@@ -1,0 +1,121 @@
+/** Encrypts and decrypts cursors with the secrets that this node knows. README.md has the rules. */
+import { LatticeError } from "../../../model/error.ts";
+import { Siv } from "../../../platform/node/siv.ts";
+import type { Runtime } from "../../../runtime/feature.ts";
+import { answering, type RequestName } from "../../../runtime/operations.ts";
+import { exchange, storeOperations } from "./key-store.ts";
+
+/** Asks a node for the secrets that it knows. */
+const knownOperation: RequestName<null, readonly string[]> = "(cursor-secrets)";
+const sealedFormat = 12;
+/** The first character of an encrypted cursor. A plain one begins with `W`. */
+const sealedMark = "e";
+/** A cursor is padded to a multiple of this, so that nearly all have the same length. */
+const blockBytes = 128;
+/** How long a node waits for secrets before it does without them. */
+const patienceMs = 1_000;
+const storeAgainMs = 5_000;
+
+export class KeyRing {
+  readonly #runtime: Runtime;
+  /** The ciphers by their secrets, which are sorted so that all nodes encrypt with the same first. */
+  #ciphers = new Map<string, Siv>();
+  /** The secret that this node proposes if the cluster has none. */
+  #proposal: string | undefined;
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+  }
+
+  get operations() {
+    return { ...storeOperations(this.#runtime), ...answering(knownOperation, () => this.#secrets) };
+  }
+
+  get #secrets(): string[] {
+    return [...this.#ciphers.keys()];
+  }
+
+  /** Encrypts a plain cursor, unless the cluster's format is too old. It never fails. */
+  async seal(cursor: string): Promise<string> {
+    const { format } = this.#runtime;
+    if (format.current < sealedFormat) return cursor;
+    // A lone node stays free to join an older cluster, but its cursors must reveal nothing either.
+    format.claim(sealedFormat, false);
+    if (this.#ciphers.size === 0) await this.#obtain();
+    const [cipher] = this.#ciphers.values();
+    const json = Buffer.from(cursor, "base64url");
+    const padded = Buffer.alloc(Math.ceil(json.length / blockBytes) * blockBytes, " ");
+    json.copy(padded);
+    return sealedMark + textOf(cipher!.encrypt(padded));
+  }
+
+  /**
+   * Returns the plain form of any cursor, or `undefined` if none of the cluster's secrets fits.
+   * @throws LatticeError `unavailable` if the stored secrets are needed, and cannot be read
+   */
+  async open(cursor: string): Promise<string | undefined> {
+    if (!cursor.startsWith(sealedMark)) return cursor;
+    const bytes = Buffer.from(cursor.slice(sealedMark.length), "base64url");
+    let plain: Uint8Array | undefined;
+    const isOpened = (): boolean => {
+      for (const cipher of this.#ciphers.values()) plain ??= cipher.decrypt(bytes);
+      return plain !== undefined;
+    };
+    const mayAsk = this.#runtime.format.current >= sealedFormat;
+    if (!isOpened() && mayAsk && !(await this.#learn(isOpened, null))) {
+      const message = "page: the cursor cannot be read now, because its key has no majority";
+      throw new LatticeError("unavailable", message, { retryAfterMs: patienceMs });
+    }
+    return plain && textOf(plain);
+  }
+
+  /** Gets a first secret from the store or from a peer, or else uses its own. */
+  async #obtain(): Promise<void> {
+    const { ids } = this.#runtime.platform;
+    // Outside simulations, two ids have 252 bits from the system's secure generator.
+    const proposal = (this.#proposal ??= ids.unique() + ids.unique());
+    const hasSecret = (): boolean => this.#ciphers.size > 0;
+    await this.#learn(hasSecret, proposal);
+    if (hasSecret()) return;
+    this.#add([proposal]);
+    this.#keepStoring();
+  }
+
+  /**
+   * Asks the store and all peers for their secrets, until `isEnough` holds. Returns false if it does
+   * not, and the store has not answered.
+   */
+  async #learn(isEnough: () => boolean, proposal: string | null): Promise<boolean> {
+    const { requests } = this.#runtime;
+    const stored = exchange(this.#runtime, [this.#secrets, proposal], patienceMs);
+    const known = requests.peers.map((node) =>
+      requests.ask(node, knownOperation, null, { timeoutMs: patienceMs }),
+    );
+    await new Promise<unknown>((resolve) => {
+      const take = (secrets: readonly string[]): void => {
+        this.#add(secrets);
+        if (isEnough()) resolve(undefined);
+      };
+      void Promise.allSettled([stored, ...known].map((one) => one.then(take))).then(resolve);
+    });
+    return isEnough() || stored.then(() => true).catch(() => false);
+  }
+
+  #keepStoring(): void {
+    const { scheduler, format } = this.#runtime;
+    if (format.current < sealedFormat) return;
+    exchange(this.#runtime, [this.#secrets, null], storeAgainMs).then(
+      (secrets) => this.#add(secrets),
+      () => scheduler.after(storeAgainMs, () => this.#keepStoring()),
+    );
+  }
+
+  #add(secrets: readonly string[]): void {
+    const all = [...new Set([...this.#secrets, ...secrets])].sort();
+    this.#ciphers = new Map(all.map((one) => [one, this.#ciphers.get(one) ?? new Siv(one)]));
+  }
+}
+
+function textOf(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString("base64url");
+}
