@@ -24,11 +24,10 @@ export const run: RunVerb = async (invocation, terminal) => {
   const { path, dryRun = false } = given;
   const nodes = givenNode(invocation);
   const cluster = await Cluster.reach(invocation);
+  const versions = await versionsOf(given, cluster);
   const csv = await csvOf(given, cluster, terminal);
   const flags = await withReplaceTime(given, cluster, terminal);
-  const page = pageOf(flags);
-  // An empty request has the node check the flags.
-  if (flags.fromVersion !== undefined) await cluster.next().send(page, "");
+  const page = pageOf(flags, versions);
   const report = new ImportReport(flags, csv?.header.text);
   if (!dryRun && (await cluster.isEmpty())) await beginGeneration(cluster);
   const { admits, refused, warned } = report;
@@ -46,6 +45,25 @@ export const run: RunVerb = async (invocation, terminal) => {
   terminal.next([...(dryRun && !report.hasFailures ? wordsOf(given) : ["status"]), ...nodes]);
   return report.hasFailures ? exitCodes.failed : exitCodes.ok;
 };
+
+/** Has a node check the stated versions, and fix them, so that a deploy cannot change their meaning. */
+async function versionsOf(flags: ImportFlags, cluster: Cluster): Promise<readonly string[]> {
+  // CSV is converted for the running code.
+  const stated = [
+    ...(flags.function === undefined ? [] : ["current"]),
+    ...(flags.fromVersion ?? []),
+  ];
+  if (stated.length === 0) return stated;
+  const answer = await cluster
+    .nextOfNewest()
+    .send<Pinned>(pageOf({ path: flags.path }, stated), "");
+  return answer.fromVersion ?? stated;
+}
+
+/** Nodes of 0.4.0 do not fix the versions. */
+interface Pinned {
+  readonly fromVersion?: readonly string[];
+}
 
 /** Opens the file as CSV, if `--function` asks for that. */
 async function csvOf(
@@ -103,19 +121,14 @@ async function withReplaceTime(
   return { ...flags, replace: time };
 }
 
-function pageOf({
-  function: name,
-  dryRun,
-  timers,
-  replace,
-  fromVersion = [],
-}: ImportFlags): string {
-  // CSV says nothing of timers, and is converted for the running code.
-  const query = new URLSearchParams(name === undefined ? "" : "no-timers&from-version=current");
+function pageOf(flags: ImportFlags, versions: readonly string[]): string {
+  const { dryRun, timers, replace } = flags;
+  // CSV says nothing of timers.
+  const query = new URLSearchParams(flags.function === undefined ? "" : "no-timers");
   if (dryRun === true) query.set("dry-run", "");
   if (timers === false) query.set("no-timers", "");
   if (typeof replace === "string") query.set("replace-before", replace);
-  for (const version of fromVersion) query.append("from-version", version);
+  for (const version of versions) query.append("from-version", version);
   return `import?${query.toString()}`;
 }
 

@@ -22,6 +22,17 @@ export function versionStater(
   };
 }
 
+/** Returns statements that mean what these do now, whatever is deployed later. */
+export function pinnedVersions(statements: readonly string[], registry: Registry): string[] {
+  const stated = new Map(statements.map((statement) => parsed(statement, registry)));
+  const general = stated.get(undefined);
+  const named = registry.names.flatMap((name) => {
+    const version = Math.min(stated.get(name) ?? general ?? 0, registry.find(name).code.version);
+    return version > 1 || stated.has(name) ? `${name}=${version}` : [];
+  });
+  return general === undefined ? named : ["1", ...named];
+}
+
 function parsed(statement: string, registry: Registry): [name: string | undefined, number] {
   const [, name, text] = /^(?:(.+)=)?([1-9]\d*|current)$/.exec(statement) ?? [];
   if (text === undefined)

@@ -30,7 +30,7 @@ import { demandForKey } from "./deploy-route.ts";
 import { forwardedLines } from "./forwarded-export.ts";
 import { readEntry } from "./long-lines.ts";
 import { partitionLines, type LineOptions } from "./partition-lines.ts";
-import { versionStater } from "./stated-versions.ts";
+import { pinnedVersions, versionStater } from "./stated-versions.ts";
 
 /** The outcome of importing the lines of one request. */
 export interface WrittenLines {
@@ -50,6 +50,8 @@ export interface WrittenLines {
   readonly failed: readonly FailedLine[];
   /** What is probably not meant in lines that were written. Absent if there is nothing. */
   readonly warnings?: readonly { readonly message: string; readonly lines: readonly number[] }[];
+  /** What `from-version` has meant, in a form that later requests can pass across a deploy. */
+  readonly fromVersion?: readonly string[];
 }
 
 export interface FailedLine {
@@ -120,7 +122,10 @@ async function* joined(
   yield* others;
 }
 
-export function importLines(node: LatticeNode, request: AdmittedRequest): Promise<WrittenLines> {
+export async function importLines(
+  node: LatticeNode,
+  request: AdmittedRequest,
+): Promise<WrittenLines> {
   const options = new URLSearchParams(request.query);
   const how = {
     replaceBefore: timeOf(options.get("replace-before")),
@@ -131,8 +136,9 @@ export function importLines(node: LatticeNode, request: AdmittedRequest): Promis
   const { registry, foundation } = node.parts;
   const isTable = (functionName: string, field: string): boolean =>
     registry.has(functionName) && registry.find(functionName).shape[field]?.kind === "table";
-  const withVersion = versionStater(options.getAll("from-version"), registry);
-  return writeLines(node, request, async (line, warn) => {
+  const fromVersion = pinnedVersions(options.getAll("from-version"), registry);
+  const withVersion = versionStater(fromVersion, registry);
+  const written = await writeLines(node, request, async (line, warn) => {
     if (options.has("delete")) return deleteKey(node, request, bodyText(line), how);
     const entry = await readEntry(line, foundation.platform, isTable);
     return node.writeState(withVersion(entry), {
@@ -141,6 +147,7 @@ export function importLines(node: LatticeNode, request: AdmittedRequest): Promis
       mayBeCode: demandForKey(node, request, entry.function),
     });
   });
+  return fromVersion.length === 0 ? written : { ...written, fromVersion };
 }
 
 /** Imports one line and returns the outcome, or `undefined` if the line is not to be counted. */
