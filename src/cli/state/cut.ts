@@ -36,13 +36,9 @@ export async function takeCut(cluster: Cluster): Promise<Cut | undefined> {
   }
 }
 
-/**
- * Whether an error means that the cluster needs an upgrade: a node refused a request that requires
- * cluster format 9, or is too old to know it.
- */
+/** Whether a node has refused a request because it requires cluster format 9. */
 export function needsUpgrade(error: unknown): boolean {
-  if (!(error instanceof LatticeError)) return false;
-  return error.code === "failed_precondition" || error.code === "not_found";
+  return error instanceof LatticeError && error.code === "failed_precondition";
 }
 
 /** Runs `read` while periodically renewing a cut (cluster snapshot), so that it does not expire. */

@@ -316,7 +316,7 @@ test("a hot key and a crowd of stale queries are paced", async () => {
   assert.equal(runs.mostOpen, runsAtOnce);
 });
 
-test("each principal gets its own result, also after a client has become another", async () => {
+test("each principal gets its own result, and a client that becomes another ends its watches", async () => {
   let now = (): number => Infinity;
   await using stage = await started({
     auth: ({ token = "" }) => ({ id: token, ...(token === "ben" && { expiresAt: now() + 9_000 }) }),
@@ -335,7 +335,7 @@ test("each principal gets its own result, also after a client has become another
     for (const { next } of others) assert.equal(await next(), `${text} for ben`);
   }
   name = "cleo";
-  for (const { next } of others) assert.equal(await next(), "news for cleo");
+  for (const { next } of others) await assert.rejects(next(), { code: "unauthenticated" });
 });
 
 test("a query that has waited in the backlog is still shared between principals", async () => {
