@@ -7,6 +7,7 @@ import { parseArgs } from "node:util";
 import { invariants } from "./simulation/judges/invariants.ts";
 import { Progress } from "./cluster/progress.ts";
 import { runSeeds } from "./simulation/run-seeds.ts";
+import { scenarioOf, type Scenario } from "./simulation/scenario.ts";
 import type { SeedOutcome } from "./simulation/seed-outcome.ts";
 import { Totals } from "./simulation/totals.ts";
 
@@ -20,6 +21,7 @@ judges what is left by named invariants. At the end it prints what was exercised
 
   --seeds N       so many seeds (default ${seedsDefault})
   --from S        beginning with this one (default 1)
+  --with PART     only seeds whose scenario has this part, such as watchedCallCount
   --workers W     processes at once (default: one per core)
   --seed N        this seed alone: what happened in it, and why it failed
   --transcript    with --seed: every message
@@ -56,6 +58,7 @@ interface Options {
   readonly seed: number | undefined;
   readonly seeds: number;
   readonly from: number;
+  readonly part: keyof Scenario | undefined;
   readonly workers: number;
   readonly transcript: boolean;
 }
@@ -67,6 +70,7 @@ function readOptions(): Options | "help" {
       seed: { type: "string" },
       seeds: { type: "string", default: String(seedsDefault) },
       from: { type: "string", default: "1" },
+      with: { type: "string" },
       workers: { type: "string", default: String(availableParallelism()) },
       transcript: { type: "boolean", default: false },
       help: { type: "boolean", default: false },
@@ -77,9 +81,24 @@ function readOptions(): Options | "help" {
     seed: values.seed === undefined ? undefined : count("--seed", values.seed),
     seeds: count("--seeds", values.seeds),
     from: count("--from", values.from),
+    part: values.with === undefined ? undefined : partOf(values.with),
     workers: count("--workers", values.workers),
     transcript: values.transcript,
   };
+}
+
+function partOf(name: string): keyof Scenario {
+  const parts = Object.keys(scenarioOf(1));
+  if (parts.includes(name)) return name as keyof Scenario;
+  throw new Error(`--with takes one of ${parts.join(", ")}, not ${name}`);
+}
+
+function* seedsOf({ seeds, from, part }: Options): Generator<number, undefined> {
+  for (let [seed, left] = [from, seeds]; left > 0; seed++) {
+    if (part !== undefined && !scenarioOf(seed)[part]) continue;
+    left -= 1;
+    yield seed;
+  }
 }
 
 function count(option: string, text: string): number {
@@ -88,15 +107,17 @@ function count(option: string, text: string): number {
   throw new Error(`${option} takes a whole number from 1, not ${text}`);
 }
 
-async function runMany({ seeds, from, workers }: Options): Promise<number> {
+async function runMany(options: Options): Promise<number> {
+  const { seeds, from, part, workers } = options;
   const totals = new Totals();
   const progress = new Progress("seeds", seeds);
   const startedAt = performance.now();
-  let last = from - 1;
-  console.log(`simulating seeds ${from} to ${from + seeds - 1} in ${workers} processes`);
+  const chosen = seedsOf(options);
+  const which = part ? `${seeds} seeds with ${part}` : `seeds ${from} to ${from + seeds - 1}`;
+  console.log(`simulating ${which} in ${workers} processes`);
   await runSeeds({
     workerCount: Math.min(workers, seeds),
-    next: () => (last < from + seeds - 1 ? (last += 1) : undefined),
+    next: () => chosen.next().value,
     ended: (outcome) => {
       totals.add(outcome);
       // At once, because a long run may be ended before it tells.

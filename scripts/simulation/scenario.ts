@@ -107,6 +107,8 @@ export interface Scenario {
   readonly claimBurstCount: number;
   /** Calls that change what watched queries over several keys show. */
   readonly watchedCallCount: number;
+  /** The `deadlineMs` of those queries. A stall often outlasts it. */
+  readonly watchedDeadlineMs: number;
   /** How often the nodes change to another version of a function with a migration. */
   readonly deployCount: number;
   /** How often a client falls asleep with calls under way. */
@@ -232,8 +234,14 @@ const onlyWedges: Partial<Scenario> = {
 
 export function scenarioOf(seed: number): Scenario {
   const random = seededRandom(seed, "bucket scenario");
-  const scenario = drawCluster(seed);
+  const scenario = withStalledWatches(drawCluster(seed));
   return random() < bucketShare ? withBucket(scenario, random) : scenario;
+}
+
+function withStalledWatches(scenario: Scenario): Scenario {
+  const { watchedCallCount, nodeCount, faults } = scenario;
+  if (watchedCallCount === 0 || !isPossible("pause", nodeCount)) return scenario;
+  return { ...scenario, faults: [...faults, "pause"] };
 }
 
 function withBucket(scenario: Scenario, random: Random): Scenario {
@@ -321,6 +329,9 @@ function drawScenario(seed: number): Scenario {
     tableBurstCount: drawTableBursts(seededRandom(seed, "table bursts")),
     claimBurstCount: seededRandom(seed, "claim bursts")() < claimShare ? 16 : 0,
     watchedCallCount: seededRandom(seed, "watched calls")() < watchedShare ? 30 : 0,
+    watchedDeadlineMs: [600, 1_500, 30_000][
+      randomBelow(seededRandom(seed, "watched deadline"), 3)
+    ]!,
     deployCount: seededRandom(seed, "deploy count")() < deployShare ? 10 : 0,
     napCount: drawNaps(seededRandom(seed, "naps")),
     crossingAskCount: drawCrossingAsks(seededRandom(seed, "crossing ask calls")),

@@ -175,7 +175,7 @@ class Simulation {
       ...(scenario.backupCount + scenario.transactionBurstCount > 0 && bankFunctions),
       ...(scenario.flowBurstCount > 0 && flowFunctions),
       ...(scenario.tableBurstCount > 0 && tableFunctions),
-      ...(scenario.watchedCallCount > 0 && watchedFunctions(1)),
+      ...(scenario.watchedCallCount > 0 && watchedFunctions(1, scenario.watchedDeadlineMs)),
       ...(scenario.deployCount > 0 && shopFunctions(1)),
       ...(scenario.bucket && { series }),
       ...tasks.functions,

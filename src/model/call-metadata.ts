@@ -61,7 +61,7 @@ export interface CallMetadata {
   readonly chain: readonly EntityName[];
   /** The caller's span as a W3C traceparent; "" for a call without a trace. */
   readonly trace: string;
-  /** The run of a watched query that is repeated when what this call reads changes; "" for none. */
+  /** The run of a watched query that this call belongs to; "" for none. */
   readonly readTag: string;
 }
 

@@ -20,8 +20,8 @@ export const limits = {
 
   /** The maximum size of the encoded input of one call from a client. */
   clientPayloadBytesMax: 1024 * 1024,
-  /** The maximum size of the encoded input of a watched query, which its node keeps. */
-  watchInputBytesMax: 16 * 1024,
+  /** The maximum size of the encoded inputs of a connection's watches together, which its node keeps. */
+  watchInputsBytesMax: 32 * 1024 * 1024,
   /** The maximum size of one frame, and so one message, between nodes. */
   nodeFrameBytesMax: 16 * 1024 * 1024,
   /**

@@ -15,6 +15,7 @@ const modules: Record<ProofName, () => Promise<{ readonly proof: Proof }>> = {
   flights: () => import("./failover/flights.ts"),
   "join-and-failover": () => import("./failover/join-and-failover.ts"),
   kills: () => import("./failover/kills.ts"),
+  "live-pages": () => import("./failover/live-pages.ts"),
   migrate: () => import("./failover/migrate.ts"),
   pause: () => import("./failover/pause.ts"),
   "power-cut": () => import("./failover/power-cut.ts"),

@@ -35,6 +35,9 @@ export const promises = {
   migrate:
     "`latticework migrate` brings 200,000 keys on three nodes to version 2, under 500 calls/s and " +
     "through SIGKILL of a node: 0 failed calls, and exact totals once the old field is removed",
+  "live-pages":
+    "three nodes with half a core each: after SIGKILL of one, the longest call beside 200 watches takes at " +
+    "most twice as long as without any (medians of three interleaved runs), and every watch stays live",
   pause:
     "SIGSTOP of a primary for 1 s: not declared dead, no primary moved; for 30 s: others serve " +
     "within 5 s, it comes back with a higher incarnation, its unacknowledged calls are " +
@@ -166,6 +169,7 @@ export const targets = {
     firstSuccessMsMedianMax: 50,
     firstSuccessMsMax: 2_000,
   },
+  livePages: { orders: 30_000, watches: 200, callsPerS: 100, runs: 3, ratioMax: 2 },
   rollingRestart: { p99MsMax: 500 },
   pause: { shortMs: 1_000, longMs: 30_000, servedMsMax: 5_000 },
   movement: { timesIdealMax: 1.25, sizes: [3, 10, 30], restartMs: 5_000 },

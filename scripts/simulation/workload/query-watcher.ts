@@ -8,8 +8,6 @@ import type { Face } from "./watched-functions.ts";
 export interface WatchedQuery {
   readonly name: string;
   readonly principal: string;
-  /** Whether the cluster may refuse the watch, because its upgrade is not finished. */
-  readonly mayBeRefused: boolean;
   watch(signal: AbortSignal): Watch<readonly Face[]>;
   call(): Promise<readonly Face[]>;
 }
@@ -60,7 +58,7 @@ export class QueryWatcher {
   }
 
   async #read(): Promise<void> {
-    const { name, principal, mayBeRefused } = this.query;
+    const { name, principal } = this.query;
     const abort = new AbortController();
     const watch = this.query.watch(abort.signal);
     this.#open = { watch, abort };
@@ -73,8 +71,7 @@ export class QueryWatcher {
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
       const { aborted } = abort.signal;
-      const isRefused = mayBeRefused && error.code === "failed_precondition";
-      this.#violations.check("W5", aborted || isRefused, () => `${name}: ${error.message}`);
+      this.#violations.check("W5", aborted, () => `${name}: ${error.message}`);
       if (!aborted) this.close();
     }
   }

@@ -38,7 +38,7 @@ const users = [
   { auth: "bob", direct: false },
   { auth: "cat", direct: false },
 ];
-const keyQueries = ["shelf", "all", "readable"] as const;
+const keyQueries = ["shelf", "all", "wrapped", "readable"] as const;
 const searchQueries = ["page", "matches", "total"] as const;
 const quietChangeCount = 5;
 const fadeMsMax = 600;
@@ -183,7 +183,7 @@ export class WatchedCalls {
   }
 
   async #judgeQuietChanges(rest: () => Promise<void>): Promise<void> {
-    const { cluster, functions, faults } = this.#setting;
+    const { cluster, functions, faults, scenario } = this.#setting;
     const judge = async (after: string, patienceMs = patience.quietMs): Promise<void> => {
       faults.ledger.note(`watchers await ${after}`);
       await cluster.time.sleep(patienceMs);
@@ -196,7 +196,9 @@ export class WatchedCalls {
     await this.#moveDuringCut(rest);
     await judge("a lost link", patience.cutMs);
     for (const node of cluster.running()) {
-      await cluster.time.settled(node.reload({ ...functions, ...watchedFunctions(2) }));
+      await cluster.time.settled(
+        node.reload({ ...functions, ...watchedFunctions(2, scenario.watchedDeadlineMs) }),
+      );
       await cluster.time.sleep(this.#random() * pauseMs);
     }
     await judge("a deploy");
@@ -238,13 +240,12 @@ export class WatchedCalls {
     user: number,
     query: "pinned" | (typeof keyQueries | typeof searchQueries)[number],
   ): WatchedQuery {
-    const { clients, scenario } = this.#setting;
+    const { clients } = this.#setting;
     const [client, principal] = [clients[user]!, users[user]!.auth];
     const [shelf, overview] = [client.get("shelf", lanes[0]!), client.get("overview", lanes[0]!)];
     return {
       name: `${principal}'s watch of ${query}`,
       principal,
-      mayBeRefused: scenario.upgradeAfterMs !== undefined,
       watch: (signal) =>
         query === "pinned"
           ? shelf.with({ signal }).watch(query)

@@ -26,7 +26,7 @@ export type Face = {
 export type WatchedFunctions = ReturnType<typeof watchedFunctions>;
 
 /** @param edition is part of the results, so that a deploy changes them */
-export function watchedFunctions(edition: number) {
+export function watchedFunctions(edition: number, deadlineMs: number) {
   const card = defineFunction({
     state: { lane: crdt.register(""), count: crdt.counter() },
     index: { lane: ({ lane }) => lane.value, count: ({ count }) => count.value },
@@ -49,6 +49,7 @@ export function watchedFunctions(edition: number) {
   const shelf = defineFunction({
     state: { pinned: crdt.register<readonly string[]>(["a", "x"]) },
     watchReads: true,
+    deadlineMs,
     handlers: { pin: ({ state }, keys: readonly string[]) => state.pinned.set(keys) },
     queries: {
       pinned: async (ctx) =>
@@ -57,10 +58,18 @@ export function watchedFunctions(edition: number) {
   });
 
   const overview = defineFunction({
+    deadlineMs,
     handlers: {},
     queries: {
       shelf: async (ctx) => ctx.get(shelf, ctx.key).pinned(),
       all: async (ctx) => ctx.queryMany(card, cardKeys, "face"),
+      /** Hides why a read has failed. */
+      wrapped: (ctx) =>
+        ctx
+          .get(shelf, ctx.key)
+          .with({ timeoutMs: 500 })
+          .pinned()
+          .catch(() => Promise.reject(new Error("no shelf"))),
       /** Leaves out the cards that it cannot read. */
       async readable(ctx) {
         const reads = cardKeys.map((key) => ctx.get(card, key).with({ timeoutMs: 800 }).face());

@@ -136,17 +136,13 @@ export class Listeners {
     const isServed = partitions.isServing(address.partition);
     if (!isServed && !client.isStaying) throw elsewhere(address);
     const known = (isServed ? this.#served : this.#relayed).get(address.name);
-    this.#checkRoom(client.link, address.name, known);
+    this.#checkRoom(client.link);
     return known ?? (isServed ? this.#beginServing(address) : this.#beginRelaying(address));
   }
 
-  #checkRoom(link: LinkId, name: EntityName, audience: Audience | undefined): void {
-    const why = crowding(name, {
-      node: this.#count,
-      entity: audience?.listeners.size ?? 0,
-      link: this.#links.get(link)?.size ?? 0,
-    });
-    if (why !== undefined) throw new LatticeError("overloaded", why);
+  #checkRoom(link: LinkId): void {
+    const refusal = crowding({ node: this.#count, link: this.#links.get(link)?.size ?? 0 });
+    if (refusal !== undefined) throw new LatticeError(refusal.code, refusal.message);
   }
 
   #beginServing(address: EntityAddress): Audience {

@@ -13,7 +13,7 @@ import { limits } from "../../model/limits.ts";
 import { passOnFailure, tooDeep } from "../../runtime/context/ask.ts";
 import { chainFrom, readable } from "../../runtime/context/call-chain.ts";
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
-import { TurnPromise } from "../../runtime/context/turn-promise.ts";
+import { promiseOfRead } from "../../runtime/context/turn-promise.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { OwnSearches, Searching } from "./own-searches.ts";
@@ -31,14 +31,8 @@ export interface SearchingStep {
 
 export function searchContext(runtime: Runtime, own: OwnSearches): Record<Verb, ContextMember> {
   const promised = (turn: Turn, verb: Verb, run: () => unknown): Promise<unknown> =>
-    new TurnPromise(
-      { turn, platform: runtime.platform, what: `ctx.${verb}` },
-      (resolve, reject) => {
-        Promise.resolve(run()).then(
-          (value) => turn.resume(() => resolve(value)),
-          (error: unknown) => reject(failureIn(turn, error as LatticeError)),
-        );
-      },
+    promiseOfRead({ turn, platform: runtime.platform, what: `ctx.${verb}` }, run, (error) =>
+      failureIn(turn, error),
     );
   const callOf =
     (turn: Turn): HandleCallee["call"] =>

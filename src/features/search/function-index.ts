@@ -52,6 +52,8 @@ export class FunctionIndex {
   readonly #led = new Map<PartitionId, PartitionIndex>();
   /** The partitions whose outdated rows are still to be removed. None of them is in `#led`. */
   readonly #lost = new Set<PartitionId>();
+  /** The partitions that this node leads, and that are not built yet. */
+  readonly #building = new Set<PartitionId>();
   /** The partitions that have keys to index. */
   readonly #behind = new Set<PartitionIndex>();
   /** The partitions that have expiring keys, by the time of the first. */
@@ -93,6 +95,8 @@ export class FunctionIndex {
     this.#led.get(partition)?.close();
     this.#led.delete(partition);
     this.#lost.delete(partition);
+    if (partitions.isPrimary(partition)) this.#building.add(partition);
+    else this.#building.delete(partition);
     if (this.#hasRowsOf(partition)) {
       this.#lost.add(partition);
       this.#onWork(this);
@@ -113,6 +117,15 @@ export class FunctionIndex {
     this.#resetCount += 1;
     for (const index of this.#led.values()) index.close();
     this.#led.clear();
+    this.#building.clear();
+  }
+
+  /** Whether one of these partitions could be searched, once its build has ended. */
+  isBuilding(asked: readonly PartitionId[]): boolean {
+    if (this.#building.size === 0) return false;
+    // A build that a failed read has interrupted goes on.
+    this.#onWork(this);
+    return asked.some((partition) => this.#building.has(partition) && this.#showsAll(partition));
   }
 
   /** Marks an entity for reindexing. */
@@ -144,9 +157,7 @@ export class FunctionIndex {
     const hasExpired = this.#noteExpired(now);
     const [index] = this.#behind;
     const count = index?.update(now, most) ?? 0;
-    // Partitions are built one at a time, which bounds their memory. A built one goes to the back
-    // of the queue, so that a busy one cannot starve the others.
-    if (index?.isBuilt && this.#behind.delete(index) && !index.isCurrent) this.#behind.add(index);
+    if (index?.isBuilt) this.#noteBuilt(index);
     if (this.#lost.size > 0) this.#sweep();
     if (hasExpired || this.#behind.size + this.#lost.size > 0) this.#onWork(this);
     return count + Math.sign(this.#lost.size);
@@ -171,9 +182,7 @@ export class FunctionIndex {
     yield* this.catchUp();
     const coverage = this.#coverageOf(asked);
     const { left, partitions } = coverage;
-    const isBuilding = left.some((partition) => this.#showsAll(partition));
-    // A build that a failed read has interrupted goes on.
-    if (isBuilding) this.#onWork(this);
+    const isBuilding = this.isBuilding(left);
     if (partitions.size === 0) return { part: answerTo(query).result(), left, isBuilding };
     const resetCount = this.#resetCount;
     const isAll = partitions.size === this.#led.size + this.#lost.size;
@@ -206,9 +215,7 @@ export class FunctionIndex {
 
   stats(): IndexStats {
     const { size: keys, rowBytes, views } = this.table;
-    const building =
-      [...this.#behind].filter(({ isBuilt }) => !isBuilt).length +
-      [...this.#lost].filter((partition) => this.#runtime.partitions.isPrimary(partition)).length;
+    const building = this.#building.size;
     return { keys, bytes: rowBytes + views.bytes, failures: this.#failed.size, building };
   }
 
@@ -274,6 +281,15 @@ export class FunctionIndex {
 
   #hasRowsOf(partition: PartitionId): boolean {
     return this.table.hasRowsOf(partition) || this.#failed.hasRowsOf(partition);
+  }
+
+  /**
+   * Partitions are built one at a time, which bounds their memory. A built one goes to the back of
+   * the queue, so that a busy one cannot starve the others.
+   */
+  #noteBuilt(index: PartitionIndex): void {
+    if (this.#led.get(index.partition) === index) this.#building.delete(index.partition);
+    if (this.#behind.delete(index) && !index.isCurrent) this.#behind.add(index);
   }
 
   #noteBehind(index: PartitionIndex): void {

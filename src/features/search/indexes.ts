@@ -1,11 +1,12 @@
 /**
  * Maintains, for the partitions that this node leads, the index of each function that declares one,
  * and the sorted keys of recently listed functions. Indexes are built and updated in slices,
- * between which calls run.
+ * which take turns with waiting calls.
  */
 import type { Runtime } from "../../runtime/feature.ts";
 import { PacedScan, type Pace } from "../../runtime/scheduler/paced-scan.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
+import type { Timers } from "../../platform/platform.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { IndexStats } from "./index-stats.ts";
 import { indexNamesOf } from "./indexed-values.ts";
@@ -45,7 +46,13 @@ export class Indexes {
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
     this.excerpts = new Excerpts(runtime);
-    this.#due = new PacedScan(runtime.scheduler, pace, this.#update);
+    const { scheduler } = runtime;
+    const inShare = (run: () => void) => () => runtime.turns.runInShare("(indexes)", run);
+    const timers: Pick<Timers, "after" | "defer"> = {
+      after: (delayMs, run) => scheduler.after(delayMs, inShare(run)),
+      defer: (run) => scheduler.defer(inShare(run)),
+    };
+    this.#due = new PacedScan(timers, pace, this.#update);
     runtime.registry.userCode.onRelease.push(() => {
       for (const index of this.#indexed.values()) index.retryFailed();
     });

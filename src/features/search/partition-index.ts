@@ -52,6 +52,10 @@ export class PartitionIndex {
     };
   }
 
+  get partition(): PartitionId {
+    return this.#target.partition;
+  }
+
   get isBuilt(): boolean {
     return this.#build === undefined;
   }

@@ -2,15 +2,20 @@
 import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
+import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { NodeRequest } from "../../runtime/operations.ts";
 import type { ReadTag } from "../watch/tracking/requests.ts";
+import { stepsOfWatches } from "../watch/tracking/steps.ts";
 import type { FunctionIndex, Reading } from "./function-index.ts";
 import type { Indexes } from "./indexes.ts";
-import { pageLimit } from "./query/answer.ts";
+import { answerTo, pageLimit } from "./query/answer.ts";
 import { heldType, type ValueType } from "./query/expected-types.ts";
 import { shareOf } from "./query/page.ts";
 import { expectedTypesOf, type FindQuery, type Query, type TotalQuery } from "./query/query.ts";
+
+/** How long a search waits here for a build, at most and as a share of its timeout. */
+const buildWait = { maxMs: 1_000, share: 1 / 4, lookMs: 50 };
 
 export interface Scanned extends Reading {
   readonly version: number;
@@ -31,20 +36,58 @@ export class Scanner {
   }
 
   async scan(
-    { functionName, isWanted }: NodeRequest,
+    request: NodeRequest,
     query: Query,
     partitions: readonly PartitionId[],
     tag: ReadTag = "",
   ): Promise<Scanned> {
-    const { pacer } = this.#runtime;
+    const { pacer, registry } = this.#runtime;
+    const { functionName, isWanted } = request;
+    if (
+      this.#mustWait(functionName, query, partitions) &&
+      !(await this.#built(request, query, partitions))
+    ) {
+      const { version } = registry.find(functionName).settings;
+      return {
+        version,
+        types: [],
+        part: answerTo(query).result(),
+        left: partitions,
+        isBuilding: true,
+      };
+    }
     const steps = this.#steps(functionName, query, partitions, tag);
-    for (;;) {
-      if (pacer.mustWait()) await pacer.wait(functionName);
-      const step = isWanted()
+    const next = (): IteratorResult<void, Scanned> =>
+      isWanted()
         ? steps.next()
         : steps.throw(new LatticeError("cancelled", "nobody waits for this search"));
+    if (tag !== "") return stepsOfWatches(this.#runtime, next);
+    for (;;) {
+      if (pacer.mustWait()) await pacer.wait(functionName);
+      const step = next();
       if (step.done === true) return step.value;
     }
+  }
+
+  /** Searching each partition as soon as it is built would take the time that the others need. */
+  #mustWait(functionName: string, query: Query, partitions: readonly PartitionId[]): boolean {
+    const takesPart = query.type === "keys" || (query.type === "total" && query.partial);
+    return !takesPart && this.#indexes.of(functionName)?.isBuilding(partitions) === true;
+  }
+
+  /** Waits a while for the build of these partitions, and resolves with whether it has ended. */
+  async #built(
+    { functionName, timeoutMs, isWanted }: NodeRequest,
+    query: Query,
+    partitions: readonly PartitionId[],
+  ): Promise<boolean> {
+    const { platform, scheduler } = this.#runtime;
+    const untilAt = platform.clock.now() + Math.min(buildWait.maxMs, timeoutMs * buildWait.share);
+    do {
+      await pause(scheduler, buildWait.lookMs);
+      if (!this.#mustWait(functionName, query, partitions)) return true;
+    } while (platform.clock.now() < untilAt && isWanted());
+    return false;
   }
 
   *#steps(

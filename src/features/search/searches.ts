@@ -25,6 +25,7 @@ import { hasTag, Shares, type Share } from "./shares.ts";
 
 /** The answer is `null` if the node does not know the digest. */
 export const scanOperation: RequestName<Scan, Scanned | null> = "(scan)";
+/** The pause before missing partitions are asked for again. For a watch, it doubles each time. */
 const againMs = 100;
 /**
  * How long a search retries unanswered partitions before it fails, so that the caller can try
@@ -61,6 +62,8 @@ export class Searches {
   readonly #runtime: Runtime;
   readonly #scanner: Scanner;
   readonly #shares: Shares;
+  /** What has been logged about types. There are only a few warnings for each indexed value. */
+  readonly #warnings = new Set<string>();
 
   constructor(runtime: Runtime, indexes: Indexes) {
     this.#runtime = runtime;
@@ -108,7 +111,7 @@ export class Searches {
     if (shares.length === 1) {
       const gathering: Gathering = { request, query, answers: [], missing: [], problem: "" };
       await this.#round(gathering, shares, request.timeoutMs * timeShare);
-      if (gathering.missing.length === 0 && !mismatchIn(gathering)) return pageOf(gathering);
+      if (gathering.missing.length === 0) return pageOf(gathering);
     }
     const input = request.input as SearchInput;
     let { after, offset } = query;
@@ -131,17 +134,21 @@ export class Searches {
   }
 
   async #gather(request: NodeRequest, query: Query): Promise<Gathering> {
-    let gathering = await this.#rounds(request, query, this.#sharesOf(request, query));
-    // Only all nodes together can tell that the index lacks a type.
-    if (hasTag(query.prefix) && mismatchIn(gathering))
-      gathering = await this.#rounds(request, query, this.#shares.all);
-    const mismatch = mismatchIn(gathering);
+    const gathering = await this.#rounds(request, query, this.#sharesOf(request, query));
     const readTag = request.requester?.readTag;
-    // No node reports when a partition returns, or when the index gains a type.
-    if (readTag && (mismatch !== undefined || gathering.missing.length > 0))
-      this.#runtime.use(watchFeature).interests.fireLater(readTag);
-    if (mismatch !== undefined) throw mismatch;
+    if (gathering.missing.length === 0) this.#warnOfTypes(gathering);
+    // No node reports when a partition returns.
+    else if (readTag) this.#runtime.use(watchFeature).interests.fireLater(readTag);
     return gathering;
+  }
+
+  #warnOfTypes({ request, query, answers }: Gathering): void {
+    const types = answers.map((answer) => answer.types);
+    const mismatch = typeMismatch(expectedTypesOf(query), types);
+    if (mismatch === undefined) return;
+    const warning = `a search of ${request.functionName} ${mismatch}; types are not converted`;
+    if (!this.#warnings.has(warning)) this.#runtime.platform.logger.warn(warning);
+    this.#warnings.add(warning);
   }
 
   async #rounds(request: NodeRequest, query: Query, first: readonly Share[]): Promise<Gathering> {
@@ -150,11 +157,13 @@ export class Searches {
     const waitMs = request.timeoutMs * timeShare;
     const until = clock.now() + Math.min(patienceMs, waitMs);
     const gathering: Gathering = { request, query, answers: [], missing: [], problem: "" };
+    let pauseMs = againMs;
     for (let shares = first; ; shares = this.#shares.of(gathering.missing)) {
       await this.#round(gathering, shares, isPartial ? until - clock.now() : waitMs);
       if (gathering.missing.length === 0) return gathering;
-      if (clock.now() + againMs >= until || !request.isWanted()) break;
-      await pause(this.#runtime.scheduler, againMs);
+      if (clock.now() + pauseMs >= until || !request.isWanted()) break;
+      await pause(this.#runtime.scheduler, pauseMs);
+      if (request.requester?.readTag) pauseMs *= 2;
     }
     if (isPartial) return gathering;
     throw unanswered(gathering);
@@ -225,16 +234,6 @@ function pageOf({ query, answers }: Gathering): Part {
 function leftOutOf(answers: readonly Scanned[]): { readonly leftOut: LeftOut } | undefined {
   const leftOut = answers.map((answer) => answer.leftOut).reduce(addLeftOut, undefined);
   return leftOut && { leftOut };
-}
-
-/**
- * Returns the refusal for a query that expects other value types than the index holds. There is
- * none unless every partition has reported its types.
- */
-function mismatchIn({ query, answers, missing }: Gathering): LatticeError | undefined {
-  if (missing.length > 0) return undefined;
-  const types = answers.map((answer) => answer.types);
-  return typeMismatch(query.type, expectedTypesOf(query), types);
 }
 
 function unanswered({ request: { functionName }, missing, problem }: Gathering): LatticeError {

@@ -7,6 +7,7 @@ import { newJob } from "../../runtime/scheduler/scheduler.ts";
 import { watchFeature } from "../watch/feature.ts";
 import type { Interests } from "../watch/tracking/interests.ts";
 import type { ReadTag } from "../watch/tracking/requests.ts";
+import { stepsOfWatches } from "../watch/tracking/steps.ts";
 import { SearchInterests, type SearchInterest } from "./query/interests.ts";
 import type { Row } from "./query/row.ts";
 
@@ -16,7 +17,6 @@ const gatherMs = 10;
 const heapBytes = { search: 16_384, value: 1_024 };
 
 interface TrackedIndex {
-  readonly registered: { readonly name: string };
   /** The cluster time at which the next key expires, or `Infinity`. */
   readonly nextExpiryAt: number;
   catchUp(): Iterator<void>;
@@ -84,11 +84,9 @@ export class TrackedSearches {
 
   /** Resolves when all commits and expiries so far have touched their searches. Never rejects. */
   async catchUp(): Promise<void> {
-    const { pacer } = this.#runtime;
     const steps = this.#index.catchUp();
     try {
-      while (this.#searches.size > 0 && steps.next().done !== true)
-        if (pacer.mustWait()) await pacer.wait(this.#index.registered.name);
+      if (this.#searches.size > 0) await stepsOfWatches(this.#runtime, () => steps.next());
     } catch {
       // A cold key could not be read. The searches meet the same error, and report it.
       for (const { tag } of this.#searches.all()) this.repeat(tag);

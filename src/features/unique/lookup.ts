@@ -3,7 +3,7 @@ import { isRecord } from "../../definition/checks/options.ts";
 import { DataError } from "../../model/data-error.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import { checkMayList } from "../../model/principal.ts";
-import { TurnPromise } from "../../runtime/context/turn-promise.ts";
+import { promiseOfRead } from "../../runtime/context/turn-promise.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { InternalOperation } from "../../runtime/operations.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
@@ -13,15 +13,8 @@ import { request, type Asking } from "./requests.ts";
 
 export function lookUpFor(turn: Turn, runtime: Runtime, id: string): Promise<string | undefined> {
   const origin = { turn, platform: runtime.platform, what: "ctx.holderOf" };
-  return new TurnPromise(origin, (resolve, reject) => {
-    lookUp(askingFor(turn, runtime), id).then(
-      (key) => turn.resume(() => resolve(key)),
-      (error: unknown) => {
-        turn.noteFailedRead(error);
-        reject(turn.letPass(error));
-      },
-    );
-  });
+  const read = (): Promise<string | undefined> => lookUp(askingFor(turn, runtime), id);
+  return promiseOfRead(origin, read, (error) => turn.letPass(error));
 }
 
 export function lookupOperation(runtime: Runtime): InternalOperation {

@@ -9,7 +9,13 @@ import { anyPartition } from "./subscriptions/watchers.ts";
 import { EarlyAnswers } from "./tracking/early-answers.ts";
 import { Interests } from "./tracking/interests.ts";
 import { KeyInterests } from "./tracking/key-interests.ts";
-import { owedOperation, releaseOperation, reportOperation } from "./tracking/requests.ts";
+import {
+  heldOperation,
+  owedOperation,
+  releaseOperation,
+  reportOperation,
+  unfollowed,
+} from "./tracking/requests.ts";
 import { servesDegraded } from "./confirm-primary.ts";
 import { WatchServer } from "./watch-server.ts";
 import { forgetPrincipalReads } from "./watcher-metadata.ts";
@@ -20,8 +26,8 @@ export const watchFeature = (runtime: Runtime) => {
   const interests = new Interests(runtime);
   const keys = new KeyInterests(runtime, interests);
   const early = new EarlyAnswers(runtime);
-  // Followers serve no tracked reads, and their partitions are announced again even at rest.
-  const unserved = new Set<PartitionId>();
+  /** The partitions in which this node may have served tracked reads. */
+  const served = new Set<PartitionId>();
   interests.beforeCatchUp(() => early.announced());
   return {
     server,
@@ -32,19 +38,21 @@ export const watchFeature = (runtime: Runtime) => {
         ...(await interests.owedTo(input)),
         isDegraded: servesDegraded(runtime),
       })),
+      ...answering(heldOperation, ({ input }) => interests.reportFor(input)),
       ...answering(releaseOperation, ({ input }) => {
         interests.release(input);
         return null;
       }),
     },
     admit: (turn, entity) => {
-      if (turn.operation.isQuery) forgetPrincipalReads(turn.request.metadata);
-      const { readTag } = turn.request.metadata;
-      if (readTag !== "" && !turn.isStateless) keys.read(readTag, entity);
+      const { metadata } = turn.request;
+      if (metadata.readTag === "") return undefined;
+      forgetPrincipalReads(metadata);
+      if (metadata.readTag !== unfollowed && !turn.isStateless) keys.read(metadata.readTag, entity);
       return undefined;
     },
-    onSettled: (turn) => {
-      keys.settled(turn);
+    onSettled: (turn, outcome) => {
+      keys.settled(turn, outcome);
       early.settled(turn);
     },
     onMessage: (client, message) => {
@@ -66,15 +74,14 @@ export const watchFeature = (runtime: Runtime) => {
     // Watchers resubscribe immediately, and so reach the current primary and code.
     onPartition: (partition) => {
       server.partitionEnded(partition);
-      const wasUnserved = unserved.delete(partition);
-      if (!runtime.partitions.isServing(partition)) unserved.add(partition);
-      if (!wasUnserved || !unserved.has(partition)) interests.doubt();
+      if (served.delete(partition)) interests.doubt();
+      if (runtime.partitions.isServing(partition)) served.add(partition);
     },
     onNode: (event) => {
       if (event.type === "reloaded") server.partitionEnded(anyPartition);
       if (event.type === "reloaded" || event.type === "clock-set") interests.doubt();
       else if (event.type === "linked" || event.type === "unlinked") {
-        tracked.doubt.raise();
+        tracked.doubt.raise(event.node);
         interests.linkChanged(event.node);
       }
     },

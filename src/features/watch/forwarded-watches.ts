@@ -3,6 +3,7 @@
  * such as those behind a load balancer. This node watches each key once for all its clients, and
  * sends them whole values.
  */
+import { encodeBase64 } from "../../codec/base64.ts";
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { HandleCallee, HandleWatch } from "../../definition/calling/handle.ts";
 import type { LinkId } from "./subscriptions/watcher.ts";
@@ -50,6 +51,12 @@ export class ForwardedWatches {
     return count;
   }
 
+  /** The size of the inputs of a connection's watches. */
+  inputBytesOf(link: LinkId): number {
+    const watches = [...(this.#links.get(link)?.watches.values() ?? [])];
+    return watches.reduce((bytes, { inputBytes }) => bytes + inputBytes, 0);
+  }
+
   /**
    * Starts forwarding a watch that has already been validated and authorized.
    * @param principal the watcher's id, because a query's result may depend on its caller
@@ -58,7 +65,7 @@ export class ForwardedWatches {
     const { id, functionName, key, field, query, input } = message;
     this.unwatch(link, id);
     const on = this.#linkOf(link);
-    const asked = query ? [field, input.join(), principal] : [];
+    const asked = query ? [field, encodeBase64(input), principal] : [];
     const options = { maxUpdatesPerSecond: message.maxUpdatesPerSecond, awaitWatches: false };
     const name = JSON.stringify([functionName, key, options, ...asked]);
     const request = {
@@ -69,7 +76,7 @@ export class ForwardedWatches {
       options,
       input: input.length === 0 ? undefined : decodeValue(input),
     };
-    const follower = new ForwardedWatch(id, message.resume, on, request, () => {
+    const follower = new ForwardedWatch(message, on, request, () => {
       this.#forget(link, id);
     });
     on.watches.set(id, follower);
@@ -155,19 +162,20 @@ class ForwardedWatch implements Follower<Shown> {
   #synced: SyncedMessage | undefined;
   /** The name of the shared watch that supplies the values. */
   upstream = "";
+  readonly inputBytes: number;
   subscription: Subscription | undefined;
   readonly request: HandleWatch;
 
   constructor(
-    id: number,
-    version: string,
+    { id, resume, input }: WatchMessage,
     link: ForwardingLink,
     request: HandleWatch,
     ended: () => void,
   ) {
     this.request = request;
     this.#id = id;
-    this.#version = version;
+    this.#version = resume;
+    this.inputBytes = input.length;
     this.#link = link;
     this.#ended = ended;
   }

@@ -5,14 +5,16 @@ import type { Value } from "../../model/value.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import type { QueryOutcome, WatchFailure } from "./subscriptions/watchers.ts";
 
-export function queryOutcome(outcome: TurnOutcome): QueryOutcome {
-  if (outcome.type === "failed") return failedOutcome(outcome.error);
+export function queryOutcome(outcome: TurnOutcome, isStuck: boolean): QueryOutcome {
+  if (outcome.type === "failed") return failedOutcome(outcome.error, isStuck);
   if (outcome.type !== "ok") return { type: "later" };
   const value = outcome.value.length === 0 ? undefined : decodeValue(outcome.value);
   return { type: "value", reading: { value, degraded: outcome.degraded } };
 }
 
-export function failedOutcome(error: LatticeError): QueryOutcome {
+export function failedOutcome(error: LatticeError, isStuck = false): QueryOutcome {
+  if (error.code === "deadline_exceeded")
+    return { type: "timeout", isStuck, message: error.message };
   return error.retryable ? { type: "later" } : { type: "failed", ...watchFailureOf(error) };
 }
 

@@ -15,7 +15,7 @@ import { plainBroughtUp } from "../migration/migration.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { logThrown } from "../../runtime/turns/turn-failures.ts";
 import type { SubmittedTurn } from "../../runtime/turns/turn-request.ts";
-import { textIntervalMs } from "./subscriptions/limits.ts";
+import { smallInputBytes, textIntervalMs } from "./subscriptions/limits.ts";
 import type { Selection } from "./subscriptions/selection.ts";
 import {
   anyPartition,
@@ -45,7 +45,7 @@ import { checkStateReader } from "../../runtime/clients/state-access.ts";
 import { ForwardedWatches } from "./forwarded-watches.ts";
 import { Syncs } from "./syncs.ts";
 import { queryOutcome } from "./query-outcome.ts";
-import type { ReadTag } from "./tracking/requests.ts";
+import { unfollowed, type ReadTag } from "./tracking/requests.ts";
 import { TrackedQueries } from "./tracking/tracked-queries.ts";
 import { WatchedExpiry } from "./watched-expiry.ts";
 import { watcherMetadata } from "./watcher-metadata.ts";
@@ -185,7 +185,9 @@ export class WatchServer {
     try {
       checkKey(key);
       this.#checkAccess(message, principal);
-      this.#checkTarget(message, principal);
+      this.#checkTarget(message);
+      // A node that forwards a watch has checked its size, and may then have added long grants.
+      if (principal !== ofNodes) this.#checkSize(link, message.input);
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
       const { code, message: why } = error;
@@ -305,23 +307,27 @@ export class WatchServer {
     } else if (principal !== ofNodes) registry.checkForClients(functionName, field);
   }
 
-  #checkTarget({ functionName, field, query, input }: WatchMessage, principal: Principal): void {
+  #checkTarget({ functionName, field, query }: WatchMessage): void {
     const { registry, operations } = this.#runtime;
     const { shape, isStateless } = registry.find(functionName);
     if (query && !operations.isForClients(field)) this.#checkQuery(functionName, field);
     else if (isStateless) {
       throw new LatticeError("invalid_argument", `${functionName} has no state to watch`);
     }
-    if (query) {
-      // A node that forwards a watch has checked its size, and may then have added long grants.
-      const isBound = principal === ofNodes && this.#binders.has(field);
-      if (isBound || input.length <= limits.watchInputBytesMax) return;
-      const most = `${limits.watchInputBytesMax} bytes`;
-      throw new LatticeError("too_large", `the input of a watched query has at most ${most}`);
-    }
-    if (field === "" || Object.hasOwn(shape, field)) return;
+    if (query || field === "" || Object.hasOwn(shape, field)) return;
     const fields = Object.keys(shape).join(", ");
     throw new LatticeError("not_found", `${functionName} has no field ${field}; it has ${fields}`);
+  }
+
+  #checkSize(link: LinkId, { length }: Uint8Array): void {
+    if (length <= smallInputBytes) return;
+    const { clientPayloadBytesMax: one, watchInputsBytesMax: all } = limits;
+    if (length > one)
+      throw new LatticeError("too_large", `the input of a watched query has at most ${one} bytes`);
+    if (length + this.#watchers.inputBytesOf(link) + this.#forwarded.inputBytesOf(link) <= all)
+      return;
+    const why = `the inputs of a client's watches have at most ${all} bytes together`;
+    throw new LatticeError("too_large", `${why}: end some, or store what they share in a key`);
   }
 
   #checkQuery(functionName: string, name: string): void {
@@ -416,8 +422,9 @@ export class WatchServer {
   }
 
   #startQuery(selection: Selection): void {
-    if (this.#readsOthers(selection)) this.tracked.run(selection);
-    else this.#runQuery(selection, "", (outcome) => this.#answered(selection, outcome));
+    // Only a tracked run learns whether a query that it calls is to blame for a timeout.
+    if (this.#readsOthers(selection) || selection.hasTimedOut) this.tracked.run(selection);
+    else this.#runQuery(selection, unfollowed, (outcome) => this.#answered(selection, outcome));
   }
 
   #runQuery(selection: Selection, tag: ReadTag, done: (outcome: QueryOutcome) => void): void {
@@ -427,9 +434,12 @@ export class WatchServer {
       void run(selection, tag).then((outcome) => this.#runtime.defects.run(() => done(outcome)));
       return;
     }
-    const metadata = watcherMetadata(principal ?? "", tag);
+    // A shared run is made for a real watcher, so that it is of use if it turns out to be personal.
+    const [first] = selection.watchers;
+    const runsAs = principal ?? first?.principal ?? "";
+    const metadata = watcherMetadata(runsAs, tag);
     const address = this.#runtime.addresses.ofName(entity);
-    if (tag === "")
+    if (tag === unfollowed)
       this.#expiry.show(this.#runtime.partitions.visible(address.partition, entity).entity);
     const turn = this.#runtime.turns.submitOwn({
       metadata,
@@ -439,8 +449,9 @@ export class WatchServer {
       degradedAllowed: true,
       settle: (outcome) => {
         this.#queries.delete(selection);
-        const isWrong = principal === undefined && metadata.isPersonal;
-        done(isWrong ? { type: "personal" } : queryOutcome(outcome));
+        if (principal === undefined && metadata.isPersonal)
+          this.#watchers.divide(selection, runsAs, this.#now());
+        done(queryOutcome(outcome, metadata.isStuck));
       },
     });
     if (selection.isRunning) this.#queries.set(selection, turn);

@@ -42,6 +42,7 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
   return new TurnPromise({ turn, platform: services.platform, what }, (resolve, reject) => {
     const request = requestOf(turn, services, call);
     const open = turn.beginAsk();
+    turn.countRead(1);
     const { operations } = services.registry.find(call.functionName);
     const mayChange = operations.get(call.operation)?.isQuery === false;
     if (mayChange) turn.countChangingAsk(1);
@@ -50,10 +51,12 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
       const hasNotRun = end.type === "failed" && end.error.retryable && !end.error.indeterminate;
       if (mayChange && hasNotRun) turn.countChangingAsk(-1);
       if (end.type === "failed") {
+        turn.countRead(-1);
         reject(passOnFailure(turn, end.error));
         return;
       }
       turn.resume(() => {
+        turn.countRead(-1);
         try {
           turn.checkActive();
           resolve(resultOf(end));

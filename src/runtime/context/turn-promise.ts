@@ -3,6 +3,7 @@
  * process as an unhandled rejection nor go unnoticed. So it is logged, once the handler has had a
  * chance to await it.
  */
+import type { LatticeError } from "../../model/error.ts";
 import type { Turn } from "../turns/turn.ts";
 import { logThrown } from "../turns/turn-failures.ts";
 import { turnLogger } from "../turns/turn-log.ts";
@@ -73,4 +74,32 @@ export class TurnPromise<T> extends Promise<T> {
     if (turn.isRevoked) reportSoon();
     else turn.onRevoke(reportSoon);
   }
+}
+
+/**
+ * Returns the promise of a read that is no call, such as a search.
+ * @param failure prepares the read's error for the handler
+ */
+export function promiseOfRead<T>(
+  origin: Origin,
+  read: () => T | PromiseLike<T>,
+  failure: (error: LatticeError) => LatticeError,
+): Promise<T> {
+  const { turn } = origin;
+  return new TurnPromise(origin, (resolve, reject) => {
+    const result = Promise.resolve(read());
+    turn.countRead(1);
+    result.then(
+      (value) =>
+        turn.resume(() => {
+          turn.countRead(-1);
+          resolve(value);
+        }),
+      (error: unknown) => {
+        turn.countRead(-1);
+        turn.noteFailedRead(error);
+        reject(failure(error as LatticeError));
+      },
+    );
+  });
 }

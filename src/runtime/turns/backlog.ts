@@ -3,6 +3,7 @@
  *
  * - Functions share the time equally: the one that has used least is next (start-time fair queueing;
  *   Goyal, Vin, Cheng 1996).
+ * - All watched queries together count as one more function, and so can other work of the node.
  * - A function finishes what it has begun before it begins more. Asks count as work of the function
  *   at the root of their chain, so that it begins calls no faster than their asks are served.
  * - Then its callers, its background work and its released keys take turns.
@@ -15,11 +16,14 @@ import { entityOf } from "../context/call-chain.ts";
 import { DueQueue, notQueued, type QueueItem } from "../scheduler/due-queue.ts";
 import { LinkedList, type Link } from "../scheduler/linked-list.ts";
 import type { EntityQueue } from "./entity-queue.ts";
-import { isPartOfCall, isUnattended } from "./turn-request.ts";
+import { isPartOfCall, isUnattended, isWatched } from "./turn-request.ts";
 import type { Turn } from "./turn.ts";
 
-/** A turn to begin, a released key whose next turn may begin, or the rest of a running turn. */
+/** A turn to begin, a released key whose next turn may begin, or a callback. */
 export type Work = Turn | EntityQueue | (() => void);
+
+/** The shares that the node has beside those of functions. */
+export type OwnShare = "(watches)" | "(indexes)";
 
 /** The estimated memory of a waiting call besides its input. */
 const callHeapBytes = 1_024;
@@ -78,12 +82,12 @@ export class Backlog {
 
   #file(turn: Turn): void {
     const { request, operation } = turn;
-    const share = this.#shareOf(rootFunctionOf(turn));
+    const share = this.#shareOf(shareNameOf(turn));
     const goesFirst = isPartOfCall(request) || operation.isUrgent === true;
-    const isInBackground = isUnattended(request) || operation.isUpkeep === true;
-    const caller = goesFirst || isInBackground ? undefined : share.lineOf(callerOf(turn));
+    const caller = goesFirst || isInBackground(turn) ? undefined : share.lineOf(callerOf(turn));
     const list: LinkedList<Work> = caller?.turns ?? (goesFirst ? share.begun : share.background);
-    const key = goesFirst || turn.isStateless ? undefined : this.#keyOf(turn.name);
+    const isUnordered = goesFirst || turn.isStateless || isWatched(request);
+    const key = isUnordered ? undefined : this.#keyOf(turn.name);
     const place = { share, caller, list, link: list.push(turn), key, keyLink: key?.push(turn) };
     this.#places.set(turn.openId, place);
     this.#count(share, 1);
@@ -92,8 +96,15 @@ export class Backlog {
   /** Adds a callback that continues a running turn. */
   addRest(turn: Turn, goOn: () => void): void {
     this.#fileLone();
-    const share = this.#shareOf(rootFunctionOf(turn));
+    const share = this.#shareOf(shareNameOf(turn));
     share.begun.push(goOn);
+    this.#count(share, 1);
+  }
+
+  addOwn(name: OwnShare, work: () => void): void {
+    this.#fileLone();
+    const share = this.#shareOf(name);
+    share.background.push(work);
     this.#count(share, 1);
   }
 
@@ -157,7 +168,7 @@ export class Backlog {
   /** Holds back the work of a turn's function, until the returned function is called. */
   hold(turn: Turn): () => void {
     this.#fileLone();
-    const share = this.#shareOf(rootFunctionOf(turn));
+    const share = this.#shareOf(shareNameOf(turn));
     const change = (by: 1 | -1): void => {
       this.#heldCount += by;
       share.holdCount += by;
@@ -168,7 +179,7 @@ export class Backlog {
   }
 
   isHeld(turn: Turn): boolean {
-    return this.#heldCount > 0 && this.#shareOf(rootFunctionOf(turn)).holdCount > 0;
+    return this.#heldCount > 0 && this.#shareOf(shareNameOf(turn)).holdCount > 0;
   }
 
   /**
@@ -190,7 +201,7 @@ export class Backlog {
   }
 
   #lineIfAny(turn: Turn): CallerLine | undefined {
-    return this.#shares.get(rootFunctionOf(turn))?.lines.get(callerOf(turn));
+    return this.#shares.get(shareNameOf(turn))?.lines.get(callerOf(turn));
   }
 
   /** Changes the amount of a function's work, and lines the function up if it can go on. */
@@ -297,6 +308,10 @@ class CallerLine {
   }
 }
 
+function isInBackground({ request, operation }: Turn): boolean {
+  return isUnattended(request) || operation.isUpkeep === true || isWatched(request);
+}
+
 type CallerId = object | string;
 
 /** Tells callers apart by their connection, or else by their principal or their caller id. */
@@ -305,7 +320,9 @@ function callerOf({ request }: Turn): CallerId {
   return request.connection ?? (principal === "" && number > 0 ? caller : principal);
 }
 
-function rootFunctionOf({ request: { metadata, address } }: Turn): string {
+function shareNameOf({ request }: Turn): string {
+  const { metadata, address } = request;
+  if (isWatched(request)) return "(watches)" satisfies OwnShare;
   if (metadata.chain.length === 0) return address.functionName;
   return splitEntityName(entityOf(metadata.chain[0]!)).functionName;
 }

@@ -184,6 +184,20 @@ export function expired(turn: Turn): LatticeError {
   );
 }
 
+/**
+ * Returns the error for a watched query that has thrown after one of its reads was interrupted. That
+ * is taken for the cause, even if the query has wrapped it, so that the watch waits.
+ */
+export function interruptionOf(turn: Turn): LatticeError | undefined {
+  if (turn.missedRead === undefined) return undefined;
+  const { code, message, cause } = turn.missedRead;
+  const isTimeout =
+    code === "deadline_exceeded" || (isError(cause) && cause.name === "TimeoutError");
+  if (isTimeout) return turnError(turn, "deadline_exceeded", message);
+  // The query has aborted the read itself, and would do so again.
+  return code === "cancelled" ? undefined : turnError(turn, "unavailable", message);
+}
+
 export function cancelled(turn: Turn): LatticeError {
   return turnError(turn, "cancelled", `cancelled by its caller; ${nothing}`);
 }

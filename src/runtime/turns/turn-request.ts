@@ -155,6 +155,11 @@ export function isPartOfCall({ metadata }: Pick<TurnRequest, "metadata">): boole
   return metadata.chain.length > 0 || metadata.path !== "";
 }
 
+/** Whether a call is the run of a watched query, or one of its reads. */
+export function isWatched({ metadata }: Pick<TurnRequest, "metadata">): boolean {
+  return metadata.readTag !== "";
+}
+
 /**
  * Whether a call comes from an outbox or from a trigger such as a timer. No caller waits for such a
  * call, and it is retried until answered.

@@ -30,7 +30,7 @@ import type { Confirmation, TurnOutcome } from "./ports.ts";
 import { comesUntil, failsUntil } from "./retention.ts";
 import type { Change, Transactions } from "./transaction.ts";
 import { admissionOf, draftOf, openFor, refusalTo } from "./turn-opening.ts";
-import { isUnattended } from "./turn-request.ts";
+import { isUnattended, isWatched } from "./turn-request.ts";
 import type { Turn, TurnPhase } from "./turn.ts";
 import type { TurnContext } from "../context/turn-context.ts";
 import * as failures from "./turn-failures.ts";
@@ -474,6 +474,8 @@ export class TurnRunner {
   #errorOf(turn: Turn, thrown: unknown): LatticeError {
     if (turn.isRefusal(thrown)) return markIfDeliberate(turn, thrown);
     if (!turn.hasRun && thrown instanceof LatticeError) return thrown;
+    const interruption = isWatched(turn.request) ? failures.interruptionOf(turn) : undefined;
+    if (interruption !== undefined) return interruption;
     if (turn.isPassable(thrown)) {
       if (isLocalRefusal(thrown)) return markIfDeliberate(turn, thrown);
       const { indeterminate: unknown, retryAfterMs } = thrown;

@@ -485,14 +485,25 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return this.#extras?.rollback;
   }
 
-  noteFailedRead(error: unknown): void {
-    if (error instanceof LatticeError && (isCutShort(error) || error.indeterminate))
-      this.#open().hasMissedRead = true;
+  /** Counts a call or search from its start (1) until the handler gets its outcome (−1). */
+  countRead(by: 1 | -1): void {
+    if (!this.#isRevoked) this.#open().readCount += by;
   }
 
-  /** Whether one of the turn's calls or searches was interrupted, so that another run may differ. */
-  get hasMissedRead(): boolean {
-    return this.#extras?.hasMissedRead === true;
+  /** Whether the turn was aborted while it waited for something other than calls and searches. */
+  get wasStuck(): boolean {
+    return this.hasRun && this.wasAborted && this.#extras!.readCount === 0;
+  }
+
+  noteFailedRead(error: unknown): void {
+    if (!(error instanceof LatticeError) || !(isCutShort(error) || error.indeterminate)) return;
+    if (this.missedRead === undefined || this.missedRead.code === "cancelled")
+      this.#open().missedRead = error;
+  }
+
+  /** The error of a call or search that was interrupted, so that another run may differ. */
+  get missedRead(): LatticeError | undefined {
+    return this.#extras?.missedRead;
   }
 
   isRefusal(error: unknown): error is LatticeError {
@@ -533,7 +544,8 @@ class TurnExtras {
   endedBecause: LatticeError | undefined = undefined;
   rollback: Rollback | undefined = undefined;
   hadPrelude = false;
-  hasMissedRead = false;
+  readCount = 0;
+  missedRead: LatticeError | undefined = undefined;
   joined: Turn[] | undefined = undefined;
   relayed: Relayed | undefined = undefined;
   seen: readonly SeenPosition[] | undefined = undefined;

@@ -16,7 +16,7 @@ import type { Acks } from "../../model/acks.ts";
 import { noBytes } from "../../model/empty.ts";
 import { callId, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { acksFor } from "../../model/call-metadata.ts";
-import { LatticeError, ofCall } from "../../model/error.ts";
+import { isCutShort, LatticeError, ofCall } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { memoryShares } from "../../model/memory-shares.ts";
 import { DeadlineWheel } from "../../platform/deadline-wheel.ts";
@@ -27,7 +27,7 @@ import { reentry, tooDeep } from "../context/ask.ts";
 import type { HookLists, Prelude } from "../hooks.ts";
 import { TimeSlice } from "../scheduler/time-slice.ts";
 import { AsyncCost } from "./async-cost.ts";
-import { Backlog, heapBytesOf } from "./backlog.ts";
+import { Backlog, heapBytesOf, type OwnShare } from "./backlog.ts";
 import { EntityQueue } from "./entity-queue.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import { FetchWaits } from "./fetch-waits.ts";
@@ -46,6 +46,7 @@ import { largeResultBytes, TurnMeter } from "../metering/turn-meter.ts";
 import {
   isPartOfCall,
   isUnattended,
+  isWatched,
   ownTurn,
   resultBytesOf,
   type OwnTurn,
@@ -256,6 +257,15 @@ export class Turns implements TurnWatcher, TurnEnds {
     this.#inFlightCount += 1;
     if (this.#isStopped) this.settle(turn, failed(failures.stopped(turn)));
     else this.#arrive(turn);
+  }
+
+  /**
+   * Does a short piece of the node's own work between turns, possibly at once. While calls wait, a
+   * share gets no more time than one function does.
+   */
+  runInShare(share: OwnShare, work: () => void): void {
+    this.#backlog.addOwn(share, work);
+    if (!this.#isBusy && !this.#isStopped) this.#takeUp();
   }
 
   /**
@@ -727,7 +737,10 @@ export class Turns implements TurnWatcher, TurnEnds {
       if (outcome.fromDedupe) this.#dedupeHitCount += 1;
       if (outcome.degraded) this.#degradedReplyCount += 1;
       if (!isInternal) this.meter.succeeded(turn, resultBytes);
-    } else if (outcome.type === "failed" && !isInternal) this.meter.failed(turn, outcome.error);
+    } else if (outcome.type === "failed" && !isInternal) {
+      if (isSetback(turn, outcome.error)) this.meter.pause(turn, this.#now());
+      else this.meter.failed(turn, outcome.error);
+    }
     this.#noteLatency(turn);
     if (turn.hasRun && turn.queuedMs > 0) this.#shedding.noteEnded(turn, this.#now());
     // A call that is offered degraded service will be repeated, and is counted then.
@@ -761,6 +774,12 @@ function deadlineOf(request: TurnRequest, deadlineMs: number): number {
   const lastStartAt = deadlineAt - deadlineMs;
   if (isUnattended(request) && lastStartAt > arrivedAt) return lastStartAt;
   return Math.min(deadlineAt, arrivedAt + deadlineMs);
+}
+
+/** Whether a failure is the node's own affair: it runs the watched query again, or no longer needs it. */
+function isSetback(turn: Turn, error: LatticeError): boolean {
+  if (!isWatched(turn.request) || !isCutShort(error)) return false;
+  return !turn.wasStuck || error.code !== "deadline_exceeded";
 }
 
 function runsReplacedCode({ operation }: Turn): boolean {

@@ -1,8 +1,10 @@
 /** Keys, matches and totals in whole clusters. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import type { Client } from "../../../src/entry/client.ts";
 import { crdt, defineFunction, type LatticeError } from "../../../src/entry/main.ts";
 import { createTestCluster, type TestCluster } from "../../../src/entry/testing.ts";
+import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 import { collect } from "../../support/collect.ts";
 import { nextOf } from "../../support/next-of.ts";
 
@@ -249,19 +251,34 @@ describe("an index", () => {
 });
 
 describe("a search that takes a value for another type", () => {
-  it("is refused, though only one partition holds a key", async () => {
-    await using cluster = await createTestCluster({ functions });
-    const { client } = cluster;
-    const asText = { amount: { gte: "100" } } as never;
-    assert.deepEqual(await collect(client.find("order", asText)), []);
-    await fill(cluster, 1);
-    const refused = { code: "invalid_argument", message: /to be a \w+, but the index holds/ };
-    for (const where of [asText, { amount: "0" }, { customer: 7 }, { customer: { lt: 7 } }]) {
-      await assert.rejects(collect(client.find("order", where as never)), refused);
-      await assert.rejects(async () => client.total("order", { where: where as never }), refused);
-    }
-    await assert.rejects(async () => client.total("order", { sum: "customer" as never }), refused);
-    await assert.rejects(collect(client.find("order", asText).watch()), refused);
+  it("is answered and logged once, and its watch outlasts the last value of its type", async () => {
+    const item = defineFunction({
+      state: { due: crdt.register<number | "">("") },
+      index: { due: ({ due }) => due.value },
+      handlers: { set: (ctx, due: number | "") => ctx.state.due.set(due) },
+    });
+    const cluster = new VirtualCluster();
+    await using _ = { [Symbol.asyncDispose]: () => cluster.end() };
+    cluster.settings = { functions: { item } };
+    await cluster.form(["a", "b"]);
+    const client = (await cluster.client("c", ["a"], { direct: false })) as unknown as Client<{
+      item: typeof item;
+    }>;
+    const set = (key: string, due: number | "") =>
+      cluster.settled(client.get("item", key).set(due));
+    await Promise.all([set("done", ""), set("open", 5)]);
+    const next = nextOf(client.find("item", { due: { lt: 9 } }).watch());
+    assert.deepEqual(keysOf(await cluster.settled(next())), ["open"]);
+    await set("open", "");
+    assert.deepEqual(await cluster.settled(next()), []);
+    const total = Promise.resolve(client.total("item", { sum: "due" as never }));
+    assert.equal((await cluster.settled(total)).sum, 0);
+    const warnings = cluster.lines("warn").map(({ message }) => message);
+    assert.deepEqual(warnings, [
+      "a search of item takes due for a number, but the index holds only strings now; types are not converted",
+    ]);
+    await set("open", 1);
+    assert.deepEqual(keysOf(await cluster.settled(next())), ["open"]);
   });
 
   it("is answered if the index holds both types, or if a word stands for no number", async () => {

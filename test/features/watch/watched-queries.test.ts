@@ -163,7 +163,7 @@ test("what cannot be watched is refused with the reason", async () => {
     assert.match(await refusal("ballots"), /^not_found: .*for clients/);
     assert.match(await refusal(() => 1), /^invalid_argument: .*takes a query's name/);
     assert.match(await refusal("count", new Map()), /^invalid_argument: /);
-    assert.match(await refusal("count", "x".repeat(17_000)), /^too_large: .*at most 16384 bytes/);
+    assert.match(await refusal("count", "x".repeat(1_100_000)), /^too_large: /);
   }
 });
 

@@ -317,9 +317,9 @@ test("a query that looks at who asks is run once for each principal, also for la
     views.take(effects.filter((effect) => effect.type !== "query"));
     return queries.map(({ selection }) => {
       const { principal } = selection.target;
-      const reading = { value: principal, degraded: false };
-      const outcome = principal === undefined ? "personal" : "value";
-      watchers.answered(selection, { type: outcome, reading }, now);
+      const reading = { value: principal ?? "ann", degraded: false };
+      if (principal === undefined) watchers.divide(selection, "ann", now);
+      watchers.answered(selection, { type: "value", reading }, now);
       return principal ?? "everybody";
     });
   };
@@ -327,7 +327,7 @@ test("a query that looks at who asks is run once for each principal, also for la
     watchers.subscribe(request(link, 1, { target: total, principal }));
   };
   for (const [index, principal] of ["ann", "bob", "ann"].entries()) watch(index, principal);
-  assert.deepEqual([run(1), run(2)], [["everybody"], ["ann", "bob"]]);
+  assert.deepEqual([run(1), run(2)], [["everybody"], ["bob"]]);
   watch(3, "cid");
   assert.deepEqual([run(3), run(4)], [["cid"], []]);
   set("cart/alice", {});

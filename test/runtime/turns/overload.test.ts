@@ -70,7 +70,9 @@ const busy = defineFunction({
     },
   },
 });
-const functions = { busy, other, stateless, indexed };
+const shown = () => defineFunction({ state, handlers: {}, queries: { read: () => work() } });
+const pages = { home: shown(), list: shown(), chart: shown(), feed: shown() };
+const functions = { busy, other, stateless, indexed, ...pages };
 
 function times<T>(count: number, make: (at: number) => T): T[] {
   return Array.from({ length: count }, (_, at) => make(at));
@@ -160,6 +162,18 @@ test("functions share the time, not the number of calls", async () => {
   const quick = times(100, (at) => second.get("other", `k${at}`).work());
   assert.ok(Math.max(...(await time.settled(Promise.all(quick)))) < 300);
   await time.settled(slow);
+});
+
+test("all watched queries together get the time of one function", async () => {
+  const { client, second } = await start();
+  const watches = (["home", "list", "chart", "feed"] as const).flatMap((name) =>
+    times(200, (at) => client.get(name, `k${at}`).watch("read")[Symbol.asyncIterator]().next()),
+  );
+  const calls = times(100, (at) => second.get("other", `k${at}`).work());
+  const ends = await time.settled(Promise.all(calls));
+  assert.ok(Math.max(...ends) - Math.min(...ends) < 250);
+  await time.settled(Promise.all(watches));
+  assert.equal(workedMs, 900);
 });
 
 test("a burst that needs 85 % of its timeout is served whole, also beside a call that is refused", async () => {

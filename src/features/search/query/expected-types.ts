@@ -1,11 +1,9 @@
 /**
- * Detects searches that use the wrong value type. An index declares no types, so `{ cents: { gte:
- * "100" } }` would find nothing and a sum of strings would be 0. Such a search is refused if the
- * index has values of the other type and none of the expected one. If the index is empty or has
- * both types, the search runs as usual.
+ * Detects searches that may use the wrong value type. An index declares no types, so `{ cents: { gte:
+ * "100" } }` finds nothing and a sum of strings is 0. Such a search is suspect if the index has values
+ * of the other type and none of the expected one. It is still answered, because the next write may
+ * add one.
  */
-import { invalid } from "../../../definition/checks/options.ts";
-import type { LatticeError } from "../../../model/error.ts";
 
 export type ValueType = "boolean" | "number" | "string";
 
@@ -50,19 +48,18 @@ export function heldType(
 }
 
 /**
- * Returns the refusal of a search if the index holds only another type than the expected one.
+ * Describes the first value of which the index holds only another type than the expected one.
  * @param reports each node's `heldType` for each expectation
  */
 export function typeMismatch(
-  verb: string,
   expected: readonly ExpectedType[],
   reports: readonly (readonly (ValueType | null)[])[],
-): LatticeError | undefined {
+): string | undefined {
   for (const [index, expectation] of expected.entries()) {
     const { name, type } = expectation;
     const held = heldType(expectation, (_, one) => reports.some((types) => types[index] === one));
     if (held === null || held === type) continue;
-    return invalid(verb, `this search needs ${name} to be a ${type}, but the index holds ${held}s`);
+    return `takes ${name} for a ${type}, but the index holds only ${held}s now`;
   }
   return undefined;
 }

@@ -1,9 +1,6 @@
-/**
- * The limits on watches. A new watch is refused with `overloaded` if there are already too many.
- */
+/** The limits on watches. */
 import { limits } from "../../../model/limits.ts";
 
-const maxWatchersPerEntity = 10_000;
 /** The maximum number of watches on one connection. A client uses one connection per node. */
 export const maxWatchersPerLink = 1_024;
 /**
@@ -15,22 +12,30 @@ export const maxSyncsPerLink = 2 * maxWatchersPerLink;
 export const maxSyncsPerNode = 2 * limits.watchesPerNodeMax;
 
 /**
- * Returns the reason to refuse another watch of an entity, or `undefined` if the counts are within
- * the limits.
+ * Returns the reason to refuse another watch, or `undefined` if the counts are within the limits.
+ * @param mayWait whether the watch should wait for room on a full node. Clients retry `overloaded`.
  */
 export function crowding(
-  name: string,
-  counts: Readonly<Record<"node" | "entity" | "link", number>>,
-): string | undefined {
-  const bounds: readonly (readonly [number, number, string])[] = [
-    [counts.node, limits.watchesPerNodeMax, "this node"],
-    [counts.entity, maxWatchersPerEntity, name],
-    [counts.link, maxWatchersPerLink, "this connection"],
-  ];
-  const full = bounds.find(([count, max]) => count >= max);
-  if (full === undefined) return undefined;
-  return `${full[2]} has ${full[1]} watches already: watch less, or use more nodes`;
+  counts: Readonly<Record<"node" | "link", number>>,
+  mayWait = false,
+): { readonly code: "overloaded" | "too_large"; readonly message: string } | undefined {
+  const has = (most: number): string =>
+    `has ${most} watches already: watch less, or use more nodes`;
+  if (counts.link >= maxWatchersPerLink)
+    return { code: "overloaded", message: `this connection ${has(maxWatchersPerLink)}` };
+  if (counts.node < limits.watchesPerNodeMax) return undefined;
+  const message = `this node ${has(limits.watchesPerNodeMax)}`;
+  return { code: mayWait ? "overloaded" : "too_large", message };
 }
+
+/**
+ * The size up to which the input of a watch is not checked against `watchInputsBytesMax`. As many
+ * watches as a connection may have stay below that.
+ */
+export const smallInputBytes = limits.watchInputsBytesMax / maxWatchersPerLink;
+
+/** A watch ends when its query's own code has made this many runs in a row time out. */
+export const stuckRunsMax = 3;
 
 /**
  * How many past versions of a watched value are kept for watchers that fall behind or reconnect.

@@ -2,6 +2,7 @@
  * A selection is the watched part of an entity: its whole state, one field, or one query's result.
  * Its value, snapshot and differences are computed once for all watchers.
  */
+import { encodeBase64 } from "../../../codec/base64.ts";
 import type { EntityName } from "../../../model/ids.ts";
 import type { Value } from "../../../model/value.ts";
 import type { ChangeMessage, SnapshotMessage } from "../../../wire/messages.ts";
@@ -44,7 +45,7 @@ export function selectionKey(target: SelectionTarget): string {
   const { field, query, input, principal, minIntervalMs } = target;
   const paced = `${minIntervalMs}:${field}`;
   if (!query) return paced;
-  const shared = `${paced}?${input.join()}`;
+  const shared = `${paced}?${encodeBase64(input)}`;
   return principal === undefined ? shared : `${shared}@${principal}`;
 }
 
@@ -54,9 +55,9 @@ interface PastVersion {
 }
 
 export class Selection {
-  readonly target: SelectionTarget;
+  target: SelectionTarget;
   /** Identifies this watched value among those of its entity (see `selectionKey`). */
-  readonly key: string;
+  key: string;
   readonly watchers = new Set<Watcher>();
   /** The watchers that need an update, now or once the watched value has been recomputed. */
   readonly behind = new Set<Watcher>();
@@ -75,6 +76,10 @@ export class Selection {
    */
   runCount = 0;
   shownRun = 0;
+  /** Whether the query has timed out since it last gave a result. */
+  hasTimedOut = false;
+  /** How many of those timeouts were caused by its own code, or that of a query that it calls. */
+  stuckCount = 0;
   /** The earliest time to retry a query that could not run, in milliseconds of the node's clock. */
   retryAt = 0;
   /** The earliest time to send the next update. Urgent watchers are exempt. */
@@ -108,6 +113,12 @@ export class Selection {
   /** The earliest time at which the value may next be computed or sent. */
   get notBeforeAt(): number {
     return this.hasUrgentWatcher ? this.retryAt : Math.max(this.retryAt, this.nextUpdateAt);
+  }
+
+  /** Makes this the selection of one principal. The caller must file it under its new key. */
+  narrowTo(principal: string): void {
+    this.target = { ...this.target, principal };
+    this.key = selectionKey(this.target);
   }
 
   /**

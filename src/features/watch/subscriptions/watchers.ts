@@ -19,7 +19,7 @@ import type {
   SyncedMessage,
   WatchEndMessage,
 } from "../../../wire/messages.ts";
-import { crowding, lingerMs, maxLingering, queryAgainMs } from "./limits.ts";
+import { crowding, lingerMs, maxLingering, queryAgainMs, stuckRunsMax } from "./limits.ts";
 import { Selection, selectionKey, type Reading, type SelectionTarget } from "./selection.ts";
 import type { LinkId, Watcher } from "./watcher.ts";
 
@@ -67,8 +67,8 @@ export type LiveEffect =
 
 export type QueryOutcome =
   | { readonly type: "value"; readonly reading: Reading }
-  /** The query read its caller's principal, so it must run separately for each principal. */
-  | { readonly type: "personal" }
+  /** The query has run out of time. `isStuck`: it was waiting for something other than its reads. */
+  | { readonly type: "timeout"; readonly isStuck: boolean; readonly message: string }
   /** The query could not run now and will be retried. Watchers are not notified. */
   | { readonly type: "later" }
   /** The query failed with a final error, which ends its watches. */
@@ -93,7 +93,6 @@ interface WatchedEntity {
   readonly partition: PartitionId;
   /** The entity's watched values, by `selectionKey`. */
   readonly selections: Map<string, Selection>;
-  watcherCount: number;
 }
 
 export class Watchers {
@@ -145,12 +144,15 @@ export class Watchers {
     const { link, id, target } = request;
     const replaced = this.unsubscribe(link, id, 0);
     const refusal = this.#refusal(request);
-    if (refusal !== undefined) return [...replaced, endOf(link, id, overloaded(refusal))];
+    if (refusal !== undefined) return [...replaced, endOf(link, id, refusal)];
     const entity = this.#entityOf(target.entity, request.partition);
     const { principal, resume: version } = request;
-    const shared = entity.selections.get(selectionKey(target));
-    const own = shared?.isPersonal === true ? { ...target, principal } : target;
-    this.#enter(entity, own, { link, id, principal, version });
+    const own = { ...target, principal };
+    const isPersonal =
+      target.query &&
+      (entity.selections.get(selectionKey(target))?.isPersonal === true ||
+        entity.selections.has(selectionKey(own)));
+    this.#enter(entity, isPersonal ? own : target, { link, id, principal, version });
     return replaced;
   }
 
@@ -167,7 +169,6 @@ export class Watchers {
     selection.watchers.add(watch);
     selection.lingersUntil = 0;
     this.#lingering.delete(selection);
-    entity.watcherCount += 1;
     this.#count += 1;
     this.#hurry(watch);
   }
@@ -180,6 +181,12 @@ export class Watchers {
     selection.behind.add(watch);
     selection.hasUrgentWatcher = true;
     this.#due.add(selection);
+  }
+
+  /** The size of the inputs of a connection's watches. */
+  inputBytesOf(link: LinkId): number {
+    const watches = [...(this.#links.get(link)?.values() ?? [])];
+    return watches.reduce((bytes, { selection }) => bytes + selection.target.input.length, 0);
   }
 
   selectionAt(link: LinkId, id: number): Selection | undefined {
@@ -272,14 +279,18 @@ export class Watchers {
       const { type: _, ...failure } = outcome;
       return this.#fail(selection, { ...failure, primary: "" });
     }
-    if (outcome.type === "personal") {
-      this.#divide(selection, now);
-      return [];
+    if (outcome.type === "timeout") {
+      selection.hasTimedOut = true;
+      if (outcome.isStuck) selection.stuckCount += 1;
+      const why = { code: "deadline_exceeded", message: outcome.message, primary: "" } as const;
+      if (selection.stuckCount >= stuckRunsMax) return this.#fail(selection, why);
     }
-    if (outcome.type === "later") {
+    if (outcome.type !== "value") {
       selection.isStale = true;
       selection.retryAt = now + queryAgainMs;
     } else {
+      selection.hasTimedOut = false;
+      selection.stuckCount = 0;
       const changedMeanwhile = selection.isStale;
       selection.shownRun = selection.runCount;
       selection.update(outcome.reading, this.#newVersion);
@@ -300,21 +311,26 @@ export class Watchers {
   }
 
   /**
-   * Splits a watched query whose result all watchers shared, so that it runs separately for each
-   * watching principal.
+   * Splits a shared query whose run has turned out to depend on its principal. That principal's
+   * watchers keep the selection, and so get the run's outcome. The others get selections of their own.
    */
-  #divide(selection: Selection, now: number): void {
+  divide(selection: Selection, principal: string, now: number): void {
+    if (!this.#isKnown(selection)) return;
     const { target } = selection;
     const entity = this.#entities.get(target.entity)!;
-    selection.isPersonal = true;
-    selection.isStale = true;
+    entity.selections.delete(selection.key);
+    selection.narrowTo(principal);
+    entity.selections.set(selection.key, selection);
     for (const watcher of [...selection.watchers]) {
+      if (watcher.principal === principal) continue;
       this.#remove(selection, watcher);
       this.#enter(entity, { ...target, principal: watcher.principal }, watcher);
     }
-    // The shared selection is kept, so that later watchers are split off without running the query
-    // first.
-    this.#linger(selection, now);
+    if (selection.watchers.size === 0) this.#dropSelection(selection);
+    // An empty shared selection stays for a while, so that later watchers are split off at once.
+    const shared = this.#selectionOf(this.#entityOf(entity.name, entity.partition), target);
+    shared.isPersonal = true;
+    this.#linger(shared, now);
   }
 
   /**
@@ -395,7 +411,7 @@ export class Watchers {
   #entityOf(name: EntityName, partition: PartitionId): WatchedEntity {
     let entity = this.#entities.get(name);
     if (entity === undefined) {
-      entity = { name, partition, selections: new Map(), watcherCount: 0 };
+      entity = { name, partition, selections: new Map() };
       this.#entities.set(name, entity);
       const others = this.#partitions.get(partition);
       if (others === undefined) this.#partitions.set(partition, new Set([entity]));
@@ -419,17 +435,11 @@ export class Watchers {
     return this.#entities.get(target.entity)?.selections.get(key) === selection;
   }
 
-  #refusal({
-    link,
-    partition,
-    isOfNode,
-    target: { entity: name },
-  }: WatchRequest): string | undefined {
-    return crowding(name, {
-      node: this.#count,
-      entity: partition === anyPartition ? 0 : (this.#entities.get(name)?.watcherCount ?? 0),
-      link: isOfNode ? 0 : (this.#links.get(link)?.size ?? 0),
-    });
+  #refusal({ link, partition, isOfNode, resume }: WatchRequest): WatchEnd | undefined {
+    const counts = { node: this.#count, link: isOfNode ? 0 : (this.#links.get(link)?.size ?? 0) };
+    // A watch that was running is not ended by a move, and one without state can try another node.
+    const refusal = crowding(counts, resume !== "" || partition === anyPartition);
+    return refusal && { ...refusal, primary: "" };
   }
 
   #watchesOf(link: LinkId): Map<number, Watch> {
@@ -444,8 +454,6 @@ export class Watchers {
   #remove(selection: Selection, watcher: Watcher): void {
     selection.watchers.delete(watcher);
     selection.behind.delete(watcher);
-    const entity = this.#entities.get(selection.target.entity);
-    if (entity !== undefined) entity.watcherCount -= 1;
     this.#count -= 1;
     if (selection.watchers.size === 0) this.#options.abandoned?.(selection);
   }
@@ -501,10 +509,6 @@ const unpresentable: WatchEnd = {
   message: "its value cannot be computed: see the log of the node",
   primary: "",
 };
-
-function overloaded(message: string): WatchEnd {
-  return { code: "overloaded", message, primary: "" };
-}
 
 function endOf(link: LinkId, id: number, why: WatchEnd): LiveEffect {
   return { type: "send", link, message: { type: "watch-end", id, ...why } };

@@ -1,10 +1,15 @@
-/** Notices when a host cannot rely on being told of changes, and so must run its queries again. */
+/**
+ * Notices on which nodes a host cannot rely to report changes, so that it must repeat the runs that
+ * have read from them.
+ */
 import type { NodeId } from "../../../model/ids.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 
 export class Doubt {
   readonly #runtime: Runtime;
-  /** The epoch of the routes when the doubt was last cleared, or -1 if it has been raised since. */
+  readonly #raised = new Set<NodeId>();
+  /** The primary of each partition when the doubt was last taken, and the epoch of those routes. */
+  readonly #primaries: NodeId[] = [];
   #epoch = -1;
 
   constructor(runtime: Runtime) {
@@ -13,23 +18,42 @@ export class Doubt {
 
   /** Whether something has happened. A new primary counts, because the old one may not know. */
   get isRaised(): boolean {
-    return this.#epoch !== this.#runtime.routes.epoch;
+    return this.#raised.size > 0 || this.#epoch !== this.#runtime.routes.epoch;
   }
 
-  /** A member without a link leaves doubt too: reads can reach it by a detour, but it cannot report. */
   get exists(): boolean {
+    return this.isRaised || this.#cutOff().length > 0;
+  }
+
+  raise(node: NodeId): void {
+    this.#raised.add(node);
+  }
+
+  /** Returns the nodes that have been in doubt since the last call. */
+  take(): NodeId[] {
+    this.#noteReplacedPrimaries();
+    const nodes = new Set([...this.#raised, ...this.#cutOff()]);
+    this.#raised.clear();
+    return [...nodes];
+  }
+
+  #noteReplacedPrimaries(): void {
+    const { routes } = this.#runtime;
+    if (this.#epoch === routes.epoch) return;
+    this.#epoch = routes.epoch;
+    for (let partition = 0; partition < routes.partitionCount; partition++) {
+      const [before = "", now] = [this.#primaries[partition], routes.primaryOf(partition)];
+      if (before !== now && before !== "") this.#raised.add(before);
+      this.#primaries[partition] = now;
+    }
+  }
+
+  /** The living members without a link. Reads can reach them by a detour, but they cannot report. */
+  #cutOff(): NodeId[] {
     const runtime = this.#runtime;
     const isCutOff = (id: NodeId): boolean =>
       mayBeAlive(runtime, id) && !runtime.requests.reaches(id);
-    return this.isRaised || [...runtime.cluster.members.keys()].some(isCutOff);
-  }
-
-  raise(): void {
-    this.#epoch = -1;
-  }
-
-  clear(): void {
-    this.#epoch = this.#runtime.routes.epoch;
+    return [...runtime.cluster.members.keys()].filter(isCutOff);
   }
 }
 

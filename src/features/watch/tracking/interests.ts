@@ -13,6 +13,8 @@ import {
   hostOf,
   reportOperation,
   requestOptions,
+  unfollowed,
+  type Cause,
   type ReadTag,
   type Report,
 } from "./requests.ts";
@@ -64,6 +66,7 @@ export class Interests {
    * @param extraBytes the heap to set aside beyond that for a key's interest
    */
   add(tag: ReadTag, release: () => void, extraBytes = 0): void {
+    if (tag === unfollowed) return release();
     const { heapBytesMax, logger } = this.#runtime.platform;
     if (this.count * heapBytesPerInterest + this.#extraBytes < heapBytesMax) {
       this.#extraBytes += extraBytes;
@@ -86,15 +89,16 @@ export class Interests {
   }
 
   /** Has a run repeated, and releases all its interests on this node. */
-  fire(tag: ReadTag): void {
+  fire(tag: ReadTag, cause: Cause = "changed"): void {
+    if (tag === unfollowed) return;
     const host = this.#hostOf(tag);
-    host.ledger.fire(tag, "changed");
+    host.ledger.fire(tag, cause);
     this.#plan(host);
   }
 
   /** Has a run repeated after a pause, because one of its reads is not tracked. */
   fireLater(tag: ReadTag): void {
-    if (this.#firingLater.has(tag)) return;
+    if (tag === unfollowed || this.#firingLater.has(tag)) return;
     this.#firingLater.add(tag);
     const timer = this.#runtime.scheduler.after(readAgainMs, () => this.fire(tag));
     this.#hold(tag, () => {
@@ -103,7 +107,7 @@ export class Interests {
     });
   }
 
-  /** Has all runs repeated, because this node cannot tell what has changed. */
+  /** Has all runs repeated that have read here, because this node cannot tell what has changed. */
   doubt(): void {
     for (const host of this.#hosts.values()) {
       host.ledger.doubt();
@@ -132,6 +136,10 @@ export class Interests {
   async owedTo(node: NodeId): Promise<Report> {
     for (const examine of this.#beforeCatchUp) await examine();
     for (const tag of this.#firingLater) if (hostOf(tag) === node) this.fire(tag);
+    return this.reportFor(node);
+  }
+
+  reportFor(node: NodeId): Report {
     return (this.#hosts.get(node)?.ledger ?? new Ledger()).report(this.#runtime.self);
   }
 
@@ -175,7 +183,7 @@ export class Interests {
           this.#plan(host);
         },
         () => {
-          // A host that was only taken for dead runs all its queries again when it is linked.
+          // A host that was only taken for dead repeats those runs when it is linked.
           if (!runtime.requests.reaches(node) && !mayBeAlive(runtime, node)) this.#forget(host);
           else runtime.scheduler.after(gatherMs, () => this.#report(host));
         },

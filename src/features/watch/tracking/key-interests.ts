@@ -1,9 +1,11 @@
 /** Records which runs of watched queries have read which keys of this node. */
 import type { EntityName } from "../../../model/ids.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
+import type { TurnOutcome } from "../../../runtime/turns/ports.ts";
 import type { Turn } from "../../../runtime/turns/turn.ts";
 import type { Entity } from "../../../state/entity.ts";
 import { WatchedExpiry } from "../watched-expiry.ts";
+import { noteEndOfRun } from "../watcher-metadata.ts";
 import type { Interests } from "./interests.ts";
 import type { ReadTag } from "./requests.ts";
 
@@ -38,9 +40,13 @@ export class KeyInterests {
     if (tags !== undefined) for (const tag of tags) this.#interests.fire(tag);
   }
 
-  settled(turn: Turn): void {
-    const { readTag } = turn.request.metadata;
-    // A query may catch the failure of a read that no node has recorded.
-    if (readTag !== "" && turn.hasMissedRead) this.#interests.fireLater(readTag);
+  settled(turn: Turn, outcome: TurnOutcome): void {
+    const { metadata } = turn.request;
+    if (metadata.readTag === "") return;
+    if (!noteEndOfRun(turn) && turn.wasStuck) this.#interests.fire(metadata.readTag, "stuck");
+    // A query may catch the failure of a read that no node has recorded. And a node without a
+    // majority may never learn that others serve its keys.
+    else if (turn.missedRead !== undefined || (outcome.type === "ok" && outcome.degraded))
+      this.#interests.fireLater(metadata.readTag);
   }
 }

@@ -5,6 +5,9 @@ import type { RequestName } from "../../../runtime/operations.ts";
 /** Identifies one run of a watched query, and its host: the node that runs it. */
 export type ReadTag = string;
 
+/** The tag of all runs whose reads are not followed. It has no host. */
+export const unfollowed: ReadTag = "@";
+
 export function readTagOf(run: string, host: NodeId): ReadTag {
   return `${run}@${host}`;
 }
@@ -13,8 +16,11 @@ export function hostOf(tag: ReadTag): NodeId {
   return tag.slice(tag.indexOf("@") + 1);
 }
 
-/** Why a node no longer tracks a run: what it read has changed, or is too much. */
-export type Cause = "changed" | "too_large";
+/**
+ * Why a node no longer tracks a run: what it read has changed, or is too much, or a query that it
+ * called has not ended in time.
+ */
+export type Cause = "changed" | "too_large" | "stuck";
 
 /** What a node that has served reads owes their host. */
 export interface Report {
@@ -22,7 +28,7 @@ export interface Report {
   readonly stale: readonly (readonly [ReadTag, Cause])[];
   /** The runs that the node has begun to track, so that the host can release them. */
   readonly held: readonly ReadTag[];
-  /** Unless this is 0, any run may be stale. */
+  /** Unless this is 0, any run that has read from the node may be stale. */
   readonly doubtCount: number;
 }
 
@@ -31,6 +37,8 @@ export const reportOperation: RequestName<Report, readonly ReadTag[]> = "(reads-
 /** Asks a node for the report that it owes the given host, and whether it serves any key degraded. */
 export const owedOperation: RequestName<NodeId, Report & { readonly isDegraded: boolean }> =
   "(reads-owed)";
+/** Asks a node for its report to the given host as it stands. It needs cluster format 12. */
+export const heldOperation: RequestName<NodeId, Report> = "(reads-held)";
 /** Tells a node that runs are over. */
 export const releaseOperation: RequestName<readonly ReadTag[], null> = "(reads-release)";
 

@@ -18,16 +18,15 @@ import {
   type ReadTag,
   type Report,
 } from "./requests.ts";
+import { RollCall } from "./roll-call.ts";
 import { RunQueue } from "./run-queue.ts";
 
 /** A query rests for twice as long as it has run, up to a bound. */
 const rest = { factor: 2, maxMs: 1_000 };
 /** Its shortest rest grows with the host's busy queries, or many quick ones would take the processor. */
 const leastRest = { perQueryMs: 10, maxMs: 200 };
-/** How often a host looks for doubt. After running all queries again, it waits longer. */
+/** How often a host looks for doubt. After running many queries again, it waits longer. */
 const look = { everyMs: 250, perQueryMs: 2, maxMs: 5_000 };
-/** A watch ends when this many runs in a row time out, with no change of the cluster to blame. */
-const timeoutsMax = 3;
 /** How long `catchUp` waits for a node before it runs the query instead. */
 const owedTimeoutMs = 1_000;
 
@@ -48,8 +47,9 @@ interface Tracked {
   tag: ReadTag;
   /** The nodes that have reported interests under the tag. */
   readonly holders: Set<NodeId>;
+  /** The number that the roll call gave to the latest run, or `Infinity` until that has ended. */
+  endedAs: number;
   restsUntil: number;
-  timeoutCount: number;
   refusal: QueryOutcome | undefined;
 }
 
@@ -58,6 +58,7 @@ export class TrackedQueries {
   readonly #runtime: Runtime;
   readonly #options: TrackedQueriesOptions;
   readonly #queue: RunQueue<Tracked>;
+  readonly #rollCall: RollCall;
   readonly #bySelection = new Map<Selection, Tracked>();
   readonly #byTag = new Map<ReadTag, Tracked>();
   /** The runs that are over, by the node that has yet to be told. */
@@ -72,6 +73,7 @@ export class TrackedQueries {
     this.#runtime = runtime;
     this.#options = options;
     this.doubt = new Doubt(runtime);
+    this.#rollCall = new RollCall(runtime, (report) => this.receive(report));
     this.#queue = new RunQueue(runtime.scheduler, (tracked) => {
       runtime.defects.run(() => this.#begin(tracked));
     });
@@ -100,11 +102,12 @@ export class TrackedQueries {
 
   /** Applies a node's report, and returns those of its held runs that are over. */
   receive({ from, stale, held, doubtCount }: Report): ReadTag[] {
-    if (doubtCount > 0) this.doubt.raise();
+    if (doubtCount > 0) this.doubt.raise(from);
     for (const [tag, cause] of stale) {
       const tracked = this.#byTag.get(tag);
       if (tracked === undefined) continue;
       if (cause === "too_large") tracked.refusal = tooLarge;
+      if (cause === "stuck") tracked.selection.stuckCount += 1;
       this.#invalidate(tracked);
     }
     for (const tag of held) this.#byTag.get(tag)?.holders.add(from);
@@ -142,18 +145,17 @@ export class TrackedQueries {
     const { platform, self, scheduler } = this.#runtime;
     const { selection } = tracked;
     const beganAt = platform.clock.now();
-    if (this.#byTag.size === 0) this.doubt.clear();
+    if (this.#byTag.size === 0 && this.doubt.isRaised) this.doubt.take();
     if (!this.#isLookPlanned) scheduler.after(look.everyMs, this.#look);
     this.#isLookPlanned = true;
     tracked.tag = readTagOf(`${this.#options.tag}.${(++this.#runCount).toString(36)}`, self);
+    tracked.endedAs = Infinity;
     this.#byTag.set(tracked.tag, tracked);
     const done = (outcome: QueryOutcome): void => {
       const leastMs = Math.min(leastRest.maxMs, leastRest.perQueryMs * this.#queue.size);
       this.#queue.delete(tracked);
-      const isTimeout = outcome.type === "failed" && outcome.code === "deadline_exceeded";
-      tracked.timeoutCount = isTimeout ? tracked.timeoutCount + 1 : 0;
-      const isRetried = isTimeout && tracked.timeoutCount < timeoutsMax;
-      this.#options.answered(selection, tracked.refusal ?? (isRetried ? later : outcome));
+      tracked.endedAs = this.#rollCall.ended();
+      this.#options.answered(selection, tracked.refusal ?? outcome);
       // Comparing a large result with the last one can take longer than computing it.
       const now = platform.clock.now();
       const restMs = Math.max(leastMs, rest.factor * (now - beganAt));
@@ -166,14 +168,14 @@ export class TrackedQueries {
   readonly #look = (): void => {
     this.#isLookPlanned = this.#bySelection.size > 0;
     if (!this.#isLookPlanned) return;
-    const doubted = this.doubt.exists ? [...this.#bySelection.values()] : [];
-    this.doubt.clear();
+    const nodes = this.doubt.take();
+    const mayHaveRead = ({ holders, endedAs }: Tracked): boolean =>
+      nodes.some((node) => holders.has(node) || !this.#rollCall.covers(node, endedAs));
+    const doubted = nodes.length === 0 ? [] : [...this.#byTag.values()].filter(mayHaveRead);
     const delayMs = Math.min(look.maxMs, look.everyMs + look.perQueryMs * doubted.length);
     this.#runtime.scheduler.after(delayMs, this.#look);
-    for (const tracked of doubted) {
-      tracked.timeoutCount = 0;
-      if (tracked.tag !== "") this.#invalidate(tracked);
-    }
+    for (const tracked of doubted) this.#invalidate(tracked);
+    this.#rollCall.ask();
   };
 
   #invalidate(tracked: Tracked): void {
@@ -208,7 +210,6 @@ export class TrackedQueries {
   }
 }
 
-const later: QueryOutcome = { type: "later" };
 const tooLarge: QueryOutcome = {
   type: "failed",
   code: "too_large",
@@ -219,5 +220,5 @@ const tooLarge: QueryOutcome = {
 
 function newTracked(selection: Selection): Tracked {
   const holders = new Set<NodeId>();
-  return { selection, tag: "", holders, restsUntil: 0, timeoutCount: 0, refusal: undefined };
+  return { selection, tag: "", holders, endedAs: Infinity, restsUntil: 0, refusal: undefined };
 }
