@@ -3,7 +3,15 @@
  * commands, as `test/released/` has them on record, against the packed package and today's scripts.
  */
 import assert from "node:assert/strict";
-import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
@@ -21,22 +29,27 @@ const records = [
   { version: "0.1.0", source: root, testFileCount: 22 },
   { version: "0.2.0", source: path.join(root, "0.2.0"), testFileCount: 11 },
   { version: "0.3.0", source: path.join(root, "0.3.0"), testFileCount: 7 },
+  { version: "0.4.0", source: path.join(root, "0.4.0"), testFileCount: 12 },
 ];
 /** The other packages that pages and examples use. */
 const borrowed = [
+  "@hono/node-server",
   "@types/react",
   "@types/react-dom",
   "fast-diff",
+  "hono",
   "openai",
   "quill",
   "quill-cursors",
+  "react",
+  "react-dom",
   "vega-datasets",
   "y-quill",
   "y-websocket",
   "zod",
 ];
 /** Matches the files that need the types of a browser. */
-const browserCode = /(\.tsx|\bpage\.ts|\bbind-textarea\.ts)$/;
+const browserCode = /(\.tsx|\bpage\.ts|\/page\/\w+\.ts|\bbind-textarea\.ts)$/;
 
 let project: Project;
 /** The TypeScript files of all records, as paths inside the project. */
@@ -49,6 +62,8 @@ describe("what was released", { concurrency: 2 }, () => {
     for (const name of borrowed) {
       const link = path.join(project.folder, "node_modules", name);
       mkdirSync(path.dirname(link), { recursive: true });
+      // React is installed as a peer, but must be the one that React DOM uses.
+      rmSync(link, { recursive: true, force: true });
       symlinkSync(path.join(repositoryRoot, "node_modules", name), link);
     }
   });

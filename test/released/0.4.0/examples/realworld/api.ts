@@ -1,0 +1,163 @@
+/** The HTTP layer: checks who is calling and what they send, and leaves the rest to a store. */
+import { randomBytes } from "node:crypto";
+import { Hono, type Context } from "hono";
+import { bodyLimit } from "hono/body-limit";
+import { cors } from "hono/cors";
+import { HTTPException } from "hono/http-exception";
+import type { ContentfulStatusCode as Status } from "hono/utils/http-status";
+import { LatticeError, type ErrorCode } from "latticework";
+import { ZodError, type ZodType } from "zod";
+import { hashPassword, isPassword, issueToken, userOfToken } from "./credentials.ts";
+import * as inputs from "./inputs.ts";
+import type { Account, Stamp, Store, Viewer } from "./model.ts";
+
+const requestBytesMax = 2 ** 20;
+const popularTagCount = 20;
+
+export function createApi(store: Store, tokenSecret: string) {
+  const me = (c: Context) => userOfToken(tokenSecret, tokenOf(c)) ?? refuse(401, "please log in");
+  const viewer = (c: Context): Viewer => (tokenOf(c) === "" ? null : me(c));
+  const allowOrigins = cors();
+  const tooLarge = () => refuse(413, "the request is too large");
+  const limitBody = bodyLimit({ maxSize: requestBytesMax, onError: tooLarge });
+
+  const api = new Hono().basePath("/api");
+  // These two middlewares are costly, so they run only for the requests that need them.
+  api.use((c, next) => (c.req.header("origin") === undefined ? next() : allowOrigins(c, next)));
+  api.on(["POST", "PUT"], "*", (c, next) =>
+    Number(c.req.header("content-length")) <= requestBytesMax ? next() : limitBody(c, next),
+  );
+  api.onError((error, c) => {
+    const [status, ...body] = explain(error);
+    return c.json({ errors: { body } }, status);
+  });
+
+  api.post("/users", async (c) => {
+    const { password, ...user } = (await bodyOf(c, inputs.registration)).user;
+    const passwordHash = await hashPassword(password);
+    const account = await found(store.register({ ...user, passwordHash }));
+    return c.json(userOf(account, issueToken(tokenSecret, account.id)), 201);
+  });
+  api.post("/users/login", async (c) => {
+    const { email, password } = (await bodyOf(c, inputs.login)).user;
+    const account = await store.accountByEmail(email);
+    const isRight = await isPassword(password, account?.passwordHash);
+    if (!account || !isRight) refuse(401, "wrong email or password");
+    return c.json(userOf(account, issueToken(tokenSecret, account.id)));
+  });
+  api.get("/user", async (c) => c.json(userOf(await found(store.account(me(c))), tokenOf(c))));
+  api.put("/user", async (c) => {
+    const id = me(c);
+    const { password, ...user } = (await bodyOf(c, inputs.settings)).user;
+    const change = password ? { ...user, passwordHash: await hashPassword(password) } : user;
+    return c.json(userOf(await found(store.updateAccount(id, change)), tokenOf(c)));
+  });
+
+  api.get("/profiles/:name", async (c) =>
+    c.json({ profile: await found(store.profile(viewer(c), c.req.param("name"))) }),
+  );
+  api.on(["POST", "DELETE"], "/profiles/:name/follow", async (c) => {
+    await store.follow(me(c), c.req.param("name"), c.req.method === "POST");
+    return c.json({ profile: await found(store.profile(me(c), c.req.param("name"))) });
+  });
+
+  api.get("/articles", async (c) => {
+    const query = c.req.query();
+    return c.json(
+      await store.list(viewer(c), inputs.filter.parse(query), inputs.paging.parse(query)),
+    );
+  });
+  api.get("/articles/feed", async (c) =>
+    c.json(await store.feed(me(c), inputs.paging.parse(c.req.query()))),
+  );
+  api.post("/articles", async (c) => {
+    const article = { ...stampOf(me(c)), ...(await bodyOf(c, inputs.article)).article };
+    return c.json(
+      { article: await store.publish({ ...article, slug: slugOf(article.title) }) },
+      201,
+    );
+  });
+  api.get("/articles/:slug", async (c) =>
+    c.json({ article: await found(store.article(viewer(c), c.req.param("slug"))) }),
+  );
+  api.put("/articles/:slug", async (c) => {
+    const { author, updatedAt } = stampOf(me(c));
+    const { article } = await bodyOf(c, inputs.edit);
+    await store.edit(author, c.req.param("slug"), { ...article, updatedAt });
+    return c.json({ article: await found(store.article(author, c.req.param("slug"))) });
+  });
+  api.delete("/articles/:slug", async (c) => {
+    await store.remove(me(c), c.req.param("slug"));
+    return c.body(null, 204);
+  });
+  api.on(["POST", "DELETE"], "/articles/:slug/favorite", async (c) => {
+    const on = c.req.method === "POST";
+    return c.json({ article: await found(store.favorite(me(c), c.req.param("slug"), on)) });
+  });
+
+  api.get("/articles/:slug/comments", async (c) =>
+    c.json({ comments: await found(store.comments(viewer(c), c.req.param("slug"))) }),
+  );
+  api.post("/articles/:slug/comments", async (c) => {
+    const comment = { ...stampOf(me(c)), ...(await bodyOf(c, inputs.comment)).comment };
+    return c.json({ comment: await found(store.comment(c.req.param("slug"), comment)) });
+  });
+  api.delete("/articles/:slug/comments/:id", async (c) => {
+    const { slug, id } = c.req.param();
+    await store.removeComment(me(c), slug, inputs.commentId.parse(id));
+    return c.body(null, 204);
+  });
+
+  api.get("/tags", async (c) => c.json({ tags: await store.tags(popularTagCount) }));
+  return api;
+}
+
+function tokenOf(c: Context): string {
+  return c.req.header("authorization")?.replace(/^Token ?/, "") ?? "";
+}
+
+async function bodyOf<T>(c: Context, schema: ZodType<T>): Promise<T> {
+  return schema.parse(await c.req.json().catch(() => refuse(422, "the body must be JSON")));
+}
+
+function userOf({ email, username, bio, image }: Account, token: string) {
+  return { user: { email, username, bio, image, token } };
+}
+
+function stampOf(author: string): Stamp {
+  const now = new Date().toISOString();
+  return { author, createdAt: now, updatedAt: now };
+}
+
+/** An article keeps its slug when its title changes, so that links keep working. */
+function slugOf(title: string): string {
+  const words = title.toLowerCase().slice(0, 60).match(/\w+/g) ?? [];
+  return [...words, randomBytes(6).toString("hex")].join("-");
+}
+
+async function found<T>(result: Promise<T>): Promise<NonNullable<T>> {
+  return (await result) ?? refuse(404, "not found");
+}
+
+function refuse(status: Status, message: string): never {
+  throw new HTTPException(status, { message });
+}
+
+const refusals: Partial<Record<ErrorCode, Status>> = {
+  permission_denied: 403,
+  not_found: 404,
+  too_large: 413,
+  already_exists: 422,
+  invalid_argument: 422,
+};
+
+/** Callers learn why they were refused. The details of any other failure go only to the log. */
+function explain(error: Error): [Status, ...messages: string[]] {
+  if (error instanceof HTTPException) return [error.status, error.message];
+  if (error instanceof ZodError)
+    return [422, ...error.issues.map(({ path, message }) => `${path.join(".")}: ${message}`)];
+  const status = error instanceof LatticeError && refusals[error.code];
+  if (status) return [status, error.message];
+  console.error(error);
+  return [500, "something went wrong"];
+}

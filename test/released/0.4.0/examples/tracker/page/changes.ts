@@ -1,0 +1,64 @@
+/**
+ * Calls whose effect shows at once. Each guess stays until the watched value includes the call, and
+ * is undone if the call fails. `ordered` keeps quick changes in order when a node fails.
+ */
+import type { Client } from "latticework/client";
+import type { Functions } from "../functions.ts";
+import type { Status } from "../server/issue.ts";
+import { useCall } from "./lattice.ts";
+import type { Profile } from "./parts.tsx";
+
+const inOrder = (client: Client<Functions>, team: string) =>
+  client.get("team", team).with({ ordered: true });
+const fits = (status: Status, filter: Status | undefined) => !filter || status === filter;
+
+export function useAddIssue(team: string, author: Profile) {
+  return useCall((client, input: { title: string }) => inOrder(client, team).addIssue(input), {
+    optimistic(guess, { title }) {
+      if (title.trim() === "") return;
+      // Only the team can give the issue its number.
+      const added = {
+        key: crypto.randomUUID(),
+        number: 0,
+        title,
+        author,
+        status: "open" as const,
+        commentCount: 0,
+      };
+      guess.updateAll("team", "issues", (page, { key, input }) =>
+        key === team && fits("open", input.status)
+          ? { ...page, items: [added, ...page.items] }
+          : page,
+      );
+    },
+  });
+}
+
+export function useSetStatus(team: string) {
+  type Input = { number: number; status: Status };
+  return useCall((client, input: Input) => inOrder(client, team).setStatus(input), {
+    optimistic(guess, { number, status }) {
+      guess.updateAll("team", "issues", (page, { key, input }) => {
+        if (key !== team) return page;
+        const items = page.items.map((item) =>
+          item.number === number ? { ...item, status } : item,
+        );
+        return { ...page, items: items.filter((item) => fits(item.status, input.status)) };
+      });
+    },
+  });
+}
+
+export function useAddComment(team: string, number: number, author: Profile) {
+  type Input = { text: string };
+  return useCall((client, { text }: Input) => inOrder(client, team).addComment({ number, text }), {
+    optimistic(guess, { text }) {
+      if (text.trim() === "") return;
+      const added = { key: crypto.randomUUID(), text, author, at: Date.now() };
+      guess.update(
+        (client) => client.get("team", team).watch("comments", { number }),
+        (page) => ({ ...page, items: [added, ...page.items] }),
+      );
+    },
+  });
+}
