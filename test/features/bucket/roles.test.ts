@@ -106,6 +106,26 @@ test("a web identity is exchanged at the region's STS, or at the one that is nam
   });
 });
 
+test("each partition of Amazon has its own STS and S3", async (t) => {
+  const variables = { AWS_WEB_IDENTITY_TOKEN_FILE: tokenFile(t), AWS_ROLE_ARN: "arn:role/shop" };
+  const { open, requests } = standInNetwork(t, variables, fromSts);
+  for (const [region, domain] of Object.entries({
+    "us-gov-west-1": "amazonaws.com",
+    "cn-northwest-1": "amazonaws.com.cn",
+    "eusc-de-east-1": "amazonaws.eu",
+    "eu-isoe-west-1": "cloud.adc-e.uk",
+    "us-iso-east-1": "c2s.ic.gov",
+    "us-isob-east-1": "sc2s.sgov.gov",
+    "us-isof-south-1": "csp.hci.ic.gov",
+  })) {
+    await open({ region }).delete("a");
+    assert.deepEqual(
+      requests.splice(0).map(({ url }) => new URL(url).host),
+      [`sts.${region}.${domain}`, `shop.s3.${region}.${domain}`],
+    );
+  }
+});
+
 test("a token goes to no other host without TLS", (t) => {
   const { open } = withRole(t, {});
   for (const [kind, value] of [
@@ -132,6 +152,12 @@ test("an issuer's failure says whether to wait, and repeats no secret", async (t
   for (const [given, code] of [
     [refuse(500, ""), "unavailable"],
     [refuse(400, "Throttling"), "unavailable"],
+    [refuse(400, "RequestThrottledException"), "unavailable"],
+    [refuse(400, "RequestLimitExceeded"), "unavailable"],
+    [refuse(400, "RequestTimeout"), "unavailable"],
+    [refuse(400, "IDPCommunicationError"), "unavailable"],
+    [refuse(400, "InvalidIdentityToken"), "unavailable"],
+    [refuse(400, "ExpiredTokenException"), "unauthenticated"],
     [refuse(403, "AccessDenied", {}, "HUSH is wrong"), "unauthenticated"],
     [new Response('{"SecretAccessKey":"HUSH'), "unauthenticated"],
     [Response.json(null), "unauthenticated"],

@@ -19,8 +19,14 @@ const ecsAgent = "169.254.170.2";
 const agents = [ecsAgent, "169.254.170.23", "[fd00:ec2::23]"];
 const loopback = /^(localhost|\[::1\]|127(\.\d+){3})$/;
 const tokenFileMs = 10_000;
-/** STS gives these errors the status 400, although another attempt may succeed. */
-const transientCodes = ["IDPCommunicationError", "Throttling"];
+/**
+ * These errors have the status 400, but Amazon's SDKs retry them: timeouts, the many names of
+ * throttling, and an identity provider that STS cannot reach.
+ */
+const transientCodes =
+  /^(RequestTimeout|RequestLimitExceeded|TooManyRequests|SlowDown|IDPCommunicationError)|Throttl/;
+/** STS gives this error for a wrong token, but also while it cannot fetch the key of the token's issuer. */
+const doubtfulToken = "InvalidIdentityToken";
 
 export interface RoleKey {
   readonly key: AccessKey;
@@ -134,7 +140,12 @@ function keyIn(field: (name: string) => unknown, tokenName: string): RoleKey | u
 function refuse({ what }: Attempt, { host }: URL, answer: Answer, advice: string): never {
   const { status } = answer;
   const problem = `${what}: ${host} answered ${summaryOf(answer)} without a key`;
-  throw status === 429 || status >= 500 || transientCodes.includes(codeOf(answer))
+  const code = codeOf(answer);
+  if (code === doubtfulToken) {
+    const check = "check that IAM knows the cluster's OIDC provider and the token's audience";
+    throw new LatticeError("unavailable", `${problem}; if this lasts, ${check}`);
+  }
+  throw status === 408 || status === 429 || status >= 500 || transientCodes.test(code)
     ? new LatticeError("unavailable", `${problem}; try again later`)
     : new LatticeError("unauthenticated", `${problem}; ${advice}`);
 }
