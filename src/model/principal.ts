@@ -140,7 +140,11 @@ export function denial(
       ? `${permission === "deploy" ? "to " : ""}the cluster`
       : `${functionName}/${key}`;
   const message = `${id} may not ${permission} ${target}: it has no grant for that`;
-  return new LatticeError("permission_denied", message);
+  return new LatticeError(
+    "permission_denied",
+    message,
+    functionName === "" ? {} : { function: functionName },
+  );
 }
 
 function includes(may: Grant["may"], permission: Permission): boolean {

@@ -23,6 +23,7 @@ const node = await startNode({
   ...options,
   auth: ({ token, headers }) => {
     if (token === "short") return { id: "short", expiresAt: Date.now() + 300 };
+    if (token === "auditor") return { id: "auditor", grants: [{ may: "observe" }] };
     return principals[token ?? String(headers["cookie"])];
   },
 });
@@ -83,4 +84,16 @@ test("an application that knows nobody passes on calls, but nothing that steers 
   assert.equal(await ask("POST", "/fn/room/public/whoAmI"), 200);
   assert.equal(await ask("POST", "/admin/drain"), 403);
   assert.equal(await ask("GET", "/metrics"), 403);
+});
+
+test("the refusal to read a state names its function", async () => {
+  for (const path of ["/fn/room/private", "/admin/copies/room/private"]) {
+    const answer = await fetch(`${origin}${path}`, {
+      headers: { authorization: "Bearer auditor" },
+    });
+    assert.deepEqual(
+      [answer.status, ((await answer.json()) as { function: string }).function],
+      [403, "room"],
+    );
+  }
 });
