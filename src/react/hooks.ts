@@ -5,11 +5,9 @@ import {
   useCallback,
   useContext,
   useEffect,
-  useInsertionEffect,
   useMemo,
   useRef,
   useState,
-  useSyncExternalStore,
   type ReactElement,
   type ReactNode,
 } from "react";
@@ -31,6 +29,7 @@ import {
   type WatchState,
   type WatchStore,
 } from "../stores/watch-store.ts";
+import { checkReact, useInsertionEffect, useSyncExternalStore } from "./newer-hooks.ts";
 
 export interface WatchOptions<T> {
   /** Keeps the last value while the watch for a new input is `loading`. @default false */
@@ -91,8 +90,10 @@ const noItems = Object.freeze([]);
 /**
  * Returns a provider and hooks that are typed for the functions `F`. Call it once, outside any
  * component. The result holds no data, so a server may use it for all requests.
+ * @throws LatticeError `failed_precondition` if React is older than 18
  */
 export function createHooks<F>(): Hooks<F> {
+  checkReact();
   const context = createContext<Client<F> | undefined | null>(null);
   const useClient = (): Client<F> | undefined => {
     const client = useContext(context);

@@ -14,10 +14,14 @@ export async function install(folder: string, tarball: string): Promise<void> {
   await runNpm(["install", ...installArgs, tarball, ...peers()], { cwd: folder });
 }
 
+/** The peer dependencies, in the versions that this repository tests. */
 function peers(): string[] {
   const text = readFileSync(path.join(repositoryRoot, "package.json"), "utf8");
-  const { peerDependencies } = JSON.parse(text) as { peerDependencies: Record<string, string> };
-  return Object.entries(peerDependencies).map(([name, range]) => `${name}@${range}`);
+  const { peerDependencies, devDependencies } = JSON.parse(text) as Record<
+    "peerDependencies" | "devDependencies",
+    Record<string, string>
+  >;
+  return Object.keys(peerDependencies).map((name) => `${name}@${devDependencies[name]!}`);
 }
 
 /** As strict as TypeScript can be, declarations of the package included. */

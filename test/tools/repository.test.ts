@@ -103,3 +103,14 @@ test("yjs is the user's: a peer, and installed here only for development", () =>
   assert.equal(manifest.dependencies["yjs"], undefined);
   assert.equal(manifest.devDependencies["yjs"], manifest.peerDependencies["yjs"]);
 });
+
+// npm refuses to install beside any other version of an optional peer, even a prerelease, and even
+// if the project never uses the part that needs it. So that part checks the version when it is used.
+test("optional peers take any version", () => {
+  const { peerDependencies, peerDependenciesMeta } = JSON.parse(read("package.json")) as Record<
+    "peerDependencies" | "peerDependenciesMeta",
+    Record<string, unknown>
+  >;
+  for (const name of Object.keys(peerDependenciesMeta))
+    assert.equal(peerDependencies[name], "*", name);
+});

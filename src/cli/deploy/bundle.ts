@@ -40,6 +40,8 @@ const buildOptions = {
   logOverride: { "empty-import-meta": "error", ...computedNameMessages },
 } satisfies Esbuild.BuildOptions;
 
+const esbuildVersionMin = "0.25";
+
 type Built = Esbuild.BuildResult<typeof buildOptions>;
 
 /**
@@ -134,8 +136,19 @@ function packageOf(file: string): string | undefined {
   return /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(file)?.[1];
 }
 
-/** Loads esbuild from beside this package, or else from the user's project. */
+/** @throws UsageError if esbuild is missing or too old */
 async function loadEsbuild(): Promise<typeof Esbuild> {
+  const esbuild = await findEsbuild();
+  if (esbuild.version.localeCompare(esbuildVersionMin, "en", { numeric: true }) >= 0)
+    return esbuild;
+  throw new UsageError(
+    `deploy needs esbuild ${esbuildVersionMin} or later, and this is ${esbuild.version}: ` +
+      "npm install --save-dev esbuild@latest",
+  );
+}
+
+/** Loads esbuild from beside this package, or else from the user's project. */
+async function findEsbuild(): Promise<typeof Esbuild> {
   try {
     return await import("esbuild");
   } catch {

@@ -1,4 +1,5 @@
 /** Connections to one Redis server, or to the nodes of a Redis Cluster. */
+import { createRequire } from "node:module";
 import { invalid } from "../../definition/checks/options.ts";
 import { Connections } from "./connections.ts";
 import { missing, preload } from "./options.ts";
@@ -15,6 +16,7 @@ interface Use {
 }
 
 const where = "redisStream";
+const clientMajorMin = 6;
 const redirectsMax = 3;
 const homesMax = 65_536;
 const load = () => import("@redis/client").catch(missing(where, "@redis/client"));
@@ -68,6 +70,11 @@ export class RedisConnections {
 
 async function open(url: string, tls: TlsOptions) {
   const { createClient, RESP_TYPES } = await load();
+  const version = clientVersion();
+  if (Number.parseInt(version, 10) < clientMajorMin) {
+    const needed = `the nodes need version ${clientMajorMin} or later of its client, not ${version}`;
+    throw invalid(where, `${needed}: npm install @redis/client@latest`);
+  }
   const client = createClient({
     url,
     RESP: 2,
@@ -77,6 +84,16 @@ async function open(url: string, tls: TlsOptions) {
   // Commands fail with the same error.
   client.on("error", () => undefined);
   return client.connect();
+}
+
+/** The version of the installed client, or "" where it cannot be read, as in a bundled node. */
+function clientVersion(): string {
+  try {
+    return (createRequire(import.meta.url)("@redis/client/package.json") as { version: string })
+      .version;
+  } catch {
+    return "";
+  }
 }
 
 /** The URL that a `MOVED slot host:port` reply points to. An empty host means the same host. */
