@@ -10,7 +10,7 @@ import type { AskHandle } from "./calling/ask-handle.ts";
 import type { ComputeOptions } from "./compute-options.ts";
 import type { EventOf } from "./events.ts";
 import type { AnyFunction } from "./function-definition.ts";
-import type { FunctionSearcher } from "./function-searcher.ts";
+import type { FunctionSearcher } from "./search.ts";
 import type { Live, Shape, View } from "./kinds.ts";
 import type { Sender } from "./calling/sender.ts";
 import type { TaskView } from "./task-view.ts";
@@ -344,14 +344,12 @@ export type StatelessContext = StatelessQueryContext &
  * The type of `ctx.fail`, which ends the run immediately by throwing an error with this code,
  * message and data. The data must be a value; Zod's `issues` are accepted although their type is wider.
  */
-export type Fail = {
-  // As a method, this type also accepts a user's function whose `data` is only a `Value`.
-  fail(
-    code: RefusalCode,
-    message: string,
-    data?: Value | { issues: readonly { message: string; path: PropertyKey[] }[] },
-  ): never;
-}["fail"];
+export type Fail = (
+  code: RefusalCode,
+  message: string,
+  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- only this takes Zod's paths and is still a `Value`
+  data?: Value | { issues: readonly { message: string; path: any[] }[] },
+) => never;
 
 /** Who made the call, as far as known. */
 export type Caller = (

@@ -1,5 +1,4 @@
 /** Types for reading many keys in one request: the pages of a search, and `queryMany`. */
-import type { Arguments, Result } from "./calling/operation-types.ts";
 import type { InternalMark } from "./internal.ts";
 
 /** The queries of the function `F` by name, or `any` if `F` is. */
@@ -26,13 +25,6 @@ export interface PageOptions<K = never> {
   readonly query?: K;
 }
 
-/** The `input` option of a page that runs the query `Q`. */
-export type PageInput<Q> = [Q] extends [never]
-  ? unknown
-  : [] extends Arguments<Q>
-    ? { readonly input?: Arguments<Q>[number] }
-    : { readonly input: Arguments<Q>[number] };
-
 /** A key, and what a query has returned for it. */
 export interface KeyResult<R> {
   readonly key: string;
@@ -40,15 +32,6 @@ export interface KeyResult<R> {
   /** In a page, the names of the key's values that the index cannot hold, if there are any. */
   readonly unindexed?: readonly string[];
 }
-
-/** An item of a page: the result of the query `K` of `Q`, or without a query the match `M`. */
-export type PageItem<M, Q, K extends keyof Q> = [K] extends [never] ? M : KeyResult<Result<Q[K]>>;
-
-/** The arguments of `queryMany` that follow the name of the query `Q`. */
-export type QueryManyArguments<Q> =
-  [] extends Arguments<Q>
-    ? [input?: Arguments<Q>[number] | undefined, options?: QueryManyOptions]
-    : [input: Arguments<Q>[number], options?: QueryManyOptions];
 
 export interface QueryManyOptions {
   /** How many milliseconds to wait for each batch of results. @default 30,000 */

@@ -1,16 +1,10 @@
 /** Types for searching across a function's keys: index declarations, search options and results. */
-import type { Result } from "./calling/operation-types.ts";
+import type { Arguments, Result } from "./calling/operation-types.ts";
 import type { Watch } from "./calling/watch.ts";
+import type { AnyFunction } from "./function-definition.ts";
 import type { View } from "./kinds.ts";
 import type { Omittable } from "./omittable.ts";
-import type {
-  PageInput,
-  PageItem,
-  PageOptions,
-  QueriesOf,
-  QueryManyArguments,
-  QueryName,
-} from "./pages.ts";
+import type { KeyResult, PageOptions, QueriesOf, QueryManyOptions, QueryName } from "./pages.ts";
 import type { Holders } from "./unique.ts";
 
 /** A value stored in an index; `null` means no value. Strings can have up to 1,024 characters. */
@@ -142,6 +136,17 @@ export interface TotalOptions<V, By> extends SearchOptions {
   readonly partial?: boolean | undefined;
 }
 
+/**
+ * The `value` of a group, for the indexed value `V`. It is `ElementOf<V>`, except in generic code:
+ * there the compiler infers `unknown` for `E` and ignores a branch that is `any`, so it counts as `V`.
+ */
+type GroupValue<V> = V extends readonly (infer E)[]
+  ? unknown extends E
+    ? // eslint-disable-next-line @typescript-eslint/no-explicit-any -- see above
+      any
+    : E | null
+  : V;
+
 /** The count and sum of the keys that share one value of the `by` option. */
 export interface Group<G> {
   readonly value: G;
@@ -193,6 +198,22 @@ export interface PendingPage<T> extends Pick<Promise<Page<T>>, "then" | "catch" 
   /** Yields the page, and a new one whenever its matches, their results or the count change. */
   watch(): Watch<Page<T>>;
 }
+
+/** The `input` option of a page that runs the query `Q`. */
+type PageInput<Q> = [Q] extends [never]
+  ? unknown
+  : [] extends Arguments<Q>
+    ? { readonly input?: Arguments<Q>[number] }
+    : { readonly input: Arguments<Q>[number] };
+
+/** An item of a page: the result of the query `K` of `Q`, or without a query the match `M`. */
+type PageItem<M, Q, K extends keyof Q> = [K] extends [never] ? M : KeyResult<Result<Q[K]>>;
+
+/** The arguments of `queryMany` that follow the name of the query `Q`. */
+type QueryManyArguments<Q> =
+  [] extends Arguments<Q>
+    ? [input?: Arguments<Q>[number] | undefined, options?: QueryManyOptions]
+    : [input: Arguments<Q>[number], options?: QueryManyOptions];
 
 /** The pages of a search in a function with the indexed values `V` and the queries `Q`. */
 export type Paged<V, Q, I extends boolean = false> = Omittable<{
@@ -266,7 +287,40 @@ export interface Searcher<F, I extends boolean = false> extends ManyReader<F, I>
   total<N extends keyof F & string, By extends keyof IndexedValues<F[N]> = never>(
     name: N,
     options?: TotalOptions<IndexedValues<F[N]>, By>,
-  ): PendingTotal<ElementOf<IndexedValues<F[N]>[By]>>;
+  ): PendingTotal<GroupValue<IndexedValues<F[N]>[By]>>;
+}
+
+/**
+ * Searches that work like a client's, but take a function's definition, need no grant, and cannot
+ * be watched. They do not see the changes of the running handler, and wait for no key's lock.
+ */
+export type FunctionSearcher = Omittable<{
+  /** Finds the keys whose indexed values meet all conditions. Fails as `client.find` does. */
+  readonly find: <F extends AnyFunction>(
+    target: F,
+    where: Where<IndexedValues<F>>,
+    options?: FindOptions<IndexedValues<F>>,
+  ) => FunctionMatches<IndexedValues<F>, F["queries"]>;
+  /** Counts keys and adds up an indexed value. Fails as `client.total` does. */
+  readonly total: <F extends AnyFunction, By extends keyof IndexedValues<F> = never>(
+    target: F,
+    options?: TotalOptions<IndexedValues<F>, By>,
+  ) => Omit<PendingTotal<GroupValue<IndexedValues<F>[By]>>, "watch">;
+  /** Runs a query on each of the keys. Fails as `client.queryMany` does. */
+  readonly queryMany: <F extends AnyFunction, K extends keyof F["queries"] & string>(
+    target: F,
+    keys: readonly string[],
+    query: K,
+    ...rest: QueryManyArguments<F["queries"][K]>
+  ) => Promise<Result<F["queries"][K]>[]>;
+}>;
+
+/** The lazy result of `ctx.find`, for a function with the indexed values `V` and the queries `Q`. */
+export interface FunctionMatches<V, Q> extends Omit<Matches<V>, "watch"> {
+  /** Reads one page of the matches, or of a query's results for them, as a client's `page` does. */
+  page<K extends keyof Q = never>(
+    options?: PageOptions<K> & PageInput<Q[K]>,
+  ): Omit<PendingPage<PageItem<Match<V>, Q, K>>, "watch">;
 }
 
 /** A search request as sent to a node, not yet validated. */

@@ -6,7 +6,7 @@ import { checkFieldName } from "./checks/names.ts";
 import { invalid } from "./checks/options.ts";
 import type { Fail, Log } from "./contexts.ts";
 import type { Emitter, EventSchemas } from "./events.ts";
-import type { FunctionSearcher } from "./function-searcher.ts";
+import type { FunctionSearcher } from "./search.ts";
 import type { Omittable } from "./omittable.ts";
 import type { FailedTaskView, TaskError } from "./task-view.ts";
 

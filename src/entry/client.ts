@@ -10,6 +10,9 @@ import { nodePlatform } from "../platform/node/node-platform.ts";
 import { programTracer } from "../platform/node/program-tracer.ts";
 import { WebSocketTransport } from "../transport/node/websocket-transport.ts";
 
+// This lets a user's compiler name the types that come from another entry point.
+export type {} from "./main.ts";
+
 export type { Client } from "../client/client.ts";
 export type { ConnectOptions } from "../client/connect-options.ts";
 export type {

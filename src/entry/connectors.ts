@@ -3,6 +3,9 @@
  *
  * @module
  */
+// This lets a user's compiler name the types that come from another entry point.
+export type {} from "./main.ts";
+
 export { jetStream, type JetStreamOptions } from "../connectors/brokers/jet-stream.ts";
 export type { JetStreamMessage } from "../connectors/brokers/jet-stream-message.ts";
 export type { NameByKey } from "../connectors/brokers/options.ts";

@@ -13,7 +13,7 @@ export { crdt } from "../definition/kinds.ts";
 export { pipe } from "../definition/calling/pipe.ts";
 export { LatticeError } from "../model/error.ts";
 
-export type { AskHandle } from "../definition/calling/ask-handle.ts";
+export type { AskHandle, AskMembers } from "../definition/calling/ask-handle.ts";
 export type { AskOptions, CallOptions } from "../definition/calling/call-options.ts";
 export type { ComputeOptions } from "../definition/compute-options.ts";
 export type {
@@ -68,7 +68,7 @@ export type {
   FunctionSettings,
   StatefulOption,
 } from "../definition/function-options.ts";
-export type { Handle, HandleOf } from "../definition/calling/handle.ts";
+export type { Handle, HandleMembers, HandleOf } from "../definition/calling/handle.ts";
 export type { CheckedHandler } from "../definition/handler.ts";
 export type { Internal, InternalMark } from "../definition/internal.ts";
 export type {
@@ -128,6 +128,8 @@ export type { Reply } from "../definition/calling/reply.ts";
 export type {
   Condition,
   FindOptions,
+  FunctionMatches,
+  FunctionSearcher,
   Group,
   Index,
   Indexable,
@@ -149,8 +151,14 @@ export type {
   TotalOptions,
   Where,
 } from "../definition/search.ts";
-export type { FunctionMatches, FunctionSearcher } from "../definition/function-searcher.ts";
-export type { KeyResult, PageOptions, QueryManyOptions } from "../definition/pages.ts";
+export type { Omittable } from "../definition/omittable.ts";
+export type {
+  KeyResult,
+  PageOptions,
+  QueriesOf,
+  QueryManyOptions,
+  QueryName,
+} from "../definition/pages.ts";
 export type {
   Claiming,
   ContextHolders,

@@ -30,6 +30,9 @@ import { programTracer } from "../platform/node/program-tracer.ts";
 import type { HttpServer } from "../transport/node/shared-server.ts";
 import type { Demand } from "../views/nodes-wanted.ts";
 
+// This lets a user's compiler name the types that come from another entry point.
+export type {} from "./main.ts";
+
 export { jwtAuth, tokenAuth };
 export type { JwtClaims, JwtOptions } from "../gateway/auth/jwt-auth.ts";
 export type { KnownToken } from "../gateway/auth/token-auth.ts";

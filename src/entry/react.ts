@@ -3,6 +3,9 @@
  *
  * @module
  */
+// This lets a user's compiler name the types that come from another entry point.
+export type {} from "./stores.ts";
+
 export { createHooks } from "../react/hooks.ts";
 export type { CallResult, Hooks, PagesResult, WatchOptions, WatchResult } from "../react/hooks.ts";
 export type { Guess } from "../stores/guess.ts";

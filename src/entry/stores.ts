@@ -3,6 +3,9 @@
  *
  * @module
  */
+// This lets a user's compiler name the types that come from another entry point.
+export type {} from "./client.ts";
+
 export { callStore, type CallState, type CallStore } from "../stores/call-store.ts";
 export { connectionStore } from "../stores/connection-store.ts";
 export type { Guess } from "../stores/guess.ts";

@@ -5,6 +5,10 @@
  *
  * @module
  */
+// These let a user's compiler name the types that come from other entry points.
+export type {} from "./client.ts";
+export type {} from "./node.ts";
+
 export { createTestCluster } from "../testing/test-cluster.ts";
 export type {
   RestartOptions,

@@ -3,11 +3,10 @@
  * types, so it mentions no internal type.
  */
 import type { BucketStatus } from "../features/bucket/bucket-status.ts";
-import type { NodeId, PartitionId } from "../model/ids.ts";
 import type { MemberStatus } from "../wire/membership-messages.ts";
 
 export interface NodeStatus {
-  readonly node: NodeId;
+  readonly node: string;
   readonly boot: number;
   readonly address: string;
   readonly cluster: string;
@@ -30,16 +29,16 @@ export interface NodeStatus {
   /** The number of partitions in the cluster. They are numbered from 0. */
   readonly partitionCount: number;
   /** Partitions that this node leads, with their terms. */
-  readonly primaries: readonly { readonly partition: PartitionId; readonly term: number }[];
+  readonly primaries: readonly { readonly partition: number; readonly term: number }[];
   /** The number of partitions of which this node holds a copy. */
   readonly copies: number;
   /**
    * The partitions led by this node that have too few owners, have a lagging or unreachable owner,
    * or are changing owners.
    */
-  readonly underReplicated: readonly PartitionId[];
+  readonly underReplicated: readonly number[];
   /** The partitions that this node serves without a majority of their owners. */
-  readonly degraded: readonly PartitionId[];
+  readonly degraded: readonly number[];
   /**
    * The number of commits, in partitions led by this node, that too few copies have confirmed so
    * far.
@@ -50,7 +49,7 @@ export interface NodeStatus {
    * partitions that are unavailable until then. After most of a partition's owners crash, an absent
    * node's disk may hold changes that the others lack.
    */
-  readonly awaited: readonly { readonly node: NodeId; readonly partitions: number }[];
+  readonly awaited: readonly { readonly node: string; readonly partitions: number }[];
   /** The state of the node's data folder, if it has one. */
   readonly disk?: DiskStatus;
   /** The deployed code that the node runs. It is absent unless the node accepts deploys. */
@@ -163,7 +162,7 @@ export interface UndefinedFunction {
 }
 
 export interface MemberState {
-  readonly id: NodeId;
+  readonly id: string;
   /**
    * The boot id, which distinguishes the member's process from others with the same node id. Nodes
    * of version 0.1.0 do not report it.

@@ -6,11 +6,11 @@ import { partitionOf } from "../ring/partition.ts";
 export interface KeyPlace {
   readonly function: string;
   readonly key: string;
-  readonly partition: PartitionId;
+  readonly partition: number;
   /** The node that runs the key's calls, or "" while its partition has no primary. */
-  readonly primary: NodeId;
+  readonly primary: string;
   /** The nodes that should hold a copy of the key. */
-  readonly owners: readonly NodeId[];
+  readonly owners: readonly string[];
 }
 
 /**

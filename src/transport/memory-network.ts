@@ -75,6 +75,7 @@ export class MemoryNetwork {
   #defaultLink: LinkModel;
   #dialCount = 0;
 
+  /** @internal */
   constructor(options: MemoryNetworkOptions) {
     this.#options = options;
     this.#defaultLink = options.link ?? fastLink;

@@ -150,7 +150,10 @@ async function copyRecord(version: string, source: string): Promise<void> {
   }
 }
 
-/** All releases gave newcomers the same options, so one run of the compiler serves all records. */
+/**
+ * All releases gave newcomers the same options, so one run of the compiler serves all records. It
+ * also writes declarations, as `tsc --init` and every library do.
+ */
 async function compileTogether(
   name: string,
   files: readonly string[],
@@ -163,7 +166,9 @@ async function compileTogether(
   const { compilerOptions } = JSON.parse(given) as { compilerOptions: object };
   const imports = files.map((file) => `import {} from ${JSON.stringify(`../${file}`)};\n`);
   const folder = project.write(name, { "all.ts": imports.join("") });
-  await compileAs(folder, { ...compilerOptions, ...extra });
+  const declarations = { noEmit: false, declaration: true, emitDeclarationOnly: true };
+  const places = { rootDir: "..", outDir: "types" };
+  await compileAs(folder, { ...compilerOptions, ...declarations, ...places, ...extra });
 }
 
 /** What a script relies on when it uses a verb. The names of placeholders may change. */

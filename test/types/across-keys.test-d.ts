@@ -1,5 +1,14 @@
 /** The types of searches and events. This file has nothing to run: it passes when it compiles. */
-import { crdt, defineFunction, event, handler, internal, on } from "latticework";
+import {
+  crdt,
+  defineFunction,
+  event,
+  handler,
+  internal,
+  on,
+  type Functions,
+  type IndexedValues,
+} from "latticework";
 import type { Client } from "latticework/client";
 import type { Node } from "latticework/node";
 import * as z from "zod";
@@ -55,4 +64,33 @@ export async function read(client: Client<typeof functions>, node: Node<typeof f
   await client.total("order", { sum: "name" });
   // @ts-expect-error it has no events
   void client.get("till", "1").events;
+}
+
+const post = defineFunction({
+  state: { tags: crdt.set<string>() },
+  index: { tags: ({ tags }) => [...tags.values()], count: ({ tags }) => tags.size },
+  handlers: {},
+});
+
+export const report = defineFunction({
+  handlers: {
+    async tags(ctx) {
+      (await ctx.total(post, { by: "tags" })).groups[0]!.value satisfies string | null;
+    },
+  },
+});
+
+export async function tags(client: Client<{ post: typeof post }>) {
+  const { value } = (await client.total("post", { by: "tags" })).groups[0]!;
+  value satisfies string | null;
+  // @ts-expect-error an empty array counts as null
+  value satisfies string;
+}
+
+export async function distinct<
+  F extends Functions,
+  N extends keyof F & string,
+  By extends keyof IndexedValues<F[N]>,
+>(client: Client<F>, name: N, by: By): Promise<IndexedValues<F[N]>[By][]> {
+  return (await client.total(name, { by })).groups.map(({ value }) => value);
 }

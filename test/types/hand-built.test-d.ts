@@ -1,4 +1,5 @@
 /** Users build these values by hand in their tests, so a new field must not be required. */
+import type { ZodError } from "zod";
 import type { RedisMessage } from "../../src/entry/connectors.ts";
 import {
   crdt,
@@ -8,6 +9,7 @@ import {
   internal,
   type ContextOf,
   type Emitter,
+  type Fail,
   type FailedTaskControls,
   type Handle,
   type HandlerContext,
@@ -15,6 +17,7 @@ import {
   type QueryContext,
   type Task,
   type TaskStarter,
+  type Value,
   type WebhookParts,
   type WebhookRequest,
 } from "../../src/entry/main.ts";
@@ -90,3 +93,11 @@ declare function states(): AsyncGenerator<never>;
 export const watched: Pick<Handle<typeof cart>, "watch"> = { watch: states };
 watched.watch().sync() satisfies Promise<boolean>;
 watched.watch().request.key satisfies string;
+
+export const refusals: (Value | undefined)[] = [];
+export const fail: Fail = (code, _message, data) => {
+  refusals.push(data);
+  throw new Error(code);
+};
+export const plainFail: (code: "not_found", message: string, data?: Value) => never = fail;
+export const failWith = ({ issues }: ZodError) => fail("invalid_argument", "wrong", { issues });

@@ -19,7 +19,8 @@ type AskCalls<M> = {
   readonly [K in keyof M]: (...args: Arguments<M[K]>) => Promise<Result<M[K]>>;
 };
 
-interface AskMembers<F> {
+/** What every handle of `ctx.get` has besides its function's operations. */
+export interface AskMembers<F> {
   /** Returns a handle for the same function and key that adds these options to its calls. */
   with(options: AskOptions): AskHandle<F>;
 }

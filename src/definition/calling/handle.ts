@@ -121,7 +121,8 @@ type HandleBroadcasts<S, N> =
 
 type PublicName<M> = { [K in keyof M]: M[K] extends InternalMark ? never : K }[keyof M];
 
-interface HandleMembers<F, D, I> {
+/** What every handle has besides its function's operations. */
+export interface HandleMembers<F, D, I> {
   /**
    * Returns a handle for the same function and key that adds these options to its calls.
    * @throws LatticeError `invalid_argument` for an unknown option or an invalid value

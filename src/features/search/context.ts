@@ -6,9 +6,8 @@ import type { HandleCall, HandleCallee } from "../../definition/calling/handle.t
 import { searcherOf } from "../../client/searcher.ts";
 import { invalid } from "../../definition/checks/options.ts";
 import { isFunctionDefinition } from "../../definition/function-definition.ts";
-import type { FunctionSearcher } from "../../definition/function-searcher.ts";
-import type { LeftOut } from "../../definition/search.ts";
 import { LatticeError } from "../../model/error.ts";
+import type { FunctionSearcher, LeftOut } from "../../definition/search.ts";
 import { limits } from "../../model/limits.ts";
 import { passOnFailure, tooDeep } from "../../runtime/context/ask.ts";
 import { chainFrom, readable } from "../../runtime/context/call-chain.ts";

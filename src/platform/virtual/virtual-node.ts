@@ -93,6 +93,7 @@ export class VirtualNode implements NodePlatform {
   #pass: VirtualEvent[] = [];
   #passIndex = 0;
 
+  /** @internal */
   constructor(name: string, time: NodeSchedule, options: VirtualNodeOptions) {
     this.name = name;
     this.#time = time;
