@@ -44,6 +44,7 @@ const borrowed = [
   "react",
   "react-dom",
   "vega-datasets",
+  "vite",
   "y-quill",
   "y-websocket",
   "zod",
@@ -165,7 +166,9 @@ async function compileTogether(
   assert.deepEqual(others, []);
   const { compilerOptions } = JSON.parse(given) as { compilerOptions: object };
   const imports = files.map((file) => `import {} from ${JSON.stringify(`../${file}`)};\n`);
-  const folder = project.write(name, { "all.ts": imports.join("") });
+  // Hono's declarations name this type of the DOM.
+  const forHono = "declare global { interface CloseEvent {} }\n";
+  const folder = project.write(name, { "all.ts": imports.join("") + forHono });
   const declarations = { noEmit: false, declaration: true, emitDeclarationOnly: true };
   const places = { rootDir: "..", outDir: "types" };
   await compileAs(folder, { ...compilerOptions, ...declarations, ...places, ...extra });
