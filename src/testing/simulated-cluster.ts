@@ -74,6 +74,8 @@ export interface StartOptions {
    * @default the cluster's functions
    */
   readonly functions?: Functions | undefined;
+  /** Gives the node a disk, which it keeps from then on. @default the cluster's `hasDisks` */
+  readonly hasDisk?: boolean;
   /** The node's buckets, whose URLs begin with `s3://simulated/`. */
   readonly bucket?: NodeOptions["bucket"];
   readonly from?: NodeOptions["from"];
@@ -117,7 +119,7 @@ export class SimulatedCluster {
   readonly #lives = new Map<NodeId, Life>();
   /** Every process that was ever started, including ended ones. */
   readonly allLives: Life[] = [];
-  /** The virtual disk of each node; empty unless `hasDisks` is set. */
+  /** The virtual disk of each node that has one. */
   readonly disks = new Map<NodeId, VirtualDisk>();
   #clientCount = 0;
 
@@ -199,7 +201,8 @@ export class SimulatedCluster {
     const transport = this.network.transportFor(id, platform.input);
     this.#lives.set(id, life);
     this.allLives.push(life);
-    const disk = this.#options.hasDisks === true ? this.#diskOf(id) : undefined;
+    const disk =
+      (options.hasDisk ?? this.#options.hasDisks) === true ? this.#diskOf(id) : this.disks.get(id);
     const world = {
       platform,
       transport,

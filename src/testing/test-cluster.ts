@@ -7,13 +7,20 @@
 import type { Client } from "../client/client.ts";
 import type { ConnectOptions } from "../client/connect-options.ts";
 import { searcherOf } from "../client/searcher.ts";
-import { checkOption, checkOptions, integer, milliseconds } from "../definition/checks/options.ts";
+import {
+  boolean,
+  checkOption,
+  checkOptions,
+  integer,
+  milliseconds,
+} from "../definition/checks/options.ts";
 import type { Functions } from "../definition/function-definition.ts";
 import type { HandleOf } from "../definition/calling/handle.ts";
 import type { Searcher } from "../definition/search.ts";
 import type { Session, SessionOptions } from "../definition/calling/session.ts";
 import type { TaskEnd } from "../definition/tasks.ts";
 import { timerDelayMsMax } from "../definition/timers.ts";
+import type { Acks } from "../model/acks.ts";
 import { LatticeError } from "../model/error.ts";
 import type { Value } from "../model/value.ts";
 import type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
@@ -53,6 +60,13 @@ export interface TestClusterOptions<F extends Functions> {
   readonly replicas?: number | undefined;
   /** Number of partitions, a power of two; few make tests fast. @default 32 */
   readonly partitions?: number | undefined;
+  /** The `acks` of functions that set none, as in `startNode`. @default a majority of the owners */
+  readonly acks?: Acks | undefined;
+  /**
+   * Gives each node a simulated data folder, which survives its restarts. Durable calls need it.
+   * @default true if `acks` is `"durable"`, here or in a function
+   */
+  readonly dataDir?: boolean | undefined;
   /**
    * Authenticates the clients of `connect({ auth })` and the requests of `fetch`, as in `startNode`.
    * @default every client may do everything, and tokens are ignored
@@ -161,7 +175,8 @@ export interface TestCluster<F extends Functions> extends AsyncDisposable {
   /** Kills a node at once, as SIGKILL does. @throws LatticeError `not_found` for an unknown node */
   crash(node: string): void;
   /**
-   * Restarts a node that crashed or left, without its data; resolves when it is ready.
+   * Restarts a node that crashed or left; resolves when it is ready. It has lost its data, unless it
+   * has a `dataDir`.
    * @throws LatticeError `not_found` for an unknown node, `failed_precondition` if it is running or
    *   does not become ready
    */
@@ -239,7 +254,9 @@ const rules = {
   // Nodes check these.
   functions: undefined,
   replicas: undefined,
+  acks: undefined,
   auth: undefined,
+  dataDir: { ...boolean, wanted: "true or false, since the folders are simulated" },
   nodes: { ...integer(1, nodesMax), default: 3 },
   seed: { ...integer(0), default: 1 },
   partitions: {
@@ -271,8 +288,12 @@ export async function createTestCluster<F extends Functions>(
   options: TestClusterOptions<F>,
 ): Promise<TestCluster<F>> {
   const checked = checkOptions("createTestCluster", options, rules, "{ functions }");
-  const { nodes: count, seed, partitions } = checked;
-  const { functions, replicas, auth } = options;
+  const { nodes: count, seed, partitions, dataDir } = checked;
+  const { functions, replicas, acks, auth } = options;
+  checkFunctions("createTestCluster", functions);
+  // Disks slow a test down and change what a restart does, so only those who need them get them.
+  const needsDisk = (own = functions as Functions): boolean =>
+    dataDir ?? (acks === "durable" || isAnyDurable(functions) || isAnyDurable(own));
   const tasks = new TestTasks();
   const cluster: SimulatedCluster = await SimulatedCluster.create({
     auth: typeof auth === "function" ? testAuth(auth, () => cluster.time) : auth,
@@ -281,15 +302,23 @@ export async function createTestCluster<F extends Functions>(
     functions,
     seed,
     ...(replicas === undefined ? {} : { replicas }),
+    ...(acks === undefined ? {} : { acks }),
     ...(partitions === undefined ? {} : { partitionCount: partitions }),
   });
   const ids = Array.from({ length: count }, (_, index) => `node-${index + 1}`);
   for (const id of ids)
-    cluster.start(id, { join: ids.slice(0, 1).filter((first) => first !== id) });
+    cluster.start(id, {
+      join: ids.slice(0, 1).filter((first) => first !== id),
+      hasDisk: needsDisk(),
+    });
   await untilRest(cluster, startLimitMs);
   const client = await cluster.time.settled(cluster.connect<F>(ids, auth && { auth: testToken }));
-  const running = new RunningCluster<F>(cluster, client, tasks);
+  const running = new RunningCluster<F>(cluster, client, tasks, needsDisk);
   return asyncDisposable(running, () => running.close());
+}
+
+function isAnyDurable(functions: Functions): boolean {
+  return Object.values(functions).some(({ settings }) => settings.acks === "durable");
 }
 
 class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof AsyncDisposable> {
@@ -297,10 +326,18 @@ class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof 
   readonly #cluster: SimulatedCluster;
   readonly #tasks: TestTasks;
   readonly #driver: Driver;
+  /** Whether a node gets a disk if it starts with these functions, or else with the cluster's. */
+  readonly #needsDisk: (functions?: Functions) => boolean;
   readonly #otherClients: Client<F>[] = [];
   #isClosed = false;
 
-  constructor(cluster: SimulatedCluster, client: Client<F>, tasks: TestTasks) {
+  constructor(
+    cluster: SimulatedCluster,
+    client: Client<F>,
+    tasks: TestTasks,
+    needsDisk: (functions?: Functions) => boolean,
+  ) {
+    this.#needsDisk = needsDisk;
     this.#tasks = tasks;
     this.#cluster = cluster;
     this.#driver = { time: cluster.time, isInStep: () => tasks.isInStep };
@@ -492,9 +529,9 @@ class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof 
   }
 
   async #start(id: string, functions?: Functions): Promise<void> {
-    // If no node is running, there is nothing to join: a new, empty cluster is created.
+    // If no node is running, there is nothing to join: without a disk, a new cluster is created.
     const join = this.#cluster.running().map(({ identity }) => identity.id);
-    const life = this.#cluster.start(id, { join, functions });
+    const life = this.#cluster.start(id, { join, functions, hasDisk: this.#needsDisk(functions) });
     const isOver = (): boolean => life.state !== "up" || life.node?.isReady === true;
     await this.time.run({ condition: isOver, untilAt: this.time.now + startLimitMs });
     if (life.problem !== undefined) throw life.problem;
