@@ -3,3 +3,6 @@ export const version = "0.5.0";
 
 /** The newest cluster format that this version knows (`runtime/cluster/format-steps.ts`). */
 export const newestFormat = 12;
+
+/** From this cluster format on, backups carry its number, so that earlier releases refuse them. */
+export const firstMarkedFormat = 12;

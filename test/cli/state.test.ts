@@ -253,7 +253,7 @@ test("a backup to standard output is restored with its sends, once, also if that
   const { from, to, sent, passed } = await withSends(t);
   const { how, stdout, stderr } = await run(from, "backup", "-");
   assert.deepEqual([how, stderr], [0, ""]);
-  assert.match(stdout, /"format":2,.*"pendingSends":3,.*"sha256":"\w+"\}\n$/);
+  assert.match(stdout, /"format":12,.*"pendingSends":3,.*"sha256":"\w+"\}\n$/);
   await writeFile(path.join(folder, "piped"), stdout);
   const { caller } = to.parts;
   const change = caller.change.bind(caller);
@@ -308,9 +308,14 @@ test("until an upgrade is finished, a backup has format 1 and says what it lacks
   assert.equal(await sent(), 2);
   const again = (await resultOf(to, "backup", "again")) as { readonly pendingSends: number };
   assert.equal(again.pendingSends, 0);
-  const refused = await run(from, "restore", "again", "--resume");
-  assert.equal(refused.how, 2);
-  assert.match(refused.stderr, /upgrade finish, or write only its keys: .*state import/);
+  for (const [backup, advice] of [
+    ["again", /later cluster format than 8.*upgrade finish/],
+    [path.join(import.meta.dirname, "backups/format-2"), /or write only its keys: .*state import/],
+  ] as const) {
+    const refused = await run(from, "restore", backup, "--resume");
+    assert.equal(refused.how, 2);
+    assert.match(refused.stderr, advice);
+  }
 });
 
 test("a backup begins again if a node dies while it is read, or fails if it cannot take back what it wrote", async (t) => {

@@ -3,7 +3,7 @@
  * folder these are two files, of which the manifest is written last; elsewhere the manifest is the last line.
  *
  *     {"function":"cart","key":"alice","image":{"$bytes":"…"}}
- *     {"format":2,"cluster":"shop","keys":1,"bytes":58,"sha256":"…", …}
+ *     {"format":12,"cluster":"shop","keys":1,"bytes":58,"sha256":"…", …}
  */
 import { createHash } from "node:crypto";
 import { createReadStream, createWriteStream } from "node:fs";
@@ -12,18 +12,16 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
+import { firstMarkedFormat, newestFormat } from "../../model/version.ts";
 import { readTextFile } from "../text-file.ts";
 import { UsageError } from "../usage-error.ts";
 import { lastLineIn } from "./last-line.ts";
 import type { LeftOut } from "./unfinished-keys.ts";
 
-/**
- * The format number of backups that are a consistent snapshot (a cut) of the cluster, including its
- * pending work.
- */
+/** From this format on, a backup is a consistent snapshot (a cut), with the cluster's pending work. */
 export const cutFormat = 2;
-/** The format number of a cut that holds tables. It is the newest that this version reads. */
-export const tablesFormat = 3;
+/** The format of a cut of cluster format 10 or 11, which may hold tables. */
+const tablesFormat = 3;
 /**
  * The older backup format, used while a cluster's upgrade is unfinished. Its keys are read at
  * different moments, and it omits events and undelivered `ctx.send` calls.
@@ -31,6 +29,16 @@ export const tablesFormat = 3;
 export const keysFormat = 1;
 export const linesName = "state.ndjson";
 export const manifestName = "manifest.json";
+
+/**
+ * The format of a cut of a cluster. It is the cluster's own format, so exactly the releases that do
+ * not know that format refuse the backup. Older clusters keep the numbers that their releases read,
+ * so that those can restore what is saved during an upgrade.
+ */
+export function formatOfCut(clusterFormat: number): number {
+  if (clusterFormat >= firstMarkedFormat) return clusterFormat;
+  return clusterFormat >= 10 ? tablesFormat : cutFormat;
+}
 
 export interface Manifest extends LeftOut {
   readonly format: number;
@@ -58,12 +66,10 @@ export class Tally {
   readonly #hash = createHash("sha256");
   bytes = 0;
   pendingSends = 0;
-  hasTables = false;
 
   add(lines: Buffer): void {
     this.#hash.update(lines);
     this.bytes += lines.length;
-    this.hasTables ||= lines.includes('"tables":true');
     const mark = '"pendingSends":';
     for (let at = lines.indexOf(mark); at >= 0; at = lines.indexOf(mark, at + 1)) {
       const from = at + mark.length;
@@ -160,7 +166,7 @@ function manifestIn(text: string, from: string): Manifest {
     throw new UsageError(
       `${from} does not end with a manifest: it is not a backup, or it was truncated`,
     );
-  if (format > tablesFormat)
+  if (format > newestFormat)
     throw new UsageError(
       `${from} was written by a later version of latticework: restore it with that version`,
     );

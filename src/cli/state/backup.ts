@@ -9,10 +9,10 @@ import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
 import {
   cutFormat,
+  formatOfCut,
   keysFormat,
   linesName,
   manifestName,
-  tablesFormat,
   Tally,
   type Manifest,
 } from "./backup-file.ts";
@@ -90,7 +90,9 @@ async function copy({ cluster, terminal, write }: Omit<Copying, "wanted">): Prom
   const keys = await (cut === undefined ? read() : holding(cluster, cut, read));
   const { absent = [] } = cut ?? {};
   const { bytes, pendingSends } = tally;
-  const format = tally.hasTables ? tablesFormat : cutFormat;
+  // An upgrade may have been finished meanwhile. The keys have their own marks, in case nobody answers.
+  await cluster.look().catch(() => undefined);
+  const format = formatOfCut(cluster.format);
   return {
     ...(cut === undefined ? { format: keysFormat } : { format, at: cut.at }),
     ...(absent.length > 0 && { absent }),

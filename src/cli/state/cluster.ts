@@ -46,6 +46,11 @@ export class Cluster {
     return new Cluster(entry, await allNodes(entry));
   }
 
+  /** The cluster format, as of the last `look`. */
+  get format(): number {
+    return Math.max(...this.#reached.map(({ status }) => status.format ?? 0));
+  }
+
   /** Whether no node holds a key. */
   async isEmpty(): Promise<boolean> {
     if (this.#reached.some(({ status }) => status.entities > 0)) return false;

@@ -1,11 +1,11 @@
 /**
- * Restores a consistent backup (format 2 or 3) in two passes, as described in
+ * Restores a consistent backup in two passes, as described in
  * `features/backup/README.md`.
  */
 import { pasteable } from "../pasteable.ts";
 import type { Terminal } from "../terminal.ts";
 import { UsageError } from "../usage-error.ts";
-import { tablesFormat, type Backup } from "./backup-file.ts";
+import { formatOfCut, type Backup } from "./backup-file.ts";
 import { Patience, type Cluster } from "./cluster.ts";
 import { copyIn } from "./copy-in.ts";
 import { needsUpgrade } from "./cut.ts";
@@ -141,8 +141,13 @@ class Passes {
 
 async function checkCluster(restoring: Restoring): Promise<void> {
   const { cluster, importing } = restoring;
-  const hasTables = restoring.backup.manifest.format === tablesFormat;
-  const page = pageOf(restoring.backup, "ask") + (hasTables ? "&tables" : "");
+  const { format } = restoring.backup.manifest;
+  const way = "upgrade every node and run latticework upgrade finish";
+  if (format > formatOfCut(cluster.format)) {
+    const why = `this backup is of a later cluster format than ${cluster.format}, which this cluster has`;
+    throw new UsageError(`${why}: ${way}`);
+  }
+  const page = pageOf(restoring.backup, "ask");
   const patience = new Patience(cluster);
   for (;;) {
     try {
@@ -153,9 +158,6 @@ async function checkCluster(restoring: Restoring): Promise<void> {
       await patience.after(error);
     }
   }
-  const way = "upgrade every node and run latticework upgrade finish";
-  if (hasTables)
-    throw new UsageError(`this cluster cannot restore the tables of this backup: ${way}`);
   throw new UsageError(
     `this cluster cannot restore the sends and events of this backup: ${way}, ` +
       `or write only its keys: ${pasteable(importing)}`,

@@ -6,7 +6,7 @@
  *   POST /admin/cut/ID                keeps it for another minute
  *   POST /admin/cut/ID?end            frees it
  *   POST /admin/restore?step=&backup= one step of a restore for the keys in the body, at any node
- *          &tables                    is refused as a whole if the cluster cannot store tables yet
+ *          &tables                    from older commands: is refused if the cluster cannot store tables yet
  */
 import { restoreSteps } from "../../features/backup/restore-key.ts";
 import type { Cut } from "../../features/backup/take-cut.ts";
@@ -15,6 +15,7 @@ import type { LatticeNode } from "../../node/lattice-node.ts";
 import { isoTime } from "../../platform/iso-time.ts";
 import type { AdmittedRequest } from "../authorization.ts";
 import { demandForKey } from "./deploy-route.ts";
+import { unmarked } from "./format-mark.ts";
 import { readEntry } from "./long-lines.ts";
 import { writeLines, type WrittenLines } from "./transfer-route.ts";
 
@@ -58,7 +59,7 @@ export function restoreLines(node: LatticeNode, request: AdmittedRequest): Promi
   if (options.has("tables")) format.require(10, "restoring a backup with tables");
   node.parts.fence.begin();
   return writeLines(node, request, async (line) => {
-    const entry = await readEntry(line, foundation.platform);
+    const entry = unmarked(await readEntry(line, foundation.platform), format);
     if (!("image" in entry)) throw new LatticeError("invalid_argument", "it has no image");
     demandForKey(node, request, entry.function);
     // From this step on, keys call each other, so the nodes must run the restored code.

@@ -19,7 +19,7 @@ import { entryOf, lineOf, parsedJson } from "./state-lines.ts";
 
 /** The characters or bytes that are handled in one go. Base64 needs a multiple of 3 and of 4. */
 const sliceLength = 192 * 1024;
-const imageStart = '"image":{"$bytes":"';
+export const imageStart = '"image":{"$bytes":"';
 const quote = 0x22;
 
 type Pacing = Pick<Platform, "timers">;

@@ -2,6 +2,7 @@
 import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import type { ReadOptions } from "../../features/backup/read-partition.ts";
+import { marked } from "./format-mark.ts";
 import { isLong, slicesOf } from "./long-lines.ts";
 import { lineOf } from "./state-lines.ts";
 
@@ -19,6 +20,7 @@ export async function* partitionLines(
   partition: PartitionId,
   { namesUnfinished = false, ...options }: LineOptions,
 ): AsyncGenerator<string, void> {
+  const { format, foundation } = node.parts;
   let text = "";
   const skip = (name: EntityName): void => {
     const { functionName, key } = splitEntityName(name);
@@ -27,11 +29,13 @@ export async function* partitionLines(
   const wanted = namesUnfinished ? { ...options, skip } : options;
   for await (const entries of node.readPartition(partition, wanted)) {
     for (const entry of entries) {
+      const mark = (part: string): string =>
+        "image" in entry ? marked(part, format.current) : part;
       if (isLong(entry)) {
         if (text !== "") yield text;
-        yield* slicesOf(entry, node.parts.foundation.platform);
+        for await (const slice of slicesOf(entry, foundation.platform)) yield mark(slice);
         text = "\n";
-      } else text += `${lineOf(entry)}\n`;
+      } else text += `${mark(lineOf(entry))}\n`;
     }
     yield text;
     text = "";

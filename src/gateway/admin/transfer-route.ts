@@ -27,6 +27,7 @@ import type { Adoption } from "../../state/whole-state.ts";
 import { demand, type AdmittedRequest } from "../authorization.ts";
 import { deleteKey } from "./delete-key.ts";
 import { demandForKey } from "./deploy-route.ts";
+import { unmarked } from "./format-mark.ts";
 import { forwardedLines } from "./forwarded-export.ts";
 import { readEntry } from "./long-lines.ts";
 import { partitionLines, type LineOptions } from "./partition-lines.ts";
@@ -133,14 +134,18 @@ export async function importLines(
     leavesTimers: options.has("no-timers"),
     isOneOfMany: true,
   };
-  const { registry, foundation } = node.parts;
+  const { registry, format, foundation } = node.parts;
   const isTable = (functionName: string, field: string): boolean =>
     registry.has(functionName) && registry.find(functionName).shape[field]?.kind === "table";
   const fromVersion = pinnedVersions(options.getAll("from-version"), registry);
   const withVersion = versionStater(fromVersion, registry);
   const written = await writeLines(node, request, async (line, warn) => {
     if (options.has("delete")) return deleteKey(node, request, bodyText(line), how);
-    const entry = await readEntry(line, foundation.platform, isTable);
+    const entry = unmarked(
+      await readEntry(line, foundation.platform, isTable),
+      format,
+      how.isDryRun,
+    );
     return node.writeState(withVersion(entry), {
       ...how,
       warn,

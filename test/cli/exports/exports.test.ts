@@ -18,6 +18,7 @@ const samples = [
   "../backups/tables/exported.ndjson",
   "../backups/0.3.0/exported.ndjson",
   "../backups/0.4.0/exported.ndjson",
+  "../backups/0.5.0/exported.ndjson",
   "0.2.0.ndjson",
   "versions.ndjson",
 ];
@@ -39,7 +40,7 @@ for (const sample of samples) {
 }
 
 for (const sample of ["tables", "0.3.0"]) {
-  test(`the backup ${sample} is restored with its table, and saved again in a format that 0.2.0 refuses`, async () => {
+  test(`the backup ${sample} is restored with its table`, async () => {
     await using node = await startNode({
       functions: tables.functionsThat(),
       partitions: 16,
@@ -50,12 +51,10 @@ for (const sample of ["tables", "0.3.0"]) {
     const restored = await runCli(["state", "restore", folder, "--node", node.address]);
     assert.equal(restored.how, 0, restored.stderr);
     assert.deepEqual(await node.get("room", "lobby").read(), ["tea", tables.rows]);
-    const { stdout } = await runCli(["state", "backup", "-", "--node", node.address]);
-    assert.match(stdout, /^\{"format":3,/m);
   });
 }
 
-for (const sample of ["0.4.0"]) {
+for (const sample of ["0.4.0", "0.5.0"]) {
   test(`the backup ${sample} is restored with its table, unique values and versions`, async () => {
     await using node = await startNode({
       functions: versioned,
