@@ -15,7 +15,8 @@ await alice.add({ sku: "tea", quantity: 2 });
 await alice.add({ sku: "milk", quantity: 1 });
 await bob.add({ sku: "tea", quantity: 1 });
 console.log(`alice has ${await alice.total()} in her cart, bob ${await bob.total()}`);
-await Promise.all([alice.checkOut(), bob.checkOut()]);
+// Adding is safe on both sides of a split network, but checking out there would sell twice.
+await Promise.all([alice, bob].map((cart) => cart.with({ whenSplit: "refuse" }).checkOut()));
 console.log(`after checking out: ${await alice.total()} and ${await bob.total()}`);
 await window;
 

@@ -46,6 +46,7 @@ export const job = defineFunction({
 
 /** What jobs do is theirs; here they write down that they ran. */
 export const journal = defineFunction({
+  whenSplit: "refuse", // or both sides of a split would hand out the same number
   state: { lines: crdt.set<{ job: string; dueAt: number; number: number }>() },
   handlers: {
     note(ctx, { job: name, dueAt }: { job: string; dueAt: number }) {

@@ -5,6 +5,7 @@ import type { Account, Article, Comment, Edit, Favorites, Head, Stamp, Viewer } 
 const blank: Account = { id: "", username: "", email: "", passwordHash: "", bio: "", image: "" };
 
 const user = defineFunction({
+  whenSplit: "refuse", // or a new bio on one side of a split would bring back the old password
   state: { account: crdt.register(blank), follows: crdt.set<string>() },
   handlers: {
     async save(ctx, change: Partial<Account>) {

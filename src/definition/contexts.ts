@@ -62,6 +62,7 @@ export interface QueryContext<S> extends FunctionSearcher, ContextHolders {
    * import { crdt, defineFunction } from "latticework";
    *
    * const seat = defineFunction({
+   *   whenSplit: "refuse", // or both sides of a split network book it
    *   state: { taken: crdt.flag() },
    *   handlers: {
    *     book(ctx) {
