@@ -60,9 +60,9 @@ import { order, timed } from "../built/functions.js";
 (await patient.cents()).value satisfies number;
 (await large.page({ query: "cents" })).items[0]!.result satisfies number;
 (await total).groups[0]!.value satisfies string | null;
-// @ts-expect-error
+// @ts-expect-error -- the input is a number
 await one.pay("much");
-// @ts-expect-error
+// @ts-expect-error -- there is no such query
 await large.page({ query: "unknown" });
 
 declare const ctx: ReturnType<typeof timed>;

@@ -99,5 +99,5 @@ export const fail: Fail = (code, _message, data) => {
   refusals.push(data);
   throw new Error(code);
 };
-export const plainFail: (code: "not_found", message: string, data?: Value) => never = fail;
+fail satisfies (code: "not_found", message: string, data?: Value) => never;
 export const failWith = ({ issues }: ZodError) => fail("invalid_argument", "wrong", { issues });

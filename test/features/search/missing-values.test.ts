@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { crdt, defineFunction, type LatticeError } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
-import type { FunctionSearcher } from "../../../src/definition/function-searcher.ts";
+import type { FunctionSearcher } from "../../../src/definition/search.ts";
 import { collect } from "../../support/collect.ts";
 
 const file = defineFunction({

@@ -66,6 +66,5 @@ export const stateless = (ctx: StatelessContext) => ({ ...ctx });
 export const step = (given: Step) => ({ ...given });
 export const rows = (ctx: QueryContext<typeof state>) => ({ ...ctx.state.log });
 export const asked = (ctx: StatelessContext) => ctx.get(order, "1");
-export const found = <F extends AnyFunction>(ctx: StatelessContext, target: F) => ({
-  ...ctx.total(target),
-});
+export const counted = <F extends AnyFunction>(ctx: StatelessContext, target: F) =>
+  ctx.total(target);
