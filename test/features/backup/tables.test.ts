@@ -11,6 +11,7 @@ import type { RestoreOptions } from "../../../src/features/backup/restore-key.ts
 import type { ImageEntry, StateEntry } from "../../../src/features/backup/state-entry.ts";
 import type { WriteOptions } from "../../../src/features/backup/write-state.ts";
 import { LongFields } from "../../../src/gateway/admin/long-fields.ts";
+import { unmarked } from "../../../src/gateway/admin/format-mark.ts";
 import { readEntry } from "../../../src/gateway/admin/long-lines.ts";
 import { partitionLines } from "../../../src/gateway/admin/partition-lines.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
@@ -34,7 +35,7 @@ const many = rowsOf(300);
 const lineWith = (parts: object): string =>
   JSON.stringify({ function: "room", key: "lobby", ...parts });
 
-async function started(ids = ["a"], format?: 9) {
+async function started(ids = ["a"], format?: 9 | 11) {
   const options = { functions: { room }, seed: 1, partitionCount: 1 };
   const cluster = await SimulatedCluster.create({
     ...options,
@@ -48,8 +49,10 @@ async function started(ids = ["a"], format?: 9) {
   const node = cluster.running().at(-1)!;
   const { caller, foundation } = node.parts;
   const { platform } = foundation;
-  const parse = (line: string) =>
-    time.settled(readEntry(Buffer.from(line), platform, (_, name) => name === "messages"));
+  const parse = async (line: string) => {
+    const entry = readEntry(Buffer.from(line), platform, (_, name) => name === "messages");
+    return unmarked(await time.settled(entry), node.parts.format);
+  };
   const leader = () => cluster.running().find(({ parts }) => parts.partitions.isPrimary(0))!;
   const slices = (cut?: string) =>
     partitionLines(leader(), 0, { functions: undefined, after: "", form: "values", cut });
@@ -150,7 +153,7 @@ for (const [size, messages] of Object.entries({ small: rowsOf(3), large: many })
   });
 
   test(`a ${size} table is refused until the upgrade is finished`, async () => {
-    const source = await started();
+    const source = await started(["a"], 11);
     await source.write(line);
     const { write, restore, read } = await started(["a", "b"], 9);
     await assert.rejects(write(line), { code: "failed_precondition" });
