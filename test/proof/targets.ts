@@ -169,7 +169,7 @@ export const targets = {
     firstSuccessMsMedianMax: 50,
     firstSuccessMsMax: 2_000,
   },
-  livePages: { orders: 30_000, watches: 200, callsPerS: 100, runs: 3, ratioMax: 2 },
+  livePages: { orders: 100_000, watches: 200, callsPerS: 250, runs: 3, ratioMax: 2 },
   rollingRestart: { p99MsMax: 500 },
   pause: { shortMs: 1_000, longMs: 30_000, servedMsMax: 5_000 },
   movement: { timesIdealMax: 1.25, sizes: [3, 10, 30], restartMs: 5_000 },

@@ -9,6 +9,8 @@
 import type { Clock, Timers } from "../../platform/platform.ts";
 
 export const sliceMs = 5;
+/** The longest that a slice grows to match the rest of the event loop. */
+const matchingMsMax = 25;
 /** A poll has found no input if it took less than this, or than twice the quickest poll. */
 const emptyPollMs = 0.05;
 
@@ -17,13 +19,25 @@ export class JobCost {
   ms = sliceMs / 8;
 }
 
+interface SliceOptions {
+  readonly onOpened?: () => void;
+  /**
+   * Gives waiting work a slice as long as all else has taken since its last one. Otherwise its share
+   * of the time shrinks with everything else that a node has to do, as after a crash.
+   */
+  readonly matchesOthers?: boolean;
+}
+
 export class TimeSlice {
   readonly #clock: Clock;
   readonly #timers: Timers;
   readonly #onRenewed: () => void;
-  readonly #onOpened: (() => void) | undefined;
+  readonly #options: SliceOptions;
   /** When the slice opened, or `Infinity` while it is closed. */
   #openedAt = Infinity;
+  #lengthMs = sliceMs;
+  /** When the open slice was first found spent, or `Infinity`. */
+  #spentAt = Infinity;
   #reservedMs = 0;
   /** Whether some work waits for the next slice. */
   #isAwaited = false;
@@ -36,11 +50,11 @@ export class TimeSlice {
   #unmeasuredAt = -Infinity;
 
   /** @param onRenewed is called when work that found a slice spent may go on */
-  constructor(clock: Clock, timers: Timers, onRenewed: () => void, onOpened?: () => void) {
+  constructor(clock: Clock, timers: Timers, onRenewed: () => void, options: SliceOptions = {}) {
     this.#clock = clock;
     this.#timers = timers;
     this.#onRenewed = onRenewed;
-    this.#onOpened = onOpened;
+    this.#options = options;
   }
 
   /** The time that this slice has reserved for promise jobs. */
@@ -53,14 +67,17 @@ export class TimeSlice {
     if (this.#openedAt === Infinity) {
       this.#openedAt = now;
       this.#timers.afterPoll(this.#polled);
-      this.#onOpened?.();
+      this.#options.onOpened?.();
     }
     return this.#openedAt;
   }
 
   /** Whether work must wait for `onRenewed`. Ask before each piece of work. */
   isSpent(now: number): boolean {
-    if (now - this.open(now) >= sliceMs || this.#reservedMs >= sliceMs) this.end();
+    if (now - this.open(now) >= this.#lengthMs || this.#reservedMs >= this.#lengthMs) {
+      this.#spentAt = Math.min(this.#spentAt, now);
+      this.end();
+    }
     return this.#isAwaited;
   }
 
@@ -92,7 +109,11 @@ export class TimeSlice {
       this.#timers.afterPoll(this.#polled);
       return;
     }
-    this.#openedAt = this.#pollsUntilAt = Infinity;
+    // The promise jobs of the slice have run since it was spent, and are not the work of others.
+    const mayGrow = isAwaited && this.#options.matchesOthers === true;
+    const othersMs = mayGrow ? this.#clock.now() - this.#spentAt - this.#reservedMs : 0;
+    this.#lengthMs = Math.min(matchingMsMax, Math.max(sliceMs, othersMs));
+    this.#openedAt = this.#pollsUntilAt = this.#spentAt = Infinity;
     this.#polledAt = -Infinity;
     this.#reservedMs = 0;
     this.#isAwaited = false;

@@ -3,7 +3,7 @@
  *
  * - Functions share the time equally: the one that has used least is next (start-time fair queueing;
  *   Goyal, Vin, Cheng 1996).
- * - All watched queries together count as one more function, and so can other work of the node.
+ * - Indexing counts as one more function, and all watched queries together as a quarter of one.
  * - A function finishes what it has begun before it begins more. Asks count as work of the function
  *   at the root of their chain, so that it begins calls no faster than their asks are served.
  * - Then its callers, its background work and its released keys take turns.
@@ -25,6 +25,8 @@ export type Work = Turn | EntityQueue | (() => void);
 /** The shares that the node has beside those of functions. */
 export type OwnShare = "(watches)" | "(indexes)";
 
+/** The time of watches counts this many times, because one late run makes up for all that it skipped. */
+const watchesCostFactor = 4;
 /** The estimated memory of a waiting call besides its input. */
 const callHeapBytes = 1_024;
 /**
@@ -159,7 +161,7 @@ export class Backlog {
     const share = this.#current;
     if (share === undefined) return;
     this.#active.remove(share);
-    share.wakeAt += Math.min(chargeMs.max, Math.max(chargeMs.min, ms));
+    share.wakeAt += share.costFactor * Math.min(chargeMs.max, Math.max(chargeMs.min, ms));
     this.#count(share, 0);
     const isIdle = this.isEmpty && this.#heldCount === 0;
     if (isIdle && this.#shares.size > idleSharesMax) this.#shares.clear();
@@ -217,7 +219,7 @@ export class Backlog {
 
   #shareOf(functionName: string): Share {
     let share = this.#shares.get(functionName);
-    if (share === undefined) this.#shares.set(functionName, (share = new Share()));
+    if (share === undefined) this.#shares.set(functionName, (share = new Share(functionName)));
     return share;
   }
 
@@ -256,6 +258,11 @@ class Share implements QueueItem {
   /** The time that the function has used, by which the functions are sorted. */
   wakeAt = -Infinity;
   queueIndex: number = notQueued;
+  readonly costFactor: number;
+
+  constructor(name: string) {
+    this.costFactor = name === ("(watches)" satisfies OwnShare) ? watchesCostFactor : 1;
+  }
 
   lineOf(id: CallerId): CallerLine {
     let line = this.lines.get(id);

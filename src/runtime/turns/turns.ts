@@ -103,7 +103,10 @@ export class Turns implements TurnWatcher, TurnEnds {
     const onOpened = (): void => {
       for (const beforeTurns of hooks.beforeTurns) beforeTurns();
     };
-    this.#slice = new TimeSlice(clock, timers, () => this.#takeUp(), onOpened);
+    this.#slice = new TimeSlice(clock, timers, () => this.#takeUp(), {
+      onOpened,
+      matchesOthers: true,
+    });
     this.#fetchWaits = new FetchWaits(services.store, {
       held: (turn) => this.#watchWaiting(turn, this.#now()),
       released: (turns) => {
@@ -260,8 +263,8 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   /**
-   * Does a short piece of the node's own work between turns, possibly at once. While calls wait, a
-   * share gets no more time than one function does.
+   * Does a short piece of the node's own work between turns, possibly at once. While calls wait, the
+   * backlog limits the share's time.
    */
   runInShare(share: OwnShare, work: () => void): void {
     this.#backlog.addOwn(share, work);

@@ -164,16 +164,32 @@ test("functions share the time, not the number of calls", async () => {
   await time.settled(slow);
 });
 
-test("all watched queries together get the time of one function", async () => {
+test("all watched queries together get a quarter of the time of a function", async () => {
   const { client, second } = await start();
   const watches = (["home", "list", "chart", "feed"] as const).flatMap((name) =>
     times(200, (at) => client.get(name, `k${at}`).watch("read")[Symbol.asyncIterator]().next()),
   );
   const calls = times(100, (at) => second.get("other", `k${at}`).work());
   const ends = await time.settled(Promise.all(calls));
-  assert.ok(Math.max(...ends) - Math.min(...ends) < 250);
+  assert.ok(Math.max(...ends) - Math.min(...ends) < 140);
   await time.settled(Promise.all(watches));
   assert.equal(workedMs, 900);
+});
+
+test("waiting calls get as much time as the rest of the event loop takes", async () => {
+  const { cluster, node } = await start();
+  const { timers } = cluster.life("a").node!.parts.foundation.platform;
+  let isOver = false;
+  const hog = (): void => {
+    work(20);
+    if (!isOver) timers.afterPoll(hog);
+  };
+  timers.afterPoll(hog);
+  const ends = await time.settled(
+    Promise.all(times(200, (at) => node.get("other", `k${at}`).work())),
+  );
+  isOver = true;
+  assert.ok(Math.max(...ends) < 650, `the last call ended after ${Math.max(...ends)} ms`);
 });
 
 test("a burst that needs 85 % of its timeout is served whole, also beside a call that is refused", async () => {
