@@ -45,6 +45,7 @@ const clientMessages: readonly MessageType[] = [
   "credentials",
   "call",
   "cancel",
+  "inspect",
   "watch",
   "unwatch",
   "sync",
@@ -57,6 +58,7 @@ const answersToClients: readonly MessageType[] = [
   "goodbye",
   "reply",
   "failure",
+  "inspected",
   "table",
   "snapshot",
   "change",
@@ -65,7 +67,16 @@ const answersToClients: readonly MessageType[] = [
 ];
 
 /** The protocol version that introduced each newer message between clients and nodes. */
-const newWithClients = { echo: 8, time: 8, credentials: 8, renew: 8, sync: 11, synced: 11 };
+const newWithClients = {
+  echo: 8,
+  time: 8,
+  credentials: 8,
+  renew: 8,
+  sync: 11,
+  synced: 11,
+  inspect: 12,
+  inspected: 12,
+};
 
 const betweenNodes = {
   messageBytesMax: limits.nodeFrameBytesMax - frameSlackBytes,

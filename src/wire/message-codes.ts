@@ -16,6 +16,8 @@ export const messageCodes: Readonly<Record<MessageType, number>> = {
   time: 20,
   credentials: 21,
   renew: 22,
+  inspect: 23,
+  inspected: 24,
   table: 32,
   primaries: 33,
   watch: 34,

@@ -19,6 +19,8 @@ export type Message =
   | ReplyMessage
   | FailureMessage
   | CancelMessage
+  | InspectMessage
+  | InspectedMessage
   | TimeMessage
   | CredentialsMessage
   | RenewMessage
@@ -339,6 +341,24 @@ export interface CancelMessage {
   readonly type: "cancel";
   readonly id: number;
 }
+
+/** Asks whether the unanswered call `id` has had an effect yet. */
+export interface InspectMessage {
+  readonly type: "inspect";
+  readonly id: number;
+  /** Identifies this question, as one call may be inspected many times. */
+  readonly round: number;
+}
+
+export interface InspectedMessage {
+  readonly type: "inspected";
+  readonly round: number;
+  /** Whether it is certain that the call had changed nothing when the question was asked. */
+  readonly hasNoEffect: boolean;
+}
+
+/** The first protocol version that has `inspect`. */
+export const inspectProtocol = 12;
 
 /**
  * The routing table that a node sends to a client: in full on connecting, and afterwards only the

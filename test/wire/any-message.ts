@@ -344,6 +344,8 @@ const fields: Fields = {
     data: bytes,
   }),
   cancel: plain({ id: count }),
+  inspect: plain({ id: count, round: count }),
+  inspected: plain({ round: count, hasNoEffect: flag }),
   time: plain({ time: count }),
   credentials: plain({ token: text }),
   renew: plain({}),

@@ -255,6 +255,8 @@ test("every message keeps its number", () => {
     time: 20,
     credentials: 21,
     renew: 22,
+    inspect: 23,
+    inspected: 24,
     table: 32,
     primaries: 33,
     watch: 34,

@@ -21,6 +21,12 @@ export function receive(parts: NodeParts, peer: NodeIdentity, message: Message):
     case "cancel":
       parts.callsByPeer.get(peer.id)?.cancel(message.id);
       return;
+    case "inspect":
+      connectionCallsOf(parts, peer.id).inspect(message);
+      return;
+    case "inspected":
+      parts.attempts.inspected(message);
+      return;
     case "reply":
     case "failure":
       parts.attempts.answered(message);

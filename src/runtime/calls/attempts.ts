@@ -6,8 +6,15 @@
 import { isInternalName } from "../registry/internal-name.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
-import type { CallMessage, FailureMessage, ReplyMessage } from "../../wire/messages.ts";
+import {
+  inspectProtocol,
+  type CallMessage,
+  type FailureMessage,
+  type InspectedMessage,
+  type ReplyMessage,
+} from "../../wire/messages.ts";
 import type { Links } from "../links/links.ts";
 import { failureOf } from "./served-call.ts";
 
@@ -25,6 +32,12 @@ interface Pending {
   readonly runsHandler: boolean;
 }
 
+/** An unanswered `inspect`. */
+interface Inspection {
+  readonly node: NodeId;
+  readonly resolve: (hasNoEffect: boolean) => void;
+}
+
 /** Attempt ids wrap around at this value. No call lives long enough for its id to be reused. */
 const idLimit = 2 ** 31;
 
@@ -32,6 +45,8 @@ export class Attempts {
   readonly #links: Pick<Links, "link" | "send">;
   readonly #pending = new TransientMap<number, Pending>();
   #lastId = 0;
+  readonly #inspections = new Map<number, Inspection>();
+  #lastRound = 0;
 
   constructor(links: Pick<Links, "link" | "send">) {
     this.#links = links;
@@ -78,6 +93,23 @@ export class Attempts {
     this.#links.send(pending.node, "data", { type: "cancel", id });
   }
 
+  /** Asks the node that has a sent call whether the call is certain to have changed nothing so far. */
+  inspect(id: number): boolean | Promise<boolean> {
+    const node = this.#pending.get(id)?.node;
+    if (node === undefined || this.#inspections.size >= limits.callsPerNodeMax) return false;
+    if ((this.#links.link(node)?.data?.protocol ?? 0) < inspectProtocol) return false;
+    const round = ++this.#lastRound;
+    return new Promise((resolve) => {
+      this.#inspections.set(round, { node, resolve });
+      this.#links.send(node, "data", { type: "inspect", id, round });
+    });
+  }
+
+  inspected({ round, hasNoEffect }: Omit<InspectedMessage, "type">): void {
+    this.#inspections.get(round)?.resolve(hasNoEffect);
+    this.#inspections.delete(round);
+  }
+
   answered(message: ReplyMessage | FailureMessage): void {
     const pending = this.#pending.get(message.id);
     // The call was cancelled or abandoned in the meantime.
@@ -87,6 +119,8 @@ export class Attempts {
   }
 
   linkLost(node: NodeId): void {
+    for (const [round, { node: asked }] of this.#inspections)
+      if (asked === node) this.inspected({ round, hasNoEffect: false });
     for (const { id, node: asked, attempt } of this.#pending.values()) {
       // Failing one attempt may end others in this list.
       if (asked !== node || this.#pending.get(id) === undefined) continue;

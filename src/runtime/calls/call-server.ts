@@ -427,6 +427,7 @@ export class CallServer {
         attempts.cancel(id);
         origin.done(call.id);
       },
+      hasNoEffect: () => attempts.inspect(id),
     };
   }
 

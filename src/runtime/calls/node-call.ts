@@ -75,6 +75,7 @@ export interface NodeCallOwner {
    */
   send(node: NodeId, message: CallMessage, attempt: Attempt): number | undefined;
   cancelSent(id: number): void;
+  inspectSent(id: number): boolean | Promise<boolean>;
   settled(call: NodeCall): void;
 }
 
@@ -271,6 +272,13 @@ export class NodeCall
     this.#givenUp = error;
     this.#stopAttempt();
     this.#settle({ type: "failed", error });
+  }
+
+  /** Whether the call is certain to have changed nothing so far. */
+  hasNoEffect(): boolean | Promise<boolean> {
+    if (this.isOver || this.attempts?.mayHaveRun === true) return false;
+    if (this.#remoteId !== undefined) return this.#owner.inspectSent(this.#remoteId);
+    return !this.#isLocal || (this.#localTurn?.hasNoEffect?.() ?? false);
   }
 
   // Fails the call with `deadline_exceeded`. The deadline wheel calls this.

@@ -280,6 +280,10 @@ export class NodeCaller implements Calls, NodeCallOwner {
     return this.#options.attempts.send(node, message, attempt);
   }
 
+  inspectSent(id: number): boolean | Promise<boolean> {
+    return this.#options.attempts.inspect(id);
+  }
+
   cancelSent(id: number): void {
     this.#options.attempts.cancel(id);
   }

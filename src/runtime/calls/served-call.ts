@@ -34,6 +34,8 @@ export interface Origin {
 /** A call that its sender may still cancel. */
 export interface CallUnderWay {
   cancel(): void;
+  /** Whether the call is certain to have changed nothing so far. Absent if it cannot tell. */
+  hasNoEffect?(): boolean | Promise<boolean>;
 }
 
 /** Where and when a call is served. */
@@ -101,6 +103,10 @@ export class ServedCall implements TurnRequest {
   /** Cancels the call because its caller has stopped waiting. */
   cancel(): void {
     this.turn?.cancel();
+  }
+
+  hasNoEffect(): boolean | Promise<boolean> {
+    return !this.retry && (this.turn?.hasNoEffect?.() ?? false);
   }
 
   settle(outcome: TurnOutcome): void {

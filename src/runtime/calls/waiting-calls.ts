@@ -61,6 +61,10 @@ export class WaitingCall implements CallUnderWay {
     else this.next?.cancel();
   }
 
+  hasNoEffect(): boolean | Promise<boolean> {
+    return this.isWaiting ? !this.call.retry : (this.next?.hasNoEffect?.() ?? false);
+  }
+
   /** Returns the call with its timeout reduced by the time that it has waited. */
   remaining(now: number): CallMessage {
     const timeoutMs = Math.max(1, Math.ceil(this.call.timeoutMs - (now - this.arrivedAt)));

@@ -277,6 +277,9 @@ export class ClientSessions {
       case "cancel":
         session.inFlight.cancel(message.id);
         return;
+      case "inspect":
+        session.inFlight.inspect(message);
+        return;
       case "echo":
         if (message.reply) session.hasAnswered = true;
         else session.channel.send({ type: "echo", reply: true });

@@ -12,7 +12,13 @@ import { noSlot } from "../../codec/key-table.ts";
 import { isInternalName } from "../registry/internal-name.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
 import { endsAheadMsMax } from "../turns/retention.ts";
-import type { CallMessage, FailureMessage, ReplyMessage } from "../../wire/messages.ts";
+import type {
+  CallMessage,
+  FailureMessage,
+  InspectedMessage,
+  InspectMessage,
+  ReplyMessage,
+} from "../../wire/messages.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import type { Principal } from "../../model/principal.ts";
 import { anybody } from "./access.ts";
@@ -27,6 +33,8 @@ const retryAfterMs = 20;
 const bytesBetweenLooks = 64 * 1024;
 const answerBytes = 32;
 
+type Answer = ReplyMessage | FailureMessage | InspectedMessage;
+
 /** A call held back by backpressure until its caller has read more of the earlier answers. */
 interface HeldCall {
   readonly call: CallMessage;
@@ -37,7 +45,7 @@ export class ConnectionCalls implements Origin {
   readonly node: NodeId;
   readonly #self: NodeId;
   readonly #server: CallServer;
-  readonly #send: (message: ReplyMessage | FailureMessage) => LatticeError | undefined;
+  readonly #send: (message: Answer) => LatticeError | undefined;
   readonly #hasRoom: () => boolean;
   #underWay = new TransientMap<number, CallUnderWay>();
   /** The principal whose grants apply to the calls on a client's connection. */
@@ -61,7 +69,7 @@ export class ConnectionCalls implements Origin {
     readonly self: NodeId;
     readonly server: CallServer;
     /** Sends an answer, or returns the error that prevents it. */
-    readonly send: (message: ReplyMessage | FailureMessage) => LatticeError | undefined;
+    readonly send: (message: Answer) => LatticeError | undefined;
     /** Whether the connection can accept more answers. If not, `drained` is called once it can. */
     readonly hasRoom: () => boolean;
   }) {
@@ -187,6 +195,13 @@ export class ConnectionCalls implements Origin {
   cancel(id: number): void {
     this.#underWay.get(id)?.cancel();
     if (this.#isHolding) this.#held = this.#held.filter(({ call }) => call.id !== id);
+  }
+
+  /** Tells the caller whether one of its calls is certain to have changed nothing so far. */
+  inspect({ id, round }: InspectMessage): void {
+    void Promise.resolve(this.#underWay.get(id)?.hasNoEffect?.() ?? false).then((hasNoEffect) =>
+      this.#send({ type: "inspected", round, hasNoEffect }),
+    );
   }
 
   /** Drops waiting calls and aborts running ones, because the connection has closed. */

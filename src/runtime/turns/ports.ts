@@ -126,6 +126,9 @@ export interface Calls {
 export interface Ask {
   /** Fails the call with this error, because its answer is no longer needed. */
   cancel(error: LatticeError): void;
+  readonly isQuery?: boolean;
+  /** Whether the call is certain to have changed nothing so far. Absent if it cannot tell. */
+  hasNoEffect?(): boolean | Promise<boolean>;
 }
 
 export type AskEnd =

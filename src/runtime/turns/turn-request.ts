@@ -103,6 +103,8 @@ export interface SubmittedTurn {
    * nothing once it has run.
    */
   cancel(): void;
+  /** Whether the call is certain to have changed nothing so far. Absent if it cannot tell. */
+  hasNoEffect?(): boolean | Promise<boolean>;
 }
 
 /** A root call that the node itself makes. */

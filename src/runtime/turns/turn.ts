@@ -396,6 +396,16 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return (this.#extras?.changingAskCount ?? 0) > 0;
   }
 
+  /** Whether the turn has not committed, and every handler that it has called is in that state too. */
+  async hasNoEffect(): Promise<boolean> {
+    if (this.phase !== "waiting" && this.phase !== "running") return false;
+    const { asks = [], changingAskCount = 0 } = this.#extras ?? {};
+    const changing = asks.filter(({ call }) => call?.isQuery === false);
+    if (changing.length !== changingAskCount) return false;
+    const answers = await Promise.all(changing.map(async ({ call }) => call!.hasNoEffect?.()));
+    return answers.every(Boolean);
+  }
+
   /**
    * Counts the nested calls that may have changed other entities.
    * @param by 1 when a handler is called, −1 once that call is known not to have run

@@ -61,6 +61,8 @@ export const sharedLayouts = {
   goodbye: goodbyeFields,
   echo: { reply: bool },
   cancel: cancelFields,
+  inspect: { id: varint, round: varint },
+  inspected: { round: varint, hasNoEffect: bool },
   time: { time: varint },
   credentials: { token: text(limits.helloFrameBytesMax) },
   renew: {},

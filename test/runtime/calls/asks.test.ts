@@ -177,6 +177,7 @@ function ownerOf(time: VirtualTime, sent: CallMessage[]): NodeCallOwner {
     submit: () => assert.fail("it is not led here"),
     serve: () => assert.fail("it is a turn and no more"),
     send: (_node, message) => sent.push(message),
+    inspectSent: () => false,
     cancelSent: () => undefined,
     settled: () => undefined,
   };
