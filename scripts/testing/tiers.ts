@@ -15,7 +15,7 @@ const rows: readonly (readonly [readonly Tier[], readonly string[]])[] = [
       "proof/failover/flights.",
       ...["simulation/seeds.", "storage/power-cuts.", "features/migration/versions."],
       ...["features/migration/once.", "features/bucket/day.", "features/search/random."],
-      ...["state/", "membership/", "runtime/cluster/finish-upgrade."],
+      ...["state/", "membership/", "runtime/cluster/finish-upgrade.", "stores/random."],
     ],
   ],
   [["verify"], ["package/guide."]],

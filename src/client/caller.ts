@@ -28,6 +28,7 @@ import {
 } from "./call-errors.ts";
 import { catalogueEntry, encodeInput, entryFor, isQuery } from "./call-preparation.ts";
 import { CallDispatch } from "./call-dispatch.ts";
+import { CallGate } from "./call-gate.ts";
 import { CallSlots, maxPendingCalls } from "./call-slots.ts";
 import type { ClusterTime } from "./cluster-time.ts";
 import type { NodeLink } from "./node-link.ts";
@@ -56,6 +57,7 @@ export interface CallerOptions {
 
 export class Caller implements CallOwner {
   readonly id: string;
+  readonly gate: CallGate;
   readonly #platform: Platform;
   readonly #table: RoutingTable;
   readonly #links: NodeLinks;
@@ -106,6 +108,7 @@ export class Caller implements CallOwner {
     });
     this.#deadlines = new DeadlineWheel(clock, platform.timers);
     this.#retries = new DeadlineWheel(clock, platform.timers, retrySlotMs);
+    this.gate = new CallGate(platform, this.#engine, this.#deadlines, this.#dispatch);
   }
 
   /** The number of calls that have not settled yet. */
@@ -142,7 +145,8 @@ export class Caller implements CallOwner {
     }
     this.#deadlines.add(call, call.totalMs, call.startedAt);
     if (signal !== undefined) this.#listen(call, signal);
-    if (this.#engine.begin(call)) this.#dispatch.send(call, call.startedAt);
+    if (this.gate.isInUse) this.gate.begin(call);
+    else if (this.#engine.begin(call)) this.#dispatch.send(call, call.startedAt);
   };
 
   #prepare(
@@ -310,7 +314,7 @@ export class Caller implements CallOwner {
     this.#leave(call, true);
     this.#slots.remove(call, answered);
     call.stopListening?.();
-    if (next !== undefined) this.#dispatch.send(next, this.#platform.clock.now());
+    if (next !== undefined) this.gate.pass(next, call);
   }
 
   /** Sends the calls that were waiting for room on this link. */

@@ -15,6 +15,7 @@ import {
   type HandleCallee,
   type HandleOf,
 } from "../definition/calling/handle.ts";
+import type { WatchRequest } from "../definition/calling/watch.ts";
 import type { Searcher } from "../definition/search.ts";
 import { checkKey } from "../model/names.ts";
 import { LatticeError } from "../model/error.ts";
@@ -34,6 +35,7 @@ import {
   type WelcomeMessage,
 } from "../wire/messages.ts";
 import { catalogueEntry, encodeInput } from "./call-preparation.ts";
+import type { CallGate } from "./call-gate.ts";
 import { Caller } from "./caller.ts";
 import { ClusterTime } from "./cluster-time.ts";
 import type { LiveDocument } from "./documents/live-document.ts";
@@ -50,6 +52,7 @@ import {
 import type { NodeLink } from "./node-link.ts";
 import { NodeLinks, type NodeLinksEvents } from "./node-links.ts";
 import { searcherOf } from "./searcher.ts";
+import { storeControls, type StoreControls } from "./store-controls.ts";
 import { Watches } from "./watches.ts";
 
 /** How long `close` waits for nodes to answer the closing handshake. */
@@ -102,7 +105,8 @@ export interface Client<F> extends Searcher<F>, AsyncDisposable {
    */
   events(): AsyncIterableIterator<ClientEvent>;
   /**
-   * Closes all open documents, then the client: pending calls reject with `cancelled`, watches end.
+   * Closes all open documents and completes the calls that a store has held back, which may take
+   * 5 s. Then it closes the client: pending calls reject with `cancelled`, watches end.
    * Resolves when the connections are closed, after one second at most.
    */
   close(): Promise<void>;
@@ -167,6 +171,7 @@ export async function connectWith<F>(
     status: () => connection.presence.status,
     events: () => connection.presence.events(),
     close,
+    [storeControls]: connection satisfies StoreControls,
   };
   return asyncDisposable(client, close);
 }
@@ -182,6 +187,8 @@ export class Connection implements NodeLinksEvents {
   readonly presence: Presence;
   readonly identity: Identity;
   readonly dependants = new Set<Documents.Dependant>();
+  readonly gate: CallGate;
+  readonly awaitedLists = new Set<() => Promise<void>>();
   readonly #settings: ConnectSettings;
   readonly platform: Platform;
   readonly table = new RoutingTable();
@@ -238,7 +245,8 @@ export class Connection implements NodeLinksEvents {
       aborts,
     });
     const { tracer } = platform;
-    const { call } = this.#caller;
+    const { call, gate } = this.#caller;
+    this.gate = gate;
     this.#call = tracer === undefined ? call : traced(tracer, call);
     this.#watches = new Watches({
       platform,
@@ -273,7 +281,14 @@ export class Connection implements NodeLinksEvents {
     return { ...watch, [Symbol.asyncIterator]: read };
   };
 
-  readonly syncWatches = (): Promise<unknown> => this.#watches.syncAll();
+  readonly syncWatches = (): Promise<unknown> =>
+    Promise.all([this.#watches.syncAll(), ...[...this.awaitedLists].map((sync) => sync())]);
+
+  whyNoValue(request: WatchRequest): string {
+    return this.links.isConnected
+      ? this.#watches.whyNoValue(request)
+      : `no node could be reached: ${this.links.problem()}`;
+  }
 
   readonly lacks = (functionName: string, operation: string): boolean => {
     const { handlers = [], queries = [] } = this.table.functions.get(functionName) ?? {};
@@ -359,6 +374,9 @@ export class Connection implements NodeLinksEvents {
         break;
       case "failure":
         this.#caller.failed(link, message);
+        break;
+      case "inspected":
+        this.gate.inspected(message);
         break;
       case "table":
         this.#tableCame(link, message);
@@ -490,13 +508,10 @@ export class Connection implements NodeLinksEvents {
   }
 
   close(): Promise<void> {
-    this.#closing ??=
-      this.dependants.size === 0
-        ? this.#end()
-        : Promise.allSettled([...this.dependants].map((one) => one.close())).then(() =>
-            this.#end(),
-          );
-    return this.#closing;
+    if (this.#closing !== undefined) return this.#closing;
+    const waits = [this.gate, ...this.dependants].flatMap((one) => one.close() ?? []);
+    return (this.#closing =
+      waits.length === 0 ? this.#end() : Promise.allSettled(waits).then(() => this.#end()));
   }
 
   #end(): Promise<void> {

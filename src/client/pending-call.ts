@@ -48,14 +48,14 @@ export interface CallStart {
  */
 export class PendingCall implements Call<PendingCall, number>, WheelEntry {
   readonly #owner: CallOwner;
-  readonly request: HandleCall;
+  request: HandleCall;
   readonly #entry: CatalogueEntry;
   readonly partition: number;
   readonly input: Uint8Array;
   readonly isQuery: boolean;
   readonly number: number;
   readonly sequence: number;
-  readonly startedAt: number;
+  startedAt: number;
   readonly totalMs: number;
   readonly resolve: (value: unknown) => void;
   readonly reject: (error: unknown) => void;

@@ -37,6 +37,8 @@ export class WatchSession {
   /** The routing-table slots of the nodes tried since the last back-off. */
   tried: readonly number[] = [];
   failures = 0;
+  /** Why a node last ended the subscription, until the next value arrives. */
+  problem = "";
   retryTimer: Timer | undefined = undefined;
   /** The state of `sync()`, from its first use on. */
   syncs: SyncRounds | undefined = undefined;
@@ -83,6 +85,7 @@ export class WatchSession {
     }
     this.#version = message.version;
     this.failures = 0;
+    this.problem = "";
     this.tried = [];
     if (message.type === "snapshot" && this.target.field === broadcastsOperation) {
       // An empty one only says that the node has taken the watch.

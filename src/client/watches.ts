@@ -5,7 +5,7 @@
  */
 import { decodeValue } from "../codec/value-bytes.ts";
 import type { HandleWatch } from "../definition/calling/handle.ts";
-import type { Watch } from "../definition/calling/watch.ts";
+import type { Watch, WatchRequest } from "../definition/calling/watch.ts";
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
 import { broadcastsOperation, eventsOperation, searchOperation } from "../model/readings.ts";
@@ -251,6 +251,7 @@ export class Watches {
       session.values.end({ error: refusal(session.target, end, link) });
       return;
     }
+    session.problem = end.message;
     const { table, links } = this.#options;
     const slot = links.slotOf(link);
     if (slot >= 0) session.tried = [...session.tried, slot];
@@ -277,6 +278,13 @@ export class Watches {
     session.retryTimer?.cancel();
     if (session.link?.isReady === true) session.link.send({ type: "unwatch", id: session.id });
     session.link = undefined;
+  }
+
+  /** Says why watches of this key have no value yet. */
+  whyNoValue({ functionName, key }: WatchRequest): string {
+    for (const { target, problem } of this.#sessions.values())
+      if (problem && target.functionName === functionName && target.key === key) return problem;
+    return "its node has not answered; the query may be slow, or wait for an unavailable key";
   }
 
   /** Ends all watches with this error. */

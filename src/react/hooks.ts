@@ -14,13 +14,15 @@ import {
 import type { Client } from "../client/client.ts";
 import type { ClientStatus } from "../client/presence.ts";
 import { LatticeError } from "../model/error.ts";
-import { callStore, type CallState } from "../stores/call-store.ts";
+import { callStore, callStoreOf, type CallState } from "../stores/call-store.ts";
 import { connectionStore, disconnected } from "../stores/connection-store.ts";
+import { FirstClient } from "../stores/first-client.ts";
 import type { Guess } from "../stores/guess.ts";
+import { loading } from "../stores/guessed-value.ts";
 import type { LivePage } from "../stores/page-items.ts";
-import { loading } from "../stores/shared-watch.ts";
 import {
   pagesStore,
+  remembering,
   watchStore,
   type PagesSource,
   type PagesState,
@@ -77,12 +79,21 @@ export interface Hooks<F> {
     source: PagesSource<F, P>,
     options?: WatchOptions<NoInfer<P>>,
   ) => PagesResult<P>;
-  /** Wraps a call. The guesses of `optimistic` show until the watches include it, or it fails. */
+  /**
+   * Wraps a call. The guesses of `optimistic` show until the watches include it, or it fails. Calls
+   * wait up to 30 s for the provider's first client.
+   */
   readonly useCall: <A extends unknown[], R>(
     send: (client: Client<F>, ...args: A) => PromiseLike<R>,
     options?: NoInfer<{ readonly optimistic?: (guess: Guess<F>, ...args: A) => void }>,
   ) => CallResult<A, R>;
   readonly useConnection: () => ClientStatus;
+}
+
+/** What a provider gives to its hooks. */
+interface Provided<F> {
+  readonly client: Client<F> | undefined;
+  readonly first: FirstClient<F>;
 }
 
 const noItems = Object.freeze([]);
@@ -94,15 +105,20 @@ const noItems = Object.freeze([]);
  */
 export function createHooks<F>(): Hooks<F> {
   checkReact();
-  const context = createContext<Client<F> | undefined | null>(null);
-  const useClient = (): Client<F> | undefined => {
-    const client = useContext(context);
-    if (client !== null) return client;
+  const context = createContext<Provided<F> | null>(null);
+  const useProvided = (): Provided<F> => {
+    const provided = useContext(context);
+    if (provided !== null) return provided;
     throw new LatticeError("failed_precondition", "put this component inside <ClientProvider>");
   };
+  const useClient = (): Client<F> | undefined => useProvided().client;
   return {
-    ClientProvider: ({ client, children }) =>
-      createElement(context.Provider, { value: client ?? undefined }, children),
+    ClientProvider({ client: given, children }) {
+      const client = given ?? undefined;
+      const [first] = useState(() => new FirstClient(client));
+      const value = useMemo(() => ({ client, first }), [client, first]);
+      return createElement(context.Provider, { value }, createElement(Offer<F>, value), children);
+    },
     useClient,
     useWatch<T>(source: WatchSource<F, T>, options?: WatchOptions<T>) {
       const client = useClient();
@@ -119,7 +135,7 @@ export function createHooks<F>(): Hooks<F> {
         ...useLoadMore(store, state),
       };
     },
-    useCall: (send, options) => useCallState(useClient(), send, options?.optimistic),
+    useCall: (send, options) => useCallState(useProvided(), send, options?.optimistic),
     useConnection() {
       const client = useClient();
       const store = useMemo(() => connectionStore(client), [client]);
@@ -128,9 +144,18 @@ export function createHooks<F>(): Hooks<F> {
   };
 }
 
-/** Returns the store of an earlier render if it shows the same. */
+/** Passes the first client to the waiting calls. As the first child, it precedes the effects of the others. */
+function Offer<F>({ client, first }: Provided<F>): null {
+  useEffect(() => first.offer(client), [client, first]);
+  return null;
+}
+
+/**
+ * Returns the store of an earlier render if it shows the same. It remembers its value, because
+ * `<Activity>` unsubscribes what it hides.
+ */
 function useStable<S extends WatchStore<unknown>>(client: unknown, store: S): S {
-  return useMemo(() => store, [client, store.id]);
+  return useMemo(() => remembering(store), [client, store.id]);
 }
 
 function useWatchState<T>(
@@ -203,11 +228,16 @@ function useLoadMore<P extends LivePage>(
 }
 
 function useCallState<F, A extends unknown[], R>(
-  client: Client<F> | undefined,
+  { client, first }: Provided<F>,
   send: (client: Client<F>, ...args: A) => PromiseLike<R>,
   optimistic: ((guess: Guess<F>, ...args: A) => void) | undefined,
 ): CallResult<A, R> {
-  const store = useMemo(() => callStore(client), [client]);
+  // The store stays when the first client arrives, with the state of the calls that wait for it.
+  const source = first.mayBe(client) ? first : client;
+  const store = useMemo(
+    () => (source === first ? callStoreOf(first.use) : callStore(client)),
+    [source],
+  );
   // `call` keeps its identity, yet sees the variables of the latest render.
   const latest = useRef({ send, optimistic });
   useInsertionEffect(() => {

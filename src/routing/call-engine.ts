@@ -150,6 +150,11 @@ export class CallEngine<C extends Call<C, Target>, Target> {
     return call.isOrdered ? this.#dequeue(call) : undefined;
   }
 
+  /** Whether an ordered call to the same entity as `call` is pending. */
+  hasOrdered(call: C): boolean {
+    return this.#ordered.has(entityName(call.functionName, call.key));
+  }
+
   #enqueue(call: C): boolean {
     const name = entityName(call.functionName, call.key);
     const queue = this.#ordered.get(name);

@@ -27,6 +27,17 @@ export interface CallStore<F> extends Store<CallState> {
 
 /** Returns a store that makes calls. Without a client, they fail with `unavailable`. */
 export function callStore<F>(client: Client<F> | undefined): CallStore<F> {
+  return callStoreOf((call) =>
+    client
+      ? call(client)
+      : Promise.reject(new LatticeError("unavailable", "there is no client yet: connect first")),
+  );
+}
+
+/** @param withClient runs a call with the client, now or later */
+export function callStoreOf<F>(
+  withClient: <R>(call: (client: Client<F>) => Promise<R>) => Promise<R>,
+): CallStore<F> {
   const state = new Writable<CallState>({ isPending: false, error: undefined });
   let pendingCount = 0;
   const count = (added: number, error?: unknown): void => {
@@ -39,9 +50,9 @@ export function callStore<F>(client: Client<F> | undefined): CallStore<F> {
     reset: () => count(0),
     call(send, optimistic) {
       count(1);
-      const result = client
-        ? scopeOf(client).calls.run(() => send(client), changesOf(client, optimistic))
-        : Promise.reject(new LatticeError("unavailable", "there is no client yet: connect first"));
+      const result = withClient((client) =>
+        scopeOf(client).calls.run(() => send(client), changesOf(client, optimistic)),
+      );
       result.then(
         () => count(-1, state.get().error),
         (error: unknown) => count(-1, error),

@@ -1,82 +1,100 @@
-/** Sends the calls of a client's stores in order, and tells its watches how each call goes. */
+/** Makes the optimistic calls of a client, tells its watches how each goes, and pauses a stream of them. */
 import type { Client } from "../client/client.ts";
-import { userChangedError } from "../client/identity.ts";
+import type { StoreControls } from "../client/store-controls.ts";
 import type { Timer } from "../platform/platform.ts";
 import type { FeedTimers } from "./feed.ts";
 import type { Change } from "./guess.ts";
-import type { OptimisticCall, SharedWatch } from "./shared-watch.ts";
+import type { GuessedValue, OptimisticCall, Stream } from "./guessed-value.ts";
 
-/** How long a watch may hold a call back. */
+/** How long watches may hold calls back. After a pause that was too short, they get twice as long. */
 const pauseMsMax = 2_000;
 
-export class Calls {
+export class Calls implements Stream {
   /** The calls that some watch may not include yet, each with the user who made it. */
   readonly #open = new Map<OptimisticCall, string | undefined>();
   readonly #client: Pick<Client<unknown>, "status">;
-  readonly #watches: ReadonlyMap<string, SharedWatch>;
+  readonly #gate: StoreControls["gate"];
   readonly #timers: FeedTimers;
-  /** Each function lets one call be sent. */
-  readonly #queue: (() => void)[] = [];
+  readonly #values = new Set<GuessedValue>();
+  /** The values for whose sake calls are paused. */
+  readonly #lagging = new Set<GuessedValue>();
   #pauseTimer: Timer | undefined;
+  #pauseMs = pauseMsMax;
 
   constructor(
     client: Pick<Client<unknown>, "status">,
-    watches: ReadonlyMap<string, SharedWatch>,
+    gate: StoreControls["gate"],
     timers: FeedTimers,
   ) {
     this.#client = client;
-    this.#watches = watches;
+    this.#gate = gate;
     this.#timers = timers;
   }
 
   /** The calls of the current user that some watch may not include yet. */
   get open(): readonly OptimisticCall[] {
-    return [...this.#open.keys()].filter((call) => this.#isOfUser(call));
+    return [...this.#open]
+      .filter(([, user]) => user === undefined || user === this.#client.status().principal)
+      .map(([call]) => call);
   }
 
-  #isOfUser(call: OptimisticCall): boolean {
-    const principal = this.#open.get(call);
-    return principal === undefined || principal === this.#client.status().principal;
-  }
-
+  /** Runs `send` at once, so that its calls take their place in the client's order. */
   async run<R>(send: () => PromiseLike<R>, changes: readonly Change[]): Promise<R> {
-    const call: OptimisticCall = { changes, stage: "queued" };
+    if (changes.length === 0) return send();
+    const call: OptimisticCall = { changes, isAnswered: false, hasNoEffect: () => false };
     this.#open.set(call, this.#client.status().principal);
-    for (const watch of this.#watches.values()) watch.add(call);
-    await new Promise<void>((resolve) => {
-      this.#queue.push(resolve);
-      this.#sendUnlessPaused();
-    });
+    this.#pauseIfNeeded();
     try {
-      if (!this.#isOfUser(call)) throw userChangedError();
-      call.stage = "sent";
-      const result = await send();
-      call.stage = "answered";
-      void this.#confirm(call);
+      const [answer, inspect] = this.#gate.follow(async () => send());
+      const over = Promise.allSettled([answer]).then(() => false);
+      call.hasNoEffect = () => Promise.race([inspect(), over]);
+      for (const value of [...this.#values]) value.add(call);
+      const result = await answer;
+      call.isAnswered = true;
+      const confirmed = [...this.#values].map((value) => value.confirm(call));
+      void Promise.all(confirmed).then(() => this.#open.delete(call));
       return result;
     } catch (error) {
       this.#open.delete(call);
-      for (const watch of this.#watches.values()) watch.undo(call);
-      this.#sendUnlessPaused();
+      for (const value of this.#values) value.undo(call);
       throw error;
     }
   }
 
-  async #confirm(call: OptimisticCall): Promise<void> {
-    await Promise.all([...this.#watches.values()].map((watch) => watch.confirm(call)));
-    this.#open.delete(call);
-    this.#sendUnlessPaused();
+  /** Tells a new value about the open calls, and about later ones until `leave`. */
+  join(value: GuessedValue): void {
+    this.#values.add(value);
+    for (const call of this.open) {
+      value.add(call);
+      if (call.isAnswered) void value.confirm(call);
+    }
   }
 
-  #sendUnlessPaused(): void {
-    if (this.#queue.length > 0 && [...this.#watches.values()].some((watch) => watch.needsPause))
-      this.#pauseTimer ??= this.#timers.after(pauseMsMax, () => this.#send());
-    else this.#send();
+  leave(value: GuessedValue): void {
+    this.#values.delete(value);
   }
 
-  #send(): void {
+  lags(value: GuessedValue): void {
+    this.#lagging.add(value);
+    this.#pauseIfNeeded();
+  }
+
+  caughtUp(value: GuessedValue): void {
+    if (this.#lagging.delete(value) && this.#lagging.size === 0) this.#resume(pauseMsMax);
+  }
+
+  /** A single call is no stream, and holds up nothing. */
+  #pauseIfNeeded(): void {
+    if (this.#lagging.size === 0 || this.#open.size < 2) return;
+    this.#gate.pause();
+    this.#pauseTimer ??= this.#timers.after(this.#pauseMs, () => this.#resume(2 * pauseMsMax));
+  }
+
+  #resume(nextPauseMs: number): void {
+    this.#pauseMs = nextPauseMs;
     this.#pauseTimer?.cancel();
     this.#pauseTimer = undefined;
-    for (const send of this.#queue.splice(0)) send();
+    this.#lagging.clear();
+    this.#gate.resume();
   }
 }

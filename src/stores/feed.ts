@@ -14,6 +14,13 @@ export interface Feed {
   stop(): void;
   /** Starts to load another page. Returns false if there is none. */
   loadMore?(): boolean;
+  readonly bookmark?: Bookmark;
+}
+
+/** The pages that a list has loaded, so that another feed can load the same. */
+export interface Bookmark {
+  readonly spans: readonly { readonly from: string; readonly to: string | undefined }[];
+  readonly askedCount: number;
 }
 
 export interface FeedListener<T> {

@@ -43,3 +43,20 @@ export function idsMissing(items: Items, others: Items): Set<string> {
   for (const other of others) ids.delete(itemId(other));
   return ids;
 }
+
+export function haveSameKeys(items: Items, others: Items): boolean {
+  return items.length === others.length && idsMissing(items, others).size === 0;
+}
+
+/** Adds the items of `before` whose ids are `kept`, each in front of the item that followed it. */
+export function withKept(items: Items, before: Items, kept: ReadonlySet<string>): Items {
+  if (kept.size === 0) return items;
+  const groups = new Map(items.map((item) => [itemId(item), [item]]));
+  const run: Items[number][] = [];
+  for (const item of before) {
+    const id = itemId(item);
+    if (kept.has(id)) run.push(item);
+    else if (groups.has(id)) groups.set(id, run.splice(0).concat(groups.get(id)!));
+  }
+  return [...groups.values(), run].flat();
+}

@@ -1,18 +1,19 @@
 /**
  * The stores for a watch and for live pages. Creating one has no effect, so a component may do it in
- * every render. Stores with the same id share a `SharedWatch` while they have subscribers.
+ * every render. Stores with equal watches share a `SharedWatch` while they have subscribers.
  */
 import type { Client } from "../client/client.ts";
-import type { Watch } from "../definition/calling/watch.ts";
+import type { Watch, WatchRequest } from "../definition/calling/watch.ts";
 import { invalid } from "../definition/checks/options.ts";
 import { isError } from "../model/any-realm.ts";
 import type { LatticeError } from "../model/error.ts";
-import { WatchFeed, type Feed, type FeedListener } from "./feed.ts";
+import { WatchFeed, type Bookmark, type Feed, type FeedListener } from "./feed.ts";
 import { valueId } from "./guess.ts";
+import { loading, type Snapshot } from "./guessed-value.ts";
 import { checkPage, distinct, type LivePage } from "./page-items.ts";
 import { PagesFeed } from "./pages-feed.ts";
 import { scopeOf, type Scope } from "./scope.ts";
-import { loading, SharedWatch, type SharedWatchOptions, type Snapshot } from "./shared-watch.ts";
+import { SharedWatch, type SharedWatchOptions } from "./shared-watch.ts";
 import { Writable, type Store } from "./store.ts";
 
 /** What a source returns in order to watch nothing, as in `id && client.get(…).watch()`. */
@@ -23,7 +24,10 @@ export type WatchSource<F, T> = (client: Client<F>) => Watch<T> | Skip;
 /** Returns the watch of one page. `cursor` must reach `page()` of a search or a table unchanged. */
 export type PagesSource<F, P> = (client: Client<F>, cursor: string | undefined) => Watch<P> | Skip;
 
-/** The state of a watch. It stays `live` while the client reconnects. Values are frozen. */
+/**
+ * The state of a watch. It stays `live` while the client reconnects. Values are frozen. After 30 s
+ * without a first value it shows the error `unavailable`, and keeps trying.
+ */
 export type WatchState<T> =
   | { readonly status: "skipped"; readonly value?: undefined; readonly error?: undefined }
   | { readonly status: "loading"; readonly value?: T | undefined; readonly error?: undefined }
@@ -47,7 +51,17 @@ export interface PagesStore<P> extends WatchStore<PagesState<P>> {
   readonly loadMore: () => void;
 }
 
+/** What a store showed when it lost its subscriber. */
+interface Memory {
+  readonly principal: string | undefined;
+  readonly snapshot: Snapshot;
+  readonly bookmark: Bookmark | undefined;
+}
+
 const skipped: Snapshot = { status: "skipped" };
+const rememberingStores = new WeakSet<object>();
+const signalNumbers = new WeakMap<AbortSignal, number>();
+let signalCount = 0;
 
 /**
  * Returns the store of a watch. Without a client, it is `loading`.
@@ -71,14 +85,25 @@ export function pagesStore<F, P extends LivePage>(
 ): PagesStore<P> {
   if (client === undefined) return fixedStore(loading);
   const scope = scopeOf(client);
+  const { timers, controls } = scope;
   const open = (cursor: string | undefined) => source(scope.client, cursor) as Watch<P>;
   return sharedStore(scope, "pages", () => source(scope.client, undefined), {
-    open: (_first, listener) => new PagesFeed(open, scope.timers, listener),
+    open({ request }, listener, bookmark) {
+      const awaitedLists =
+        request.options.awaitWatches === false ? undefined : controls.awaitedLists;
+      return new PagesFeed({ open, timers, listener, awaitedLists, bookmark });
+    },
     normalize(page: P) {
       checkPage(page);
       return { ...page, items: distinct(page.items) };
     },
   });
+}
+
+/** Makes a store keep its value and pages without a subscriber, and continue with them later. */
+export function remembering<S extends WatchStore<unknown>>(store: S): S {
+  rememberingStores.add(store);
+  return store;
 }
 
 function fixedStore<T>(snapshot: Snapshot): PagesStore<T> {
@@ -88,11 +113,11 @@ function fixedStore<T>(snapshot: Snapshot): PagesStore<T> {
 }
 
 function sharedStore<F, T>(
-  { watches, calls, timers }: Scope<F>,
+  { client, watches, calls, timers, controls }: Scope<F>,
   kind: "watch" | "pages",
   source: () => Watch<T> | Skip,
   options: Pick<SharedWatchOptions, "normalize"> & {
-    readonly open: (first: Watch<T>, listener: FeedListener<unknown>) => Feed;
+    readonly open: (first: Watch<T>, listener: FeedListener<unknown>, bookmark?: Bookmark) => Feed;
   },
 ): PagesStore<T> {
   let first: Watch<T> | Skip;
@@ -108,28 +133,54 @@ function sharedStore<F, T>(
   if (typeof request !== "object")
     throw invalid(kind, "the source must return the result of watch()");
   const id = `${kind} ${request.options.maxUpdatesPerSecond ?? 0} ${valueId(request)}`;
-  return {
+  const key = `${sharingOf(request)} ${id}`;
+  const whyNoValue = (): string => controls.whyNoValue(request);
+  let memory: Memory | undefined;
+  const recall = (): Memory | undefined =>
+    memory && memory.principal === client.status().principal ? memory : undefined;
+  const store: PagesStore<T> = {
     id,
-    get: () => (watches.get(id)?.state.get() ?? loading) as PagesState<T>,
-    retry: () => watches.get(id)?.start(calls.open),
-    seed: (value) => watches.get(id)?.seed(value),
-    loadMore: () => watches.get(id)?.loadMore(),
+    get() {
+      const state = watches.get(key)?.state.get() ?? loading;
+      return (state === loading ? (recall()?.snapshot ?? state) : state) as PagesState<T>;
+    },
+    retry: () => watches.get(key)?.start(),
+    seed: (value) => watches.get(key)?.seed({ ...loading, value }),
+    loadMore: () => watches.get(key)?.loadMore(),
     subscribe(listener) {
-      const watch = watches.get(id) ?? new SharedWatch({ ...options, open, request, timers });
-      watches.set(id, watch);
-      if (!watch.state.isUsed) watch.start(calls.open);
+      const watch =
+        watches.get(key) ??
+        new SharedWatch({ ...options, open, request, timers, calls, whyNoValue });
+      watches.set(key, watch);
+      const { snapshot, bookmark } = recall() ?? {};
+      memory = undefined;
+      if (!watch.state.isUsed) watch.start(bookmark);
+      if (snapshot) watch.seed(snapshot);
       const unsubscribe = watch.state.subscribe(listener as (state: Snapshot) => void);
       return () => {
         unsubscribe();
+        const snapshot = watch.state.get();
+        if (rememberingStores.has(store) && snapshot.status === "live")
+          memory = { principal: client.status().principal, snapshot, bookmark: watch.bookmark };
         // A component that takes another's place subscribes right afterward, and keeps the value.
         queueMicrotask(() => {
-          if (watch.state.isUsed || watches.get(id) !== watch) return;
-          watches.delete(id);
+          if (watch.state.isUsed || watches.get(key) !== watch) return;
+          watches.delete(key);
           watch.stop();
         });
       };
     },
   };
+  return store;
+}
+
+/**
+ * Returns a text for the options that must be equal for stores to share a watch. They are not part
+ * of a store's id, as a component may create a new signal in each render.
+ */
+function sharingOf({ options: { signal, awaitWatches = true } }: WatchRequest): string {
+  if (signal && !signalNumbers.has(signal)) signalNumbers.set(signal, ++signalCount);
+  return `${signal ? signalNumbers.get(signal) : 0} ${awaitWatches}`;
 }
 
 /** The client may come from another bundle, with a class of its own. */

@@ -1,5 +1,6 @@
 /** The page of `offline.test.ts`. */
 import { connect } from "latticework/client";
+import { callStore, watchStore } from "latticework/stores";
 import type { Functions } from "./offline-functions.ts";
 
 /** @param token the user's first token, which a test may change in the `login` that is returned */
@@ -19,6 +20,7 @@ export async function start(address: string, token?: string) {
     client,
     login,
     settled,
+    stores: { callStore, watchStore },
     log: client.get("log", "a"),
     note: await client.open("log", "a"),
   };

@@ -102,6 +102,38 @@ test(
   },
 );
 
+test(
+  "the guesses of stored calls stay on top of others' changes while the calls are sent",
+  chromium,
+  async () => {
+    await using s = await stage();
+    const shown = await s.first.evaluateHandle(({ client, stores }) => {
+      const all: string[] = [];
+      stores
+        .watchStore(client, (c) => c.get("log", "a").watch("entries"))
+        .subscribe(({ value }) => value && all.push(value));
+      return all;
+    });
+    await s.log.add("first");
+    await soon(() => shown.evaluate((all) => all.length > 0));
+    s.goOffline();
+    const count = 300;
+    await s.first.evaluate(({ client, stores }, count) => {
+      for (let at = 0; at < count; at++)
+        void stores.callStore(client).call(
+          (c) => c.get("log", "a").add("x"),
+          (guess) => guess.updateAll("log", "entries", (entries) => `${entries},?`),
+        );
+    }, count);
+    await s.log.add("other");
+    s.goOnline();
+    await soon(() => shown.evaluate((all) => !all.at(-1)!.includes("?")));
+    const renders = (await shown.jsonValue()).slice(count);
+    for (const entries of renders) assert.equal(entries.match(/[x?]/g)!.length, count);
+    assert.ok(renders.some((entries) => /other.*\?/.test(entries)));
+  },
+);
+
 for (const [laterMs, told] of [
   [0, 1],
   [resendMsMax + 1, "indeterminate"],

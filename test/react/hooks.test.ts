@@ -107,7 +107,7 @@ for (const major of [18, 19]) {
       );
       void call({ text: "b", delayMs: 100 });
       await cluster.advance(300);
-      assert.deepEqual(view.take(shown), ["loading a", "loading aB", "live ab"]);
+      assert.deepEqual(view.take(shown), ["loading a", "loading aB", "live aB", "live ab"]);
     });
 
     test("an error clears the value at once, also under a guess, and a retry starts again", async (t) => {
@@ -121,7 +121,12 @@ for (const major of [18, 19]) {
       view.now().retry();
       await cluster.advance(1_000);
       await client.close();
-      assert.deepEqual(view.take(shown).slice(1), ["loading", "live x", "error cancelled"]);
+      assert.deepEqual(view.take(shown).slice(1), [
+        "loading",
+        "live X",
+        "live x",
+        "error cancelled",
+      ]);
     });
 
     test("each request renders its own initial value, and the page hydrates from it", async (t) => {
@@ -165,6 +170,33 @@ for (const major of [18, 19]) {
       assert.equal(view.now().error, undefined);
     });
 
+    test("calls wait for the first client, and go before those of the components' effects", async (t) => {
+      const { kit, mount, useCall, useClient, cluster, client } = await stage(t, major);
+      const append = (c: Client<Functions>, text: string) => c.get("log", "a").append(text);
+      const view = mount(
+        () => {
+          const current = useClient();
+          kit.useEffect(() => void (current && append(scopeOf(current).client, "d")), [current]);
+          return [useCall(append), useCall(append)] as const;
+        },
+        { hasClient: false },
+      );
+      const [one, other] = view.now();
+      for (const [text, { call }] of [
+        ["a", one],
+        ["b", other],
+        ["c", one],
+      ] as const)
+        void call(text);
+      view.render(client);
+      assert.equal(view.now()[0].isPending, true);
+      await cluster.advance(100);
+      void one.call("e");
+      await cluster.advance(100);
+      assert.equal(await client.get("log", "a").read(), "abcde");
+      assert.equal(view.now()[0].isPending, false);
+    });
+
     test("another client starts without the guesses and failures of the former", async (t) => {
       const { cluster, view, call } = await editor(t, major);
       void call({ text: "a", delayMs: 500, fails: true });
@@ -179,22 +211,60 @@ for (const major of [18, 19]) {
   });
 }
 
+test("<Activity> gives a list its value and pages back, and then their changes", async (t) => {
+  const { cluster, client, mount, usePages } = await stage(t);
+  const place = (ids: string, first = 0) =>
+    client.get("board", "b").place(Array.from(ids, (id, n) => [id, first + n]));
+  await place("abcdefgh");
+  const view = mount(() =>
+    usePages((c, cursor) => c.get("board", "b").watch("cards", { cursor, limit: 2 })),
+  );
+  for (let page = 0; page < 3; page++) {
+    view.now().loadMore();
+    await cluster.advance(100);
+  }
+  const rows = () =>
+    view.take(({ status, items }) => `${status} ${items.map(({ key }) => key).join("")}`);
+  rows();
+  view.render(client, "hidden");
+  await place("vwxyz", -5);
+  await cluster.advance(100);
+  assert.equal(scopeOf(client).watches.size, 0);
+  view.render(client, "visible");
+  await cluster.advance(100);
+  assert.deepEqual(rows(), ["live abcdef", "live vwxyzabcdef"]);
+});
+
+test("a call gives up when the provider gets no client", async (t) => {
+  const { mount, useCall, client } = await stage(t);
+  const view = mount(() => useCall((c) => c.get("log", "a").append("x")), { hasClient: false });
+  const timers = t.mock.method(globalThis, "setTimeout");
+  const early = view.now().call();
+  const timer = timers.mock.calls.find(({ arguments: [, delayMs] }) => delayMs === 30_000)!;
+  clearTimeout(timer.result);
+  timer.arguments[0]();
+  await assert.rejects(early, { code: "unavailable", message: /no client for 30 s/ });
+  view.render(client);
+  assert.equal(view.now().error?.code, "unavailable");
+  assert.equal(await client.get("log", "a").read(), "");
+});
+
 test("a watch that mounts during a call shows its effect once", async (t) => {
   const { cluster, call, mount, useWatch } = await editor(t);
   void call({ text: "a" });
   void call({ text: "b", delayMs: 5_000 });
   const late = mount(() => useWatch((c) => c.get("log", "a").watch("read", { a: 0, b: 0 })));
   await cluster.advance(6_000);
-  assert.deepEqual(late.take(shown), ["loading", "live a", "live ab"]);
+  assert.deepEqual(late.take(shown), ["loading", "live aB", "live ab"]);
 });
 
-test("others' changes wait for a slow call, whose guess is undone when it times out", async (t) => {
+test("others' changes show under the guess of a slow call, which is undone when it times out", async (t) => {
   const { cluster, client, call, texts } = await editor(t);
   const slow = call({ text: "a", delayMs: 20_000 });
   await client.get("log", "a").append("x");
   await assert.rejects(slow, { code: "deadline_exceeded" });
   await cluster.advance(100);
-  assert.deepEqual(texts(), ["", "A", "x"]);
+  assert.deepEqual(texts(), ["", "A", "xA", "x"]);
 });
 
 test("a call that is answered long after its effect is never shown twice", async (t) => {

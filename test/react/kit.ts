@@ -1,5 +1,9 @@
 /** All that depends on the version of React. `stage.ts` bundles this file once for each. */
-export { createElement, StrictMode, version } from "react";
+import * as React from "react";
+
+/** React 18 has none. */
+export const { Activity } = React;
+export { createElement, StrictMode, useEffect, version } from "react";
 export { flushSync } from "react-dom";
 export { createRoot, hydrateRoot } from "react-dom/client";
 export { renderToString } from "react-dom/server";

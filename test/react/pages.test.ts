@@ -262,5 +262,5 @@ test("another page neither waits for a slow call nor shows it twice", async (t) 
   await settle();
   view.now().loadMore();
   await settle();
-  assert.deepEqual(view.take(joined), ["", "abc", "Xabc", "xabcde"]);
+  assert.deepEqual(view.take(joined), ["", "abc", "Xabc", "xabc", "xabcde"]);
 });

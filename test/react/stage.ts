@@ -6,11 +6,14 @@ import type { TestContext } from "node:test";
 import { compileFunction } from "node:vm";
 import { buildSync } from "esbuild";
 import { Window } from "happy-dom";
+import type { ReactElement } from "react";
 import type { Client } from "../../src/entry/client.ts";
 import type { Authenticate } from "../../src/entry/node.ts";
 import { createTestCluster } from "../../src/entry/testing.ts";
 import { functions, type Functions } from "./functions.ts";
 import type * as Kit from "./kit.ts";
+
+type Mode = "visible" | "hidden";
 
 const window = new Window();
 const kits = new Map<number, typeof Kit>();
@@ -56,8 +59,8 @@ export async function stage(t: TestContext, major = 19, auth?: Authenticate) {
     const Probe = () => void renders.push(use());
     const root = kit.createRoot(container());
     roots.push(root);
-    const render = (client: Client<Functions> | undefined): void =>
-      kit.flushSync(() => root.render(tree(client, Probe)));
+    const render = (client: Client<Functions> | undefined, mode: Mode = "visible"): void =>
+      kit.flushSync(() => root.render(tree(client, Probe, mode)));
     render(hasClient ? cluster.client : undefined);
     return {
       renders,
@@ -73,12 +76,14 @@ export async function stage(t: TestContext, major = 19, auth?: Authenticate) {
     };
   }
 
-  function tree(client: Client<Functions> | undefined, component: () => string | undefined) {
-    const provider = kit.createElement(
-      hooks.ClientProvider,
-      { client },
-      kit.createElement(component),
-    );
+  function tree(
+    client: Client<Functions> | undefined,
+    component: () => string | undefined,
+    mode?: Mode,
+  ) {
+    let children: ReactElement = kit.createElement(component);
+    if (mode && major >= 19) children = kit.createElement(kit.Activity, { mode, children });
+    const provider = kit.createElement(hooks.ClientProvider, { client }, children);
     return kit.createElement(kit.StrictMode, null, provider);
   }
 

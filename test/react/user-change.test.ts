@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { callStore, watchStore } from "../../src/entry/stores.ts";
-import { pause } from "../../src/platform/pause.ts";
 import { stage } from "./stage.ts";
 
 async function signedIn(t: TestContext) {
@@ -46,23 +45,31 @@ test("a call that a store holds back is not sent as the next user", async (t) =>
   const log = watchStore(client, (client) => client.get("log", "a").watch("read"));
   t.after(log.subscribe(() => {}));
   await cluster.advance(100);
-  const sent: string[] = [];
-  const write = (text: string, delayMs = 0) =>
+  const write = (text: string, lingerMs = 0) =>
     callStore(client).call(
-      async (client) => {
-        sent.push(`${text} as ${client.status().principal}`);
-        if (delayMs > 0) await pause(cluster.time.timers, delayMs);
-        return client.get("log", "a").append(text);
-      },
+      (client) => client.get("writer", "a").write({ text, lingerMs }),
       (guess) => guess.updateAll("log", "read", (before) => before + text),
     );
-  // Behind a slow call and five quick ones, the store pauses.
+  // The watch cannot tell whether it includes the first call, so it pauses the next.
   void write("slow", 20_000);
-  for (const text of "12345") void write(text);
-  await cluster.advance(200);
+  await cluster.advance(400);
   const held = write("held");
+  await cluster.advance(100);
   becomeBob();
   await cluster.advance(3_000);
-  await assert.rejects(held, { code: "unauthenticated" });
-  assert.equal(sent.at(-1), "5 as ann");
+  await assert.rejects(held, { code: "unauthenticated", indeterminate: false });
+  assert.equal(await client.get("log", "a").read(), "slow");
+});
+
+test("what <Activity> has hidden is not shown to the next user", async (t) => {
+  const { mount, useWatch, cluster, client, becomeBob } = await signedIn(t);
+  await client.get("log", "a").append("Ann's");
+  const view = mount(() => useWatch((client) => client.get("log", "a").watch("read")));
+  view.render(client);
+  await cluster.advance(100);
+  view.render(client, "hidden");
+  becomeBob();
+  await cluster.advance(2_000);
+  view.render(client, "visible");
+  assert.deepEqual([view.now().status, view.now().value], ["loading", undefined]);
 });

@@ -9,6 +9,7 @@ import type { HandleCall, HandleCallee } from "../../definition/calling/handle.t
 import { LatticeError, type ErrorCode, type ErrorDetails } from "../../model/error.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Platform } from "../../platform/platform.ts";
+import type { CallGate, Inspect } from "../call-gate.ts";
 import type { Identity } from "../identity.ts";
 import {
   between,
@@ -26,6 +27,7 @@ export interface Sender {
   /** Returns a function that makes calls, and refuses them once the user has changed. */
   boundToUser(): HandleCallee["call"];
   readonly links: { readonly isConnected: boolean; hurry(): void };
+  readonly gate: Pick<CallGate, "follow" | "note">;
 }
 
 type Outcome = Pick<SettledCall, "value" | "error">;
@@ -33,6 +35,8 @@ type Outcome = Pick<SettledCall, "value" | "error">;
 interface Waiting {
   readonly isUserAssumed: boolean;
   readonly settle: (outcome: Outcome) => void;
+  /** Inspects the call's first attempt, once this tab has made it. */
+  inspect?: Inspect;
 }
 
 /**
@@ -104,11 +108,20 @@ export class CallQueue {
         isUserAssumed,
         settle: ({ value, error }) => (error === undefined ? resolve(value) : reject(error)),
       });
-      this.#store({ id, call, user, isUserAssumed }).then(() => {
+      const stored = this.#store({ id, call, user, isUserAssumed });
+      this.#sender.gate.note(() => this.#hasNoEffect(id, stored).catch(() => false));
+      stored.then(() => {
         if (!this.#end.signal.aborted) this.#tabs.postMessage({} satisfies Notice);
         this.#wake();
       }, reject);
     }).finally(() => this.#waiting.delete(id));
+  }
+
+  /** Whether a call of this tab is certain to have changed nothing. Another tab may have sent it. */
+  async #hasNoEffect(id: string, stored: Promise<number>): Promise<boolean> {
+    const kept = await this.#database.get("calls", await stored);
+    if (kept === undefined) return false;
+    return kept.sentAt === undefined || (this.#waiting.get(id)?.inspect?.() ?? false);
   }
 
   /**
@@ -230,7 +243,8 @@ export class CallQueue {
     }
   }
 
-  #attemptOf({ id, call }: KeptCall, sentAt: number, send: HandleCallee["call"]): Promise<unknown> {
+  #attemptOf(kept: KeptCall, sentAt: number, send: HandleCallee["call"]): Promise<unknown> {
+    const { id, call } = kept;
     const { timers } = this.#sender.platform;
     const end = new AbortController();
     this.#attempt = { sentAt, end };
@@ -247,7 +261,10 @@ export class CallQueue {
       whenSplit: "refuse",
       signal: end.signal,
     } as const;
-    return send({ ...call, options }).finally(() => end.abort());
+    const [answer, inspect] = this.#sender.gate.follow(() => send({ ...call, options }));
+    const waiting = this.#waiting.get(id);
+    if (waiting && kept.sentAt === undefined) waiting.inspect = inspect;
+    return answer.finally(() => end.abort());
   }
 
   /**
@@ -259,13 +276,14 @@ export class CallQueue {
     return ageMs > resendMsMax || ageMs < -1_000;
   }
 
-  /** Writes a call durably. If a power cut lost its `sentAt`, it could run twice. */
-  async #store(kept: KeptCall): Promise<void> {
+  /** Writes a call durably, and returns its number. If a power cut lost its `sentAt`, it could run twice. */
+  async #store(kept: KeptCall): Promise<number> {
     try {
       const transaction = this.#database.transaction("calls", "readwrite", {
         durability: "strict",
       });
-      await Promise.all([transaction.store.put(kept), committed(transaction)]);
+      const [number] = await Promise.all([transaction.store.put(kept), committed(transaction)]);
+      return number;
     } catch (error) {
       storageFailed(error);
     }
