@@ -97,6 +97,11 @@ export class BucketRun {
 
   async #replace(old: readonly NodeId[]): Promise<void> {
     const { ending, faultShare, successors } = this.#plan;
+    // A node that has rested after its restart may be taking over a partition just now.
+    await this.#expect("S9", () => {
+      const led = this.#nodes(old).flatMap((node) => node.status().primaries);
+      return led.length >= this.#cluster.partitionCount ? undefined : "a partition has no primary";
+    });
     const contents = contentsOf(this.#nodes(old));
     const saved = this.#series.last;
     const isOrderly = await this.#endOld(old);
