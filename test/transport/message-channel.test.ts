@@ -171,8 +171,10 @@ void test("the calls of a long frame come a few at a time, all and in order", as
 void test("a message that may not cross is refused to its sender, and the channel is as it was", async () => {
   const { time, dialling, accepting } = await greet("data");
   dialling.channel.send({ type: "cancel", id: 1 });
+  const value = new Uint8Array(17 * 1024 * 1024);
+  const reply = { id: 1, flags: 0, copies: 1, hops: 1, node: "a", seen: undefined, value };
   refuses(() => {
-    dialling.channel.send(replication(17 * 1024 * 1024));
+    dialling.channel.send({ type: "reply", ...reply });
   }, "too_large");
   dialling.channel.send({ type: "cancel", id: 2 });
   await time.sleep(10);

@@ -40,7 +40,7 @@ export const explanations: Readonly<Record<ErrorCode, Explanation>> = {
     effect: "no",
     retried: "no",
     advice:
-      "The credentials are missing, invalid or expired, a node's secret differs from the cluster's, or a handler refused the call.",
+      "The credentials are missing, invalid or expired, the client's user has changed, a node's secret differs from the cluster's, or a handler refused the call.",
   },
   permission_denied: {
     effect: "no",
