@@ -1,7 +1,7 @@
 /**
  * What a node does with a call that arrives: run it, forward it, or name the owners. A call takes
- * at most three hops and is never sent straight back, because two nodes that take each other for
- * the primary would otherwise play ping-pong until the deadline.
+ * at most three hops. It goes straight back only to a node that has just become the primary, because
+ * two nodes that take each other for the primary would otherwise play ping-pong.
  */
 import type { NodeId } from "../model/ids.ts";
 
@@ -18,6 +18,8 @@ export interface ArrivedCall {
   readonly role: "primary" | "owner" | "stranger";
   /** The partition's primary as far as this node knows; "" if unknown. */
   readonly primary: NodeId;
+  /** Whether the primary has changed while the call has waited on this node. */
+  readonly isPrimaryNew?: boolean;
   /**
    * An owner through which to forward the call when this node cannot reach the primary; "" if none
    * is known.
@@ -65,6 +67,8 @@ function nextLeg(call: ArrivedCall): NodeId | undefined {
   const passable = (node: NodeId): boolean =>
     node !== "" && node !== call.self && node !== call.from && call.isLinked(node);
   if (passable(call.primary)) return call.primary;
+  const hasTakenOver = call.isPrimaryNew === true && call.primary === call.from;
+  if (hasTakenOver && call.from !== "" && call.isLinked(call.from)) return call.from;
   if (call.role === "owner") return passable(call.way) ? call.way : undefined;
   return call.owners.find(passable);
 }

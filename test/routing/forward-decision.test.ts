@@ -59,6 +59,11 @@ const cases = [
     expect: { type: "local" },
   },
   {
+    name: "an owner sends it back to a node that has taken over while it waited",
+    call: arrived({ role: "owner", from: "a", hop: 2, isPrimaryNew: true }),
+    expect: { type: "forward", to: "a" },
+  },
+  {
     name: "a stranger that lost the primary forwards to another owner",
     call: arrived({ isLinked: (node) => node !== "a" }),
     expect: { type: "forward", to: "c" },

@@ -107,6 +107,7 @@ export class CallServer {
       run: (call, origin) => this.serve(call, origin, undefined, this.now()),
     });
     this.#waiting = new WaitingCalls({
+      primaryOf: (partition) => options.routes.primaryOf(partition),
       clock: options.clock,
       timers: options.timers,
       serve: (waiting) => this.#serveWaiting(waiting),
@@ -345,12 +346,14 @@ export class CallServer {
   ): CallUnderWay | undefined {
     const { serving, routes, self } = this.#options;
     const { partition } = address;
+    const primary = routes.primaryOf(partition);
     const decision = decideForward({
       hop: call.hop,
       from: origin.node,
       self,
       role: serving.isOwner(partition) ? "owner" : "stranger",
-      primary: routes.primaryOf(partition),
+      primary,
+      isPrimaryNew: waiting !== undefined && waiting.formerPrimary !== primary,
       way: this.#options.wayTo(partition),
       owners: routes.ownersOf(partition),
       isLinked: this.#isLinked,
@@ -370,10 +373,9 @@ export class CallServer {
         return held;
       }
       case "not_owner": {
-        const { primary } = decision;
-        const isThere = this.#isLinked(primary);
+        const isThere = this.#isLinked(decision.primary);
         const error = isThere ? notOwner(call, self) : this.unavailable(call, address);
-        this.#fail(call, origin, error, primary);
+        this.#fail(call, origin, error, decision.primary);
         return undefined;
       }
     }

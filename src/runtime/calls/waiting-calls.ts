@@ -6,7 +6,7 @@
  * They are tried again, in order of arrival, when something about their partition changes.
  */
 import { LatticeError } from "../../model/error.ts";
-import type { PartitionId } from "../../model/ids.ts";
+import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
 import type { Clock, Timer, Timers } from "../../platform/platform.ts";
 import type { CallMessage } from "../../wire/messages.ts";
@@ -24,6 +24,7 @@ const sweepMs = 50;
 export interface WaitingCallsOptions {
   readonly clock: Clock;
   readonly timers: Timers;
+  primaryOf(partition: PartitionId): NodeId;
   /** Serves the call, or returns `waiting` if its partition still has no primary. */
   serve(waiting: WaitingCall): CallUnderWay | undefined;
   /** Called when a waiting call is cancelled (with `error`) or has waited too long (without). */
@@ -39,6 +40,8 @@ export class WaitingCall implements CallUnderWay {
   readonly origin: Origin;
   readonly address: EntityAddress;
   readonly arrivedAt: number;
+  /** The node that this one took for the primary when the call arrived. */
+  readonly formerPrimary: NodeId;
   readonly #owner: WaitingCalls;
   isWaiting = true;
   next: CallUnderWay | undefined;
@@ -47,13 +50,14 @@ export class WaitingCall implements CallUnderWay {
     owner: WaitingCalls,
     call: CallMessage,
     origin: Origin,
-    at: { readonly address: EntityAddress; readonly now: number },
+    at: { readonly address: EntityAddress; readonly now: number; readonly primary: NodeId },
   ) {
     this.#owner = owner;
     this.call = call;
     this.origin = origin;
     this.address = at.address;
     this.arrivedAt = at.now;
+    this.formerPrimary = at.primary;
   }
 
   cancel(): void {
@@ -103,8 +107,9 @@ export class WaitingCalls {
   hold(call: CallMessage, origin: Origin, address: EntityAddress): WaitingCall | undefined {
     if (this.#count >= waitingCallsMax || this.#isClosed) return undefined;
     const now = this.#options.clock.now();
-    const waiting = new WaitingCall(this, call, origin, { address, now });
     const { partition } = address;
+    const primary = this.#options.primaryOf(partition);
+    const waiting = new WaitingCall(this, call, origin, { address, now, primary });
     const others = this.#byPartition.get(partition);
     if (others === undefined) this.#byPartition.set(partition, [waiting]);
     else others.push(waiting);

@@ -29,6 +29,7 @@ function waitingStage() {
   const failed: { readonly id: number; readonly code: string | undefined }[] = [];
   const state = { isServing: false };
   const calls = new WaitingCalls({
+    primaryOf: () => "",
     clock: time.clock,
     timers: time.timers,
     serve: (waiting): CallUnderWay | undefined => {
