@@ -19,6 +19,7 @@ for (const [sample, format] of [
   ["format-2", 11],
   ["format-2-patches", 11],
   ["0.4.0", 11],
+  ["format-3", 12],
 ] as const) {
   test(`a cluster goes on from a bucket of ${sample}, in cluster format ${format}`, async (t) => {
     const folder = await mkdtemp(path.join(tmpdir(), "bucket-sample-"));
