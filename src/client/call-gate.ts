@@ -21,7 +21,7 @@ const closeLookMs = 20;
 export type Inspect = () => boolean | Promise<boolean>;
 
 export class CallGate {
-  /** Whether new calls must go through `begin`. Without stores, they never do. */
+  /** Whether new calls must go through `begin`. */
   isInUse = false;
   readonly #platform: Platform;
   readonly #engine: CallEngine<PendingCall, number>;

@@ -28,7 +28,7 @@ import {
 } from "./call-errors.ts";
 import { catalogueEntry, encodeInput, entryFor, isQuery } from "./call-preparation.ts";
 import { CallDispatch } from "./call-dispatch.ts";
-import { CallGate } from "./call-gate.ts";
+import type { CallGate } from "./call-gate.ts";
 import { CallSlots, maxPendingCalls } from "./call-slots.ts";
 import type { ClusterTime } from "./cluster-time.ts";
 import type { NodeLink } from "./node-link.ts";
@@ -57,7 +57,8 @@ export interface CallerOptions {
 
 export class Caller implements CallOwner {
   readonly id: string;
-  readonly gate: CallGate;
+  /** Absent until a store needs it. */
+  gate: CallGate | undefined;
   readonly #platform: Platform;
   readonly #table: RoutingTable;
   readonly #links: NodeLinks;
@@ -108,7 +109,15 @@ export class Caller implements CallOwner {
     });
     this.#deadlines = new DeadlineWheel(clock, platform.timers);
     this.#retries = new DeadlineWheel(clock, platform.timers, retrySlotMs);
-    this.gate = new CallGate(platform, this.#engine, this.#deadlines, this.#dispatch);
+  }
+
+  useGate(create: typeof CallGate): CallGate {
+    return (this.gate ??= new create(
+      this.#platform,
+      this.#engine,
+      this.#deadlines,
+      this.#dispatch,
+    ));
   }
 
   /** The number of calls that have not settled yet. */
@@ -145,7 +154,7 @@ export class Caller implements CallOwner {
     }
     this.#deadlines.add(call, call.totalMs, call.startedAt);
     if (signal !== undefined) this.#listen(call, signal);
-    if (this.gate.isInUse) this.gate.begin(call);
+    if (this.gate?.isInUse) this.gate.begin(call);
     else if (this.#engine.begin(call)) this.#dispatch.send(call, call.startedAt);
   };
 
@@ -314,7 +323,9 @@ export class Caller implements CallOwner {
     this.#leave(call, true);
     this.#slots.remove(call, answered);
     call.stopListening?.();
-    if (next !== undefined) this.gate.pass(next, call);
+    if (next === undefined) return;
+    if (this.gate) this.gate.pass(next, call);
+    else this.#dispatch.send(next, this.#platform.clock.now());
   }
 
   /** Sends the calls that were waiting for room on this link. */

@@ -187,7 +187,6 @@ export class Connection implements NodeLinksEvents {
   readonly presence: Presence;
   readonly identity: Identity;
   readonly dependants = new Set<Documents.Dependant>();
-  readonly gate: CallGate;
   readonly awaitedLists = new Set<() => Promise<void>>();
   readonly #settings: ConnectSettings;
   readonly platform: Platform;
@@ -245,8 +244,7 @@ export class Connection implements NodeLinksEvents {
       aborts,
     });
     const { tracer } = platform;
-    const { call, gate } = this.#caller;
-    this.gate = gate;
+    const { call } = this.#caller;
     this.#call = tracer === undefined ? call : traced(tracer, call);
     this.#watches = new Watches({
       platform,
@@ -283,6 +281,14 @@ export class Connection implements NodeLinksEvents {
 
   readonly syncWatches = (): Promise<unknown> =>
     Promise.all([this.#watches.syncAll(), ...[...this.awaitedLists].map((sync) => sync())]);
+
+  get gate(): CallGate | undefined {
+    return this.#caller.gate;
+  }
+
+  useGate(create: typeof CallGate): CallGate {
+    return this.#caller.useGate(create);
+  }
 
   whyNoValue(request: WatchRequest): string {
     return this.links.isConnected
@@ -376,7 +382,7 @@ export class Connection implements NodeLinksEvents {
         this.#caller.failed(link, message);
         break;
       case "inspected":
-        this.gate.inspected(message);
+        this.gate?.inspected(message);
         break;
       case "table":
         this.#tableCame(link, message);
@@ -509,7 +515,7 @@ export class Connection implements NodeLinksEvents {
 
   close(): Promise<void> {
     if (this.#closing !== undefined) return this.#closing;
-    const waits = [this.gate, ...this.dependants].flatMap((one) => one.close() ?? []);
+    const waits = [this.gate, ...this.dependants].flatMap((one) => one?.close() ?? []);
     return (this.#closing =
       waits.length === 0 ? this.#end() : Promise.allSettled(waits).then(() => this.#end()));
   }

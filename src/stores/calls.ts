@@ -1,6 +1,6 @@
 /** Makes the optimistic calls of a client, tells its watches how each goes, and pauses a stream of them. */
 import type { Client } from "../client/client.ts";
-import type { StoreControls } from "../client/store-controls.ts";
+import type { Gate } from "../client/store-controls.ts";
 import type { Timer } from "../platform/platform.ts";
 import type { FeedTimers } from "./feed.ts";
 import type { Change } from "./guess.ts";
@@ -13,7 +13,7 @@ export class Calls implements Stream {
   /** The calls that some watch may not include yet, each with the user who made it. */
   readonly #open = new Map<OptimisticCall, string | undefined>();
   readonly #client: Pick<Client<unknown>, "status">;
-  readonly #gate: StoreControls["gate"];
+  readonly #gate: Gate;
   readonly #timers: FeedTimers;
   readonly #values = new Set<GuessedValue>();
   /** The values for whose sake calls are paused. */
@@ -21,11 +21,7 @@ export class Calls implements Stream {
   #pauseTimer: Timer | undefined;
   #pauseMs = pauseMsMax;
 
-  constructor(
-    client: Pick<Client<unknown>, "status">,
-    gate: StoreControls["gate"],
-    timers: FeedTimers,
-  ) {
+  constructor(client: Pick<Client<unknown>, "status">, gate: Gate, timers: FeedTimers) {
     this.#client = client;
     this.#gate = gate;
     this.#timers = timers;

@@ -1,4 +1,5 @@
 /** What the stores of one client share. Nothing is shared between clients, and so between users. */
+import { CallGate } from "../client/call-gate.ts";
 import type { Client } from "../client/client.ts";
 import type { ClientStatus } from "../client/presence.ts";
 import { simulation, type Simulation } from "../client/simulation.ts";
@@ -29,7 +30,7 @@ export const realTimers: FeedTimers = {
 
 /** A stand-in for a client, as in a user's test, has no controls. */
 const noControls: StoreControls = {
-  gate: { pause: () => {}, resume: () => {}, follow: (run) => [run(), () => false] },
+  useGate: () => ({ pause: () => {}, resume: () => {}, follow: (run) => [run(), () => false] }),
   awaitedLists: new Set(),
   whyNoValue: () => "the client has sent none",
 };
@@ -39,7 +40,7 @@ export function scopeOf<F>(given: Client<F> & { readonly [simulation]?: Simulati
   if (scope === undefined) {
     const { client, timers } = given[simulation] ?? { client: given, timers: realTimers };
     const controls = (client as { [storeControls]?: StoreControls })[storeControls] ?? noControls;
-    const calls = new Calls(client, controls.gate, timers);
+    const calls = new Calls(client, controls.useGate(CallGate), timers);
     scope = { client, timers, controls, watches: new Map(), calls };
     scopes.set(given, scope);
   }

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { Identity } from "../../src/client/identity.ts";
-import { CallQueue, refusedMsMax, type Sender } from "../../src/client/offline/call-queue.ts";
+import { CallQueue, refusedMsMax } from "../../src/client/offline/call-queue.ts";
 import type { Database, KeptCall } from "../../src/client/offline/database.ts";
 import type { HandleCall } from "../../src/definition/calling/handle.ts";
 import { LatticeError, type ErrorCode } from "../../src/model/error.ts";
@@ -37,8 +37,7 @@ function stage(t: TestContext, code: ErrorCode) {
   const call = ({ operation }: HandleCall) =>
     operation === "first" ? Promise.reject(new LatticeError(code, "no")) : Promise.resolve("ran");
   const identity = new Identity(false);
-  const gate: Sender["gate"] = { follow: (run) => [run(), () => false], note: () => undefined };
-  const sender = { platform: time.node("page"), links, identity, gate, boundToUser: () => call };
+  const sender = { platform: time.node("page"), links, identity, boundToUser: () => call };
   const settled: unknown[] = [];
   const load = async (forMs: number): Promise<void> => {
     const queue = new CallQueue(database, sender, {

@@ -26,10 +26,11 @@ function makeWatches() {
   function watch() {
     watchCount += 1;
     const changes = on(source, "value", { close: ["end"] });
-    if (current !== undefined) source.listeners("value").at(-1)!(current);
+    const listener = source.listeners("value").at(-1) as (value: unknown) => void;
+    if (current !== undefined) listener(current);
     const next = async () => {
-      const { done = false, value } = await changes.next();
-      return { done, value: (value as unknown[] | undefined)?.[0] };
+      const step = await changes.next();
+      return { done: step.done ?? false, value: (step.value as unknown[] | undefined)?.[0] };
     };
     const values = { next, return: () => changes.return!() };
     return { [Symbol.asyncIterator]: () => values, sync: () => Promise.resolve(true) };

@@ -27,7 +27,7 @@ export interface Sender {
   /** Returns a function that makes calls, and refuses them once the user has changed. */
   boundToUser(): HandleCallee["call"];
   readonly links: { readonly isConnected: boolean; hurry(): void };
-  readonly gate: Pick<CallGate, "follow" | "note">;
+  readonly gate?: Pick<CallGate, "follow" | "note"> | undefined;
 }
 
 type Outcome = Pick<SettledCall, "value" | "error">;
@@ -36,7 +36,7 @@ interface Waiting {
   readonly isUserAssumed: boolean;
   readonly settle: (outcome: Outcome) => void;
   /** Inspects the call's first attempt, once this tab has made it. */
-  inspect?: Inspect;
+  inspect?: Inspect | undefined;
 }
 
 /**
@@ -109,7 +109,7 @@ export class CallQueue {
         settle: ({ value, error }) => (error === undefined ? resolve(value) : reject(error)),
       });
       const stored = this.#store({ id, call, user, isUserAssumed });
-      this.#sender.gate.note(() => this.#hasNoEffect(id, stored).catch(() => false));
+      this.#sender.gate?.note(() => this.#hasNoEffect(id, stored).catch(() => false));
       stored.then(() => {
         if (!this.#end.signal.aborted) this.#tabs.postMessage({} satisfies Notice);
         this.#wake();
@@ -261,7 +261,8 @@ export class CallQueue {
       whenSplit: "refuse",
       signal: end.signal,
     } as const;
-    const [answer, inspect] = this.#sender.gate.follow(() => send({ ...call, options }));
+    const run = (): Promise<unknown> => send({ ...call, options });
+    const [answer, inspect] = this.#sender.gate?.follow(run) ?? [run(), undefined];
     const waiting = this.#waiting.get(id);
     if (waiting && kept.sentAt === undefined) waiting.inspect = inspect;
     return answer.finally(() => end.abort());

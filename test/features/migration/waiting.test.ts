@@ -46,7 +46,7 @@ for (const [from, to] of [
 const state = { rings: crdt.counter() };
 type Context = HandlerContext<typeof state>;
 const stall = (ctx: Context) => ctx.sleep(1_000);
-const ring = (ctx: Context) => void ctx.state.rings.add(1);
+const ring = (ctx: Context) => ctx.state.rings.add(1);
 const later = (ctx: Context) => void ctx.schedule("ring", { inMs: 100 });
 const bell = defineFunction({ state, handlers: { stall, ring, later } });
 

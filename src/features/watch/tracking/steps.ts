@@ -18,6 +18,7 @@ export function stepsOfWatches<T>(
         if (step.done === true) resolve(step.value);
         else turns.runInShare("(watches)", goOn);
       } catch (error) {
+        // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors -- passed on
         reject(error);
       }
     };
