@@ -42,6 +42,8 @@ const retrySlotMs = 2;
  * the old primary time to answer them, as it does during a handover.
  */
 const staleCallGraceMs = 500;
+/** While calls are pending, the client makes sure this often that it has links to two nodes. */
+const secondLinkAfterMs = 1_000;
 
 export interface CallerOptions {
   readonly platform: Platform;
@@ -80,6 +82,7 @@ export class Caller implements CallOwner {
    */
   #request: HandleCall | undefined;
   #staleTimer: Timer | undefined;
+  #waitTimer: Timer | undefined;
   #isClosed = false;
 
   constructor(options: CallerOptions) {
@@ -154,6 +157,7 @@ export class Caller implements CallOwner {
     }
     this.#deadlines.add(call, call.totalMs, call.startedAt);
     if (signal !== undefined) this.#listen(call, signal);
+    this.#waitTimer ??= this.#platform.timers.after(secondLinkAfterMs, this.#waited);
     if (this.gate?.isInUse) this.gate.begin(call);
     else if (this.#engine.begin(call)) this.#dispatch.send(call, call.startedAt);
   };
@@ -190,6 +194,13 @@ export class Caller implements CallOwner {
       reject,
     });
   }
+
+  readonly #waited = (): void => {
+    this.#waitTimer = undefined;
+    if (this.#slots.count === 0) return;
+    this.#waitTimer = this.#platform.timers.after(secondLinkAfterMs, this.#waited);
+    this.#links.openSecond();
+  };
 
   readonly #deadlineMsOf = (functionName: string): number | undefined =>
     this.#table.functions.get(functionName)?.deadlineMs;
@@ -415,6 +426,7 @@ export class Caller implements CallOwner {
   close(): void {
     this.#isClosed = true;
     this.#staleTimer?.cancel();
+    this.#waitTimer?.cancel();
     for (const call of this.#engine.open()) {
       this.#engine.end(call);
       call.stopListening?.();

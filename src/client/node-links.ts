@@ -92,6 +92,19 @@ export class NodeLinks implements LinkOwner {
     this.hurry();
   }
 
+  /** Dials a second node if all links lead to one, which cannot report its own replacement if it stalls. */
+  openSecond(): void {
+    const { table, direct } = this.#options;
+    const open = [...this.#byAddress.values()].filter((link) => link.isReady || link.isPromising);
+    const [first] = open;
+    if (!direct || !first || open.some((link) => !link.isReady || link.node !== first.node)) return;
+    const idle = table
+      .members()
+      .flatMap(({ id, address }) => (id === first.node ? [] : (this.#byAddress.get(address) ?? [])))
+      .filter((link) => link.isIdle);
+    if (idle.length > 0) idle[randomBelow(this.platform.random, idle.length)]!.dial();
+  }
+
   /**
    * The link for a call to a partition, dialled if necessary: to its best owner that was not tried
    * yet, otherwise to any node, which forwards. `undefined` if no node can be reached now.

@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClientWorld } from "../../src/client/client.ts";
 import type { ClientEvent } from "../../src/client/presence.ts";
+import { crdt, defineFunction } from "../../src/entry/main.ts";
+import { createTestCluster } from "../../src/entry/testing.ts";
 import { limits } from "../../src/model/limits.ts";
 import { onDoubt } from "../../src/platform/browser/on-doubt.ts";
 import { FakeCluster } from "./fake-node.ts";
@@ -130,4 +132,19 @@ test("whoever leaves the loop of a client's events is forgotten", async () => {
   assert.throws(() => client.events(), { code: "overloaded" });
   await readers[0]?.return?.();
   client.events();
+});
+
+test("a call finds the next primary although the only node that its client knew has stalled", async () => {
+  const tally = defineFunction({
+    state: { sum: crdt.counter() },
+    handlers: { add: ({ state }) => (state.sum.add(1), state.sum.value) },
+  });
+  // A client begins with a random node, which is the key's primary for some of these seeds.
+  for (let seed = 1; seed <= 8; seed++) {
+    await using cluster = await createTestCluster({ functions: { tally }, partitions: 8, seed });
+    const one = cluster.client.get("tally", "a").with({ timeoutMs: 8_000 });
+    await one.add();
+    cluster.pause(cluster.primaryOf("tally", "a"));
+    assert.equal(await one.add(), 2);
+  }
 });
