@@ -27,6 +27,10 @@ export class ImportReport {
     if (header !== undefined) this.#reject(header);
   }
 
+  get laterCount(): number {
+    return this.#refusals.laterCount;
+  }
+
   get hasFailures(): boolean {
     return this.#refusals.failedCount > 0;
   }

@@ -42,9 +42,24 @@ export const run: RunVerb = async (invocation, terminal) => {
     );
   });
   report.tell(counts, terminal);
-  terminal.next([...(dryRun && !report.hasFailures ? wordsOf(given) : ["status"]), ...nodes]);
+  if (csv !== undefined) explainRows(csv, report.laterCount, terminal);
+  // The dry run has shown the warning that `--yes` confirms.
+  const asks = given.replace !== undefined && (csv?.missingFields.length ?? 0) > 0;
+  const real = wordsOf(asks ? { ...given, yes: true } : given);
+  terminal.next([...(dryRun && !report.hasFailures ? real : ["status"]), ...nodes]);
   return report.hasFailures ? exitCodes.failed : exitCodes.ok;
 };
+
+/** Says what follows from the things that CSV cannot express. */
+function explainRows({ defaultedFields }: CsvFile, laterCount: number, terminal: Terminal): void {
+  if (laterCount > 0)
+    terminal.comment("Rows have no time, so every key that exists counts as newer.");
+  if (defaultedFields.size === 0) return;
+  const names = [...defaultedFields].join(", ");
+  terminal.comment(
+    `In these fields, an empty cell stands for the initial value, not for null: ${names}.`,
+  );
+}
 
 /** Has a node check the stated versions, and fix them, so that a deploy cannot change their meaning. */
 async function versionsOf(flags: ImportFlags, cluster: Cluster): Promise<readonly string[]> {

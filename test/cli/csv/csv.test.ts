@@ -131,6 +131,12 @@ test("the command imports CSV, and says what is doubtful in it and in JSON lines
   assert.equal(readFileSync(rejects, "utf8"), "id;cents\nann;1\n");
   assert.equal(await node.get("account", "ann").cents(), 12.5);
   assert.match(await state(...csv, "--replace", "now"), /^2 .*no column: euros/s);
+  writeFileSync(file, "id,cents,tags\nann,,[]\n");
+  assert.match(await state(...csv), /every key that exists counts as newer/);
+  assert.match(
+    await state(...csv, "--replace", "now", "--dry-run"),
+    /not for null: cents.*Next: .*--yes --replace/s,
+  );
   const piped = await runCli(
     ["state", "import", "-", "--function", "account", "--node", node.address],
     { input: 'id,cents,tags\nbob,1.250,"{a,b}"\n' },

@@ -23,6 +23,8 @@ export interface CsvFile {
   readonly header: Header;
   /** The function's fields that no column fills. */
   readonly missingFields: readonly string[];
+  /** The fields that an empty cell has left at an initial value other than `null`, in the rows so far. */
+  readonly defaultedFields: ReadonlySet<string>;
   readonly batches: AsyncIterable<Batch>;
 }
 
@@ -56,19 +58,26 @@ export async function openCsv(
     for await (const records of batches)
       yield { records: records.filter(isData), bytesRead: file.bytesRead };
   }
+  const defaultedFields = new Set<string>();
   const convert = ({ records, bytesRead }: Rows, marks?: DecimalMarks): Batch => {
     const notations = columns.map((_, at) => ({
       null: flags.null,
       decimal,
       ...marks?.notationOf(at),
     }));
-    return { lines: records.map((record) => lineOf(record, columns, notations, flags)), bytesRead };
+    const lines = records.map((one) => lineOf(one, { columns, notations, flags }, defaultedFields));
+    return { lines, bytesRead };
   };
   const marks = new DecimalMarks(decimal === undefined ? columns : [], header);
   const missingFields = Object.keys(fields).filter(
     (name) => !columns.some(({ field }) => field?.name === name),
   );
-  return { header, missingFields, batches: converted(read(), marks, convert, tell) };
+  return {
+    header,
+    missingFields,
+    defaultedFields,
+    batches: converted(read(), marks, convert, tell),
+  };
 }
 
 interface Rows {
@@ -108,11 +117,16 @@ function noRoom({ message }: Error): never {
   );
 }
 
+interface Layout {
+  readonly columns: readonly Column[];
+  readonly notations: readonly Notation[];
+  readonly flags: CsvFlags;
+}
+
 function lineOf(
   { line, text, cells }: CsvRecord,
-  columns: readonly Column[],
-  notations: readonly Notation[],
-  flags: CsvFlags,
+  { columns, notations, flags }: Layout,
+  defaultedFields: Set<string>,
 ): ReadLine {
   const refused = (problem: string): ReadLine => ({ number: line, text, problem });
   if (cells.length !== columns.length)
@@ -138,6 +152,14 @@ function lineOf(
   // An empty state would delete the key, or not create it.
   if (Object.values(entry.state).every((value) => value === undefined))
     return refused("this row has a key but no value, and a key without state does not exist");
+  for (const { field } of columns)
+    if (
+      field &&
+      field.type !== "unknown" &&
+      field.name in entry.state &&
+      entry.state[field.name] === undefined
+    )
+      defaultedFields.add(field.name);
   return { number: line, text: JSON.stringify(entry), original: text };
 }
 
