@@ -529,8 +529,9 @@ class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof 
   }
 
   async #start(id: string, functions?: Functions): Promise<void> {
-    // If no node is running, there is nothing to join: without a disk, a new cluster is created.
-    const join = this.#cluster.running().map(({ identity }) => identity.id);
+    // If no node is running or starting, there is nothing to join: without a disk, a new cluster is created.
+    const lives = [...this.#cluster.lives.values()];
+    const join = lives.filter(({ state }) => state === "up").map((life) => life.id);
     const life = this.#cluster.start(id, { join, functions, hasDisk: this.#needsDisk(functions) });
     const isOver = (): boolean => life.state !== "up" || life.node?.isReady === true;
     await this.time.run({ condition: isOver, untilAt: this.time.now + startLimitMs });

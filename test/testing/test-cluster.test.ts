@@ -162,3 +162,12 @@ test("mistakes are told at once", async () => {
   }, /there is no node node-9/);
   await assert.rejects(cluster.restart("node-1"), /node-1 is running/);
 });
+
+test("nodes that restart together form one cluster", async () => {
+  await using cluster = await createTestCluster({ functions: { shop }, partitions: 8 });
+  const ids = cluster.nodes.map(({ id }) => id);
+  for (const id of ids) cluster.crash(id);
+  await Promise.all(ids.map((id) => cluster.restart(id)));
+  await cluster.node(ids[0]!).get("shop", "main").sell({ sku: "tea", quantity: 2 });
+  for (const id of ids) assert.equal(await cluster.node(id).get("shop", "main").sold("tea"), 2);
+});
