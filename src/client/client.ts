@@ -105,8 +105,8 @@ export interface Client<F> extends Searcher<F>, AsyncDisposable {
    */
   events(): AsyncIterableIterator<ClientEvent>;
   /**
-   * Closes all open documents and completes the calls that a store has held back, which may take
-   * 5 s. Then it closes the client: pending calls reject with `cancelled`, watches end.
+   * Closes all open documents and completes the calls that a store or the offline queue has held
+   * back, which may take 5 s. Then it closes the client: pending calls reject with `cancelled`, watches end.
    * Resolves when the connections are closed, after one second at most.
    */
   close(): Promise<void>;
@@ -466,6 +466,7 @@ export class Connection implements NodeLinksEvents {
     const error = new LatticeError("unauthenticated", why);
     this.#openFailed(error);
     if (this.links.isConnected) return;
+    this.presence.refused(why);
     this.#caller.denied(error);
     if (this.#settings.hasFixedToken) this.#watches.fail(error);
   }

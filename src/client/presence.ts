@@ -23,6 +23,11 @@ export interface ClientStatus {
    * Nodes of 0.4.0 do not tell it, so it is then the `sub` of the token, if that is a JWT.
    */
   readonly principal?: string;
+  /**
+   * Why the nodes refuse the client's login, while they do, as after a sign-out. If `auth` is a
+   * function or a cookie, the client keeps trying, and its watches wait.
+   */
+  readonly refusal?: string;
 }
 
 /**
@@ -30,7 +35,7 @@ export interface ClientStatus {
  * ignore unknown ones. `at` is the wall clock in milliseconds since the epoch.
  */
 export type ClientEvent =
-  /** No node has answered for a second. `message` gives the reason, as far as it is known. */
+  /** No node has answered for a second, or nodes have begun to refuse the login. `message` gives the reason, as far as it is known. */
   | { readonly type: "disconnected"; readonly at: number; readonly message: string }
   | { readonly type: "connected"; readonly at: number }
   /**
@@ -45,6 +50,7 @@ export class Presence {
   readonly #problem: () => string;
   readonly #readers = new Set<LatestValue<ClientEvent>>();
   #isConnected = false;
+  #refusal: string | undefined;
   #isClosed = false;
   #timer: Timer | undefined;
 
@@ -61,7 +67,13 @@ export class Presence {
 
   get status(): ClientStatus {
     const { principal } = this.#identity;
-    return { connected: this.#isConnected, ...(principal !== undefined && { principal }) };
+    const connected = this.#isConnected;
+    const refusal = connected ? undefined : this.#refusal;
+    return {
+      connected,
+      ...(principal !== undefined && { principal }),
+      ...(refusal !== undefined && { refusal }),
+    };
   }
 
   /**
@@ -86,7 +98,7 @@ export class Presence {
   update(hasNode: boolean): void {
     if (hasNode) {
       this.#timer?.cancel();
-      this.#timer = undefined;
+      this.#timer = this.#refusal = undefined;
       if (!this.#isConnected) this.#become({ type: "connected", at: this.#now() });
     } else if (this.#isConnected) {
       this.#timer ??= this.#platform.timers.after(offlineAfterMs, () => {
@@ -94,6 +106,13 @@ export class Presence {
         this.#become({ type: "disconnected", at: this.#now(), message: this.#problem() });
       });
     }
+  }
+
+  /** Notes that a node has refused the login while no link was open. */
+  refused(message: string): void {
+    const isNews = this.#refusal === undefined && !this.#isConnected;
+    this.#refusal = message;
+    if (isNews) this.#become({ type: "disconnected", at: this.#now(), message });
   }
 
   /** Tells readers of the new user, whose first link is about to open. */

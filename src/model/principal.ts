@@ -214,8 +214,10 @@ function checkGrant(grant: unknown): void {
 }
 
 function checkTexts(name: string, texts: unknown, otherForm = ""): void {
-  if ([texts].flat().every((text) => typeof text === "string")) return;
-  throw invalid(`${name} must be a string or a list of strings${otherForm}, got ${shown(texts)}`);
+  const wrong = [texts].flat().filter((text) => typeof text !== "string");
+  if (wrong.length === 0) return;
+  const got = `${Array.isArray(texts) ? "a list with " : ""}${shown(wrong[0])}`;
+  throw invalid(`${name} must be a string or a list of strings${otherForm}, got ${got}`);
 }
 
 function record(what: string, value: unknown): Readonly<Record<string, unknown>> {

@@ -21,6 +21,7 @@ import type { Guess } from "../stores/guess.ts";
 import { loading } from "../stores/guessed-value.ts";
 import type { LivePage } from "../stores/page-items.ts";
 import {
+  isAborted,
   pagesStore,
   remembering,
   watchStore,
@@ -155,7 +156,10 @@ function Offer<F>({ client, first }: Provided<F>): null {
  * `<Activity>` unsubscribes what it hides.
  */
 function useStable<S extends WatchStore<unknown>>(client: unknown, store: S): S {
-  return useMemo(() => remembering(store), [client, store.id]);
+  const kept = useMemo(() => ({ store: remembering(store) }), [client, store.id]);
+  // A new signal matters only once one of the two is aborted.
+  if (isAborted(kept.store) !== isAborted(store)) kept.store = remembering(store);
+  return kept.store;
 }
 
 function useWatchState<T>(

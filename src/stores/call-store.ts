@@ -1,6 +1,7 @@
 /** The store for calls with optimistic updates. */
 import type { Client } from "../client/client.ts";
 import { LatticeError } from "../model/error.ts";
+import { connectionStore } from "./connection-store.ts";
 import { changesOf, type Guess } from "./guess.ts";
 import { scopeOf } from "./scope.ts";
 import { Writable, type Store } from "./store.ts";
@@ -8,7 +9,7 @@ import { Writable, type Store } from "./store.ts";
 export interface CallState {
   /** Whether a call is waiting for its answer. */
   readonly isPending: boolean;
-  /** The last failure, until the next call begins. A failed call throws a `LatticeError`. */
+  /** The last failure, until the next call begins or the user changes. A failed call throws a `LatticeError`. */
   readonly error: (Error & Partial<LatticeError>) | undefined;
 }
 
@@ -40,9 +41,20 @@ export function callStoreOf<F>(
 ): CallStore<F> {
   const state = new Writable<CallState>({ isPending: false, error: undefined });
   let pendingCount = 0;
+  let stopFollowing: (() => void) | undefined;
   const count = (added: number, error?: unknown): void => {
     pendingCount += added;
+    if (error === undefined) stopFollowing?.();
     state.set({ isPending: pendingCount > 0, error: error as CallState["error"] });
+  };
+  /** Clears the error when the client gets another user, because it may quote the former's data. */
+  const followUser = (client: Client<F>): void => {
+    const user = client.status().principal;
+    stopFollowing?.();
+    if (user === undefined) return;
+    stopFollowing = connectionStore(client).subscribe(() => {
+      if ((client.status().principal ?? user) !== user) count(0);
+    });
   };
   return {
     get: state.get,
@@ -50,12 +62,17 @@ export function callStoreOf<F>(
     reset: () => count(0),
     call(send, optimistic) {
       count(1);
-      const result = withClient((client) =>
-        scopeOf(client).calls.run(() => send(client), changesOf(client, optimistic)),
-      );
+      let used: Client<F> | undefined;
+      const result = withClient((client) => {
+        used = client;
+        return scopeOf(client).calls.run(() => send(client), changesOf(client, optimistic));
+      });
       result.then(
         () => count(-1, state.get().error),
-        (error: unknown) => count(-1, error),
+        (error: unknown) => {
+          if (used) followUser(used);
+          count(-1, error);
+        },
       );
       return result;
     },

@@ -37,7 +37,12 @@ export class Calls implements Stream {
   /** Runs `send` at once, so that its calls take their place in the client's order. */
   async run<R>(send: () => PromiseLike<R>, changes: readonly Change[]): Promise<R> {
     if (changes.length === 0) return send();
-    const call: OptimisticCall = { changes, isAnswered: false, hasNoEffect: () => false };
+    const call: OptimisticCall = {
+      changes,
+      isAnswered: false,
+      hasFailed: false,
+      hasNoEffect: () => false,
+    };
     this.#open.set(call, this.#client.status().principal);
     this.#pauseIfNeeded();
     try {
@@ -51,6 +56,7 @@ export class Calls implements Stream {
       void Promise.all(confirmed).then(() => this.#open.delete(call));
       return result;
     } catch (error) {
+      call.hasFailed = true;
       this.#open.delete(call);
       for (const value of this.#values) value.undo(call);
       throw error;

@@ -60,9 +60,22 @@ export function changesOf<F>(client: Client<F>, optimistic?: (guess: Guess<F>) =
 export function valueId({ functionName, key, query, input }: WatchRequest): string {
   // The key of a search only selects a node, and depends on that order.
   const target = { functionName, key: query === searchOperation ? "" : key, query, input };
-  return JSON.stringify(target, (_name, part: unknown) =>
-    isPlainObject(part)
-      ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1)))
-      : part,
-  );
+  return JSON.stringify(target, function (this: Record<string, unknown>, name, part: unknown) {
+    if (isPlainObject(this[name]))
+      return Object.fromEntries(Object.entries(this[name]).sort(([a], [b]) => (a < b ? -1 : 1)));
+    return isJson(this[name]) ? part : `\0${textOf(this[name], part)}`;
+  });
+}
+
+/** Whether JSON tells this value from all others. */
+function isJson(value: unknown): boolean {
+  if (typeof value === "number") return Number.isFinite(value);
+  const isPrimitive = typeof value === "string" || typeof value === "boolean";
+  return isPrimitive || value === undefined || value === null || Array.isArray(value);
+}
+
+/** Describes bytes, or something that is no value, such as `NaN` or a date. */
+function textOf(value: unknown, asJson: unknown): string {
+  const text = typeof value === "object" ? JSON.stringify(asJson) : String(value);
+  return `${Object.prototype.toString.call(value)} ${text}`;
 }

@@ -23,6 +23,7 @@ const inspectAgainMs = 50;
 export interface OptimisticCall {
   readonly changes: readonly Change[];
   isAnswered: boolean;
+  hasFailed: boolean;
   hasNoEffect: Inspect;
 }
 
@@ -37,6 +38,12 @@ export interface Snapshot {
   readonly value?: unknown;
   readonly error?: LatticeError;
   readonly isLoadingMore?: boolean;
+}
+
+/** A snapshot without guesses, and the calls whose guesses go on top of it. */
+export interface Base {
+  readonly snapshot: Snapshot;
+  readonly calls: readonly OptimisticCall[];
 }
 
 export const loading: Snapshot = { status: "loading" };
@@ -94,10 +101,26 @@ export class GuessedValue {
     else if (this.#wait.isLagging) this.#options.stream.lags(this);
   }
 
-  /** Shows `snapshot` until the first value. It gets the guesses of later calls only. */
-  seed(snapshot: Snapshot): void {
+  get base(): Base {
+    const { number, snapshot } = this.#base;
+    const shown = [...this.#guesses].filter(([, { lastWithout }]) => lastWithout >= number);
+    return { snapshot, calls: shown.map(([call]) => call) };
+  }
+
+  /** Shows `snapshot` until the first value. It gets the guesses of `calls` and of later calls only. */
+  seed({ snapshot, calls }: Base): void {
     if (this.#base.snapshot !== loading) return;
-    for (const guess of this.#guesses.values()) guess.lastWithout = -1;
+    const open = new Map(this.#guesses);
+    this.#guesses.clear();
+    // A call that has ended well is part of the first value.
+    for (const call of calls.filter((one) => !one.hasFailed))
+      this.#guesses.set(
+        call,
+        open.get(call) ?? { changes: this.#changesOf(call), lastWithout: 0, firstWith: 1 },
+      );
+    for (const [call, guess] of open)
+      if (!this.#guesses.has(call))
+        this.#guesses.set(call, Object.assign(guess, { lastWithout: -1 }));
     this.#base = { number: 0, snapshot };
     if (this.#latest.number === 0) this.#latest = this.#base;
     this.#show();
@@ -110,7 +133,7 @@ export class GuessedValue {
 
   /** Shows the guess of a call, if it has one for this value. */
   add(call: OptimisticCall): void {
-    const changes = call.changes.filter(({ concerns }) => concerns(this.#options.request));
+    const changes = this.#changesOf(call);
     if (changes.length === 0) return;
     this.#guesses.set(call, { changes, lastWithout: this.#latest.number, firstWith: Infinity });
     this.#show();
@@ -132,6 +155,10 @@ export class GuessedValue {
     this.#isStopped = true;
     this.#guesses.clear();
     this.#endWait();
+  }
+
+  #changesOf(call: OptimisticCall): readonly Change[] {
+    return call.changes.filter(({ concerns }) => concerns(this.#options.request));
   }
 
   #inDoubt({ number }: Version): [OptimisticCall, Guess][] {

@@ -3,7 +3,7 @@ import { LatticeError } from "../model/error.ts";
 import type { Timer } from "../platform/platform.ts";
 import type { Calls } from "./calls.ts";
 import type { Bookmark, Feed, FeedListener } from "./feed.ts";
-import { GuessedValue, loading, type GuessedValueOptions, type Snapshot } from "./guessed-value.ts";
+import { GuessedValue, loading, type Base, type GuessedValueOptions } from "./guessed-value.ts";
 import { Writable } from "./store.ts";
 
 /** A watch that is still loading after this long shows an error, while it keeps trying. */
@@ -30,6 +30,10 @@ export class SharedWatch {
 
   get bookmark(): Bookmark | undefined {
     return this.#running?.feed.bookmark;
+  }
+
+  get base(): Base | undefined {
+    return this.#running?.value.base;
   }
 
   /** Starts the watch, unless it is running without an error. */
@@ -75,8 +79,8 @@ export class SharedWatch {
     timer.cancel();
   }
 
-  seed(snapshot: Snapshot): void {
-    this.#running?.value.seed(snapshot);
+  seed(base: Base): void {
+    this.#running?.value.seed(base);
   }
 
   loadMore(): void {

@@ -9,7 +9,7 @@ import { isError } from "../model/any-realm.ts";
 import type { LatticeError } from "../model/error.ts";
 import { WatchFeed, type Bookmark, type Feed, type FeedListener } from "./feed.ts";
 import { valueId } from "./guess.ts";
-import { loading, type Snapshot } from "./guessed-value.ts";
+import { loading, type Base, type Snapshot } from "./guessed-value.ts";
 import { checkPage, distinct, type LivePage } from "./page-items.ts";
 import { PagesFeed } from "./pages-feed.ts";
 import { scopeOf, type Scope } from "./scope.ts";
@@ -54,12 +54,14 @@ export interface PagesStore<P> extends WatchStore<PagesState<P>> {
 /** What a store showed when it lost its subscriber. */
 interface Memory {
   readonly principal: string | undefined;
-  readonly snapshot: Snapshot;
+  readonly shown: Snapshot;
+  readonly base: Base;
   readonly bookmark: Bookmark | undefined;
 }
 
 const skipped: Snapshot = { status: "skipped" };
 const rememberingStores = new WeakSet<object>();
+const signals = new WeakMap<object, AbortSignal>();
 const signalNumbers = new WeakMap<AbortSignal, number>();
 let signalCount = 0;
 
@@ -106,6 +108,11 @@ export function remembering<S extends WatchStore<unknown>>(store: S): S {
   return store;
 }
 
+/** Whether the `signal` of a store's watch was aborted. */
+export function isAborted(store: WatchStore<unknown>): boolean {
+  return signals.get(store)?.aborted === true;
+}
+
 function fixedStore<T>(snapshot: Snapshot): PagesStore<T> {
   const { get, subscribe } = new Writable(snapshot as PagesState<T>);
   const id = snapshot.error ? `error ${snapshot.error.message}` : snapshot.status;
@@ -142,26 +149,27 @@ function sharedStore<F, T>(
     id,
     get() {
       const state = watches.get(key)?.state.get() ?? loading;
-      return (state === loading ? (recall()?.snapshot ?? state) : state) as PagesState<T>;
+      return (state === loading ? (snapshotOf(recall()) ?? state) : state) as PagesState<T>;
     },
     retry: () => watches.get(key)?.start(),
-    seed: (value) => watches.get(key)?.seed({ ...loading, value }),
+    seed: (value) => watches.get(key)?.seed({ snapshot: { ...loading, value }, calls: [] }),
     loadMore: () => watches.get(key)?.loadMore(),
     subscribe(listener) {
       const watch =
         watches.get(key) ??
         new SharedWatch({ ...options, open, request, timers, calls, whyNoValue });
       watches.set(key, watch);
-      const { snapshot, bookmark } = recall() ?? {};
+      const { base, bookmark } = recall() ?? {};
       memory = undefined;
       if (!watch.state.isUsed) watch.start(bookmark);
-      if (snapshot) watch.seed(snapshot);
+      if (base) watch.seed(base);
       const unsubscribe = watch.state.subscribe(listener as (state: Snapshot) => void);
       return () => {
         unsubscribe();
-        const snapshot = watch.state.get();
-        if (rememberingStores.has(store) && snapshot.status === "live")
-          memory = { principal: client.status().principal, snapshot, bookmark: watch.bookmark };
+        const shown = watch.state.get();
+        const { base, bookmark } = watch;
+        if (rememberingStores.has(store) && shown.status === "live" && base)
+          memory = { principal: client.status().principal, shown, base, bookmark };
         // A component that takes another's place subscribes right afterward, and keeps the value.
         queueMicrotask(() => {
           if (watch.state.isUsed || watches.get(key) !== watch) return;
@@ -171,7 +179,13 @@ function sharedStore<F, T>(
       };
     },
   };
+  if (request.options.signal) signals.set(store, request.options.signal);
   return store;
+}
+
+/** Returns what a store shows until it has a subscriber again: never the guess of a failed call. */
+function snapshotOf(memory: Memory | undefined): Snapshot | undefined {
+  return memory?.base.calls.some((call) => call.hasFailed) ? memory.base.snapshot : memory?.shown;
 }
 
 /**

@@ -102,6 +102,16 @@ test(
   },
 );
 
+test("closing a connected client first sends its stored calls", chromium, async () => {
+  await using s = await stage();
+  const answers = await s.first.evaluate(async ({ log, client }) => {
+    const calls = Promise.all(["a", "b", "c", "d"].map((entry) => log.add(entry)));
+    await client.close();
+    return calls;
+  });
+  assert.deepEqual(answers, [1, 2, 3, 4]);
+});
+
 test(
   "the guesses of stored calls stay on top of others' changes while the calls are sent",
   chromium,

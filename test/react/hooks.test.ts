@@ -235,6 +235,50 @@ test("<Activity> gives a list its value and pages back, and then their changes",
   assert.deepEqual(rows(), ["live abcdef", "live vwxyzabcdef"]);
 });
 
+test("<Activity> brings back the guesses of open calls, but not those of failed ones", async (t) => {
+  const { cluster, client, view, call, texts } = await editor(t);
+  void call({ text: "a", delayMs: 300, fails: true });
+  void call({ text: "b", delayMs: 3_000 });
+  await cluster.advance(100);
+  view.render(client, "hidden");
+  await cluster.advance(1_000);
+  view.renders.length = 0;
+  view.render(client, "visible");
+  await cluster.advance(100);
+  assert.equal(view.now().text, "B");
+  await cluster.advance(5_000);
+  assert.deepEqual(texts().filter(Boolean), ["B", "b"]);
+});
+
+test("a watch goes on when its aborted signal is replaced", async (t) => {
+  const { cluster, client, mount, useWatch } = await stage(t);
+  let abort = new AbortController();
+  const view = mount(() =>
+    useWatch((c) => c.get("log", "a").with({ signal: abort.signal }).watch("read")),
+  );
+  await cluster.advance(100);
+  abort.abort();
+  abort = new AbortController();
+  view.render(client);
+  await cluster.advance(100);
+  assert.equal(view.now().status, "live");
+  abort.abort();
+  await cluster.advance(100);
+  assert.equal(view.now().error?.code, "cancelled");
+});
+
+test("inputs that JSON would confuse do not share a watch", async (t) => {
+  const { cluster, client, mount, useWatch } = await stage(t);
+  let a: number | null = NaN;
+  const view = mount(() => useWatch((c) => c.get("log", "a").watch("read", { a: a!, b: 0 })));
+  await cluster.advance(100);
+  assert.equal(view.now().status, "error");
+  a = null;
+  view.render(client);
+  await cluster.advance(100);
+  assert.equal(view.now().status, "live");
+});
+
 test("a call gives up when the provider gets no client", async (t) => {
   const { mount, useCall, client } = await stage(t);
   const view = mount(() => useCall((c) => c.get("log", "a").append("x")), { hasClient: false });

@@ -73,3 +73,34 @@ test("what <Activity> has hidden is not shown to the next user", async (t) => {
   view.render(client, "visible");
   assert.deepEqual([view.now().status, view.now().value], ["loading", undefined]);
 });
+
+test("a call's error is not shown to the next user", async (t) => {
+  const { mount, useCall, cluster, client, becomeBob } = await signedIn(t);
+  const view = mount(() =>
+    useCall((client) => client.get("writer", "a").write({ text: "", fails: true })),
+  );
+  view.render(client);
+  void view.now().call();
+  await cluster.advance(100);
+  assert.equal(view.now().error?.code, "invalid_argument");
+  becomeBob();
+  await cluster.advance(2_000);
+  assert.equal(view.now().error, undefined);
+});
+
+test("the connection tells a refused login from an outage, until the login works again", async (t) => {
+  const all = await stage(t, 19, ({ token = "" }) => (token ? { id: token } : undefined));
+  const { cluster } = all;
+  let token = "ann";
+  const client = await cluster.connect({ auth: () => token, direct: false });
+  const view = all.mount(all.useConnection);
+  view.render(client);
+  token = "";
+  for (const { id } of cluster.nodes) cluster.network.reset("client-2", id);
+  await cluster.advance(5_000);
+  assert.equal(view.now().connected, false);
+  assert.ok(view.now().refusal);
+  token = "ann";
+  await cluster.advance(60_000);
+  assert.deepEqual(view.now(), { connected: true, principal: "ann" });
+});

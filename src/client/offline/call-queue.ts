@@ -58,6 +58,8 @@ export const resendMsMax = 9 * 60 * 1_000;
 /** A stored call fails after being refused for this long, because it blocks all later calls. */
 export const refusedMsMax = 60_000;
 const lookMs = 250;
+const closeMsMax = 5_000;
+const closeLookMs = 20;
 /**
  * The errors that count towards `refusedMsMax`, the time after which a repeatedly refused call
  * fails. `unavailable` does not count, because stored calls wait out a missing majority just like a
@@ -134,7 +136,12 @@ export class CallQueue {
     if (isOver || this.#end.signal.aborted) this.#attempt.end.abort();
   }
 
+  /** Stops sending. While a node is connected, the calls of this tab first get some time to finish. */
   async close(): Promise<void> {
+    const { platform, links } = this.#sender;
+    const untilAt = platform.clock.now() + closeMsMax;
+    while (this.#waiting.size > 0 && links.isConnected && platform.clock.now() < untilAt)
+      await pause(platform.timers, closeLookMs);
     this.#end.abort();
     this.checkAttempt();
     await this.#running;
