@@ -16,7 +16,7 @@ import { chainFrom } from "./call-chain.ts";
 import { isInternalName } from "../registry/internal-name.ts";
 import { resultOf } from "../turns/plain-result.ts";
 import type { AskRequest } from "../turns/ports.ts";
-import { isUnattended } from "../turns/turn-request.ts";
+import { isUnattended, isWatched } from "../turns/turn-request.ts";
 import type { Turn } from "../turns/turn.ts";
 import { TurnPromise } from "./turn-promise.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
@@ -55,6 +55,7 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
         reject(passOnFailure(turn, end.error));
         return;
       }
+      if (end.degraded === true && isWatched(turn.request)) turn.noteDegradedRead();
       turn.resume(() => {
         turn.countRead(-1);
         try {

@@ -133,7 +133,12 @@ export interface Ask {
 
 export type AskEnd =
   /** The result is `taken`, if that is defined. Otherwise it is encoded, or empty for `undefined`. */
-  | { readonly type: "ok"; readonly value: Uint8Array; readonly taken?: Value | undefined }
+  | {
+      readonly type: "ok";
+      readonly value: Uint8Array;
+      readonly taken?: Value | undefined;
+      readonly degraded?: boolean;
+    }
   | { readonly type: "failed"; readonly error: LatticeError };
 
 export interface AskRequest {

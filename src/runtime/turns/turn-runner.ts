@@ -418,7 +418,7 @@ export class TurnRunner {
           value,
           copies,
           synced,
-          degraded,
+          degraded: degraded || turn.hasDegradedRead,
           fromDedupe,
           seen: seenBy(turn, this.#services),
         });

@@ -516,6 +516,15 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return this.#extras?.missedRead;
   }
 
+  noteDegradedRead(): void {
+    this.#open().hasDegradedRead = true;
+  }
+
+  /** Whether a watched query has read a key that was served without a majority. */
+  get hasDegradedRead(): boolean {
+    return this.#extras?.hasDegradedRead === true;
+  }
+
   isRefusal(error: unknown): error is LatticeError {
     return error !== undefined && error === this.#extras?.refusal;
   }
@@ -556,6 +565,7 @@ class TurnExtras {
   hadPrelude = false;
   readCount = 0;
   missedRead: LatticeError | undefined = undefined;
+  hasDegradedRead = false;
   joined: Turn[] | undefined = undefined;
   relayed: Relayed | undefined = undefined;
   seen: readonly SeenPosition[] | undefined = undefined;

@@ -1,6 +1,8 @@
 /** Watched queries that follow the keys which they read on other nodes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Connection } from "../../../src/client/client.ts";
+import { storeControls } from "../../../src/client/store-controls.ts";
 import type { Client, ConnectOptions } from "../../../src/entry/client.ts";
 import { crdt, defineFunction, type LatticeError } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
@@ -244,6 +246,11 @@ test("a watch shows degraded writes on its side of a split, and the others after
   await set("x", "here");
   await set("y", "there", "b");
   await joined.shows("here,");
+  // Event streams over HTTP show this flag.
+  const connection = (client as unknown as { [storeControls]: Connection })[storeControls];
+  const { request } = client.get("view", "v").watch("joined", ["x", "y"]);
+  const full = connection.watch({ ...request, saysDegraded: true });
+  assert.deepEqual(await follow(full).next(), { value: "here,", degraded: true });
   cluster.network.healAll();
   await joined.shows("here,there");
 });

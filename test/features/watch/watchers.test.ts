@@ -556,3 +556,17 @@ test("a sync is answered behind the result of a run that saw all changes, once t
   watchers.drained(1);
   assert.deepEqual(flush(), ["snapshot", "synced"]);
 });
+
+test("a sync is not confirmed behind a result that was read without a majority", () => {
+  const { watchers } = node();
+  watchers.subscribe(request(1, 1, { target: target({ field: "total", query: true }) }));
+  const selection = watchers.selectionAt(1, 1)!;
+  watchers.acknowledge(1, { type: "synced", id: 1, round: 1, isCurrent: true }, selection);
+  watchers.flush(0);
+  watchers.answered(selection, { type: "value", reading: { value: 1, degraded: true } }, 0);
+  assert.deepEqual(watchers.flush(0).at(-1), {
+    type: "send",
+    link: 1,
+    message: { type: "synced", id: 1, round: 1, isCurrent: false },
+  });
+});

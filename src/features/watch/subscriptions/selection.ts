@@ -110,6 +110,11 @@ export class Selection {
     return this.#version;
   }
 
+  /** Whether the current value was read without a majority. */
+  get isDegraded(): boolean {
+    return this.#degraded;
+  }
+
   /** The earliest time at which the value may next be computed or sent. */
   get notBeforeAt(): number {
     return this.hasUrgentWatcher ? this.retryAt : Math.max(this.retryAt, this.nextUpdateAt);

@@ -401,7 +401,11 @@ export class Watchers {
         watcher.version = selection.version;
         if (!isEarly) selection.nextUpdateAt = now + selection.target.minIntervalMs;
       }
-      if (synced !== undefined) effects.push({ type: "send", link, message: synced });
+      if (synced !== undefined) {
+        // A key that the query reads may have lost its majority since the node caught up.
+        const isCurrent = synced.isCurrent && !selection.isDegraded;
+        effects.push({ type: "send", link, message: { ...synced, isCurrent } });
+      }
       watcher.synced = undefined;
     }
   }
