@@ -9,6 +9,7 @@ import { bucketBench } from "./bucket/bench.ts";
 import { cartsBench } from "./carts/bench.ts";
 import { coldKeysBench } from "./cold-keys/bench.ts";
 import { copiesBench } from "./copies-bench.ts";
+import { flightsBench } from "./flights-bench.ts";
 import { flowBench } from "./flow-bench.ts";
 import { idleBench } from "./idle/bench.ts";
 import { liveListsBench } from "./live-lists/bench.ts";
@@ -153,6 +154,7 @@ export const clusterBenches: readonly ClusterBench[] = [
   onDisk,
   durableSteps,
   flowBench,
+  flightsBench,
   overloadBench,
   copiesBench(),
   {

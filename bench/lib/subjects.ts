@@ -9,6 +9,8 @@ const tasks = () => import("../cluster/tasks.ts");
 const copies = async (options: Copies) => (await import("../cluster/copies.ts")).copies(options);
 const stream = () => import("../cluster/stream.ts");
 const transfers = () => import("../cluster/transfers.ts");
+const flights = async (nodeCount: number) =>
+  (await import("../cluster/flights.ts")).flights(nodeCount);
 const flow = () => import("../cluster/flow.ts");
 const busy = async () => (await import("../cluster/busy.ts")).busy;
 const sites = () => import("../cluster/realworld/sites.ts");
@@ -48,6 +50,10 @@ const subjects = {
   "latticework-replicated-stream": [3, async () => (await stream()).streaming(3)],
   "latticework-bank-by-transact": [3, async () => (await transfers()).bank("transact")],
   "latticework-bank-by-send": [3, async () => (await transfers()).bank("send")],
+  "flights-on-one": [1, () => flights(1)],
+  "flights-on-three": [3, () => flights(3)],
+  // These nodes are replaced before each pass.
+  "flights-on-three-new": [3, () => flights(3)],
   "latticework-in-process": [0, async () => (await product()).inOneProcess],
   "latticework-by-undici": [1, async () => (await product()).byUndici],
   "one-logged": [1, async () => (await product()).oneLogged],
@@ -101,6 +107,7 @@ const subjects = {
   "redis-replicated": [3, async () => (await redis()).redisReplicated],
   "redis-durable": [3, async () => (await redis()).redisDurable],
   "redis-bank": [3, async () => (await redis()).redisBank],
+  "flights-on-redis": [3, async () => (await redis()).redisFlights],
   "redis-read": [1, async () => (await redis()).redisRead],
   "redis-get-set": [1, async () => (await redis()).redisGetSet],
   "redis-compare-and-set": [1, async () => (await redis()).redisCompareAndSet],

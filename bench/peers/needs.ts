@@ -14,6 +14,7 @@ const needs: Partial<Record<SubjectName, readonly Need[]>> = {
   "redis-replicated": redis,
   "redis-durable": redis,
   "redis-bank": redis,
+  "flights-on-redis": redis,
   "redis-read": redis,
   "redis-get-set": redis,
   "redis-compare-and-set": redis,

@@ -7,7 +7,8 @@ export interface Redis {
   /** Resolves with the number of replicas that have all earlier changes of this connection. */
   wait(replicas: number, timeoutMs: number): Promise<number>;
   function(...words: string[]): Promise<unknown>;
-  fcall(name: string, keyCount: number, ...keys: string[]): Promise<unknown>;
+  fcall(name: string, keyCount: number, ...keysAndArguments: string[]): Promise<unknown>;
+  hget(key: string, field: string): Promise<string | null>;
   get(key: string): Promise<string | null>;
   set(key: string, value: string | number): Promise<unknown>;
   watch(key: string): Promise<unknown>;

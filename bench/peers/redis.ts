@@ -4,6 +4,7 @@
  */
 import { createServer } from "node:http";
 import { profile, type Profile } from "../cluster/functions.ts";
+import { flying } from "../lib/flights.ts";
 import { keyCount, keyOf } from "../lib/load.ts";
 import type { Caller, Subject } from "../lib/subject.ts";
 import { openingBalance, transferring } from "../lib/transfers.ts";
@@ -98,26 +99,64 @@ redis.register_function("transfer", function(keys)
   return redis.call("INCR", keys[2])
 end)`;
 
-/** A function and `WAIT 1` on a primary with two replicas, over 16 connections. */
+/** A function and `WAIT 1` on a primary with two replicas. */
 export const redisBank: Subject = {
   ...redisReplicated,
   async connect([address = ""]) {
-    const clients = Array.from({ length: 16 }, () => openRedis(address));
-    await clients[0]!.function("LOAD", "REPLACE", transferCode);
-    let next = 0;
+    const { client, run } = await functionCaller(address, transferCode);
     return transferring({
-      async transfer(from, to) {
-        const client = clients[next++ % clients.length]!;
-        const [, replicas] = await Promise.all([
-          client.fcall("transfer", 2, from, to),
-          client.wait(1, 0),
-        ]);
-        if (replicas < 1) throw new Error("no replica has the change");
-      },
-      gainOf: async (key) => Number(await clients[0]!.get(key)),
+      transfer: (from, to) => run("transfer", 2, from, to),
+      gainOf: async (key) => Number(await client.get(key)),
     });
   },
 };
+
+/** Keeps the figures that the example's airports and routes keep. */
+const flightCode = `#!lua name=flights
+redis.register_function("fly", function(keys, args)
+  local origin, destination, route = keys[1], keys[2], keys[3]
+  local delay, distance, flight = tonumber(args[1]), args[2], args[3]
+  redis.call("HINCRBY", origin, "departures", 1)
+  redis.call("HINCRBY", origin, "delay", delay)
+  redis.call("ZADD", "worst delays", "GT", delay, origin)
+  redis.call("HINCRBY", origin .. " destinations", destination, 1)
+  redis.call("SADD", origin .. " reached", destination)
+  redis.call("HINCRBY", destination, "arrivals", 1)
+  redis.call("HINCRBY", route, "flights", 1)
+  redis.call("ZADD", "distances", "GT", distance, route)
+  redis.call("HINCRBY", route .. " delays", math.max(-1, math.min(8, math.floor(delay / 15))), 1)
+  redis.call("ZADD", route .. " latest", 0, flight)
+  return redis.call("ZREMRANGEBYRANK", route .. " latest", 0, -11)
+end)`;
+
+/** One function for each flight and `WAIT 1`, on a primary with two replicas. */
+export const redisFlights: Subject = {
+  ...redisReplicated,
+  async connect([address = ""]) {
+    const { client, run } = await functionCaller(address, flightCode);
+    return flying({
+      fly({ number, date, delay, distance, origin, destination }) {
+        const keys = [origin, destination, `${origin}-${destination}`];
+        const flight = JSON.stringify([date, number, delay]);
+        return run("fly", keys.length, ...keys, String(delay), String(distance), flight);
+      },
+      arrivalsAt: async (airport) => Number(await client.hget(airport, "arrivals")),
+    });
+  },
+};
+
+/** Loads a library. `run` calls one of its functions over 16 connections, and waits for a replica. */
+async function functionCaller(address: string, code: string) {
+  const clients = Array.from({ length: 16 }, () => openRedis(address));
+  await clients[0]!.function("LOAD", "REPLACE", code);
+  let next = 0;
+  const run = async (...call: Parameters<Redis["fcall"]>): Promise<void> => {
+    const client = clients[next++ % clients.length]!;
+    const [, replicas] = await Promise.all([client.fcall(...call), client.wait(1, 0)]);
+    if (replicas < 1) throw new Error("no replica has the change");
+  };
+  return { client: clients[0]!, run };
+}
 
 function waitingCaller(address: string, count: number): Caller {
   const clients = Array.from({ length: count }, () => openRedis(address));

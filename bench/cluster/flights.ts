@@ -1,0 +1,33 @@
+/** The flights example, unchanged: each flight is one call and two sends. */
+import { setTimeout as pause } from "node:timers/promises";
+import { functions, type Functions } from "../../examples/flights/functions.ts";
+import { connect } from "../../src/entry/client.ts";
+import { startNode, type NodeStatus } from "../../src/entry/node.ts";
+import { flying } from "../lib/flights.ts";
+import type { Subject } from "../lib/subject.ts";
+import { settled } from "./latticework.ts";
+
+const lookMs = 20;
+
+export function flights(nodeCount: number): Subject {
+  let node: { status(): NodeStatus };
+  return {
+    async serve(join) {
+      const started = await startNode({ functions, listen: { port: 0 }, join, logger: "silent" });
+      if (join.length === nodeCount - 1) await settled(started, nodeCount);
+      node = started;
+      return started.address;
+    },
+    async finish() {
+      while (node.status().outboxDepth > 0) await pause(lookMs);
+    },
+    async connect(nodes) {
+      const client = await connect<Functions>({ nodes });
+      const caller = await flying({
+        fly: (flight) => client.get("airport", flight.origin).depart(flight),
+        arrivalsAt: async (airport) => (await client.get("airport", airport).summary()).arrivals,
+      });
+      return { ...caller, close: () => client.close() };
+    },
+  };
+}
