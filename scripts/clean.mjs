@@ -5,8 +5,8 @@ import path from "node:path";
 const [dist, src] = ["dist", "src"].map((name) => path.join(import.meta.dirname, "..", name));
 
 for (const file of existsSync(dist) ? readdirSync(dist, { recursive: true }) : []) {
-  // Vite empties the console's folder whenever it builds.
-  if (file.split(path.sep)[0] === "console") continue;
-  if (existsSync(path.join(src, file.replace(/\.(js|d\.ts)$/, ".ts")))) continue;
+  // Every build cleans these folders.
+  if (["console", "chunks"].includes(file.split(path.sep)[0])) continue;
+  if (existsSync(path.join(src, file.replace(/\.(js|js\.map|d\.ts)$/, ".ts")))) continue;
   rmSync(path.join(dist, file), { recursive: true, force: true });
 }

@@ -1,4 +1,4 @@
-/** True when `dist/` is missing or older than a source; false: it is what `tsc -p src` would make. */
+/** True when `dist/` is missing or older than a source; false: it is what `npm run build` would make. */
 export function needsBuild(root: string): boolean;
 
 /** True when `docs/api/` or `llms.txt` is missing or older than a source. */

@@ -34,7 +34,8 @@ function holdsAll(present, wanted) {
  */
 export function needsBuild(root) {
   if (!fs.existsSync(path.join(root, "dist", "entry", "main.js"))) return true;
-  return isStale(buildStamp(root), root, ["tsconfig.json", "src", "scripts/config/vite.config.js"]);
+  const tools = ["scripts/bundle.mjs", "scripts/config/vite.config.js"];
+  return isStale(buildStamp(root), root, ["tsconfig.json", "src"].concat(tools));
 }
 
 /** True when the API reference or `llms.txt`, which is written last, is missing or out of date. */

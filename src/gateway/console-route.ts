@@ -13,6 +13,7 @@ import type { HttpAnswer, HttpRequest } from "../transport/http.ts";
 import type { Visitor } from "../views/views.ts";
 import { principalOf } from "./authorization.ts";
 import { checkMethod, type RoutedRequest } from "./router.ts";
+import { ownFolder } from "../platform/own-folder.ts";
 
 // The console's script. Its name is unlikely to match a file of an application that bundles this
 // package.
@@ -115,10 +116,8 @@ async function visitorOf(access: Access, http: HttpRequest): Promise<Visitor> {
  * @throws LatticeError `failed_precondition` if it is missing
  */
 function builtFile(name: string): URL {
-  // Undefined in bundles that are written as CommonJS.
-  const own = import.meta.url as string | undefined;
   // This relative path works from both `src` and `dist`.
-  const file = own === undefined ? undefined : new URL(`../../dist/console/${name}`, own);
+  const file = ownFolder === undefined ? undefined : new URL(`../dist/console/${name}`, ownFolder);
   if (file !== undefined && existsSync(file)) return file;
   throw new LatticeError(
     "failed_precondition",

@@ -3,9 +3,9 @@
  * `dist/`. What `npm test` has just built there may be taken, but for what is left of files whose
  * source is gone.
  */
-import { cpSync } from "node:fs";
+import { cpSync, existsSync } from "node:fs";
 import path from "node:path";
-import { repositoryRoot, sourceFiles } from "../../scripts/checks/source-files.ts";
+import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { needsBuild, needsDocs } from "../../scripts/launch/staleness.mjs";
 import { runNode, runNpm } from "../support/run-command.ts";
 
@@ -32,6 +32,7 @@ export async function pack(folder: string, anew: boolean): Promise<Tarball> {
   const outDir = path.join(folder, "dist");
   if (anew || needsBuild(repositoryRoot)) {
     await runNode([compiler, "-p", "src", "--outDir", outDir], { cwd: repositoryRoot });
+    await runNode(["scripts/bundle.mjs", outDir], { cwd: repositoryRoot });
     const args = ["--config", "scripts/config/vite.config.js", "--outDir", `${outDir}/console`];
     await runNode([vite, "build", ...args], { cwd: repositoryRoot });
   } else copyBuild(outDir);
@@ -42,16 +43,11 @@ export async function pack(folder: string, anew: boolean): Promise<Tarball> {
   return { name: packed.filename, files };
 }
 
-/** Each file of `dist/` that has a source. */
+/** Copies `dist/`, but no declarations whose source is gone. */
 function copyBuild(outDir: string): void {
-  cpSync(path.join(repositoryRoot, "dist/console"), path.join(outDir, "console"), {
-    recursive: true,
-  });
-  for (const source of sourceFiles(repositoryRoot, [".ts"])) {
-    if (!source.startsWith("src/") || source.startsWith("src/console/")) continue;
-    const name = source.slice("src/".length, -".ts".length);
-    for (const end of [".js", ".d.ts"]) {
-      cpSync(path.join(repositoryRoot, "dist", name + end), path.join(outDir, name + end));
-    }
-  }
+  const [dist, src] = ["dist", "src"].map((name) => path.join(repositoryRoot, name));
+  const filter = (file: string): boolean =>
+    !file.endsWith(".d.ts") ||
+    existsSync(path.join(src!, path.relative(dist!, file).replace(/\.d\.ts$/, ".ts")));
+  cpSync(dist!, outDir, { recursive: true, filter });
 }

@@ -2,12 +2,18 @@
  * Formats a log entry for people: one line, followed by the stack traces of the entry and of any
  * errors in it.
  */
+import { fileURLToPath } from "node:url";
 import { isRecord } from "../../definition/checks/options.ts";
 import { printable } from "../../views/wording.ts";
+import { packageFolder } from "../own-package.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
-const ownFolder = new URL("../..", import.meta.url).href;
+/** Our frames name `dist`, or with source maps `src`, by URL or by path. */
+const ownFolders = ["dist/", "src/"]
+  .map((name) => new URL(name, packageFolder))
+  .flatMap((url) => [url.href, fileURLToPath(url)]);
+const isOwnFrame = (line: string): boolean => ownFolders.some((folder) => line.includes(folder));
 const frameOfNode = /[( ]node:|\(<anonymous>\)$/;
 
 /**
@@ -52,7 +58,7 @@ function errorLines(
  */
 function framesOf(stack: string): readonly string[] {
   const frames = stack.split("\n").filter((line) => /^\s+at /.test(line));
-  const others = frames.filter((line) => !line.includes(ownFolder) && !frameOfNode.test(line));
+  const others = frames.filter((line) => !isOwnFrame(line) && !frameOfNode.test(line));
   const users = others.slice(0, others.findLastIndex((line) => !line.includes("node_modules")) + 1);
   return users.length > 0 ? users : frames;
 }

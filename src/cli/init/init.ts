@@ -5,7 +5,7 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { quoted } from "../../views/wording.ts";
 import { exitCodes } from "../exit-codes.ts";
-import { ownPackage } from "../own-package.ts";
+import { ownPackage, packageFolder } from "../own-package.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
 import { reactTemplate } from "./react-template.ts";
@@ -112,7 +112,7 @@ function install(folder: string): Promise<boolean> {
   });
 }
 
-const root = fileURLToPath(new URL("../../..", import.meta.url));
+const root = fileURLToPath(packageFolder);
 const fromRegistry = /\/-\/[^/]+\.tgz$/;
 
 interface InstalledPackages {

@@ -1,8 +1,9 @@
 /** `init --template react`: the tracker in `examples`, as a project of its own. */
 import { readdirSync, readFileSync } from "node:fs";
+import { packageFolder } from "../own-package.ts";
 import { typescriptFile, type Template } from "./template.ts";
 
-const source = new URL("../../../examples/tracker/", import.meta.url);
+const source = new URL("examples/tracker/", packageFolder);
 
 export function reactTemplate(): Template {
   const names = ["", "server/", "page/"].flatMap((folder) =>

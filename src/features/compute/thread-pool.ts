@@ -13,6 +13,7 @@ import type { Compute, ComputeRun } from "../../platform/compute.ts";
 import type { Logger } from "../../platform/platform.ts";
 import { processorCount } from "../../platform/node/processors.ts";
 import { resultOf, type ModuleEnd, type ModuleRun, runModule } from "./run-module.ts";
+import { ownFolder, runsSources } from "../../platform/own-folder.ts";
 
 /** The maximum number of computations that may wait for a thread. */
 export const computeQueueMax = 256;
@@ -123,15 +124,13 @@ export class ThreadPool implements Compute {
 type Pool = Piscina<ModuleRun, ModuleEnd>;
 
 /**
- * Returns the URL of `run-module`, the sibling file that worker threads load.
+ * Returns the URL of `run-module`, the file that worker threads load.
  * @throws LatticeError `failed_precondition` if this package is bundled, so that the file is
  *   missing
  */
 function runModuleFile(): string {
-  // Undefined in bundles that are written as CommonJS.
-  const own = import.meta.url as string | undefined;
-  if (own !== undefined) {
-    const file = new URL(own.endsWith(".ts") ? "run-module.ts" : "run-module.js", own);
+  if (ownFolder !== undefined) {
+    const file = new URL(`features/compute/run-module.${runsSources ? "ts" : "js"}`, ownFolder);
     if (existsSync(file)) return file.href;
   }
   throw new LatticeError(

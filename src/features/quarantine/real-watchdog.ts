@@ -10,6 +10,7 @@ import type { Logger } from "../../platform/platform.ts";
 import type { QuarantineFile } from "./quarantine.ts";
 import type { WatchdogMode } from "./stall.ts";
 import type { WatchdogWorld } from "./watchdog-hooks.ts";
+import { ownFolder, runsSources } from "../../platform/own-folder.ts";
 
 /** Creates the watchdog's stall monitor, allocation meter and file, without starting anything. */
 export function realWatchdog(
@@ -24,12 +25,10 @@ export function realWatchdog(
 }
 
 function taskUrl(logger: Logger): string | undefined {
-  // Undefined in bundles that are written as CommonJS.
-  const own = import.meta.url as string | undefined;
   // The thread has no loader for the sources of this repository.
-  if (own?.endsWith("/real-watchdog.ts") === true) return undefined;
-  const url = own === undefined ? undefined : new URL("warning-task.js", own);
-  if (url !== undefined && existsSync(url)) return url.href;
+  if (runsSources) return undefined;
+  const url = ownFolder && new URL("features/quarantine/warning-task.js", ownFolder);
+  if (url && existsSync(url)) return url.href;
   logger.info(
     "the watchdog cannot warn other nodes from a bundle: leave the package out of the bundle " +
       "(esbuild: --external:latticework) and install it next to it",

@@ -1,9 +1,8 @@
 /** Trims a stack trace to the frames that show where user code blocks the event loop. */
+import { ownFolder } from "../../platform/own-folder.ts";
 
 const framesMax = 10;
 const frameLengthMax = 300;
-/** The folder of Latticework's own code; unknown in a bundle that is written as CommonJS. */
-const ownFolder = /^.*\/(?=features\/quarantine\/[^/]*$)/.exec(import.meta.url)?.[0];
 
 /** The libraries that Latticework itself calls or loads during a turn. */
 const ownLibraries =
