@@ -28,6 +28,7 @@ import { until } from "./cluster/until.ts";
 import { consoleAddress } from "../src/cli/console-address.ts";
 import { defaultPartitionCount, isPartitionCount } from "../src/ring/partition.ts";
 import { bundle } from "./programs/bundle.ts";
+import { youngGenerationFlags } from "../src/platform/node/heap-limit.ts";
 
 const usage = `Usage: npm start [-- options]
 
@@ -220,11 +221,12 @@ async function startNext(
   const first = nodes[0];
   const join = first === undefined ? [] : ["--join", first.address];
   const folder = dataDir && path.resolve(dataDir, `node-${nodes.length + 1}`);
-  const node = await NodeProcess.start([
+  const args = [
     ...["--port", port, "--functions", functionsFile, "--cluster", "flights"],
     ...["--partitions", String(partitions), ...join],
     ...(folder === undefined ? [] : ["--data-dir", folder, "--durable"]),
-  ]);
+  ];
+  const node = await NodeProcess.start(args, { flags: youngGenerationFlags() });
   console.log(`  ● ${node.address}  pid ${node.pid}`);
   return node;
 }

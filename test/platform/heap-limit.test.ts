@@ -1,7 +1,7 @@
 /** The size of the old generation, from what V8 says under various flags. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { oldSpaceMax } from "../../src/platform/node/heap-limit.ts";
+import { oldSpaceMax, youngGenerationFlags } from "../../src/platform/node/heap-limit.ts";
 
 const mebibyte = 1024 * 1024;
 
@@ -35,4 +35,16 @@ test("the young generation is no room for state, whatever version and flags make
 test("a small container, whose young generation is small too, keeps most of its heap", () => {
   const old = oldMebibytes(24, "", 256 + 3 * 8);
   assert.ok(old > 230 && old <= 256, String(old));
+});
+
+test("a child node gets a larger young generation only where it has room and no setting", () => {
+  const roomy = { heapMax: 4144 * mebibyte, flags: "", nodeVersion: 20, memory: 16384 * mebibyte };
+  assert.deepEqual(youngGenerationFlags(roomy), ["--max-semi-space-size=64"]);
+  for (const change of [
+    { nodeVersion: 24 },
+    { flags: "--max_semi_space_size=8" },
+    { flags: "--max-old-space-size=512", heapMax: 560 * mebibyte },
+    { memory: 1024 * mebibyte },
+  ])
+    assert.deepEqual(youngGenerationFlags({ ...roomy, ...change }), []);
 });
