@@ -1,15 +1,17 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import fc from "fast-check";
+import { concatBytes } from "../../src/codec/concat-bytes.ts";
 import type { Block } from "../../src/model/paged-image.ts";
 import type { Value } from "../../src/model/value.ts";
-import { entriesOf } from "../../src/state/crdt/cell-entry.ts";
+import { entriesOf, linkedCell } from "../../src/state/crdt/cell-entry.ts";
 import { asDict, asTable, nodeBytes } from "../../src/state/crdt/dict-node.ts";
 import { seenByAll, seenUpTo, type Removal } from "../../src/state/crdt/seen.ts";
 import { valueBytes } from "../../src/state/crdt/stored-value.ts";
 import { Entity } from "../../src/state/entity.ts";
 import { directoryOf } from "../../src/state/encoding/page-directory.ts";
 import { pagesOf, treeLimits } from "../../src/state/tables/page.ts";
+import { encodeRow, findRow, rawEntry } from "../../src/state/tables/row-bytes.ts";
 import { TableNode } from "../../src/state/tables/table-node.ts";
 import { crcOf } from "../../src/storage/crc.ts";
 
@@ -220,4 +222,23 @@ test("a stored image of format 10 with two pages and concurrent writes opens who
     ],
   );
   assert.equal(entity.stateHash(), 6772763106295606);
+});
+
+test("a row is found where `<` puts its key, whatever its characters", () => {
+  const unit = fc.constantFrom("\0", "a", "b", "\x7f", "é", "\ud7ff", "😀", "\ue000", "\uffff");
+  const keys = fc.string({ unit, maxLength: 4 });
+  const entry = { writer: 1, sequence: 1, hybridTime: 1, value: "x".repeat(130), bytes: 0 };
+  const cell = linkedCell([rawEntry(entry)]);
+  fc.assert(
+    fc.property(fc.uniqueArray(keys), keys, (stored, absent) => {
+      const rows = stored.sort().map((key) => encodeRow(key, cell));
+      for (const key of [...stored, absent]) {
+        const index = stored.filter((other) => other < key).length;
+        const start = concatBytes(rows.slice(0, index)).length;
+        const end = start + (stored[index] === key ? rows[index]!.length : 0);
+        assert.deepEqual(findRow(concatBytes(rows), key), { index, start, end });
+      }
+    }),
+    { seed: 1 },
+  );
 });

@@ -121,7 +121,7 @@ export class TableDraft implements DraftNode {
   /** Writes a row, or deletes it if `value` is `undefined`. The state takes ownership of `value`. */
   change(key: string, value: Value | undefined): void {
     if (value === undefined) this.place.scope.noteRemoval(this.place.path, key);
-    const cell = this.#committed().get(key);
+    const cell = this.#committed().rawCell(key);
     const change =
       value === undefined && cell === undefined ? none : this.#changeOf(key, value, cell);
     const earlier = this.#changes.get(key) ?? none;
@@ -193,7 +193,7 @@ export class TableDraft implements DraftNode {
     const { entity } = this.place.scope;
     // A draft that migrates for a reader has the writer 0, which no row can name.
     const writer = this.place.scope.writer || 1;
-    const seen = seenInCell(table.get(key), writer);
+    const seen = seenInCell(table.rawCell(key), writer);
     const removal = { writer, sequence: Infinity, seen, floors: undefined };
     const value = this.#changes.get(key)?.value;
     if (value === undefined) return table.remove(key, removal);

@@ -5,7 +5,16 @@
 import { concatBytes } from "../../codec/concat-bytes.ts";
 import { dotsOf, entriesOf } from "../crdt/cell-entry.ts";
 import { joinSeen, nothingSeen, seenUpTo, type Seen } from "../crdt/seen.ts";
-import { cellAt, encodeRow, hashRows, keyAt, rowOffsets, type RawCell } from "./row-bytes.ts";
+import {
+  cellAt,
+  encodeRow,
+  findRow,
+  hashRows,
+  keyAt,
+  rowOffsets,
+  type RawCell,
+  type RowPlace,
+} from "./row-bytes.ts";
 
 /**
  * The sizes above which the pages and branches of a table split. Larger pages make writes slower,
@@ -47,22 +56,8 @@ export class Page {
     return keyAt(this.rows, rowOffsets(this.rows).at(-1)!);
   }
 
-  /** Finds the bytes of the row `key` and its index. If it is absent, `start` equals `end`. */
-  find(key: string): { readonly index: number; readonly start: number; readonly end: number } {
-    const { rows, bytes } = this;
-    const offsets = rowOffsets(rows);
-    let low = 0;
-    let high = offsets.length;
-    while (low < high) {
-      const index = (low + high) >>> 1;
-      const start = offsets[index]!;
-      const found = keyAt(rows, start);
-      if (found === key) return { index, start, end: offsets[index + 1] ?? bytes };
-      if (found < key) low = index + 1;
-      else high = index;
-    }
-    const start = offsets[low] ?? bytes;
-    return { index: low, start, end: start };
+  find(key: string): RowPlace {
+    return findRow(this.rows, key);
   }
 
   /** Returns the pages that replace this one after a change of the row `key`. */

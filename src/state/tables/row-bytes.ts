@@ -47,6 +47,54 @@ export function rowOffsets(rows: Uint8Array): number[] {
   return offsets;
 }
 
+/** The bytes of a row among others, and its index. For an absent row, `start` equals `end`. */
+export interface RowPlace {
+  readonly index: number;
+  readonly start: number;
+  readonly end: number;
+}
+
+/** The offsets of the rows that `findRow` searches, followed by their end. All searches share it. */
+const searched: number[] = [];
+
+/** Finds the row `key` among consecutive rows, or the place where it would go. */
+export function findRow(rows: Uint8Array, key: string): RowPlace {
+  const reader = new ByteReader(rows);
+  let high = 0;
+  for (; reader.remaining > 0; reader.skip(reader.varint())) searched[high++] = reader.position;
+  searched[high] = rows.length;
+  let low = 0;
+  while (low < high) {
+    const index = (low + high) >>> 1;
+    const start = searched[index]!;
+    const order = compareKeyAt(rows, start, key, reader);
+    if (order === 0) return { index, start, end: searched[index + 1]! };
+    if (order < 0) low = index + 1;
+    else high = index;
+  }
+  return { index: low, start: searched[low]!, end: searched[low]! };
+}
+
+/** Compares a row's key with `key`, as `<` would. As long as it is ASCII, it is not decoded. */
+function compareKeyAt(rows: Uint8Array, offset: number, key: string, reader: ByteReader): number {
+  reader.reset(rows);
+  reader.skip(offset);
+  reader.narrow(reader.varint());
+  const length = reader.varint();
+  const start = reader.position;
+  reader.skip(length);
+  for (let at = 0; at < length; at++) {
+    if (at === key.length) return 1;
+    const byte = rows[start + at]!;
+    if (byte >= 0x80) {
+      const found = keyAt(rows, offset);
+      return found < key ? -1 : Number(found > key);
+    }
+    if (byte !== key.charCodeAt(at)) return byte - key.charCodeAt(at);
+  }
+  return length - key.length;
+}
+
 export function keyAt(rows: Uint8Array, offset: number): string {
   return readString(rowReader(rows, offset));
 }
@@ -82,13 +130,16 @@ export function decodeCell(cell: RawCell): CellEntry {
 
 /** The sum, modulo 2^32, of a hash of each row. It does not depend on how rows are grouped. */
 export function hashRows(rows: Uint8Array, offsets = rowOffsets(rows)): number {
-  const view = new DataView(rows.buffer, rows.byteOffset, rows.length);
   let sum = 0;
   for (let index = 0; index < offsets.length; index += 1) {
     const end = offsets[index + 1] ?? rows.length;
     let at = offsets[index]!;
     let hash = 0;
-    for (; at + 4 <= end; at += 4) hash = mix(hash, view.getInt32(at, true));
+    for (; at + 4 <= end; at += 4)
+      hash = mix(
+        hash,
+        rows[at]! | (rows[at + 1]! << 8) | (rows[at + 2]! << 16) | (rows[at + 3]! << 24),
+      );
     for (; at < end; at += 1) hash = mix(hash, rows[at]!);
     sum = (sum + finish(hash, 0)) | 0;
   }

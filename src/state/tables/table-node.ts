@@ -75,10 +75,16 @@ export class TableNode {
 
   /** Decodes the cell of the row `key`. Its values are new, so the caller may give them away. */
   get(key: string): CellEntry | undefined {
+    const cell = this.rawCell(key);
+    return cell && decodeCell(cell);
+  }
+
+  /** The cell of the row `key`, with its values still encoded. */
+  rawCell(key: string): RawCell | undefined {
     if (this.#root === undefined) return undefined;
     const { page } = pageForKey(this.#root, key);
     const { start, end } = page.find(key);
-    return start < end ? decodeCell(cellAt(page.rows, start)) : undefined;
+    return start < end ? cellAt(page.rows, start) : undefined;
   }
 
   /** The bytes of the row `key`, as a view of its page. */
