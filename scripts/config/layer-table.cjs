@@ -223,6 +223,7 @@ exports.layers = {
       "model",
       "platform",
       "platform/node/exit-guard",
+      "platform/node/heap-limit",
       "platform/node/processors",
       "codec",
       "definition",

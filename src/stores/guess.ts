@@ -76,6 +76,7 @@ function isJson(value: unknown): boolean {
 
 /** Describes bytes, or something that is no value, such as `NaN` or a date. */
 function textOf(value: unknown, asJson: unknown): string {
-  const text = typeof value === "object" ? JSON.stringify(asJson) : String(value);
+  const isNumeric = typeof value === "number" || typeof value === "bigint";
+  const text = isNumeric ? String(value) : JSON.stringify(asJson);
   return `${Object.prototype.toString.call(value)} ${text}`;
 }

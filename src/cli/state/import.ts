@@ -43,12 +43,16 @@ export const run: RunVerb = async (invocation, terminal) => {
   });
   report.tell(counts, terminal);
   if (csv !== undefined) explainRows(csv, report.laterCount, terminal);
-  // The dry run has shown the warning that `--yes` confirms.
-  const asks = given.replace !== undefined && (csv?.missingFields.length ?? 0) > 0;
-  const real = wordsOf(asks ? { ...given, yes: true } : given);
+  const real = wordsOf(confirmed(given, csv));
   terminal.next([...(dryRun && !report.hasFailures ? real : ["status"]), ...nodes]);
   return report.hasFailures ? exitCodes.failed : exitCodes.ok;
 };
+
+/** Adds `--yes` if the import would ask for it, since its dry run has shown the warning. */
+function confirmed(flags: ImportFlags, csv: CsvFile | undefined): ImportFlags {
+  const asks = flags.replace !== undefined && csv !== undefined && csv.missingFields.length > 0;
+  return asks ? { ...flags, yes: true } : flags;
+}
 
 /** Says what follows from the things that CSV cannot express. */
 function explainRows({ defaultedFields }: CsvFile, laterCount: number, terminal: Terminal): void {

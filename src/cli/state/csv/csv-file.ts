@@ -152,15 +152,16 @@ function lineOf(
   // An empty state would delete the key, or not create it.
   if (Object.values(entry.state).every((value) => value === undefined))
     return refused("this row has a key but no value, and a key without state does not exist");
-  for (const { field } of columns)
-    if (
-      field &&
-      field.type !== "unknown" &&
-      field.name in entry.state &&
-      entry.state[field.name] === undefined
-    )
-      defaultedFields.add(field.name);
+  for (const name of defaultedIn(entry.state, columns)) defaultedFields.add(name);
   return { number: line, text: JSON.stringify(entry), original: text };
+}
+
+/** Returns the fields that the empty cells of a row leave at an initial value other than `null`. */
+function defaultedIn(state: Record<string, unknown>, columns: readonly Column[]): string[] {
+  const empty = Object.keys(state).filter((name) => state[name] === undefined);
+  return empty.filter((name) =>
+    columns.some(({ field }) => field?.name === name && field.type !== "unknown"),
+  );
 }
 
 /** Returns the cell itself unless it is escaped. Quotes are no clue, because spreadsheets drop them. */
