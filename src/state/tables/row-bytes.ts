@@ -61,7 +61,10 @@ const searched: number[] = [];
 export function findRow(rows: Uint8Array, key: string): RowPlace {
   const reader = new ByteReader(rows);
   let high = 0;
-  for (; reader.remaining > 0; reader.skip(reader.varint())) searched[high++] = reader.position;
+  while (reader.remaining > 0) {
+    searched[high++] = reader.position;
+    reader.skip(reader.varint());
+  }
   searched[high] = rows.length;
   let low = 0;
   while (low < high) {

@@ -152,16 +152,20 @@ function lineOf(
   // An empty state would delete the key, or not create it.
   if (Object.values(entry.state).every((value) => value === undefined))
     return refused("this row has a key but no value, and a key without state does not exist");
-  for (const name of defaultedIn(entry.state, columns)) defaultedFields.add(name);
+  noteDefaulted(entry.state, columns, defaultedFields);
   return { number: line, text: JSON.stringify(entry), original: text };
 }
 
-/** Returns the fields that the empty cells of a row leave at an initial value other than `null`. */
-function defaultedIn(state: Record<string, unknown>, columns: readonly Column[]): string[] {
-  const empty = Object.keys(state).filter((name) => state[name] === undefined);
-  return empty.filter((name) =>
-    columns.some(({ field }) => field?.name === name && field.type !== "unknown"),
-  );
+/** Adds the fields that the empty cells of a row leave at an initial value other than `null`. */
+function noteDefaulted(
+  state: Record<string, unknown>,
+  columns: readonly Column[],
+  names: Set<string>,
+): void {
+  for (const { field } of columns) {
+    if (field === undefined || field.type === "unknown") continue;
+    if (field.name in state && state[field.name] === undefined) names.add(field.name);
+  }
 }
 
 /** Returns the cell itself unless it is escaped. Quotes are no clue, because spreadsheets drop them. */
