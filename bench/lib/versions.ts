@@ -36,7 +36,7 @@ export async function programOf(file: string, version: Version | undefined): Pro
   return program!;
 }
 
-/** Compiles file by file, as releases up to 0.4.0 were shipped. */
+/** Compiles file by file, so a comparison leaves out what the package's bundles save at a start. */
 async function compile(source: string, version: Version): Promise<void> {
   const keepImports: Plugin = {
     name: "keep imports",

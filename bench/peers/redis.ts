@@ -3,6 +3,7 @@
  * in memory unless it is called durable.
  */
 import { createServer } from "node:http";
+import { routeKey } from "../../examples/flights/functions.ts";
 import { profile, type Profile } from "../cluster/functions.ts";
 import { flying } from "../lib/flights.ts";
 import { keyCount, keyOf } from "../lib/load.ts";
@@ -135,10 +136,11 @@ export const redisFlights: Subject = {
   async connect([address = ""]) {
     const { client, run } = await functionCaller(address, flightCode);
     return flying({
-      fly({ number, date, delay, distance, origin, destination }) {
-        const keys = [origin, destination, `${origin}-${destination}`];
-        const flight = JSON.stringify([date, number, delay]);
-        return run("fly", keys.length, ...keys, String(delay), String(distance), flight);
+      fly(flight) {
+        const { number, date, delay, distance, origin, destination } = flight;
+        const keys = [origin, destination, routeKey(flight)];
+        const latest = JSON.stringify([date, number, delay]);
+        return run("fly", keys.length, ...keys, String(delay), String(distance), latest);
       },
       arrivalsAt: async (airport) => Number(await client.hget(airport, "arrivals")),
     });
