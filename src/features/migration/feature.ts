@@ -48,7 +48,9 @@ export function migrationFeature(runtime: Runtime): Migrations {
   return {
     failed,
     store,
-    onCommit: (_partition, { name }) => failed.forget(name),
+    onCommit: (_partition, { name }, cause) => {
+      if (cause !== "takeover") failed.forget(name);
+    },
     onPartition: (partition) => failed.forgetPartition(partition),
     reports: {
       failedMigrations: () => failed.byFunction(),

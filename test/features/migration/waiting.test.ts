@@ -77,3 +77,23 @@ test("a waiting timer whose handler a deploy has removed fires after the rollbac
   await time.sleep(60_000);
   assert.equal(rings(), 1);
 });
+
+test("a migrate that fails right after a deploy is still reported once all keys are announced", async () => {
+  const functionsOf = (version: number) => ({
+    place: defineFunction({
+      version,
+      state: { city: crdt.register("") },
+      migrate() {
+        if (version === 3) throw new Error("sunken city");
+      },
+      handlers: { move: (ctx, city: string) => ctx.state.city.set(city) },
+    }),
+  });
+  const { time, node } = await nodeWith(functionsOf(2));
+  const move = () => node.get("place", "p").move("Atlantis");
+  await time.settled(move());
+  node.parts.replaceFunctions(functionsOf(3));
+  await time.settled(assert.rejects(move(), /sunken city/));
+  await time.sleep(1_000);
+  assert.deepEqual(node.parts.hooks.reports.failedMigrations!()[0]?.examples, ["place/p"]);
+});
