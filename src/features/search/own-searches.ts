@@ -9,6 +9,8 @@ import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import type { Value } from "../../model/value.ts";
 import { AbortListeners } from "../../platform/abort-listeners.ts";
+import { DeadlineWheel, notInWheel, type WheelEntry } from "../../platform/deadline-wheel.ts";
+import { TransientMap } from "../../platform/transient-map.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Requester } from "../../runtime/operations.ts";
@@ -28,18 +30,21 @@ export interface Searching {
 export class OwnSearches {
   readonly #runtime: Runtime;
   readonly #aborts = new AbortListeners();
-  /** The functions that fail the unanswered searches. */
-  readonly #open = new Set<(error: LatticeError) => void>();
+  readonly #deadlines: DeadlineWheel;
+  /** The functions that fail the unanswered searches, by the searches' numbers. */
+  readonly #open = new TransientMap<number, (error: LatticeError) => void>();
+  #begunCount = 0;
   #wasUsed = false;
   #isStopped = false;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
+    this.#deadlines = new DeadlineWheel(runtime.platform.clock, runtime.platform.timers);
   }
 
   readonly call = (call: HandleCall, by: Searching = ofProcess(call)): Promise<unknown> =>
     new Promise((resolve, reject) => {
-      const { platform, scheduler } = this.#runtime;
+      const { platform } = this.#runtime;
       const { functionName, options } = call;
       const signals = [options.signal, by.signal].filter((signal) => signal !== undefined);
       const aborted = signals.find((signal) => signal.aborted);
@@ -50,23 +55,31 @@ export class OwnSearches {
         options.timeoutMs ?? limits.deadlineMsDefault,
         Math.max(0, by.deadlineAt - now),
       );
+      const number = ++this.#begunCount;
+      let isOpen = true;
       const end = (): void => {
-        this.#open.delete(fail);
-        timer.cancel();
+        isOpen = false;
+        this.#open.delete(number);
+        this.#deadlines.cancel(deadline);
         for (const stopListening of listeners) stopListening();
       };
       const fail = (error: LatticeError): void => {
         end();
         reject(error);
       };
-      const timer = scheduler.after(timeoutMs, () => fail(overdue(functionName, timeoutMs)));
+      const deadline: WheelEntry = {
+        expire: () => fail(overdue(functionName, timeoutMs)),
+        wheelTick: notInWheel,
+        wheelNext: undefined,
+        wheelPrevious: undefined,
+      };
+      this.#deadlines.add(deadline, timeoutMs, now);
       const listeners = signals.map((signal) =>
         this.#aborts.add(signal, () => fail(cancelled(functionName, signal))),
       );
-      this.#open.add(fail);
+      this.#open.set(number, fail);
       this.#wasUsed = true;
-      const isWanted = (): boolean => this.#open.has(fail);
-      void this.#search(call, by.requester, now + timeoutMs, isWanted)
+      void this.#search(call, by.requester, now + timeoutMs, () => isOpen)
         .then(resolve, reject)
         .then(end);
     });
@@ -80,7 +93,8 @@ export class OwnSearches {
 
   stop(): void {
     this.#isStopped = true;
-    for (const fail of this.#open) fail(stopped());
+    for (const fail of this.#open.values()) fail(stopped());
+    this.#deadlines.clear();
   }
 
   async #search(

@@ -1,10 +1,14 @@
 /** A first-in, first-out list from which any item can be removed in constant time. */
 
 /** The place of an item in its list. */
-export interface Link<T> {
+export class Link<T> {
   readonly item: T;
-  previous: Link<T> | undefined;
-  next: Link<T> | undefined;
+  previous: Link<T> | undefined = undefined;
+  next: Link<T> | undefined = undefined;
+
+  constructor(item: T) {
+    this.item = item;
+  }
 }
 
 export class LinkedList<T> {
@@ -17,7 +21,7 @@ export class LinkedList<T> {
   }
 
   push(item: T): Link<T> {
-    const link: Link<T> = { item, previous: undefined, next: undefined };
+    const link = new Link(item);
     this.#append(link);
     return link;
   }

@@ -3,6 +3,7 @@
  * cancels everything, because a leftover timer would keep a stopped node's process from exiting.
  */
 import type { Timer, Timers } from "../../platform/platform.ts";
+import { TransientMap } from "../../platform/transient-map.ts";
 import { DueQueue, notQueued, type QueueItem } from "./due-queue.ts";
 
 /**
@@ -42,7 +43,8 @@ const jobsAtOnce = 256;
 export class Scheduler implements Timers {
   readonly #timers: Timers;
   readonly #clusterNow: () => number;
-  readonly #running = new Set<Timer>();
+  #running = new TransientMap<number, Timer>();
+  #begunCount = 0;
   readonly #jobs = new DueQueue<Job>();
   /** The single platform timer shared by all jobs. */
   #alarm: Timer | undefined = undefined;
@@ -102,15 +104,16 @@ export class Scheduler implements Timers {
 
   after(delayMs: number, run: () => void): Timer {
     if (this.#isClosed) return ended;
+    const number = ++this.#begunCount;
     const timer = this.#timers.after(delayMs, () => {
-      this.#running.delete(timer);
+      this.#running.delete(number);
       run();
     });
-    this.#running.add(timer);
+    this.#running.set(number, timer);
     return {
       cancel: () => {
         timer.cancel();
-        this.#running.delete(timer);
+        this.#running.delete(number);
       },
     };
   }
@@ -130,8 +133,8 @@ export class Scheduler implements Timers {
   /** Cancels all timers and jobs. Anything scheduled later never runs. */
   close(): void {
     this.#isClosed = true;
-    for (const timer of this.#running) timer.cancel();
-    this.#running.clear();
+    for (const timer of this.#running.values()) timer.cancel();
+    this.#running = new TransientMap();
   }
 
   #setAlarm(time: number): void {
