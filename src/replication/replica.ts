@@ -262,6 +262,13 @@ export class Replica<E extends ReplicatedEntity<E>> {
     const touched = copy?.keys.touched(name);
     return leadership !== undefined && touched !== undefined && leadership.isDurable(touched);
   }
+  /** Like `isDurable`, but also true for a missing entity that no crash can bring back. */
+  readsDurably(name: EntityName): boolean {
+    const { leadership, copy } = this.#state;
+    if (leadership?.isServing !== true || copy === undefined) return false;
+    const touched = copy.keys.touched(name) ?? copy.history.latestReaped;
+    return touched === undefined ? leadership.durable > 0 : leadership.isDurable(touched);
+  }
   /**
    * Whether this is the primary of at least `ownerCount` owners, all reachable and holding
    * everything committed.

@@ -135,6 +135,11 @@ export class History<E extends ReplicatedEntity<E>> {
     if (!isCold(image)) (this.#recent ??= new Map()).set(name, new RecentCommits(touched));
   }
 
+  /** The latest change of any entity that has since been reaped. */
+  get latestReaped(): Touched | undefined {
+    return this.#latestReaped;
+  }
+
   noteReaping({ touchedIn, touchedAt }: Touched): void {
     const latest = this.#latestReaped;
     if (latest && touchedAfter(latest, { synced: touchedIn, position: touchedAt })) return;

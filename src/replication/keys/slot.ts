@@ -4,6 +4,7 @@
  * replaced. This keeps the path from a key to its state short. With ten thousand keys in a thousand
  * partitions, memory access is most of the cost of a call.
  */
+import type { Acks } from "../../model/acks.ts";
 import type { WriterId } from "../../model/ids.ts";
 import { compareTerms, type Term } from "../../model/term.ts";
 import type { Commit, StreamPosition } from "../../wire/replication-messages.ts";
@@ -18,7 +19,8 @@ export interface Service<E> {
   readonly livingCount: number;
   readonly watermark: number;
   readonly durable: number;
-  readonly isAllDurable: boolean;
+  isDurable(touched: Touched): boolean;
+  copiesForRead(touched: Touched, acks: Acks): number;
   commitAlone(slot: Slot<E>, commit: Commit): void;
   prefetch(): number;
 }
@@ -147,9 +149,14 @@ export class Slot<E> {
     return this.isServed && this.leadership.canCommitLocally && this.leadership.durable === 0;
   }
 
-  /** Whether this process is the only owner, and its whole copy is committed and on disk. */
-  get isAloneAndDurable(): boolean {
-    return this.isServed && this.leadership.canCommitLocally && this.leadership.isAllDurable;
+  /** Whether the entity's latest change is known to be on the disks of a majority. */
+  get isDurable(): boolean {
+    return this.leadership.isDurable(this);
+  }
+
+  /** The number of copies that hold the entity, or 0 if the answer to a read must wait for more. */
+  copiesForRead(acks: Acks): number {
+    return this.isServed ? this.leadership.copiesForRead(this, acks) : 0;
   }
 
   /** Pulls the objects that a commit needs into the CPU cache. The result has no meaning. */

@@ -3,7 +3,7 @@
  * term: its followers, their progress, and the answers that wait for them. Each term gets a new
  * object, so comparing objects tells whether a term still lasts.
  */
-import { majority } from "../../model/acks.ts";
+import { majority, type Acks } from "../../model/acks.ts";
 import type { EntityName, ProcessId, WriterId } from "../../model/ids.ts";
 import { noEffects } from "../../model/effect-list.ts";
 import { sameTerm, type Term } from "../../model/term.ts";
@@ -44,7 +44,7 @@ import type {
 import type { Service, Slot, Touched } from "../keys/slot.ts";
 import { limits, timing } from "../timing.ts";
 import { Tips } from "../copy/tips.ts";
-import { Waiters, type Progress, type Waiter } from "./waiters.ts";
+import { copiesWanted, Waiters, type Progress, type Waiter } from "./waiters.ts";
 
 interface Merge {
   readonly to: ProcessId;
@@ -185,9 +185,6 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   get isQuiet(): boolean {
     return this.waiters.size === 0 && this.#merges.length === 0 && this.isCommitted;
   }
-  get isAllDurable(): boolean {
-    return this.durable > this.#copy.position;
-  }
   get isCommitted(): boolean {
     return this.#copy.committed > this.#copy.position;
   }
@@ -235,6 +232,17 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   /** Whether the entity's latest change is known to be on the disks of a majority. */
   isDurable({ touchedIn, touchedAt }: Touched): boolean {
     return (sameTerm(touchedIn, this.term) ? touchedAt : 0) < this.durable;
+  }
+
+  /**
+   * The number of copies that confirm a read of an entity without any wait (rules 5 and 23), or 0.
+   * The whole log must be committed, because a log that is stuck is the first sign of a deposed primary.
+   */
+  copiesForRead(touched: Touched, acks: Acks): number {
+    if (acks === "durable" && !this.isDurable(touched)) return 0;
+    if (this.canCommitLocally) return 1;
+    const copies = this.isCommitted ? this.copiesAt(this.#copy.position) : 0;
+    return copies < copiesWanted(acks, this.livingCount) ? 0 : copies;
   }
 
   /** Whether the primary's own disk holds the current owner set. If not, this requests a sync. */

@@ -207,7 +207,7 @@ function confirmOne(entry: Waiter, position: number, progress: Progress, outlet:
   return true;
 }
 
-function copiesWanted(acks: Acks, owners: number): number {
+export function copiesWanted(acks: Acks, owners: number): number {
   if (acks === "all") return owners;
   // The disks were already counted for a durable answer.
   if (acks === "durable") return 0;

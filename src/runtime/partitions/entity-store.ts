@@ -33,7 +33,6 @@ const readOnly = Object.freeze({
   leadership: {},
 });
 const alone: Confirmation = { type: "ok", copies: 1, synced: false, degraded: false };
-const aloneAndDurable: Confirmation = { ...alone, synced: true };
 
 export interface EntityStoreOptions {
   readonly partitions: Partitions;
@@ -132,13 +131,13 @@ export class EntityStore implements Store {
     return this.#partitions.replica(partition)?.diskState === "works";
   }
 
+  readsDurably({ partition, name }: EntityAddress): boolean {
+    return this.#partitions.replica(partition)?.readsDurably(name) === true;
+  }
+
   confirm(address: EntityAddress, acks: Acks, turn: Confirmed): void {
     if (acks !== "durable" && address.opened?.isAlone === true) {
       turn.confirmed(alone);
-      return;
-    }
-    if (address.opened?.isAloneAndDurable === true) {
-      turn.confirmed(aloneAndDurable);
       return;
     }
     const now = this.#clock.now();

@@ -3,6 +3,7 @@
  * It is cached and shared by all calls to the entity, so they need not validate, hash or join the
  * names again.
  */
+import type { Acks } from "../../model/acks.ts";
 import type { EntityName, PartitionId, WriterId } from "../../model/ids.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -72,12 +73,16 @@ export interface OpenEntity {
 export interface ServedEntity extends OpenEntity {
   /** Whether this object is still valid. If not, the entity must be opened again. */
   readonly isServed: boolean;
+  /** The number of the entity's changes that are not committed yet. */
+  readonly pending: number;
   /** Whether the partition accepts no more commits for now. */
   readonly isFull: boolean;
   /** Whether answers from this entity need not wait for any other copy or for a disk. */
   readonly isAlone: boolean;
-  /** Whether even a durable read has nothing to wait for. */
-  readonly isAloneAndDurable: boolean;
+  /** Whether the entity's latest change is known to be on the disks of a majority. */
+  readonly isDurable: boolean;
+  /** The number of copies that hold the entity, or 0 if the answer to a read must wait for more. */
+  copiesForRead(acks: Acks): number;
   /** The estimated memory of the entity's committed state. */
   readonly heapBytes: number;
   /**

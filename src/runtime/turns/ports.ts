@@ -55,6 +55,8 @@ export interface Store {
   ): void;
   /** Whether a majority of the entity's owners write to disk. */
   writesDisks(address: EntityAddress): boolean;
+  /** Whether the entity's present state, or its absence, is on the disks of a majority. */
+  readsDurably?(address: EntityAddress): boolean;
   /** Tells `turn` when enough copies hold everything up to the present state of the entity. */
   confirm(address: EntityAddress, acks: Acks, turn: Confirmed): void;
   /**

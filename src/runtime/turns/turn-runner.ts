@@ -7,7 +7,7 @@
  */
 import { applySchema } from "../../definition/handler.ts";
 import { noBytes } from "../../model/empty.ts";
-import type { Acks } from "../../model/acks.ts";
+import { majority, type Acks } from "../../model/acks.ts";
 import { isThenable } from "../../model/any-realm.ts";
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError, withDetails } from "../../model/error.ts";
@@ -284,7 +284,7 @@ export class TurnRunner {
     if (operation.isQuery) {
       const value = this.#encodeResult(turn, result);
       turn.revoke();
-      this.#answerWhenConfirmed(turn, value, undefined, false);
+      if (!this.#answerRead(turn, value)) this.#answerWhenConfirmed(turn, value, undefined, false);
       return;
     }
     if (turn.rollback !== undefined) throw turn.rollback.error;
@@ -306,6 +306,27 @@ export class TurnRunner {
     }
     turn.revoke();
     this.#answerWhenConfirmed(turn, value, commit, false);
+  }
+
+  /** Answers a query without replication, if enough copies hold its key. Returns whether it did. */
+  #answerRead(turn: Turn, value: Uint8Array): boolean {
+    const { address, batch } = turn.request;
+    const { opened } = address;
+    const isServed = opened !== undefined && opened.leadership === turn.leadership;
+    if (!isServed || batch !== undefined || mustBeFresh(turn) || this.#ends.isStopped) return false;
+    const copies = opened.copiesForRead(turn.acks === 1 ? this.#confirmAcks(turn) : turn.acks);
+    if (copies === 0) return false;
+    for (const afterTurn of this.#hooks.afterTurn) afterTurn(turn);
+    this.#ends.settle(turn, {
+      type: "ok",
+      value,
+      copies,
+      synced: opened.isDurable,
+      degraded: turn.hasDegradedRead,
+      fromDedupe: false,
+      seen: seenBy(turn, this.#services),
+    });
+    return true;
   }
 
   #encodeResult(turn: Turn, result: unknown): Uint8Array {
@@ -333,7 +354,7 @@ export class TurnRunner {
     fromDedupe: boolean,
   ): void {
     const hasCommit = commit !== undefined;
-    turn.answer = { value, error: undefined, fromDedupe, hasCommit };
+    turn.answer = { value, error: undefined, fromDedupe, hasCommit, isDurable: false };
     this.#hold(turn, commit);
   }
 
@@ -343,7 +364,7 @@ export class TurnRunner {
    */
   #failWhenConfirmed(turn: Turn, error: LatticeError, commit: StateCommit | undefined): void {
     const hasCommit = commit !== undefined;
-    turn.answer = { value: noBytes, error, fromDedupe: false, hasCommit };
+    turn.answer = { value: noBytes, error, fromDedupe: false, hasCommit, isDurable: false };
     this.#hold(turn, commit);
   }
 
@@ -380,22 +401,32 @@ export class TurnRunner {
       this.#ends.settle(turn, failed(failures.stopped(turn)));
       return;
     }
-    const { store } = this.#services;
-    const { address } = turn.request;
     turn.phase = "confirming";
     turn.request.batch?.ran(turn.answer!.error);
     try {
       if (commit !== undefined) this.#commit(turn, commit);
       else if (turn.heldBy > 0)
         turn.confirmed({ type: "ok", copies: turn.heldBy, synced: false, degraded: false });
-      else if (mustBeFresh(turn)) store.confirmTerm(address, this.#confirmAcks(turn), turn);
-      else store.confirm(address, this.#confirmAcks(turn), turn);
+      else this.#confirm(turn);
     } catch (error) {
       this.#log(turn).error("a turn could not be committed", { error });
       this.#end(turn, indeterminate(turn, "its commit failed; its outcome is unknown"));
     }
     for (const afterTurn of this.#hooks.afterTurn) afterTurn(turn);
     if (isInPhase(turn, "confirming")) this.#ends.isConfirming(turn);
+  }
+
+  /** Waits until enough copies hold the state that a turn without a commit has read. */
+  #confirm(turn: Turn): void {
+    const { store, settings } = this.#services;
+    const { address } = turn.request;
+    let acks = this.#confirmAcks(turn);
+    if (acks === "durable" && turn.operation.isQuery && store.readsDurably?.(address) === true) {
+      turn.answer!.isDurable = true;
+      acks = majority(settings.replicas);
+    }
+    if (mustBeFresh(turn)) store.confirmTerm(address, acks, turn);
+    else store.confirm(address, acks, turn);
   }
 
   #commit(turn: Turn, change: Change): void {
@@ -417,7 +448,7 @@ export class TurnRunner {
           type: "ok",
           value,
           copies,
-          synced,
+          synced: synced || answer.isDurable,
           degraded: degraded || turn.hasDegradedRead,
           fromDedupe,
           seen: seenBy(turn, this.#services),

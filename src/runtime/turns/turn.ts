@@ -35,6 +35,8 @@ export interface ConfirmingAnswer {
   readonly fromDedupe: boolean;
   /** Whether the turn made a commit, which may survive even if it is never confirmed. */
   readonly hasCommit: boolean;
+  /** Whether a query has read only what was on disk already, so that it waits for no disk. */
+  isDurable: boolean;
 }
 
 /** The events that a turn reports to `Turns`. */

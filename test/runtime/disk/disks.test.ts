@@ -368,3 +368,29 @@ test("with one replica, a partition is served again when its new owner crashes r
     assert.equal(primaries.length, partitionCount, `seed ${seed}`);
   }
 });
+
+for (const ids of [["a"], nodes]) {
+  test(`a durable read syncs only for its own key's writes, on ${ids.join(", ")}`, async () => {
+    const { cluster, client } = await start(1, ids);
+    const { time } = cluster;
+    const logOf = (key: string) => client.get("log", `{t}${key}`).with({ reply: "full" });
+    const durable = (key: string) => logOf(key).with({ acks: "durable" });
+    await time.settled(durable("old").write("on disk"));
+    // The first reads meet a write that is under way, the second ones a partition at rest.
+    const written = logOf("new").write("in memory");
+    for (let round = 0; round < 2; round++) {
+      const fresh = durable("old").with({ readFrom: "linearizable" });
+      const reads = [durable("old").read(), durable("missing").read(), fresh.read()];
+      for (const { synced } of await time.settled(Promise.all(reads))) assert.equal(synced, true);
+      await time.settled(written);
+    }
+    assert.equal((await time.settled(logOf("new").read())).synced, false);
+
+    assert.equal((await time.settled(durable("new").read())).synced, true);
+    for (const id of ids) cluster.powerOff(id);
+    for (const id of ids) cluster.start(id, { join: [] });
+    await isWhole(cluster, ids.length);
+    assert.deepEqual((await time.settled(logOf("new").read())).value, ["in memory"]);
+    await time.settled(client.close());
+  });
+}
