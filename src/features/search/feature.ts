@@ -11,8 +11,8 @@ import { Indexes } from "./indexes.ts";
 import { bindWatcher, LiveSearches } from "./live-searches.ts";
 import { OwnSearches } from "./own-searches.ts";
 import { checkMayList } from "../../model/principal.ts";
-import { batchOperation, runBatch, skipUnlessMatching } from "./pages/batch.ts";
-import { findOf, isPaged, Pages } from "./pages/pages.ts";
+import { answerBatch, batchOperation, skipUnlessMatching } from "./pages/batch.ts";
+import { findOf, isPaged, Pages, type PageRequest } from "./pages/pages.ts";
 import { queryOf } from "./query-of.ts";
 import { scanOperation, Searches } from "./searches.ts";
 
@@ -43,9 +43,7 @@ export const searchFeature = (runtime: Runtime) => {
       [searchOperation]: {
         runsOn: "node",
         respond: (request) =>
-          isPaged(request.input)
-            ? pages.answer({ ...request, input: request.input })
-            : searches.search(request),
+          isPaged(request.input) ? pages.answer(request as PageRequest) : searches.search(request),
         authorize: ({ functionName, input }, principal) => {
           const search: unknown = decodeValue(input);
           // The grants for single keys are checked when the keys are known.
@@ -58,7 +56,7 @@ export const searchFeature = (runtime: Runtime) => {
         },
       },
       ...answering(scanOperation, (request) => searches.scan(request)),
-      ...answering(batchOperation, (request) => runBatch(runtime, request)),
+      ...answering(batchOperation, (request) => answerBatch(runtime, request)),
       ...keyRing.operations,
     },
     beforeHandler: (turn, entity) => skipUnlessMatching(turn, entity, runtime),
@@ -68,10 +66,14 @@ export const searchFeature = (runtime: Runtime) => {
       return isBehind ? "updates watched searches" : undefined;
     },
     onCommit: (partition, { name }, cause) => {
+      pages.noteChange();
       if (cause === "commit") indexes.changed(partition, name);
     },
     onPacked: (partition, entity) => indexes.packed(partition, entity),
-    onPartition: (partition) => indexes.reset(partition),
+    onPartition: (partition) => {
+      pages.noteChange();
+      indexes.reset(partition);
+    },
     onNode: ({ type }) => {
       if (type === "reloaded" || type === "clock-set") indexes.rebuild();
       else if (type === "stopped") {

@@ -71,8 +71,11 @@ export class Searches {
     this.#shares = new Shares(runtime.routes);
   }
 
-  async search(request: NodeRequest): Promise<Part | Total<IndexValue>> {
-    const query = queryOf(this.#runtime.registry.find(request.functionName), request.input);
+  /** @param query the request's input, if the caller has parsed it already */
+  async search(
+    request: NodeRequest,
+    query = queryOf(this.#runtime.registry.find(request.functionName), request.input),
+  ): Promise<Part | Total<IndexValue>> {
     if (query.type === "total") return this.#total(request, query);
     if (query.type === "find" && query.offset > 0) return this.#skip(request, query);
     return pageOf(await this.#gather(request, query));
@@ -172,7 +175,7 @@ export class Searches {
   async #round(gathering: Gathering, shares: readonly Share[], timeoutMs: number): Promise<void> {
     gathering.problem = "no majority of the owners is reachable";
     const left = await Promise.all(shares.map((share) => this.#ask(gathering, share, timeoutMs)));
-    gathering.missing = left.flat().sort(rising);
+    gathering.missing = left.some(({ length }) => length > 0) ? left.flat().sort(rising) : [];
   }
 
   /** Gets a node's answer for its share, and returns the partitions that are still missing. */

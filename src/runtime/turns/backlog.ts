@@ -90,8 +90,7 @@ export class Backlog {
     const list: LinkedList<Work> = caller?.turns ?? (goesFirst ? share.begun : share.background);
     const isUnordered = goesFirst || turn.isStateless || isWatched(request);
     const key = isUnordered ? undefined : this.#keyOf(turn.name);
-    const place = { share, caller, list, link: list.push(turn), key, keyLink: key?.push(turn) };
-    this.#places.set(turn.openId, place);
+    this.#places.set(turn.openId, new Place(turn, { share, caller, list, key }));
     this.#count(share, 1);
   }
 
@@ -180,6 +179,11 @@ export class Backlog {
     return () => change(-1);
   }
 
+  /** Whether a call waits here that later calls of the key must not overtake. */
+  hasCallFor(name: EntityName): boolean {
+    return this.#lone?.name === name || (this.#keys.size > 0 && this.#keys.get(name) !== undefined);
+  }
+
   isHeld(turn: Turn): boolean {
     return this.#heldCount > 0 && this.#shareOf(shareNameOf(turn)).holdCount > 0;
   }
@@ -235,13 +239,23 @@ export function heapBytesOf({ request }: Turn): number {
 }
 
 /** Where a turn waits: in one list of its function and, if its order matters, in that of its key. */
-interface Place {
+class Place {
   readonly share: Share;
   readonly caller: CallerLine | undefined;
   readonly list: LinkedList<Work>;
   readonly link: Link<Work>;
   readonly key: LinkedList<Turn> | undefined;
   readonly keyLink: Link<Turn> | undefined;
+
+  /** Appends the turn to both lists. */
+  constructor(turn: Turn, { share, caller, list, key }: Omit<Place, "link" | "keyLink">) {
+    this.share = share;
+    this.caller = caller;
+    this.list = list;
+    this.link = list.push(turn);
+    this.key = key;
+    this.keyLink = key?.push(turn);
+  }
 }
 
 /** The waiting work of one function. */

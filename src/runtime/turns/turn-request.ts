@@ -54,6 +54,16 @@ export interface TurnRequest {
   readonly connection?: object | undefined;
   /** If present, the input and result may pass through it instead of being decoded. */
   readonly plain?: PlainValues | undefined;
+  /** The same query on further keys, which runs right after this one, unless this one never begins. */
+  readonly series?: QuerySeries | undefined;
+}
+
+/** Queries that differ only in their keys. They are looked up, admitted and scheduled as one. */
+export interface QuerySeries {
+  /** Returns the request for the next key, or `undefined` if no more should begin now. */
+  next(): TurnRequest | undefined;
+  /** Receives a query of the series that could not be answered at once. */
+  waits(turn: SubmittedTurn): void;
 }
 
 /** Exchanges a call's input and result with a caller in this process. */

@@ -50,6 +50,7 @@ import {
   ownTurn,
   resultBytesOf,
   type OwnTurn,
+  type QuerySeries,
   type SubmittedTurn,
   type TurnRequest,
 } from "./turn-request.ts";
@@ -138,11 +139,6 @@ export class Turns implements TurnWatcher, TurnEnds {
   /** The number of unanswered calls that still wait for the event loop. */
   get backlogCount(): number {
     return this.#backlog.turnCount;
-  }
-
-  /** Whether a call that is submitted now would wait for the event loop. */
-  get mustWait(): boolean {
-    return this.#slice.isSpent(this.#now());
   }
 
   /** The number of unanswered calls outside the backlog, which `callsPerNodeMax` limits. */
@@ -440,9 +436,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     const { arrivedAt } = turn.request;
     // Calls that arrive together share `arrivedAt`, but the meter has read the clock since.
     const now = Math.max(arrivedAt, this.meter.freeAt);
-    const mustWait = this.#isBusy || this.#slice.isSpent(now) || this.#backlog.isHeld(turn);
-    // Opening the slice may have paused turns.
-    if (mustWait || this.#pauseCount > 0 || now >= turn.deadlineAt) {
+    if (this.#isBusy || this.#isOutOfTime(turn, now)) {
       this.#postpone(turn, now);
       return;
     }
@@ -452,6 +446,13 @@ export class Turns implements TurnWatcher, TurnEnds {
     } finally {
       this.#takeUp();
     }
+  }
+
+  /** Whether a turn may not begin now, although no other is running. */
+  #isOutOfTime(turn: Turn, now: number): boolean {
+    if (this.#slice.isSpent(now) || this.#backlog.isHeld(turn)) return true;
+    // Opening the slice may have paused turns.
+    return this.#pauseCount > 0 || now >= turn.deadlineAt;
   }
 
   /** Puts a turn into the backlog, unless it is clear already that it cannot begin in time. */
@@ -553,6 +554,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     const queue = mayWait ? this.#queues.get(turn.name) : undefined;
     if (queue === undefined) {
       this.#beginUnlessMoving(turn, undefined, now);
+      if (turn.operation.isQuery && turn.request.series) this.#runSeries(turn, turn.request.series);
       return;
     }
     const refusal = this.#waitRefusal(turn, queue);
@@ -562,6 +564,25 @@ export class Turns implements TurnWatcher, TurnEnds {
     }
     queue.push(turn);
     this.#watch(turn, this.#now());
+  }
+
+  /** Runs the queries that follow `first` in one pass. Only those that cannot run now are scheduled. */
+  #runSeries(first: Turn, series: QuerySeries): void {
+    this.meter.beginFrame();
+    for (let request = series.next(); request !== undefined; request = series.next()) {
+      const turn = new Turn(request, first.operation, first, this);
+      const now = Math.max(request.arrivedAt, this.meter.freeAt);
+      this.#enlist(turn);
+      if (this.#isStopped) this.settle(turn, failed(failures.stopped(turn)));
+      else if (!this.#fetchWaits.hold(turn)) {
+        const isBehind =
+          this.placedCount > limits.callsPerNodeMax || this.#backlog.hasCallFor(turn.name);
+        if (isBehind || this.#isOutOfTime(turn, now)) this.#postpone(turn, now);
+        else this.#beginUnlessMoving(turn, undefined, now);
+      }
+      if (turn.phase !== "settled") series.waits(turn);
+    }
+    this.meter.endFrame();
   }
 
   #waitRefusal(turn: Turn, queue: EntityQueue): LatticeError | undefined {

@@ -5,6 +5,8 @@ import { z } from "zod";
 import { crdt, defineFunction, handler, internal, type Searcher } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 import type { Grant } from "../../../src/model/principal.ts";
+import { EntityStore } from "../../../src/runtime/partitions/entity-store.ts";
+import { Turns } from "../../../src/runtime/turns/turns.ts";
 import { drivenClient } from "../../../src/testing/driven-client.ts";
 import {
   SimulatedCluster,
@@ -235,6 +237,29 @@ test("a key that stops matching between the search and its query is dropped", as
   onRank = undefined;
   await changed;
   assert.deepEqual(resultsOf(page), upTo(38));
+});
+
+test("a page drops a key whose unconfirmed change no longer matches", async () => {
+  await using cluster = await clusterWith(12, 3);
+  const node = cluster.node("node-1");
+  for (const at of upTo(12)) {
+    const prefix = `{${at}}`;
+    await node.get("post", prefix).set(1);
+    const change = node.get("post", prefix).set(2);
+    const page = node.find("post", { rank: 1 }, { prefix }).page({ query: "rank" });
+    assert.ok(!resultsOf(await page).includes(2), prefix);
+    await change;
+  }
+});
+
+test("each node answers its part of a page in one pass, without replication", async (t) => {
+  await using cluster = await clusterWith(90, 3);
+  await cluster.advance(1_000);
+  const submit = t.mock.method(Turns.prototype, "submit");
+  const confirm = t.mock.method(EntityStore.prototype, "confirm");
+  const matches = cluster.node("node-1").find("post", { rank: { gte: 0 } }, { order: "rank" });
+  assert.deepEqual(resultsOf(await matches.page({ query: "rank" })), upTo(90));
+  assert.deepEqual([submit.mock.callCount(), confirm.mock.callCount()], [3, 0]);
 });
 
 test("a client needs grants for the prefix and each key, and finds no internal query", async () => {

@@ -1,21 +1,24 @@
 /**
- * Runs one query on many keys of this node. Each key gets an ordinary turn, so that schemas,
- * `migrate`, expiry, quarantine and metering apply. What is saved is the call around the turn, and
- * the encoding of its input and result.
+ * Runs one query on many keys of this node, as a series of turns: in one pass, without a call or a
+ * promise for each key, but with schemas, `migrate`, expiry, quarantine and metering.
  */
 import { decodeValue } from "../../../codec/value-bytes.ts";
 import { plainMetadata } from "../../../model/call-metadata.ts";
 import { LatticeError } from "../../../model/error.ts";
 import { limits } from "../../../model/limits.ts";
 import type { Value } from "../../../model/value.ts";
-import type { Timer } from "../../../platform/platform.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { NodeRequest, Requester, RequestName } from "../../../runtime/operations.ts";
 import type { RegisteredFunction, Registry } from "../../../runtime/registry/registry.ts";
 import type { EntityAddress } from "../../../runtime/turns/entity-address.ts";
 import type { TurnOutcome } from "../../../runtime/turns/ports.ts";
 import { plainCopy } from "../../../runtime/turns/plain-result.ts";
-import type { PlainValues, TurnRequest } from "../../../runtime/turns/turn-request.ts";
+import type {
+  PlainValues,
+  QuerySeries,
+  SubmittedTurn,
+  TurnRequest,
+} from "../../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../../runtime/turns/turn.ts";
 import { copyOf } from "../../../state/drafts/copies.ts";
 import type { Entity } from "../../../state/entity.ts";
@@ -24,7 +27,7 @@ import { queryOf } from "../query-of.ts";
 import { matches, type Query } from "../query/query.ts";
 
 export const batchOperation: RequestName<Batch, readonly KeyOutcome[]> = "(queries)";
-/** How many queries of a batch run at once. It bounds the work that a full page wastes. */
+/** How many queries of a batch may be unanswered at once. It bounds the work that a full page wastes. */
 export const queriesAtOnce = 32;
 /** How often unfinished queries are checked for a caller who has stopped waiting. */
 const lookMs = 100;
@@ -50,49 +53,127 @@ export interface KeyFailure extends Pick<LatticeError, "code" | "message" | "ret
   readonly data?: unknown;
 }
 
-/** What the queries of a batch have in common. */
-interface Shared extends Pick<TurnRequest, "operation" | "input" | "metadata" | "deadlineAt"> {
-  readonly value: Value | undefined;
-  readonly search: Query | undefined;
+/** The search by which the keys of a batch were found. */
+export interface Origin {
+  readonly search: Query;
+  /** Whether this node has found its keys itself, and has committed nothing since. */
+  readonly isCurrent: () => boolean;
 }
 
-/** Returns the outcomes in the order of the keys, up to the one that fills a page or fails it. */
-export async function runBatch(
-  runtime: Runtime,
-  request: NodeRequest<Batch>,
-): Promise<KeyOutcome[]> {
-  const { keys } = request.input;
-  const shared = sharedOf(runtime, request);
-  const outcomes: KeyOutcome[] = [];
-  let bytes = 0;
-  for (let count = queriesAtOnce; outcomes.length < keys.length;) {
-    if (!request.isWanted()) throw new LatticeError("cancelled", "nobody waits for these queries");
-    // Waiting costs a turn more than a short query does, so one key waits for the next slice alone.
-    count = count > 1 && runtime.turns.mustWait ? 1 : queriesAtOnce;
-    const some = keys.slice(outcomes.length, outcomes.length + count);
-    for (const outcome of await runTogether(runtime, request, some, shared)) {
+/** Answers another node's request for a batch. */
+export function answerBatch(runtime: Runtime, request: NodeRequest<Batch>): Promise<KeyOutcome[]> {
+  const { functionName, input: batch } = request;
+  const { keys, query, where } = batch;
+  // During a deploy, the name may be that of a handler here.
+  const registered = checkQuery(runtime.registry, functionName, query);
+  const origin =
+    where === undefined
+      ? undefined
+      : {
+          search: queryOf(registered, { type: "find", where, options: {} }),
+          isCurrent: () => false,
+        };
+  const addresses = keys.map((key) => runtime.addresses.of(functionName, key));
+  return new BatchRun(runtime, request, batch, origin).run(addresses);
+}
+
+export class BatchRun implements QuerySeries {
+  readonly batch: Omit<Batch, "keys">;
+  readonly origin: Origin | undefined;
+  readonly input: Value | undefined;
+  readonly metadata: TurnRequest["metadata"];
+  readonly deadlineAt: number;
+  readonly #runtime: Runtime;
+  readonly #request: NodeRequest;
+  readonly #queries: KeyQuery[] = [];
+  #addresses: readonly EntityAddress[] = [];
+  #waiting: SubmittedTurn[] = [];
+  #arrivedAt: number;
+  #openCount = 0;
+  #bytes = 0;
+  #hasFailed = false;
+  #onAnswered: (() => void) | undefined = undefined;
+
+  constructor(runtime: Runtime, request: NodeRequest, batch: BatchRun["batch"], origin?: Origin) {
+    this.#runtime = runtime;
+    this.#request = request;
+    this.#arrivedAt = runtime.platform.clock.now();
+    this.batch = batch;
+    this.origin = origin;
+    this.input = batch.input.length === 0 ? undefined : decodeValue(batch.input);
+    const { principal, chain, trace, readTag } = batch.requester;
+    this.metadata = { ...plainMetadata, principal, chain, trace, readTag };
+    this.deadlineAt = this.#arrivedAt + request.timeoutMs;
+  }
+
+  /** Returns the outcomes in the order of the keys, up to the one that fills a page or fails it. */
+  async run(addresses: readonly EntityAddress[]): Promise<KeyOutcome[]> {
+    const { turns, registry, platform } = this.#runtime;
+    this.#addresses = addresses;
+    for (let first = this.next(); first !== undefined; first = this.next()) {
+      if (!this.#request.isWanted())
+        throw new LatticeError("cancelled", "nobody waits for these queries");
+      // A deploy may have made the query a handler while this waited.
+      checkQuery(registry, this.#request.functionName, this.batch.query);
+      first.series = this;
+      this.waits(turns.submit(first));
+      if (this.#openCount === 0) continue;
+      await this.#allAnswered();
+      this.#arrivedAt = platform.clock.now();
+    }
+    return this.#outcomes();
+  }
+
+  next(): KeyQuery | undefined {
+    const isFull = this.#hasFailed || this.#bytes >= limits.clientPayloadBytesMax;
+    const at = this.#queries.length;
+    if (isFull || at === this.#addresses.length || this.#openCount === queriesAtOnce)
+      return undefined;
+    const query = new KeyQuery(this.#addresses[at]!, this, this.#arrivedAt);
+    this.#queries.push(query);
+    this.#openCount += 1;
+    return query;
+  }
+
+  waits(turn: SubmittedTurn): void {
+    this.#waiting.push(turn);
+  }
+
+  answered(outcome: KeyOutcome): void {
+    if (outcome.type === "ok") this.#bytes += outcome.bytes;
+    else if (isFinalFailure(outcome)) this.#hasFailed = true;
+    if (--this.#openCount > 0) return;
+    this.#onAnswered?.();
+    this.#onAnswered = undefined;
+  }
+
+  async #allAnswered(): Promise<void> {
+    const look = (): void => {
+      if (this.#request.isWanted()) timer = this.#runtime.scheduler.after(lookMs, look);
+      else for (const turn of this.#waiting) turn.cancel();
+    };
+    let timer = this.#runtime.scheduler.after(lookMs, look);
+    // The first query is answered before the rest of its series begins.
+    while (this.#openCount > 0) await new Promise<void>((resolve) => (this.#onAnswered = resolve));
+    timer.cancel();
+    this.#waiting = [];
+  }
+
+  #outcomes(): KeyOutcome[] {
+    const outcomes: KeyOutcome[] = [];
+    let bytes = 0;
+    for (const query of this.#queries) {
+      const outcome = query.outcome!;
       outcomes.push(outcome);
       if (outcome.type === "ok") bytes += outcome.bytes;
-      const hasFailed = outcome.type === "failed" && !outcome.retryable;
-      if (hasFailed || bytes >= limits.clientPayloadBytesMax) return outcomes;
+      if (isFinalFailure(outcome) || bytes >= limits.clientPayloadBytesMax) break;
     }
+    return outcomes;
   }
-  return outcomes;
 }
 
-function sharedOf({ registry, platform }: Runtime, request: NodeRequest<Batch>): Shared {
-  const { query, input, requester, where } = request.input;
-  // During a deploy, the name may be that of a handler here.
-  const registered = checkQuery(registry, request.functionName, query);
-  return {
-    operation: query,
-    input,
-    value: input.length === 0 ? undefined : decodeValue(input),
-    metadata: { ...plainMetadata, ...requester },
-    deadlineAt: platform.clock.now() + request.timeoutMs,
-    search:
-      where === undefined ? undefined : queryOf(registered, { type: "find", where, options: {} }),
-  };
+function isFinalFailure(outcome: KeyOutcome): boolean {
+  return outcome.type === "failed" && !outcome.retryable;
 }
 
 /** Returns the function if it has this query. @throws LatticeError `not_found`, `invalid_argument` */
@@ -107,50 +188,23 @@ export function checkQuery(
   throw new LatticeError("invalid_argument", `${what}: call it on each key`);
 }
 
-function runTogether(
-  { turns, addresses, scheduler, platform }: Runtime,
-  { functionName, isWanted }: NodeRequest,
-  keys: readonly string[],
-  shared: Shared,
-): Promise<KeyOutcome[]> {
-  return new Promise((resolve) => {
-    let openCount = keys.length;
-    let timer: Timer | undefined;
-    const ended = (): void => {
-      if (--openCount > 0) return;
-      timer?.cancel();
-      resolve(queries.map(({ outcome }) => outcome!));
-    };
-    const now = platform.clock.now();
-    const queries = keys.map(
-      (key) => new KeyQuery(addresses.of(functionName, key), shared, now, ended),
-    );
-    turns.meter.beginFrame();
-    const submitted = queries.map((query) => turns.submit(query));
-    turns.meter.endFrame();
-    const look = (): void => {
-      if (isWanted()) timer = scheduler.after(lookMs, look);
-      else for (const turn of submitted) turn.cancel();
-    };
-    if (openCount > 0) look();
-  });
-}
-
 /**
  * Skips the query of a page if its key has stopped matching since it was found. The conditions are
  * checked on the very state that the query would read, so no result contradicts them.
  */
 export function skipUnlessMatching(turn: Turn, entity: Entity, { expiryNow }: Runtime): void {
   const { request } = turn;
-  if (!(request instanceof KeyQuery) || request.search === undefined) return;
+  if (!(request instanceof KeyQuery) || request.origin === undefined) return;
   const hasExpired = entity.expireAt !== undefined && entity.hasExpired(expiryNow());
-  if (entity.stateBytes > 0 && !hasExpired && isMatching(turn, request.search)) return;
+  if (entity.stateBytes > 0 && !hasExpired && isMatching(turn, request.origin)) return;
   request.outcome = { type: "gone" };
   turn.relayed = { from: turn.name, input: undefined };
 }
 
-function isMatching({ draft, operation, request }: Turn, search: Query): boolean {
+function isMatching({ draft, operation, request }: Turn, { search, isCurrent }: Origin): boolean {
   if (search.needs.length === 0) return true;
+  const { opened } = request.address;
+  if (opened?.isServed === true && opened.pending === 0 && isCurrent()) return true;
   try {
     return matches(search, {
       key: request.address.key,
@@ -181,26 +235,25 @@ class KeyQuery implements TurnRequest, PlainValues {
   readonly arrivedAt: number;
   readonly deadlineAt: number;
   readonly plain: PlainValues = this;
-  readonly search: Query | undefined;
+  readonly origin: Origin | undefined;
+  series: QuerySeries | undefined = undefined;
   resultBytes = 0;
   outcome: KeyOutcome | undefined = undefined;
-  readonly #value: Value | undefined;
-  readonly #ended: () => void;
+  readonly #run: BatchRun;
 
-  constructor(address: EntityAddress, shared: Shared, now: number, ended: () => void) {
+  constructor(address: EntityAddress, run: BatchRun, arrivedAt: number) {
     this.address = address;
-    this.operation = shared.operation;
-    this.input = shared.input;
-    this.metadata = shared.metadata;
-    this.arrivedAt = now;
-    this.deadlineAt = shared.deadlineAt;
-    this.search = shared.search;
-    this.#value = shared.value;
-    this.#ended = ended;
+    this.operation = run.batch.query;
+    this.input = run.batch.input;
+    this.metadata = run.metadata;
+    this.arrivedAt = arrivedAt;
+    this.deadlineAt = run.deadlineAt;
+    this.origin = run.origin;
+    this.#run = run;
   }
 
   copyInput(): Value {
-    return copyOf(this.#value as Value);
+    return copyOf(this.#run.input as Value);
   }
 
   takeResult(result: Value, bytes: number): void {
@@ -218,6 +271,6 @@ class KeyQuery implements TurnRequest, PlainValues {
         bytes: outcome.value.length,
       };
     else this.outcome ??= { type: "ok", bytes: 0 };
-    this.#ended();
+    this.#run.answered(this.outcome);
   }
 }

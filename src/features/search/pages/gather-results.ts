@@ -6,15 +6,18 @@ import { limits } from "../../../model/limits.ts";
 import type { Value } from "../../../model/value.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { NodeRequest } from "../../../runtime/operations.ts";
+import type { EntityAddress } from "../../../runtime/turns/entity-address.ts";
 import { plainBytes, resultOf } from "../../../runtime/turns/plain-result.ts";
 import { copyOf } from "../../../state/drafts/copies.ts";
 import {
   batchOperation,
+  BatchRun,
   failureOf,
   queriesAtOnce,
   type Batch,
   type KeyFailure,
   type KeyOutcome,
+  type Origin,
 } from "./batch.ts";
 
 export interface Results {
@@ -23,7 +26,19 @@ export interface Results {
   keyCount: number;
 }
 
-type Outcomes = Map<string, KeyOutcome>;
+/** The read of one key, which is shared by all places where the key is listed. */
+interface KeyRead {
+  readonly address: EntityAddress;
+  outcome: KeyOutcome | undefined;
+  /** Whether an item has the result, so that further items need copies. */
+  isTaken: boolean;
+}
+
+interface Gathering {
+  readonly request: NodeRequest;
+  readonly batch: Omit<Batch, "keys">;
+  readonly origin: Origin | undefined;
+}
 
 /** What an item adds to a page besides its key and result. */
 const itemBytes = 16;
@@ -34,57 +49,75 @@ const itemBytes = 16;
  */
 export async function gatherResults(
   runtime: Runtime,
-  request: NodeRequest<Batch>,
-): Promise<Results> {
-  const { keys, where } = request.input;
-  const outcomes: Outcomes = new Map();
-  const asked = [...keysByPrimary(runtime, request)].map(async ([node, own]) => {
-    const answer = await askNode(runtime, request, node, own);
-    answer.forEach((outcome, at) => outcomes.set(own[at]!, outcome));
-  });
-  await Promise.all(asked);
-  // A page is retried as a whole instead, because a single call cannot check its conditions.
-  if (where === undefined) await callUnserved(runtime, request, outcomes);
-  return resultsOf(request.functionName, keys, outcomes);
-}
-
-function keysByPrimary(
-  { routes, addresses }: Runtime,
-  { functionName, input }: NodeRequest<Batch>,
-): Map<NodeId, string[]> {
-  const byNode = new Map<NodeId, string[]>();
-  for (const key of new Set(input.keys)) {
-    const node = routes.primaryOf(addresses.of(functionName, key).partition);
-    const keys = byNode.get(node);
-    if (keys === undefined) byNode.set(node, [key]);
-    else keys.push(key);
-  }
-  return byNode;
-}
-
-async function askNode(
-  { requests, routes, addresses, self }: Runtime,
-  request: NodeRequest<Batch>,
-  node: NodeId,
+  gathering: Gathering,
   keys: readonly string[],
-): Promise<readonly KeyOutcome[]> {
-  const { functionName, timeoutMs, input } = request;
-  const leads = (key: string): boolean =>
-    routes.primaryOf(addresses.of(functionName, key).partition) === node;
-  const isWanted = (): boolean => request.isWanted() && (node === self || keys.some(leads));
+): Promise<Results> {
+  const { routes, addresses } = runtime;
+  const { functionName } = gathering.request;
+  const byKey = new Map<string, KeyRead>();
+  const byNode = new Map<NodeId, KeyRead[]>();
+  const reads = keys.map((key) => {
+    const earlier = byKey.get(key);
+    if (earlier !== undefined) return earlier;
+    const address = addresses.of(functionName, key);
+    const read = { address, outcome: undefined, isTaken: false };
+    const node = routes.primaryOf(address.partition);
+    if (byNode.get(node)?.push(read) === undefined) byNode.set(node, [read]);
+    byKey.set(key, read);
+    return read;
+  });
+  const asked: Promise<void>[] = [];
+  byNode.forEach((own, node) => asked.push(readAt(runtime, gathering, node, own)));
+  await (asked.length === 1 ? asked[0] : Promise.all(asked));
+  // A page is retried as a whole instead, because a single call cannot check its conditions.
+  if (gathering.origin === undefined && reads.some(isUnserved))
+    await callUnserved(runtime, gathering, [...byKey.values()].filter(isUnserved));
+  return resultsOf(reads);
+}
+
+/** Has a node run the query, and gives the reads their outcomes. */
+async function readAt(
+  runtime: Runtime,
+  gathering: Gathering,
+  node: NodeId,
+  reads: readonly KeyRead[],
+): Promise<void> {
+  const { request, batch, origin } = gathering;
+  const addresses = reads.map(({ address }) => address);
   try {
-    if (node === "") throw new LatticeError("unavailable", "its partition has no primary");
-    return await requests.ask(
-      node,
-      batchOperation,
-      { ...input, keys },
-      { functionName, timeoutMs, isWanted },
-    );
+    const outcomes = await (node === runtime.self
+      ? new BatchRun(runtime, request, batch, origin).run(addresses)
+      : askNode(runtime, gathering, node, addresses));
+    outcomes.forEach((outcome, at) => (reads[at]!.outcome = outcome));
   } catch (error) {
+    if (!(error instanceof LatticeError)) throw error;
     // The request was valid here, so the node is out of reach or runs other code during a deploy.
-    const failure = failureOf(new LatticeError("unavailable", (error as LatticeError).message));
-    return keys.map(() => failure);
+    const failure = failureOf(new LatticeError("unavailable", error.message));
+    for (const read of reads) read.outcome = failure;
   }
+}
+
+function askNode(
+  { requests, routes }: Runtime,
+  { request, batch }: Gathering,
+  node: NodeId,
+  addresses: readonly EntityAddress[],
+): Promise<readonly KeyOutcome[]> {
+  if (node === "") throw new LatticeError("unavailable", "its partition has no primary");
+  const { functionName, timeoutMs } = request;
+  const isWanted = (): boolean =>
+    request.isWanted() && addresses.some(({ partition }) => routes.primaryOf(partition) === node);
+  const keys = addresses.map(({ key }) => key);
+  return requests.ask(
+    node,
+    batchOperation,
+    { keys, ...batch },
+    { functionName, timeoutMs, isWanted },
+  );
+}
+
+function isUnserved({ outcome }: KeyRead): boolean {
+  return outcome?.type === "failed" && outcome.retryable;
 }
 
 /**
@@ -93,23 +126,20 @@ async function askNode(
  */
 async function callUnserved(
   runtime: Runtime,
-  request: NodeRequest<Batch>,
-  outcomes: Outcomes,
+  gathering: Gathering,
+  unserved: readonly KeyRead[],
 ): Promise<void> {
-  const unserved = request.input.keys.filter((key) => {
-    const outcome = outcomes.get(key);
-    return outcome?.type === "failed" && outcome.retryable && outcomes.delete(key);
+  for (const read of unserved) read.outcome = undefined;
+  if (!gathering.request.isWanted()) return;
+  const calls = unserved.slice(0, queriesAtOnce).map(async (read) => {
+    read.outcome = await call(runtime, gathering, read.address.key);
   });
-  if (unserved.length === 0 || !request.isWanted()) return;
-  const calls = unserved
-    .slice(0, queriesAtOnce)
-    .map(async (key) => outcomes.set(key, await call(runtime, request, key)));
   await Promise.all(calls);
 }
 
-function call({ calls }: Runtime, request: NodeRequest<Batch>, key: string): Promise<KeyOutcome> {
+function call({ calls }: Runtime, { request, batch }: Gathering, key: string): Promise<KeyOutcome> {
   const { functionName, timeoutMs } = request;
-  const { query: operation, input, requester } = request.input;
+  const { query: operation, input, requester } = batch;
   const metadata = { ...plainMetadata, ...requester };
   const unused = { settled: 0, signal: undefined, noteSeen: undefined };
   return new Promise((resolve) => {
@@ -122,24 +152,22 @@ function call({ calls }: Runtime, request: NodeRequest<Batch>, key: string): Pro
   });
 }
 
-function resultsOf(functionName: string, keys: readonly string[], outcomes: Outcomes): Results {
+function resultsOf(reads: readonly KeyRead[]): Results {
   const results: Results = { items: [], keyCount: 0 };
-  const taken = new Set<KeyOutcome>();
   let bytes = 0;
-  for (const key of keys) {
-    const outcome = outcomes.get(key);
+  for (const read of reads) {
+    const { address, outcome } = read;
+    const { key } = address;
     if (outcome === undefined) break;
-    if (outcome.type === "failed") throw errorOf(functionName, key, outcome);
+    if (outcome.type === "failed") throw errorOf(address, outcome);
     if (outcome.type === "ok") {
       const { result } = outcome;
       bytes += key.length + outcome.bytes + itemBytes;
-      if (bytes > limits.clientPayloadBytesMax && taken.size > 0) break;
+      if (bytes > limits.clientPayloadBytesMax && results.items.length > 0) break;
       results.items.push(
-        result === undefined
-          ? { key }
-          : { key, result: taken.has(outcome) ? copyOf(result) : result },
+        result === undefined ? { key } : { key, result: read.isTaken ? copyOf(result) : result },
       );
-      taken.add(outcome);
+      read.isTaken = true;
     }
     results.keyCount += 1;
   }
@@ -147,11 +175,9 @@ function resultsOf(functionName: string, keys: readonly string[], outcomes: Outc
 }
 
 function errorOf(
-  functionName: string,
-  key: string,
+  { functionName, key, name }: EntityAddress,
   { code, message, data }: KeyFailure,
 ): LatticeError {
-  const name = `${functionName}/${key}`;
   const named = message.startsWith(name) ? message : `${name}: ${message}`;
   return new LatticeError(code, named, { function: functionName, key, data });
 }

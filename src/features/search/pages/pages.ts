@@ -16,7 +16,7 @@ import type { Row } from "../query/row.ts";
 import type { Searches } from "../searches.ts";
 import { checkMayList } from "../../../model/principal.ts";
 import { checkMayRead } from "./access.ts";
-import { checkQuery, type Batch } from "./batch.ts";
+import { checkQuery, type Batch, type Origin } from "./batch.ts";
 import { cursorAfter, CursorError, cutToSpan, positionOf } from "./cursor.ts";
 import { gatherResults, type Results } from "./gather-results.ts";
 
@@ -50,6 +50,8 @@ const manyRules = {
 };
 const manyOptionRules = { timeoutMs: undefined, signal: undefined };
 
+type KeyPage = Page<{ readonly key: string }>;
+
 export interface PageRequest extends NodeRequest<SearchInput> {
   /** Whether the page is watched, so that its keys need the grant `watch` instead of `query`. */
   readonly isLive?: boolean;
@@ -67,6 +69,15 @@ export function runsQuery({ read }: SearchInput): boolean {
 
 /** Returns the search for the matches of a page. */
 export function findOf({ where, options }: SearchInput): SearchInput {
+  return { type: "find", where, options };
+}
+
+/** Returns the request from which other nodes parse the same search. */
+function inputOf(query: FindQuery): object {
+  const { where, prefix, order, descending, after, limit, offset, count, brief } = query;
+  const options: Record<string, unknown> = { prefix, descending, limit, offset, count, brief };
+  if (order !== undefined) options["order"] = order;
+  if (after !== undefined) options["after"] = after;
   return { type: "find", where, options };
 }
 
@@ -93,6 +104,7 @@ export class Pages {
   readonly #runtime: Runtime;
   readonly #searches: Searches;
   readonly #keyRing: KeyRing;
+  #changeCount = 0;
 
   constructor(runtime: Runtime, searches: Searches, keyRing: KeyRing) {
     this.#keyRing = keyRing;
@@ -100,7 +112,12 @@ export class Pages {
     this.#searches = searches;
   }
 
-  answer(request: PageRequest): Promise<Page<{ readonly key: string }>> {
+  /** Call this after every commit, and after every change of a partition's role, copy or code. */
+  noteChange(): void {
+    this.#changeCount += 1;
+  }
+
+  answer(request: PageRequest): Promise<KeyPage> {
     return request.input.type === "page" ? this.#page(request) : this.#queryMany(request);
   }
 
@@ -109,17 +126,14 @@ export class Pages {
     checkOptions("queryMany", options, manyOptionRules, "name, keys, query, input, { signal }");
     const { keys, query, input } = checkOptions("queryMany", read, manyRules, "name, keys, query");
     const batch = this.#batchOf(request, query, input);
-    const { items } = await this.#results(request, {
-      keys: keys.slice(0, limits.pageItemsMax),
-      ...batch,
-    });
+    const { items } = await this.#results(request, batch, keys.slice(0, limits.pageItemsMax));
     return { items };
   }
 
-  async #page(request: PageRequest): Promise<Page<{ readonly key: string }>> {
+  async #page(request: PageRequest): Promise<KeyPage> {
     const { functionName, principal } = request;
     const { where, read } = request.input;
-    const { query, input, ...paging } = pageOptionsOf(read);
+    const { query, input, cursor, count } = pageOptionsOf(read);
     const search = queryOf(
       this.#runtime.registry.find(functionName),
       findOf(request.input),
@@ -127,16 +141,32 @@ export class Pages {
     if (principal !== undefined) checkMayList(principal, functionName, search.prefix);
     if (query === undefined && input !== undefined) throw invalid("page", "input needs a query");
     const batch = query === undefined ? undefined : this.#batchOf(request, query, input);
-    const { items: rows, hasMore, ...totals } = await this.#find(request, search, paging);
+    const origin = this.#originOf(search);
+    const found = await this.#find(request, search, { cursor, count });
+    const { items: rows, hasMore, leftOut } = found;
     const { items, keyCount } = batch
-      ? await this.#results(request, { keys: rows.map(({ key }) => key), where, ...batch })
+      ? await this.#results(
+          request,
+          { where, ...batch },
+          rows.map(({ key }) => key),
+          origin,
+        )
       : { items: rows, keyCount: rows.length };
     const last = hasMore || keyCount < rows.length ? rows[keyCount - 1] : undefined;
-    return {
+    const page: { -readonly [K in keyof KeyPage]: KeyPage[K] } = {
       items: withUnindexed(items, rows),
-      ...(last && { cursor: await this.#cursorFor(request, cursorAfter(last, search)) }),
-      ...totals,
     };
+    if (last) page.cursor = await this.#cursorFor(request, cursorAfter(last, search));
+    if (found.count !== undefined) page.count = found.count;
+    if (leftOut) page.leftOut = leftOut;
+    return page;
+  }
+
+  #originOf(search: FindQuery): Origin {
+    const { routes } = this.#runtime;
+    const { epoch } = routes;
+    const changeCount = this.#changeCount;
+    return { search, isCurrent: () => changeCount === this.#changeCount && epoch === routes.epoch };
   }
 
   async #find(
@@ -144,22 +174,20 @@ export class Pages {
     search: FindQuery,
     { cursor, count }: { readonly cursor: string | null | undefined; readonly count: boolean },
   ): Promise<SearchPage<Row>> {
-    const { where, options: given } = request.input;
     const ends = endsOf(cursor ?? "");
     const from = ends.from && (await this.#plain(ends.from));
     const to = ends.to && (await this.#plain(ends.to));
-    const limit = given.limit ?? limitDefault;
-    const options = {
-      ...given,
+    const limit = request.input.options.limit ?? limitDefault;
+    const query: FindQuery = {
+      ...search,
       limit: Math.min(to === undefined ? limit : limit * spanGrowth, limits.pageItemsMax),
-      ...(from ? { after: positionOf(from, search), offset: 0 } : {}),
-      ...(count && { count }),
+      after: from ? positionOf(from, search) : search.after,
+      offset: from ? 0 : search.offset,
+      count: count || search.count,
       brief: runsQuery(request.input),
     };
-    const found = (await this.#searches.search({
-      ...request,
-      input: { type: "find", where, options },
-    })) as SearchPage<Row>;
+    const asked = { ...request, input: inputOf(query) };
+    const found = (await this.#searches.search(asked, query)) as SearchPage<Row>;
     return to === undefined ? found : cutToSpan(found, to, search);
   }
 
@@ -185,14 +213,19 @@ export class Pages {
     return { query, input: input === undefined ? noBytes : encodeValue(input), requester };
   }
 
-  #results(request: PageRequest, batch: Batch): Promise<Results> {
+  #results(
+    request: PageRequest,
+    batch: Omit<Batch, "keys">,
+    keys: readonly string[],
+    origin?: Origin,
+  ): Promise<Results> {
     const { functionName, principal, isLive } = request;
     if (principal !== undefined) {
       const permission = isLive
         ? "watch"
         : this.#runtime.registry.permissionFor(functionName, batch.query);
-      checkMayRead(principal, permission, functionName, batch.keys);
+      checkMayRead(principal, permission, functionName, keys);
     }
-    return gatherResults(this.#runtime, { ...request, input: batch });
+    return gatherResults(this.#runtime, { request, batch, origin }, keys);
   }
 }
