@@ -154,7 +154,7 @@ export const clusterBenches: readonly ClusterBench[] = [
   onDisk,
   durableSteps,
   flowBench,
-  flightsBench,
+  flightsBench(),
   overloadBench,
   copiesBench(),
   {

@@ -2,6 +2,7 @@
 import { atPlaces, type ClusterBench, type Target } from "../lib/cluster-bench.ts";
 import { closed } from "../lib/load.ts";
 import { copiesBench, copiesName } from "./copies-bench.ts";
+import { flightsBench } from "./flights-bench.ts";
 import { coldReadsAgainst, coldReadsName } from "./stored-keys/bench.ts";
 import { taskStepsAgainst, taskStepsName } from "./task-benches.ts";
 
@@ -10,6 +11,7 @@ export const comparisons: Readonly<Record<string, (commit: string) => ClusterBen
   sends: (commit) => callsAgainst(commit, "sends", "-sending"),
   replicated: (commit) => callsAgainst(commit, "replicated", "-replicated"),
   start: startAgainst,
+  flights: flightsBench,
   [coldReadsName]: coldReadsAgainst,
   [copiesName]: copiesBench,
   [taskStepsName]: taskStepsAgainst,

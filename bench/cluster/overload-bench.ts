@@ -2,7 +2,7 @@
 import { atPlaces, type ClusterBench, type Place, type Target } from "../lib/cluster-bench.ts";
 import { closed } from "../lib/load.ts";
 
-const targets = (["one-busy", "three-busy"] as const).flatMap((subject) =>
+const targets = (["one-busy", "three-busy", "one-paging"] as const).flatMap((subject) =>
   [2, 5].flatMap((timesCapacity): Target[] => {
     const of: Place = [subject, closed(128, { keys: 1_000, timesCapacity, timeFactor: 5 })];
     const name = `${subject}-${timesCapacity}x`;
@@ -27,7 +27,8 @@ const targets = (["one-busy", "three-busy"] as const).flatMap((subject) =>
 
 export const overloadBench: ClusterBench = {
   name: "overload",
-  title: "Too many calls of 1 ms: those that succeed, and the latency of a quiet function",
+  title:
+    "Too many calls of 1 ms, or pages: those that succeed, and the latency of a quiet function",
   ...atPlaces(targets.map(({ of }) => of)),
   references: [],
   targets,

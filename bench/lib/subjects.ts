@@ -12,7 +12,7 @@ const transfers = () => import("../cluster/transfers.ts");
 const flights = async (nodeCount: number) =>
   (await import("../cluster/flights.ts")).flights(nodeCount);
 const flow = () => import("../cluster/flow.ts");
-const busy = async () => (await import("../cluster/busy.ts")).busy;
+const busy = async (work: "calls" | "pages") => (await import("../cluster/busy.ts")).busyWith(work);
 const sites = () => import("../cluster/realworld/sites.ts");
 const orders = () => import("../cluster/realworld/orders.ts");
 const carts = () => import("../cluster/carts/on-latticework.ts");
@@ -64,8 +64,9 @@ const subjects = {
   "one-durable-stepping": [1, async () => (await tasks()).steppingOnDisk],
   flow: [3, async () => (await flow()).flowing({ hasDisks: false })],
   "flow-logged": [3, async () => (await flow()).flowing({ hasDisks: true })],
-  "one-busy": [1, busy],
-  "three-busy": [3, busy],
+  "one-busy": [1, () => busy("calls")],
+  "three-busy": [3, () => busy("calls")],
+  "one-paging": [1, () => busy("pages")],
   tables: [3, async () => (await import("../cluster/tables.ts")).tables],
   tracker: [3, async () => (await import("../cluster/live-lists/tracker.ts")).tracker],
   realworld: [1, async () => (await sites()).onLatticework],
@@ -87,6 +88,8 @@ const subjects = {
   "baseline-sending": [1, async () => (await product()).sending, "baseline"],
   "tree-replicated": [3, async () => (await product()).replicated, "tree"],
   "baseline-replicated": [3, async () => (await product()).replicated, "baseline"],
+  "tree-flights": [3, () => flights(3), "tree"],
+  "baseline-flights": [3, () => flights(3), "baseline"],
   "tree-stepping": [1, async () => (await tasks()).stepping(1), "tree"],
   "baseline-stepping": [1, async () => (await tasks()).stepping(1), "baseline"],
   "tree-replicated-stepping": [3, async () => (await tasks()).stepping(3), "tree"],

@@ -3,7 +3,7 @@
  * for each, and then gets that version wherever it imports the product.
  */
 import { execFileSync } from "node:child_process";
-import { mkdirSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
 import { build, type Plugin } from "esbuild";
@@ -21,13 +21,13 @@ export async function buildVersions(commit: string): Promise<void> {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   const archive = path.join(folder, "src.tar");
-  execFileSync("git", ["archive", "-o", archive, "--end-of-options", commit, "src"], {
+  execFileSync("git", ["archive", "-o", archive, "--end-of-options", commit, "src", "scripts"], {
     cwd: repositoryRoot,
     stdio: "pipe",
   });
   execFileSync("tar", ["-xf", archive], { cwd: folder });
-  await compile(path.join(folder, "src"), "baseline");
-  await compile(path.join(repositoryRoot, "src"), "tree");
+  await compile(folder, "baseline");
+  await compile(repositoryRoot, "tree");
 }
 
 /** Returns the path of a program's bundle. Without a version, the bundle contains this tree. */
@@ -36,8 +36,10 @@ export async function programOf(file: string, version: Version | undefined): Pro
   return program!;
 }
 
-/** Compiles file by file, so a comparison leaves out what the package's bundles save at a start. */
-async function compile(source: string, version: Version): Promise<void> {
+/** Compiles file by file, and then bundles the files if that version's package does. */
+async function compile(root: string, version: Version): Promise<void> {
+  const source = path.join(root, "src");
+  const outdir = path.join(folder, version);
   const keepImports: Plugin = {
     name: "keep imports",
     setup: (hooks) =>
@@ -49,7 +51,7 @@ async function compile(source: string, version: Version): Promise<void> {
     entryPoints: readdirSync(source, { recursive: true, encoding: "utf8" })
       .filter((file) => file.endsWith(".ts"))
       .map((file) => path.join(source, file)),
-    outdir: path.join(folder, version),
+    outdir,
     tsconfig: path.join(repositoryRoot, "tsconfig.json"),
     plugins: [keepImports],
     // Plugins see imports only while bundling.
@@ -58,6 +60,8 @@ async function compile(source: string, version: Version): Promise<void> {
     target: "node20.19",
     logLevel: "silent",
   });
+  const bundler = path.join(root, "scripts", "bundle.mjs");
+  if (existsSync(bundler)) execFileSync(process.execPath, [bundler, outdir], { stdio: "pipe" });
 }
 
 function importing(version: Version): Plugin {
