@@ -11,7 +11,7 @@ import { valueBytes } from "../../src/state/crdt/stored-value.ts";
 import { Entity } from "../../src/state/entity.ts";
 import { directoryOf } from "../../src/state/encoding/page-directory.ts";
 import { pagesOf, treeLimits } from "../../src/state/tables/page.ts";
-import { encodeRow, findRow, rawEntry } from "../../src/state/tables/row-bytes.ts";
+import { encodeRow, findRow, rawEntry, rowStarts } from "../../src/state/tables/row-bytes.ts";
 import { TableNode } from "../../src/state/tables/table-node.ts";
 import { crcOf } from "../../src/storage/crc.ts";
 
@@ -225,7 +225,18 @@ test("a stored image of format 10 with two pages and concurrent writes opens who
 });
 
 test("a row is found where `<` puts its key, whatever its characters", () => {
-  const unit = fc.constantFrom("\0", "a", "b", "\x7f", "é", "\ud7ff", "😀", "\ue000", "\uffff");
+  const unit = fc.constantFrom(
+    "\0",
+    "a",
+    "a".repeat(127),
+    "b",
+    "\x7f",
+    "é",
+    "\ud7ff",
+    "😀",
+    "\ue000",
+    "\uffff",
+  );
   const keys = fc.string({ unit, maxLength: 4 });
   const entry = { writer: 1, sequence: 1, hybridTime: 1, value: "x".repeat(130), bytes: 0 };
   const cell = linkedCell([rawEntry(entry)]);
@@ -236,7 +247,8 @@ test("a row is found where `<` puts its key, whatever its characters", () => {
         const index = stored.filter((other) => other < key).length;
         const start = concatBytes(rows.slice(0, index)).length;
         const end = start + (stored[index] === key ? rows[index]!.length : 0);
-        assert.deepEqual(findRow(concatBytes(rows), key), { index, start, end });
+        const page = concatBytes(rows);
+        assert.deepEqual(findRow(page, rowStarts(page), key), { index, start, end });
       }
     }),
     { seed: 1 },

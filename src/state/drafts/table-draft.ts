@@ -4,7 +4,7 @@
  * own. It does so on demand, and a turn that only appends never builds one.
  */
 import { utf8Length } from "../../codec/utf8.ts";
-import { encodeValue } from "../../codec/value-bytes.ts";
+import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { RowKey, RowPage, Table } from "../../definition/table.ts";
 import { DataError } from "../../model/data-error.ts";
 import type { Value } from "../../model/value.ts";
@@ -59,7 +59,7 @@ export class TableDraft implements DraftNode {
    * The committed entries whose values the handler has read. `Copies` recognizes a value by its
    * identity, while a table decodes it anew for each read.
    */
-  readonly #read = new Map<string, CellEntry>();
+  readonly #read = new Map<string, Pick<CellEntry, "writer" | "sequence" | "value">>();
 
   constructor(place: Place) {
     this.place = place;
@@ -206,14 +206,14 @@ export class TableDraft implements DraftNode {
   #stored(key: string, isTracked: boolean, decoded?: CellEntry): Value | undefined {
     const change = this.#changes.get(key);
     if (change !== undefined) return change.value;
-    const cell = decoded ?? this.#committed().get(key);
+    const cell = decoded ?? this.#committed().rawCell(key);
     if (cell === undefined) return undefined;
-    const entry = winner(cell);
-    if (!isTracked || typeof entry.value !== "object") return entry.value;
-    const known = this.#read.get(key);
-    if (known?.writer === entry.writer && known.sequence === entry.sequence) return known.value;
-    this.#read.set(key, entry);
-    return entry.value;
+    const { writer, sequence, value: held } = winner(cell);
+    const known = isTracked ? this.#read.get(key) : undefined;
+    if (known?.writer === writer && known.sequence === sequence) return known.value;
+    const value = decoded === undefined ? decodeValue(held as Uint8Array) : held;
+    if (isTracked && typeof value === "object") this.#read.set(key, { writer, sequence, value });
+    return value;
   }
 
   #changeOf(key: string, value: Value | undefined, cell: CellEntry | undefined): Change {

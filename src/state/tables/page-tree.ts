@@ -61,13 +61,27 @@ export function updateTree(tree: Tree, key: string, change: RowChange): Tree[] {
   const index = childIndex(tree, key);
   const child = children[index]!;
   const updated = updateTree(child, key, change);
-  children.splice(index, 1, ...updated);
-  const hasOnlyGrown = updated.length === 1 && fillOf(updated[0]!) >= fillOf(child);
-  return branchesOf(hasOnlyGrown ? children : joinSmall(children));
+  const next = updated.length === 1 ? updated[0] : undefined;
+  if (next === undefined || fillOf(next) < Math.min(fillOf(child), joinedShareMax))
+    return branchesOf(joinSmall(children.toSpliced(index, 1, ...updated)));
+  // Nothing splits or joins, so the other children need not be read.
+  children[index] = next;
+  const first = index === 0 ? next.first : tree.first;
+  const size = tree.size + next.size - child.size;
+  const bytes = tree.bytes + next.bytes - child.bytes;
+  const hash = (tree.hash + next.hash - child.hash) | 0;
+  return [{ type: "branch", first, size, bytes, hash, children }];
 }
 
 /** The page that holds the row `key`, or would hold it. */
-export function pageForKey(root: Tree, key: string): PlacedPage {
+export function pageForKey(root: Tree, key: string): Page {
+  let tree = root;
+  while (tree.type === "branch") tree = tree.children[childIndex(tree, key)]!;
+  return tree;
+}
+
+/** The number of rows whose keys are below `key`. */
+export function rankOfKey(root: Tree, key: string): number {
   let tree = root;
   let before = 0;
   while (tree.type === "branch") {
@@ -75,7 +89,7 @@ export function pageForKey(root: Tree, key: string): PlacedPage {
     for (let earlier = 0; earlier < index; earlier += 1) before += tree.children[earlier]!.size;
     tree = tree.children[index]!;
   }
-  return { page: tree, before };
+  return before + tree.find(key).index;
 }
 
 /** The page that holds the row at `rank`, which must be below the tree's size. */

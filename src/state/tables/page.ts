@@ -12,13 +12,16 @@ import {
   hashRows,
   keyAt,
   rowOffsets,
+  rowStarts,
   type RawCell,
   type RowPlace,
+  type RowStarts,
 } from "./row-bytes.ts";
 
 /**
  * The sizes above which the pages and branches of a table split. Larger pages make writes slower,
  * and smaller ones take more memory. Copies need not agree on these, so tests may lower them.
+ * `RowStarts` needs `pageBytes` to be below 64 KiB.
  */
 export const treeLimits = { pageBytes: 4096, children: 32 };
 
@@ -40,6 +43,8 @@ export class Page {
   readonly earliest: number;
   /** The result of `hashRows`. */
   readonly hash: number;
+  /** Where the rows start. This is worked out when the page is first searched. */
+  #starts: RowStarts | undefined;
 
   constructor(rows: Uint8Array, summary: Pick<Page, "size" | "writers" | "earliest" | "hash">) {
     this.rows = rows;
@@ -57,7 +62,7 @@ export class Page {
   }
 
   find(key: string): RowPlace {
-    return findRow(this.rows, key);
+    return findRow(this.rows, (this.#starts ??= rowStarts(this.rows)), key);
   }
 
   /** Returns the pages that replace this one after a change of the row `key`. */
@@ -79,7 +84,9 @@ export class Page {
     const added = withCell(this, cell);
     const lostLatest = entriesOf(old).some((e) => e.sequence === seenUpTo(added.writers, e.writer));
     const { writers, earliest } = lostLatest ? commitsIn(rows) : added;
-    return [new Page(rows, { size, writers, earliest, hash })];
+    const page = new Page(rows, { size, writers, earliest, hash });
+    if (bytes === this.bytes) page.#starts = this.#starts;
+    return [page];
   }
 
   /** Returns a page with the rows of this one followed by those of `next`. */

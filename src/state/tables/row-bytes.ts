@@ -54,42 +54,48 @@ export interface RowPlace {
   readonly end: number;
 }
 
-/** The offsets of the rows that `findRow` searches, followed by their end. All searches share it. */
-const searched: number[] = [];
+/**
+ * The offsets of a page's rows, one in each code unit. A string takes a quarter of the memory of an
+ * array, and lacks the 200 bytes of overhead of a typed one.
+ */
+export type RowStarts = string;
+
+export function rowStarts(rows: Uint8Array): RowStarts {
+  const offsets = rowOffsets(rows);
+  if ((offsets.at(-1) ?? 0) > 0xffff) malformed("has a page that is too large");
+  return String.fromCharCode(...offsets);
+}
 
 /** Finds the row `key` among consecutive rows, or the place where it would go. */
-export function findRow(rows: Uint8Array, key: string): RowPlace {
-  const reader = new ByteReader(rows);
-  let high = 0;
-  while (reader.remaining > 0) {
-    searched[high++] = reader.position;
-    reader.skip(reader.varint());
-  }
-  searched[high] = rows.length;
+export function findRow(rows: Uint8Array, starts: RowStarts, key: string): RowPlace {
   let low = 0;
+  let high = starts.length;
   while (low < high) {
     const index = (low + high) >>> 1;
-    const start = searched[index]!;
-    const order = compareKeyAt(rows, start, key, reader);
-    if (order === 0) return { index, start, end: searched[index + 1]! };
+    const start = starts.charCodeAt(index);
+    const order = compareKeyAt(rows, start, key);
+    if (order === 0) return { index, start, end: startOf(rows, starts, index + 1) };
     if (order < 0) low = index + 1;
     else high = index;
   }
-  return { index: low, start: searched[low]!, end: searched[low]! };
+  const start = startOf(rows, starts, low);
+  return { index: low, start, end: start };
 }
 
-/** Compares a row's key with `key`, as `<` would. As long as it is ASCII, it is not decoded. */
-function compareKeyAt(rows: Uint8Array, offset: number, key: string, reader: ByteReader): number {
-  reader.reset(rows);
-  reader.skip(offset);
-  reader.narrow(reader.varint());
-  const length = reader.varint();
-  const start = reader.position;
-  reader.skip(length);
+function startOf(rows: Uint8Array, starts: RowStarts, index: number): number {
+  return index < starts.length ? starts.charCodeAt(index) : rows.length;
+}
+
+/** Compares a row's key with `key`, as `<` would. A short key in ASCII is not decoded. */
+function compareKeyAt(rows: Uint8Array, offset: number, key: string): number {
+  let start = offset;
+  // This skips the varint of the row's length.
+  while (rows[start++]! >= 0x80);
+  const length = rows[start++]!;
   for (let at = 0; at < length; at++) {
     if (at === key.length) return 1;
     const byte = rows[start + at]!;
-    if (byte >= 0x80) {
+    if ((byte | length) >= 0x80) {
       const found = keyAt(rows, offset);
       return found < key ? -1 : Number(found > key);
     }
@@ -105,14 +111,19 @@ export function keyAt(rows: Uint8Array, offset: number): string {
 export function cellAt(rows: Uint8Array, offset: number): RawCell {
   const reader = rowReader(rows, offset);
   reader.skip(reader.varint());
-  const entries: EntryFields[] = [];
-  while (reader.remaining > 0) {
-    const writer = readPositive(reader);
-    const sequence = readPositive(reader);
-    const hybridTime = reader.varint();
-    entries.push({ writer, sequence, hybridTime, value: reader.bytes(), bytes: 0 });
-  }
-  return linkedCell(entries) ?? malformed("has an empty row");
+  if (reader.remaining === 0) malformed("has an empty row");
+  const first = readEntry(reader);
+  if (reader.remaining === 0) return new CellEntry(first, undefined);
+  const entries = [first];
+  while (reader.remaining > 0) entries.push(readEntry(reader));
+  return linkedCell(entries)!;
+}
+
+function readEntry(reader: ByteReader): EntryFields {
+  const writer = readPositive(reader);
+  const sequence = readPositive(reader);
+  const hybridTime = reader.varint();
+  return { writer, sequence, hybridTime, value: reader.bytes(), bytes: 0 };
 }
 
 export function cellsIn(rows: Uint8Array): [string, RawCell][] {

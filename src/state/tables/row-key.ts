@@ -28,10 +28,10 @@ const bits = new DataView(new ArrayBuffer(8));
  * @throws DataError `invalid_argument`
  */
 export function encodeRowKey(key: unknown, place: string): string {
+  if (Number.isFinite(key)) return encodeNumber(key as number);
   const items: readonly unknown[] = Array.isArray(key) ? key : [key];
   const problem = problemOfKey(items);
   if (problem !== undefined) throw tableRefusal(place, problem);
-  if (typeof key === "number") return encodeNumber(key);
   if (typeof key === "string") return `S${escapeText(key)}`;
   const parts = ["["];
   for (const item of items as readonly (string | number)[])

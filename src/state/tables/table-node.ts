@@ -11,7 +11,15 @@ import {
   type EntryFields,
 } from "../crdt/cell-entry.ts";
 import { isSeen, type Removal } from "../crdt/seen.ts";
-import { pageAtRank, pageForKey, pagesIn, treeOf, updateTree, type Tree } from "./page-tree.ts";
+import {
+  pageAtRank,
+  pageForKey,
+  pagesIn,
+  rankOfKey,
+  treeOf,
+  updateTree,
+  type Tree,
+} from "./page-tree.ts";
 import { pagesOf, seenShare, type Page, type RowChange } from "./page.ts";
 import {
   cellAt,
@@ -82,7 +90,7 @@ export class TableNode {
   /** The cell of the row `key`, with its values still encoded. */
   rawCell(key: string): RawCell | undefined {
     if (this.#root === undefined) return undefined;
-    const { page } = pageForKey(this.#root, key);
+    const page = pageForKey(this.#root, key);
     const { start, end } = page.find(key);
     return start < end ? cellAt(page.rows, start) : undefined;
   }
@@ -90,22 +98,21 @@ export class TableNode {
   /** The bytes of the row `key`, as a view of its page. */
   encodedRow(key: string): Uint8Array | undefined {
     if (this.#root === undefined) return undefined;
-    const { page } = pageForKey(this.#root, key);
+    const page = pageForKey(this.#root, key);
     const { start, end } = page.find(key);
     return start < end ? page.rows.subarray(start, end) : undefined;
   }
 
   has(key: string): boolean {
     if (this.#root === undefined) return false;
-    const { start, end } = pageForKey(this.#root, key).page.find(key);
+    const { start, end } = pageForKey(this.#root, key).find(key);
     return start < end;
   }
 
   /** The number of rows whose keys are below `key`. */
   rank(key: string): number {
     if (this.#root === undefined || key <= this.#root.first) return 0;
-    const { page, before } = pageForKey(this.#root, key);
-    return before + page.find(key).index;
+    return rankOfKey(this.#root, key);
   }
 
   /** Decodes rows one by one, as `get` does. */
