@@ -119,8 +119,9 @@ function performOnContents(
       parts.contents.add(operation, commit.writer, commit.sequence);
       return;
     case "write": {
-      const { path, seen } = operation;
-      parts.contents.write(path, removalOf(parts, commit, seen), entryOf(commit, operation));
+      const { path, seen, encoded } = operation;
+      const removal = removalOf(parts, commit, seen);
+      parts.contents.write(path, removal, entryOf(commit, operation), encoded);
       if (path[0] === documentField) parts.documentsIfAny?.restart();
       if (seen.length === 0) return;
       deferUnseen(parts, commit, index, { type: "remove", path, seen, floors: [] });

@@ -53,6 +53,8 @@ export interface WriteOperation {
   readonly path: Path;
   readonly seen: Seen;
   readonly value: Value;
+  /** The bytes of `value`, if the draft has encoded it already, as it does for a table's row. */
+  readonly encoded?: Uint8Array | undefined;
 }
 
 /** An operation that removes everything that its writer had seen at and below a path. */

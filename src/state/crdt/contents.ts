@@ -150,9 +150,9 @@ export class Contents {
     else parent.children.set(last, next);
   }
 
-  write(path: Path, removal: Removal, entry: EntryFields): void {
+  write(path: Path, removal: Removal, entry: EntryFields, encoded?: Uint8Array): void {
     if (path.length === 2 && isTableField(path[0]!)) {
-      this.#writeRow(path, removal, entry);
+      this.#writeRow(path, removal, entry, encoded);
       return;
     }
     const parent = this.#open(path);
@@ -222,10 +222,10 @@ export class Contents {
     other.#token = noToken;
   }
 
-  #writeRow(path: Path, removal: Removal, entry: EntryFields): void {
+  #writeRow(path: Path, removal: Removal, entry: EntryFields, encoded?: Uint8Array): void {
     const field = path[0]!;
     const old = asTable(this.get(field));
-    const table = (old ?? TableNode.empty).write(path[1]!, removal, entry);
+    const table = (old ?? TableNode.empty).write(path[1]!, removal, entry, encoded);
     if (old === undefined) this.put(field, table);
     else this.#replace(field, old, table);
   }

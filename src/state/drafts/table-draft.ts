@@ -34,6 +34,7 @@ import { checkRowSize, tableLimits } from "./table-budget.ts";
 interface Change {
   /** The row's new value, or `undefined` if the row was deleted. */
   readonly value: Value | undefined;
+  readonly encoded: Uint8Array | undefined;
   readonly seen: Seen;
   /** What the change counts toward the limit on writes; 0 for a delete. */
   readonly writtenBytes: number;
@@ -152,12 +153,12 @@ export class TableDraft implements DraftNode {
 
   collect(operations: OperationList): void {
     if (this.#cleared !== undefined) operations.push(this.#cleared);
-    for (const [key, { value, seen }] of this.#changes) {
+    for (const [key, { value, encoded, seen }] of this.#changes) {
       const path = [this.place.path[0]!, key];
       operations.push(
         value === undefined
           ? { type: "remove", path, seen, floors: [] }
-          : { type: "write", path, seen, value },
+          : { type: "write", path, seen, value, encoded },
       );
     }
   }
@@ -195,11 +196,11 @@ export class TableDraft implements DraftNode {
     const writer = this.place.scope.writer || 1;
     const seen = seenInCell(table.rawCell(key), writer);
     const removal = { writer, sequence: Infinity, seen, floors: undefined };
-    const value = this.#changes.get(key)?.value;
+    const { value, encoded } = this.#changes.get(key) ?? none;
     if (value === undefined) return table.remove(key, removal);
     const { hybridTime } = entity;
     const sequence = entity.sequenceOf(writer) + 1;
-    return table.write(key, removal, { writer, sequence, hybridTime, value, bytes: 0 });
+    return table.write(key, removal, { writer, sequence, hybridTime, value, bytes: 0 }, encoded);
   }
 
   /** A row's value. With `isTracked`, it is the same object for as long as the row is unchanged. */
@@ -219,10 +220,11 @@ export class TableDraft implements DraftNode {
   #changeOf(key: string, value: Value | undefined, cell: CellEntry | undefined): Change {
     const seen = seenInCell(cell, this.place.scope.writer);
     const pathBytes = operationBytes + this.place.path[0]!.length + utf8Length(key);
-    const writtenBytes = value === undefined ? 0 : pathBytes + encodeValue(value).length;
+    const encoded = value === undefined ? undefined : encodeValue(value);
+    const writtenBytes = encoded === undefined ? 0 : pathBytes + encoded.length;
     checkRowSize(writtenBytes - pathBytes, this.place.label);
     const changedBytes = Math.max(pathBytes, writtenBytes) + 8 * seen.length;
-    return { value, seen, writtenBytes, changedBytes };
+    return { value, encoded, seen, writtenBytes, changedBytes };
   }
 
   /** Counts `change` toward the turn's limits, in place of `earlier`. */
@@ -235,7 +237,13 @@ export class TableDraft implements DraftNode {
 }
 
 /** The absence of a change to a row. */
-const none: Change = { value: undefined, seen: [], writtenBytes: 0, changedBytes: 0 };
+const none: Change = {
+  value: undefined,
+  encoded: undefined,
+  seen: [],
+  writtenBytes: 0,
+  changedBytes: 0,
+};
 
 function rangeTooLarge(table: string, fitCount: number): DataError {
   const rule = `one range may return ${tableLimits.rangeBytesMax / 1024 / 1024} MiB of rows`;

@@ -127,7 +127,8 @@ export function writeOperation(writer: ByteWriter, operation: Operation, sequenc
     case "write":
       writePath(writer, operation.path);
       scalars.writePairs(writer, operation.seen);
-      scalars.writeValue(writer, operation.value);
+      if (operation.encoded === undefined) scalars.writeValue(writer, operation.value);
+      else writer.bytes(operation.encoded);
       return;
     case "remove":
       writePath(writer, operation.path);

@@ -131,8 +131,11 @@ export function cellsIn(rows: Uint8Array): [string, RawCell][] {
 }
 
 /** Encodes an entry's value, for use in a `RawCell`. */
-export function rawEntry({ writer, sequence, hybridTime, value }: EntryFields): EntryFields {
-  return { writer, sequence, hybridTime, value: encodeValue(value), bytes: 0 };
+export function rawEntry(
+  { writer, sequence, hybridTime, value }: EntryFields,
+  encoded = encodeValue(value),
+): EntryFields {
+  return { writer, sequence, hybridTime, value: encoded, bytes: 0 };
 }
 
 export function decodeCell(cell: RawCell): CellEntry {

@@ -130,10 +130,13 @@ export class TableNode {
     }
   }
 
-  /** Returns the table with `entry` in the row `key`, in place of what its writer had seen. */
-  write(key: string, removal: Removal, entry: EntryFields): TableNode {
+  /**
+   * Returns the table with `entry` in the row `key`, in place of what its writer had seen.
+   * @param encoded the bytes of the entry's value, if the caller has them
+   */
+  write(key: string, removal: Removal, entry: EntryFields, encoded?: Uint8Array): TableNode {
     const trees = withChange(this.#root, key, (cell) =>
-      writeToCell(cell, removal, rawEntry(entry)),
+      writeToCell(cell, removal, rawEntry(entry, encoded)),
     );
     return new TableNode(trees, this.#unread);
   }
