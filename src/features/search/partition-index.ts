@@ -153,7 +153,9 @@ export class PartitionIndex {
     if (expireAt < Infinity) this.#expiring.set(name, expireAt);
     else this.#expiring.delete(name);
     if (expireAt < this.#nextExpiryAt) this.#expireAt(expireAt);
-    this.#target.store(name.slice(this.#start.length), computed);
+    // Joining copies the characters. V8 compares a mere slice of the name much more slowly.
+    const { length } = this.#start;
+    this.#target.store([name.charAt(length), name.slice(length + 1)].join(""), computed);
   }
 
   /** Marks the expired keys for reindexing, because no commit announces them. */

@@ -25,6 +25,13 @@ export function sortTexts(texts: string[]): string[] {
   return texts.sort(texts.some((text) => surrogate.test(text)) ? compareTexts : undefined);
 }
 
+const highUnit = /[\ud800-\uffff]/;
+
+/** Whether the much faster `<` orders `text` and any other string as `compareTexts` does. */
+export function comparesNatively(text: string): boolean {
+  return !highUnit.test(text);
+}
+
 /** Compares indexed values. `null` sorts first, then booleans, numbers and strings. */
 export function compareValues(a: IndexValue, b: IndexValue): number {
   if (typeof a === "number" && typeof b === "number") return a - b;

@@ -4,7 +4,7 @@
  * freed when empty and never merged (Johnson and Shasha, "B-trees with inserts and deletes").
  */
 import type { IndexValue } from "../../../definition/search.ts";
-import { bisect, compareTexts, compareValues } from "./order.ts";
+import { bisect, comparesNatively, compareTexts, compareValues } from "./order.ts";
 
 const widthMax = 64;
 
@@ -32,7 +32,7 @@ export class SortedList<T extends Keyed> {
 
   add(value: IndexValue, item: T): void {
     this.#leaf = undefined;
-    insert(this.#root, value, item);
+    insert(this.#root, targetOf(value, item.key), item);
     if (this.#root.items.length < widthMax) return;
     this.#root = nodeOf([], [], [this.#root]);
     split(this.#root, 0);
@@ -41,14 +41,15 @@ export class SortedList<T extends Keyed> {
   /** Removes an item, which must be in the list under this value. */
   delete(value: IndexValue, { key }: T): void {
     this.#leaf = undefined;
-    remove(this.#root, value, key);
+    remove(this.#root, targetOf(value, key));
     while (this.#root.children?.length === 1) this.#root = this.#root.children[0]!;
   }
 
   get(value: IndexValue, key: string): T | undefined {
+    const target = targetOf(value, key);
     let node = this.#root;
-    while (node.children) node = node.children[indexAfter(node, value, key)]!;
-    const item = node.items[indexAfter(node, value, key) - 1];
+    while (node.children) node = node.children[indexAfter(node, target)]!;
+    const item = node.items[indexAfter(node, target) - 1];
     return item?.key === key ? item : undefined;
   }
 
@@ -100,31 +101,47 @@ function nodeOf<T>(values: IndexValue[], items: T[], children?: TreeNode<T>[]): 
   return { values, items, children, size };
 }
 
+/** The value and key whose place in the list is sought. */
+interface Target extends Keyed {
+  readonly value: IndexValue;
+  /** Whether `comparesNatively` holds for both. */
+  readonly isNative: boolean;
+}
+
+function targetOf(value: IndexValue, key: string): Target {
+  const isNative = comparesNatively(key) && (typeof value !== "string" || comparesNatively(value));
+  return { value, key, isNative };
+}
+
+function isAfter(other: IndexValue, item: Keyed, { value, key, isNative }: Target): boolean {
+  if (other === value) return isNative ? item.key > key : compareTexts(item.key, key) > 0;
+  if (isNative && typeof other === "string" && typeof value === "string") return other > value;
+  return compareValues(other, value) > 0;
+}
+
 /** This is `bisect` without a callback, because every write comes here many times. */
-function indexAfter({ values, items }: TreeNode<Keyed>, value: IndexValue, key: string): number {
+function indexAfter({ values, items }: TreeNode<Keyed>, target: Target): number {
   let low = 0;
   let high = items.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    const order =
-      compareValues(values[middle] ?? null, value) || compareTexts(items[middle]!.key, key);
-    if (order > 0) high = middle;
+    if (isAfter(values[middle] ?? null, items[middle]!, target)) high = middle;
     else low = middle + 1;
   }
   return low;
 }
 
-function insert<T extends Keyed>(node: TreeNode<T>, value: IndexValue, item: T): void {
-  const at = indexAfter(node, value, item.key);
+function insert<T extends Keyed>(node: TreeNode<T>, target: Target, item: T): void {
+  const at = indexAfter(node, target);
   const child = node.children?.[at];
   node.size += 1;
   if (child === undefined) {
     // A copy has no spare capacity, whereas an array that grows in place reserves a half more.
-    node.values = node.values.toSpliced(at, 0, value);
+    node.values = node.values.toSpliced(at, 0, target.value);
     node.items = node.items.toSpliced(at, 0, item);
     return;
   }
-  insert(child, value, item);
+  insert(child, target, item);
   if (child.items.length === widthMax) split(node, at);
 }
 
@@ -140,11 +157,11 @@ function split<T>(parent: TreeNode<T>, at: number): void {
   parent.children!.splice(at, 1, left, right);
 }
 
-function remove(node: TreeNode<Keyed>, value: IndexValue, key: string): void {
-  const at = indexAfter(node, value, key);
+function remove(node: TreeNode<Keyed>, target: Target): void {
+  const at = indexAfter(node, target);
   node.size -= 1;
   if (node.children) {
-    remove(node.children[at]!, value, key);
+    remove(node.children[at]!, target);
     if (node.children[at]!.size > 0) return;
     node.children.splice(at, 1);
   }
