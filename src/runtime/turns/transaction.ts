@@ -84,10 +84,12 @@ export class Transactions {
    * turn's `own` commit.
    */
   finish(turn: Turn, own: StateCommit | undefined): Change | undefined {
-    const others = turn.joined!.flatMap((standIn) => {
+    const others: StateCommit[] = [];
+    for (const standIn of turn.joined!) {
       this.#hooks.beforeCommit.run(standIn, noBytes);
-      return standIn.draft!.finish(this.#services.settings) ?? [];
-    });
+      const commit = standIn.draft!.finish(this.#services.settings);
+      if (commit !== undefined) others.push(commit);
+    }
     if (others.length === 0) return own;
     const all = own === undefined ? others : [own, ...others];
     const bytes = all.reduce((sum, { delta }) => sum + delta.length, 0);
@@ -114,8 +116,19 @@ export class Transactions {
       deadlineAt,
       settle: neverSettled,
     });
-    const own = { name, function: registered, mayCreate: true, isUpkeep: false };
-    return this.#turns.turnOf(request, { ...turn.operation, ...own });
+    // The fields are listed because spreading operations of many shapes is slow.
+    const { isQuery, isInternal, isForClients, run, schema } = turn.operation;
+    return this.#turns.turnOf(request, {
+      function: registered,
+      name,
+      isQuery,
+      isInternal,
+      isForClients,
+      mayCreate: true,
+      run,
+      schema,
+      quickRuns: 0,
+    });
   }
 
   /**
