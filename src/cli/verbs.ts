@@ -828,6 +828,11 @@ export const verbs: readonly Verb[] = [
       { flags: "--decimal <mark>", says: "CSV: the decimal mark, . or ," },
       { flags: "--null <text>", says: "CSV: the text that stands for a missing value" },
       {
+        flags: "--nullable <column>",
+        says: "CSV: a missing value is null, not the register's initial value; repeatable",
+        isList: true,
+      },
+      {
         flags: "--apostrophes <what>",
         says: "CSV: keep or remove the ' that protects text in spreadsheets",
       },

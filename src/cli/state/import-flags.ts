@@ -15,7 +15,15 @@ export interface ImportFlags extends Partial<CsvFlags> {
   readonly yes?: boolean;
 }
 
-const csvOnly = ["key", "column", "decimal", "null", "apostrophes", "encoding"] as const;
+const csvOnly = [
+  "key",
+  "column",
+  "decimal",
+  "null",
+  "nullable",
+  "apostrophes",
+  "encoding",
+] as const;
 
 /** @throws UsageError */
 export function importFlagsOf({ options, words: [path] }: Invocation): ImportFlags {

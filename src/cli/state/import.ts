@@ -61,7 +61,7 @@ function explainRows({ defaultedFields }: CsvFile, laterCount: number, terminal:
   if (defaultedFields.size === 0) return;
   const names = [...defaultedFields].join(", ");
   terminal.comment(
-    `In these fields, an empty cell stands for the initial value, not for null: ${names}.`,
+    `In these fields, an empty cell stands for the initial value, not for null: ${names}. To import null, add --nullable NAME.`,
   );
 }
 

@@ -8,7 +8,9 @@ import { gzipSync } from "node:zlib";
 import fc from "fast-check";
 import { crdt, defineFunction } from "latticework";
 import { startNode } from "latticework/node";
+import { csvOf } from "../../../src/cli/csv.ts";
 import { valueOf } from "../../../src/cli/state/csv/cells.ts";
+import { resultCells } from "../../../src/views/result-rows.ts";
 import { runCli } from "../cli-process.ts";
 import { readerOf, sample, user } from "./read-rows.ts";
 
@@ -71,6 +73,28 @@ test("what can be read in two ways is refused with its place, and a flag resolve
     assert.match((await read(content))[1] as string, /^line 5: column 3 /);
     assert.deepEqual((await read(content, flags))[1], user("b", { [name]: value }));
   }
+});
+
+test("--nullable reads a missing value as null, and only in its column", async () => {
+  const rows = [
+    { key: "a", zip: null, balance: null, active: null },
+    { key: "b", zip: "", balance: 0, active: true },
+  ];
+  const printed = csvOf(Object.keys(rows[0]!), rows);
+  assert.deepEqual(await read(printed, { nullable: ["zip", "balance"] }), [
+    user("a", { zip: null, balance: null }),
+    user("b", { zip: "", balance: 0, active: true }),
+  ]);
+  await assert.rejects(read(printed, { nullable: ["zap"] }), /--nullable: .* no column 'zap'/);
+});
+
+test("a query's results are imported under the headers that find prints", async () => {
+  const result = { id: "x", balance: null, extra: 2 };
+  const rows = resultCells([{ key: "a", result }]);
+  const flags = { nullable: ["balance"], column: ["result.extra=number"] };
+  const readWithId = readerOf({ fields: { ...fields, id: "text" } });
+  const printed = csvOf(Object.keys(rows[0]!), rows);
+  assert.deepEqual(await readWithId(printed, flags), [user("a", result)]);
 });
 
 test("a faulty header, row or quote is named", async () => {

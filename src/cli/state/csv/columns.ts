@@ -8,6 +8,8 @@ import type { Header } from "./records.ts";
 export interface Column {
   readonly name: string;
   readonly isKey: boolean;
+  /** Whether a missing value stands for `null`, instead of the field's initial value. */
+  readonly isNullable: boolean;
   /** What `--column` says of it. */
   readonly stated: CellType | "skip" | undefined;
   /** The field that the column fills. The key's column may fill one too. */
@@ -17,6 +19,7 @@ export interface Column {
 export interface ColumnFlags {
   readonly key?: string;
   readonly column?: readonly string[];
+  readonly nullable?: readonly string[];
 }
 
 /** Finds those of `names` that `wanted` means: itself, or else all that differ only in spelling. */
@@ -32,6 +35,12 @@ export function matching(wanted: string, names: readonly string[]): readonly str
   return exact.length > 0 ? exact : names.filter((name) => folded(name) === folded(wanted));
 }
 
+/** Finds the fields that a column may fill. `find --query --csv` calls the column of `x` `result.x`. */
+export function fieldsFor(column: string, fields: readonly string[]): readonly string[] {
+  const found = matching(column, fields);
+  return found.length > 0 ? found : matching(column.replace(/^result\./, ""), fields);
+}
+
 export function keyNamesOf({ key }: ColumnFlags): readonly string[] {
   return key === undefined ? ["key", "id"] : [key];
 }
@@ -44,6 +53,7 @@ export function columnsOf(
 ): readonly Column[] {
   const key = keyIn(header, flags);
   const statements = new Map(flags.column?.map((statement) => parsed(statement, header)));
+  const nullable = new Set(flags.nullable?.map((name) => columnFor("--nullable", name, header)));
   const taken = new Set<string>();
   return header.names.map((name, at) => {
     const refusal = (problem: string): UsageError =>
@@ -51,9 +61,9 @@ export function columnsOf(
         `line ${header.line}, column ${at + 1}: ${quote(name)} ${problem}; rename it, or leave it out with --column NAME=skip`,
       );
     const stated = statements.get(name);
-    const column = { name, isKey: name === key, stated };
+    const column = { name, isKey: name === key, isNullable: nullable.has(name), stated };
     if (stated === "skip" || name === "") return column;
-    const [field, other] = matching(name, Object.keys(fields));
+    const [field, other] = fieldsFor(name, Object.keys(fields));
     if (field === undefined) {
       if (column.isKey) return column;
       throw refusal(`is not a field${didYouMean(name, Object.keys(fields))}`);
@@ -78,7 +88,7 @@ function keyIn({ line, names }: Header, flags: ColumnFlags): string {
   );
 }
 
-function parsed(statement: string, { names }: Header): [name: string, Column["stated"]] {
+function parsed(statement: string, header: Header): [name: string, Column["stated"]] {
   const [, wanted = "", word] = /^(.*)=(\w+(?:\[\])?)$/.exec(statement) ?? [];
   const arrayTypes = cellTypes.map((each) => `${each}[]` as const);
   const type = [...cellTypes, ...arrayTypes, "skip" as const].find((each) => each === word);
@@ -86,9 +96,14 @@ function parsed(statement: string, { names }: Header): [name: string, Column["st
     throw new UsageError(
       `--column takes NAME=${cellTypes.join(", ")}, an array such as text[], or skip; got ${quote(statement)}`,
     );
-  const [name] = matching(wanted, names);
-  if (name !== undefined) return [name, type];
+  return [columnFor("--column", wanted, header), type];
+}
+
+/** Finds the column that a flag names. */
+function columnFor(flag: string, wanted: string, { names }: Header): string {
+  const [name] = [wanted, `result.${wanted}`].flatMap((each) => matching(each, names));
+  if (name !== undefined) return name;
   throw new UsageError(
-    `--column: the file has no column ${quote(wanted)}${didYouMean(wanted, names)}`,
+    `${flag}: the file has no column ${quote(wanted)}${didYouMean(wanted, names)}`,
   );
 }

@@ -6,7 +6,7 @@ import { UsageError } from "../../usage-error.ts";
 import type { Batch, ReadLine } from "../copy-in.ts";
 import { openText } from "../text-lines.ts";
 import { refusal, valueOf, type Notation } from "./cells.ts";
-import { columnsOf, keyNamesOf, matching, type Column, type ColumnFlags } from "./columns.ts";
+import { columnsOf, fieldsFor, keyNamesOf, type Column, type ColumnFlags } from "./columns.ts";
 import { DecimalMarks } from "./decimal-marks.ts";
 import { openRecords, type Cell, type CsvRecord, type Header } from "./records.ts";
 import { Spool } from "./spool.ts";
@@ -48,7 +48,7 @@ export async function openCsv(
   const expected = [...keyNamesOf(flags), ...Object.keys(fields)];
   const { header, batches } = await openRecords(
     file.chunks,
-    (name) => matching(name, expected).length > 0,
+    (name) => fieldsFor(name, expected).length > 0,
   );
   checkDecoded(header.text, flags);
   const columns = columnsOf(header, types, flags);
@@ -149,11 +149,17 @@ function lineOf(
       return refused(`column ${at + 1} (${quote(name)}): ${(error as Error).message}`);
     }
   }
+  fillNulls(entry.state, columns);
   // An empty state would delete the key, or not create it.
   if (Object.values(entry.state).every((value) => value === undefined))
     return refused("this row has a key but no value, and a key without state does not exist");
   noteDefaulted(entry.state, columns, defaultedFields);
   return { number: line, text: JSON.stringify(entry), original: text };
+}
+
+function fillNulls(state: Record<string, unknown>, columns: readonly Column[]): void {
+  for (const { field, isNullable } of columns)
+    if (field !== undefined && isNullable) state[field.name] ??= null;
 }
 
 /** Adds the fields that the empty cells of a row leave at an initial value other than `null`. */
