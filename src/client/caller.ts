@@ -42,8 +42,8 @@ const retrySlotMs = 2;
  * the old primary time to answer them, as it does during a handover.
  */
 const staleCallGraceMs = 500;
-/** While calls are pending, the client makes sure this often that it has links to two nodes. */
-const secondLinkAfterMs = 1_000;
+/** While calls are pending, the client looks for stalled nodes this often. */
+const checkEveryMs = 500;
 
 export interface CallerOptions {
   readonly platform: Platform;
@@ -157,7 +157,7 @@ export class Caller implements CallOwner {
     }
     this.#deadlines.add(call, call.totalMs, call.startedAt);
     if (signal !== undefined) this.#listen(call, signal);
-    this.#waitTimer ??= this.#platform.timers.after(secondLinkAfterMs, this.#waited);
+    this.#waitTimer ??= this.#platform.timers.after(checkEveryMs, this.#waited);
     if (this.gate?.isInUse) this.gate.begin(call);
     else if (this.#engine.begin(call)) this.#dispatch.send(call, call.startedAt);
   };
@@ -198,8 +198,8 @@ export class Caller implements CallOwner {
   readonly #waited = (): void => {
     this.#waitTimer = undefined;
     if (this.#slots.count === 0) return;
-    this.#waitTimer = this.#platform.timers.after(secondLinkAfterMs, this.#waited);
-    this.#links.openSecond();
+    this.#waitTimer = this.#platform.timers.after(checkEveryMs, this.#waited);
+    this.#links.checkQuiet();
   };
 
   readonly #deadlineMsOf = (functionName: string): number | undefined =>
@@ -350,7 +350,7 @@ export class Caller implements CallOwner {
   }
 
   /**
-   * Schedules a resend of the calls that former primaries have not answered after a grace period.
+   * Schedules a resend of the calls that former primaries or stalled nodes have not answered after a grace period.
    */
   primariesChanged(): void {
     if (this.#slots.count === 0 || this.#isClosed) return;
@@ -367,10 +367,10 @@ export class Caller implements CallOwner {
       .filter(
         (call) =>
           call.isSent &&
-          call.toPrimary &&
           (call.isQuery || call.isProtected) &&
           call.startedAt <= newestAt &&
           call.link !== undefined &&
+          (call.toPrimary || call.link.isStalled) &&
           !this.#links.isPrimary(call.partition, call.link),
       );
     const now = this.#platform.clock.now();

@@ -60,7 +60,7 @@ export interface LinkOwner {
   message(link: NodeLink, message: Message): void;
   /**
    * Called when a link changes in a way that affects routing: it became ready, it is slow to open,
-   * its node is leaving, or its back-off ended.
+   * its node is leaving or has stalled, or its back-off ended.
    */
   changed(link: NodeLink): void;
   /** Called when a link that was full can take calls again. */
@@ -110,6 +110,15 @@ export class NodeLink {
 
   get isReady(): boolean {
     return this.#state === "ready";
+  }
+
+  /** Whether the link is ready, and its node is neither leaving nor stalled. */
+  get isHealthy(): boolean {
+    return this.isReady && !this.#isLeaving && !this.isStalled;
+  }
+
+  get isStalled(): boolean {
+    return this.#pulse?.isStalled === true;
   }
 
   /** Whether the link is being opened and is still worth waiting for. */
@@ -225,6 +234,11 @@ export class NodeLink {
   /** Probes the node, because the connection may be dead. */
   doubt(): void {
     this.#pulse?.doubt();
+  }
+
+  /** Probes the node if nothing has arrived since the last check. */
+  checkQuiet(): void {
+    this.#pulse?.checkQuiet(() => this.#owner.changed(this));
   }
 
   /** Sends a message in the frame of the current event loop turn. The link must be ready. */

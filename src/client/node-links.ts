@@ -48,6 +48,7 @@ export class NodeLinks implements LinkOwner {
   readonly direct: boolean;
   readonly #options: NodeLinksOptions;
   readonly #byAddress = new Map<string, NodeLink>();
+  /** The link to each member of the routing table. The slot -1, for no member, has none. */
   #bySlot: (NodeLink | undefined)[] = [];
   #standing = new Uint8Array(0);
   #boots: ReadonlyMap<string, number> = new Map();
@@ -92,17 +93,9 @@ export class NodeLinks implements LinkOwner {
     this.hurry();
   }
 
-  /** Dials a second node if all links lead to one, which cannot report its own replacement if it stalls. */
-  openSecond(): void {
-    const { table, direct } = this.#options;
-    const open = [...this.#byAddress.values()].filter((link) => link.isReady || link.isPromising);
-    const [first] = open;
-    if (!direct || !first || open.some((link) => !link.isReady || link.node !== first.node)) return;
-    const idle = table
-      .members()
-      .flatMap(({ id, address }) => (id === first.node ? [] : (this.#byAddress.get(address) ?? [])))
-      .filter((link) => link.isIdle);
-    if (idle.length > 0) idle[randomBelow(this.platform.random, idle.length)]!.dial();
+  /** Looks for stalled nodes, which cannot report their own replacement, if there is another to turn to. */
+  checkQuiet(): void {
+    if (this.#byAddress.size > 1) for (const link of this.#byAddress.values()) link.checkQuiet();
   }
 
   /**
@@ -110,9 +103,9 @@ export class NodeLinks implements LinkOwner {
    * yet, otherwise to any node, which forwards. `undefined` if no node can be reached now.
    */
   route(partition: PartitionId, tried: readonly number[]): NodeLink | undefined {
-    if (!this.#options.direct) return this.anyReady(tried) ?? this.anyReady([]);
-    const slot = chooseTarget(this.#options.table, partition, this.#standing, tried);
-    const link = slot < 0 ? undefined : this.#linkAt(slot);
+    const link = this.direct
+      ? this.#bySlot[chooseTarget(this.#options.table, partition, this.#standing, tried)]
+      : undefined;
     if (link === undefined) return this.anyReady(tried) ?? this.anyReady([]);
     if (link.isIdle) link.dial();
     return link;
@@ -120,16 +113,15 @@ export class NodeLinks implements LinkOwner {
 
   /** The link to a random owner, dialled if necessary; `undefined` if none is healthy. */
   routeToAny(partition: PartitionId, random: Random): NodeLink | undefined {
-    if (!this.#options.direct) return undefined;
-    const slot = chooseReader(this.#options.table, partition, this.#standing, random);
-    const link = slot < 0 ? undefined : this.#linkAt(slot);
+    if (!this.direct) return undefined;
+    const link = this.#bySlot[chooseReader(this.#options.table, partition, this.#standing, random)];
     if (link?.isIdle === true) link.dial();
     return link;
   }
 
   /** Whether `route` would find an owner that was not tried yet and is not known to be down. */
   hasOther(partition: PartitionId, tried: readonly number[]): boolean {
-    if (!this.#options.direct) return this.anyReady(tried) !== undefined;
+    if (!this.direct) return this.anyReady(tried) !== undefined;
     return chooseTarget(this.#options.table, partition, this.#standing, tried) >= 0;
   }
 
@@ -144,48 +136,43 @@ export class NodeLinks implements LinkOwner {
   }
 
   anyReady(tried: readonly number[]): NodeLink | undefined {
-    let leaving: NodeLink | undefined;
+    let fallback: NodeLink | undefined;
     for (const link of this.#byAddress.values()) {
       if (!link.isReady || (tried.length > 0 && tried.includes(this.slotOf(link)))) continue;
-      if (link.standing === standings.linked) return link;
-      leaving = link;
+      if (link.isHealthy) return link;
+      fallback = link;
     }
-    return leaving;
+    return fallback;
   }
 
   /** Picks an open link round-robin, for a call that any node can run. */
   nextReady(tried: readonly number[]): NodeLink | undefined {
-    const isUsable = (link: NodeLink): boolean =>
-      link.isReady && link.standing === standings.linked && !tried.includes(this.slotOf(link));
-    let count = 0;
-    for (const link of this.#byAddress.values()) if (isUsable(link)) count += 1;
-    if (count === 0) return this.anyReady(tried) ?? this.anyReady([]);
-    let skipped = this.#turn++ % count;
-    for (const link of this.#byAddress.values()) {
-      if (isUsable(link) && skipped-- === 0) return link;
-    }
-    return undefined;
+    const usable: NodeLink[] = [];
+    for (const link of this.#byAddress.values())
+      if (link.isHealthy && !tried.includes(this.slotOf(link))) usable.push(link);
+    if (usable.length === 0) return this.anyReady(tried) ?? this.anyReady([]);
+    return usable[this.#turn++ % usable.length];
   }
 
   /** Describes why no node can be reached, for error messages. */
   problem(): string {
-    const problems: string[] = [];
-    for (const { address, problem } of this.#byAddress.values()) {
-      if (problem !== "") problems.push(`${address}: ${problem}`);
-    }
-    return problems.slice(0, maxProblemsTold).join("; ");
+    return [...this.#byAddress.values()]
+      .filter((link) => link.problem !== "")
+      .map((link) => `${link.address}: ${link.problem}`)
+      .slice(0, maxProblemsTold)
+      .join("; ");
   }
 
   /** Updates the links after members of the routing table joined, left, moved or restarted. */
   membersChanged(): void {
-    const { table, nodes, direct } = this.#options;
+    const { table, nodes } = this.#options;
     const wanted = new Set(nodes);
     for (const { address, boot } of table.members()) {
       wanted.add(address);
       const link = this.#byAddress.get(address);
       // The node was restarted: failures of its previous process no longer count.
       if (link !== undefined && (this.#boots.get(address) ?? boot) < boot) link.forgive();
-      if (link === undefined && direct && this.#byAddress.size < maxLinks) {
+      if (link === undefined && this.direct && this.#byAddress.size < maxLinks) {
         this.#byAddress.set(address, new NodeLink(this, address));
       }
     }
@@ -230,7 +217,8 @@ export class NodeLinks implements LinkOwner {
 
   changed(link: NodeLink): void {
     if (this.#isClosed) return;
-    if (link.isReady && !this.#options.direct) this.#abandonOthers();
+    // A client that needs only one link gives up its other dials.
+    if (link.isReady && !this.direct) for (const other of this.#byAddress.values()) other.abandon();
     this.#remap();
     this.#keepOneOpen();
     this.#options.events.routesChanged();
@@ -253,27 +241,15 @@ export class NodeLinks implements LinkOwner {
     const idle: NodeLink[] = [];
     let lateCount = 0;
     for (const link of this.#byAddress.values()) {
-      if (link.isPromising || (link.isReady && link.standing === standings.linked)) return;
+      if (link.isPromising || link.isHealthy) return;
       if (link.isIdle) idle.push(link);
       if (link.isLate) lateCount += 1;
     }
     idle[randomBelow(this.platform.random, idle.length)]?.dial(lateCount);
   }
 
-  /**
-   * Abandons pending dials once a link is ready, so that a client which needs only one link opens
-   * no more.
-   */
-  #abandonOthers(): void {
-    for (const link of this.#byAddress.values()) link.abandon();
-  }
-
-  #linkAt(slot: number): NodeLink | undefined {
-    return this.#bySlot[slot];
-  }
-
   #remap(): void {
-    const { table, direct } = this.#options;
+    const { table } = this.#options;
     const count = table.slotCount;
     if (this.#standing.length !== count) this.#standing = new Uint8Array(count);
     this.#bySlot = new Array<NodeLink | undefined>(count).fill(undefined);
@@ -285,7 +261,7 @@ export class NodeLinks implements LinkOwner {
     for (let slot = 0; slot < count; slot++) {
       const member = table.member(slot);
       if (member === undefined) continue;
-      if (direct) this.#bySlot[slot] ??= this.#byAddress.get(member.address);
+      if (this.direct) this.#bySlot[slot] ??= this.#byAddress.get(member.address);
       this.#standing[slot] = this.#bySlot[slot]?.standing ?? standings.down;
     }
   }

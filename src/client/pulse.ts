@@ -9,6 +9,8 @@ import type { Message } from "../wire/messages.ts";
 
 /** The connection counts as dead if nothing arrives within this time after a probe. */
 const answerMs = 5_000;
+/** A quiet node counts as stalled if nothing arrives within this time after a probe. */
+const stalledMs = 1_000;
 
 /**
  * A deliberately invalid watch request, used as a liveness probe for nodes of protocol version 7,
@@ -33,6 +35,11 @@ export class Pulse {
   /** The timeout of the current probe; `undefined` if none is pending. */
   #timer: Timer | undefined;
   #hasHeard = false;
+  /** The number of calls of `checkQuiet` since the last message. */
+  #quietCount = 0;
+  #stallTimer: Timer | undefined;
+  /** Whether the node is late in answering `checkQuiet`. It may only be busy, so its link stays open. */
+  isStalled = false;
 
   /** @param died called when the connection is dead */
   constructor(timers: Timers, channel: MessageChannel, died: () => void) {
@@ -44,21 +51,39 @@ export class Pulse {
   /** Records that a message arrived, which proves that the node is alive. */
   heard(): void {
     this.#hasHeard = true;
+    if (this.#quietCount > 1) this.#stallTimer?.cancel();
+    this.#quietCount = 0;
+    this.isStalled = false;
+  }
+
+  /** Probes the node if nothing has arrived since the last check, and calls `stalled` if it is late. */
+  checkQuiet(stalled: () => void): void {
+    if (++this.#quietCount !== 2) return;
+    this.#probe();
+    this.#stallTimer = this.#timers.after(stalledMs, () => {
+      this.isStalled = true;
+      stalled();
+    });
   }
 
   /** Probes the node, unless a probe is already pending. */
   doubt(): void {
     if (this.#timer !== undefined) return;
     this.#hasHeard = false;
-    const isEchoKnown = this.#channel.protocol >= 8;
-    this.#channel.send(isEchoKnown ? { type: "echo", reply: false } : watchOfNothing);
+    this.#probe();
     this.#timer = this.#timers.after(answerMs, () => {
       // Messages that arrived while this process was paused are read before the verdict.
       this.#timers.afterPoll(this.#judge);
     });
   }
 
+  #probe(): void {
+    const isEchoKnown = this.#channel.protocol >= 8;
+    this.#channel.send(isEchoKnown ? { type: "echo", reply: false } : watchOfNothing);
+  }
+
   stop(): void {
+    this.#stallTimer?.cancel();
     this.#timer?.cancel();
     this.#timer = undefined;
   }

@@ -47,6 +47,8 @@ const lookWithinMs = 100;
  * redirect each watch.
  */
 const takeoverMs = 250;
+/** While it has watches, the client looks for stalled nodes this often. Every second look may send a probe. */
+const checkEveryMs = 2_500;
 
 const watchBackOff: BackOff = { baseMs: 20, maxMs: 2_000 };
 
@@ -69,6 +71,7 @@ export class Watches {
   #isClosed = false;
   #lookTimer: Timer | undefined;
   #takeoverTimer: Timer | undefined;
+  #checkTimer: Timer | undefined;
 
   constructor(options: WatchesOptions) {
     this.#options = options;
@@ -131,7 +134,17 @@ export class Watches {
     loops.add(session);
     if (isAwaited(request)) this.#awaited.add(session);
     this.#attach(session);
+    this.#keepChecking();
     return values;
+  }
+
+  #keepChecking(): void {
+    this.#checkTimer ??= this.#options.platform.timers.after(checkEveryMs, () => {
+      this.#checkTimer = undefined;
+      if (this.#sessions.size === 0) return;
+      this.#options.links.checkQuiet();
+      this.#keepChecking();
+    });
   }
 
   #newId(request: HandleWatch): number {
@@ -207,13 +220,14 @@ export class Watches {
     return link !== undefined && links.isPrimary(partition, link);
   }
 
-  /** Moves a watch to the current primary, because a former primary sends no more changes. */
+  /** Moves a watch away from a former primary or a stalled node, which send no more changes. */
   #moveToPrimary(session: WatchSession, link: NodeLink): void {
     const { links } = this.#options;
     const { partition } = session.target;
-    if (links.isPrimary(partition, link)) return;
+    if (!link.isStalled && links.isPrimary(partition, link)) return;
     const better = links.route(partition, []);
-    if (better?.isReady !== true || !links.isPrimary(partition, better)) return;
+    if (better?.isReady !== true || better.isStalled) return;
+    if (!link.isStalled && !links.isPrimary(partition, better)) return;
     link.send({ type: "unwatch", id: session.id });
     session.tried = [];
     session.subscribe(better);
@@ -302,6 +316,7 @@ export class Watches {
   close(): void {
     this.#isClosed = true;
     this.#lookTimer?.cancel();
+    this.#checkTimer?.cancel();
     this.#takeoverTimer?.cancel();
     for (const session of [...this.#sessions.values()]) session.values.end();
   }

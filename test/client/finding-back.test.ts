@@ -134,17 +134,30 @@ test("whoever leaves the loop of a client's events is forgotten", async () => {
   client.events();
 });
 
-test("a call finds the next primary although the only node that its client knew has stalled", async () => {
-  const tally = defineFunction({
-    state: { sum: crdt.counter() },
-    handlers: { add: ({ state }) => (state.sum.add(1), state.sum.value) },
-  });
-  // A client begins with a random node, which is the key's primary for some of these seeds.
-  for (let seed = 1; seed <= 8; seed++) {
-    await using cluster = await createTestCluster({ functions: { tally }, partitions: 8, seed });
-    const one = cluster.client.get("tally", "a").with({ timeoutMs: 8_000 });
-    await one.add();
-    cluster.pause(cluster.primaryOf("tally", "a"));
-    assert.equal(await one.add(), 2);
-  }
+const tally = defineFunction({
+  state: { sum: crdt.counter() },
+  handlers: { add: ({ state }) => (state.sum.add(1), state.sum.value) },
 });
+
+for (const direct of [true, false]) {
+  test(`calls and watches find another node when their only one stalls (direct: ${direct})`, async () => {
+    // Clients begin with a random node, so each is stalled in turn.
+    for (let run = 0; run < 9; run++) {
+      const seed = 1 + Math.floor(run / 3);
+      await using cluster = await createTestCluster({ functions: { tally }, partitions: 8, seed });
+      await using caller = await cluster.connect({ direct, timeoutMs: 8_000 });
+      await using watcher = await cluster.connect({ direct });
+      await caller.get("tally", "a").add();
+      const values = watcher.get("tally", "a").watch()[Symbol.asyncIterator]();
+      await values.next();
+      const { id } = cluster.nodes[run % 3]!;
+      cluster.pause(id);
+      const waited = cluster.advance(9_000);
+      assert.equal(await caller.get("tally", "a").add(), 2);
+      await waited;
+      const newest = await Promise.race([values.next(), cluster.advance(1)]);
+      assert.deepEqual(newest, { done: false, value: { sum: 2 } });
+      cluster.resume(id);
+    }
+  });
+}
