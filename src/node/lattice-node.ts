@@ -15,13 +15,20 @@ import type { Latency } from "../runtime/metering/latencies.ts";
 import type { Registry, FunctionSummary } from "../runtime/registry/registry.ts";
 import { assert } from "../model/assert.ts";
 import { LatticeError } from "../model/error.ts";
-import type { BootId, NodeId, PartitionId } from "../model/ids.ts";
+import {
+  nodeOf,
+  type BootId,
+  type NodeId,
+  type PartitionId,
+  type ProcessId,
+} from "../model/ids.ts";
 import { randomBelow } from "../model/random.ts";
 import type { Adoption } from "../state/whole-state.ts";
 import { loadYjs } from "../state/yjs.ts";
 import type { Connection, ConnectionHandlers } from "../transport/transport.ts";
 import type { NodeIdentity } from "../wire/messages.ts";
 import type { Access } from "../runtime/clients/access.ts";
+import { hasMajority } from "../replication/owner-sets.ts";
 import { aliveNodes, hasStayingPeer } from "../runtime/cluster/living.ts";
 import type { NodeFoundation } from "./node-foundation.ts";
 import type { NodeParts } from "./node-parts.ts";
@@ -502,6 +509,18 @@ export class LatticeNode {
     return this.#parts.hooks.keeper?.isShutDown() === true;
   }
 
+  /** Whether any partition that this node leads can elect another primary without the owners that have left. */
+  get #mayFindSuccessor(): boolean {
+    const { partitions, cluster } = this.#parts;
+    const remains = (owner: ProcessId): boolean =>
+      cluster.members.get(nodeOf(owner))?.status !== "left";
+    return [...partitions.held()].some(
+      ([, { role, owners }]) =>
+        role === "primary" &&
+        [owners!, ...owners!.previous].every(({ processes }) => hasMajority(processes, remains)),
+    );
+  }
+
   async #handOver(until: number): Promise<void> {
     const { partitions, settings, foundation } = this.#parts;
     const { clock, logger } = foundation.platform;
@@ -509,6 +528,7 @@ export class LatticeNode {
     const leftCount = (): number =>
       foundation.disk === undefined ? partitions.neededCount : partitions.ledCount;
     while (leftCount() > 0 && !this.#isLast && hasTime()) {
+      if (foundation.disk !== undefined && !this.#mayFindSuccessor) break;
       partitions.handOver();
       await this.#pause(leavePollMs);
     }
