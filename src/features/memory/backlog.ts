@@ -28,9 +28,9 @@ export class Backlog {
     const now = platform.clock.now();
     if (now < this.#measuredAt + measureMs) return this.#isTooLarge;
     this.#measuredAt = now;
+    // The estimate is costly and can be four times too high, so the memory gauge is asked first.
+    if (platform.memory.share() < tightShare) return (this.#isTooLarge = false);
     const bytes = Math.max(partitions.budget.total("awakeBytes"), pendingSendBytes());
-    // The estimate can be four times too high, so the memory gauge has to confirm it.
-    const isLarge = bytes / platform.heapBytesMax > shareMax[memory.level];
-    return (this.#isTooLarge = isLarge && platform.memory.share() >= tightShare);
+    return (this.#isTooLarge = bytes / platform.heapBytesMax > shareMax[memory.level]);
   }
 }
