@@ -2,7 +2,6 @@
  * The size of a binary trace context: 1 byte of version, 16 of trace id, 8 of span id and 1 of
  * flags.
  */
-import { isTraceparent } from "../model/traceparent.ts";
 import type { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";
 import { MalformedBytes } from "./malformed.ts";
@@ -28,14 +27,26 @@ export function writeTraceparent(to: ByteWriter, traceparent: string): void {
  * @throws MalformedBytes if it is truncated or invalid, such as with an all-zero id
  */
 export function readTraceparent(from: ByteReader): string {
-  for (const at of pairsAt) {
+  const version = readPairs(from, 0, 1);
+  const traceId = readPairs(from, 1, 17);
+  const spanId = readPairs(from, 17, 25);
+  readPairs(from, 25, traceparentBytes);
+  if (version !== 0 || traceId === 0 || spanId === 0)
+    throw new MalformedBytes("has a trace of an unknown form");
+  return String.fromCharCode(...characters);
+}
+
+/** Reads the bytes from `start` up to `end` into `characters`. Returns 0 only if all of them are 0. */
+function readPairs(from: ByteReader, start: number, end: number): number {
+  let bits = 0;
+  for (let index = start; index < end; index += 1) {
+    const at = pairsAt[index]!;
     const byte = from.u8();
     characters[at] = digits[byte >> 4]!;
     characters[at + 1] = digits[byte & 15]!;
+    bits |= byte;
   }
-  const traceparent = String.fromCharCode(...characters);
-  if (!isTraceparent(traceparent)) throw new MalformedBytes("has a trace of an unknown form");
-  return traceparent;
+  return bits;
 }
 
 /** The value of a hex digit: "0" to "9" are 0x30 to 0x39, and "a" to "f" are 0x61 to 0x66. */
