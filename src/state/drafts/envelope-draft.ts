@@ -92,10 +92,9 @@ export class EnvelopeDraft {
 
   confirm(ids: readonly SendId[]): void {
     if (ids.length === 0) return;
-    this.#add({
-      type: "confirm",
-      ids: ids.flatMap(({ writer, number }) => [writer, number]),
-    });
+    const pairs: number[] = [];
+    for (const { writer, number } of ids) pairs.push(writer, number);
+    this.#add({ type: "confirm", ids: pairs });
   }
 
   fail(id: SendId, error: { readonly code: string; readonly message: string }): void {
