@@ -277,3 +277,47 @@ test("it answers like a list of all calls that are neither settled nor over", ()
     }),
   );
 });
+
+test("a mark that moves in place equals a new record, and changes no clone or earlier listing", () => {
+  const step = fc.record({
+    caller: fc.constantFrom("a", "b"),
+    late: fc.constantFrom(0, 0, 0, 3),
+    unanswered: fc.constantFrom(0, 0, 0, 4),
+    until: fc.nat(100),
+    path: fc.constantFrom("", "", "", "", "1"),
+    outcome: fc.constantFrom(none, none, none, numbered(1)),
+    after: fc.constantFrom("", "", "", "clone", "list", "end", "expire"),
+  });
+  fc.assert(
+    fc.property(fc.array(step, { minLength: 40, maxLength: 80 }), (steps) => {
+      const table = new DedupeTable();
+      let model = new DedupeTable();
+      const kept: [actual: () => unknown, expected: unknown][] = [];
+      for (const [at, { late, unanswered, after, ...rest }] of steps.entries()) {
+        const number = at + 10 - late;
+        const call = ended({ ...rest, number, received: number - unanswered, settled: at + 2 });
+        // A clone owns none of its records, so it never changes one in place.
+        model = model.clone();
+        for (const each of [table, model]) {
+          each.record(call, at);
+          if (after === "end") each.endBelow(call.caller, number + 1, 5);
+          if (after === "expire") each.expire(at);
+        }
+        if (after === "clone") {
+          const clone = table.clone();
+          kept.push([() => clone.records(), model.records()]);
+        } else if (after === "list") {
+          const list = table.records();
+          kept.push([() => list, model.records()]);
+        }
+        assert.equal(table.bytes, model.bytes);
+        assert.deepEqual(
+          table.lookup(call.caller, call, call),
+          model.lookup(call.caller, call, call),
+        );
+      }
+      assert.deepEqual(table.records(), model.records());
+      for (const [actual, expected] of kept) assert.deepEqual(actual(), expected);
+    }),
+  );
+});

@@ -2,7 +2,11 @@
  * One caller's dedupe records, sorted by call. Records of calls that the caller will not repeat are
  * ignored, and removed once they outnumber the rest, which keeps the amortized cost per record
  * constant.
+ *
+ * A sending key usually has one record, without a result, which each of its calls replaces. This
+ * *mark* is overwritten in place, because a new record would outlive the young generation.
  */
+import type { HybridTime } from "../../model/time.ts";
 import {
   bytesOfCall,
   compareCalls,
@@ -11,9 +15,11 @@ import {
   recordOf,
   type CallName,
   type CallRecord,
+  type EndedCall,
   type Settled,
 } from "./call-record.ts";
 import type { CopyOnWriteToken } from "../crdt/copy-on-write.ts";
+import { isBareSuccess } from "./outcome.ts";
 
 /**
  * While a caller has at most this many call records, those that it has acknowledged are pruned
@@ -31,6 +37,8 @@ export class CallerRecords implements Settled {
   #records: CallRecord[] = [];
   /** The size of the records after the last pruning. They are pruned again when it has doubled. */
   #keptBytes = 0;
+  /** The only record, if it is a mark and nobody else refers to it. */
+  #mark: { -readonly [P in keyof CallRecord]: CallRecord[P] } | undefined = undefined;
 
   /** Creates an empty list of records, which only the holder of `token` may change in place. */
   constructor(token: CopyOnWriteToken) {
@@ -40,6 +48,7 @@ export class CallerRecords implements Settled {
   /** Returns records that the holder of `token` may modify: these if it owns them, else a copy. */
   ownedBy(token: CopyOnWriteToken): CallerRecords {
     if (this.token === token) return this;
+    this.#mark = undefined;
     const copy = new CallerRecords(token);
     copy.received = this.received;
     copy.settled = this.settled;
@@ -56,16 +65,42 @@ export class CallerRecords implements Settled {
 
   /** The records of the calls whose answers the caller has not acknowledged, in call order. */
   get records(): readonly CallRecord[] {
+    this.#mark = undefined;
     return this.#records.filter((record) => !isSettled(record, this));
   }
 
-  /** Finds a call's record, even if the caller has already acknowledged the answer. */
+  /** Finds a call's record, even if the caller has already acknowledged the answer. Do not keep it. */
   find(call: Omit<CallName, "caller">): CallRecord | undefined {
     const record = this.#records[this.#placeOf(call)];
     return record !== undefined && compareCalls(record, call) === 0 ? record : undefined;
   }
 
+  /** Records a call if it only moves the caller's mark forward, and returns whether it did. */
+  moveMark(call: EndedCall, hybridTime: HybridTime): boolean {
+    if (!isMark(call) || isSettled(call, this) || isSettled(call, call)) return false;
+    const mark = (this.#mark ??= this.#ownMark());
+    if (mark === undefined || !isSettled(mark, call)) return false;
+    this.received = Math.max(this.received, call.received);
+    this.settled = Math.max(this.settled, call.settled);
+    this.until = Math.max(this.until, call.until);
+    mark.number = call.number;
+    mark.received = call.received;
+    mark.settled = call.settled;
+    mark.until = this.until;
+    mark.digest = call.digest;
+    mark.hybridTime = hybridTime;
+    return true;
+  }
+
+  /** If the only record is a mark, replaces it with a copy that may be changed, and returns that. */
+  #ownMark(): CallRecord | undefined {
+    const only = this.count === 1 ? this.#records[0] : undefined;
+    if (only === undefined || !isMark(only)) return undefined;
+    return (this.#records[0] = recordOf(only, only.hybridTime));
+  }
+
   add(record: CallRecord): void {
+    this.#mark = undefined;
     this.received = Math.max(this.received, record.received);
     this.settled = Math.max(this.settled, record.settled);
     this.until = Math.max(this.until, record.until);
@@ -100,6 +135,7 @@ export class CallerRecords implements Settled {
   /** Caps the expiry time at `until` for every record whose call number is less than `below`. */
   endBelow(below: number, until: number): void {
     const records = this.#records;
+    this.#mark = undefined;
     this.until = 0;
     for (let at = 0; at < records.length; at++) {
       const record = records[at]!;
@@ -121,6 +157,7 @@ export class CallerRecords implements Settled {
   }
 
   #keep(isWanted: (record: CallRecord) => boolean): void {
+    this.#mark = undefined;
     this.#records = this.#records.filter((record) => isWanted(record) && !isSettled(record, this));
     this.bytes = this.#records.reduce((sum, record) => sum + bytesOfCall(record), 0);
     this.#keptBytes = this.bytes;
@@ -139,4 +176,8 @@ export class CallerRecords implements Settled {
     }
     return start;
   }
+}
+
+function isMark({ path, outcome }: EndedCall): boolean {
+  return path === "" && isBareSuccess(outcome);
 }

@@ -123,7 +123,13 @@ export class DedupeTable {
    * kept at least as long as the dropped records would have been.
    */
   record(call: EndedCall, hybridTime: HybridTime): void {
-    const until = Math.max(call.until, this.#knownUntil(call.caller));
+    const records = this.#callers?.get(call.caller);
+    if (records?.token === this.#token && records.moveMark(call, hybridTime)) {
+      this.#expireAt = Math.min(this.#expireAt, records.until);
+      return;
+    }
+    const loneUntil = this.#caller === call.caller ? this.#until : 0;
+    const until = Math.max(call.until, records?.until ?? loneUntil);
     if (this.#isReplacedBy(call)) this.#become(call, until, hybridTime);
     else this.#add(recordOf(call, hybridTime, until));
   }
@@ -230,11 +236,6 @@ export class DedupeTable {
     return (
       (isCovered || isReceived) && call.received >= this.#received && call.settled >= this.#settled
     );
-  }
-
-  #knownUntil(caller: string): number {
-    if (this.#callers !== undefined) return this.#callers.get(caller)?.until ?? 0;
-    return this.#caller === caller ? this.#until : 0;
   }
 
   get #until(): number {

@@ -38,6 +38,11 @@ export function outcomeBytes(outcome: Outcome): number {
 /** The shared outcome of successful calls without a result, which includes all delivered sends. */
 const noResult: Outcome = { type: "ok", value: emptyBytes };
 
+/** Whether an outcome says only that its call took effect. */
+export function isBareSuccess(outcome: Outcome): boolean {
+  return outcome.type === "ok" && outcome.value.length === 0 && outcome.seen === undefined;
+}
+
 /**
  * The largest call outcome, in bytes, that is copied out of its buffer. Larger ones fill most of
  * the buffer, so copying would save little memory.
@@ -51,7 +56,7 @@ const copiedBytesMax = 1_024;
 export function ownOutcome(outcome: Outcome): Outcome {
   const bytes = outcome.type === "ok" ? outcome.value : outcome.data;
   if (bytes.length > copiedBytesMax) return outcome;
-  if (outcome.type === "ok" && bytes.length === 0 && outcome.seen === undefined) return noResult;
+  if (isBareSuccess(outcome)) return noResult;
   if (outcome.type === "failed") return { ...outcome, data: ownBytes(bytes) };
   return okOutcome(ownBytes(bytes), outcome.seen);
 }
