@@ -47,6 +47,12 @@ export class StateCommit implements CommitLike {
     return new StateCommit(commit, readDelta(commit), undefined, commit.delta);
   }
 
+  /** Like `decode`, for a commit that is only applied. Its larger values stay encoded. */
+  static decodeLazily(commit: CommitLike): StateCommit {
+    if (commit instanceof StateCommit) return commit;
+    return new StateCommit(commit, readDelta(commit, "lazy"), undefined, commit.delta);
+  }
+
   /** The commit's encoded body, which may be a view into a larger buffer. */
   get delta(): Uint8Array {
     this.#delta ??= writeDelta(this);

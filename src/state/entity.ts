@@ -197,7 +197,7 @@ export class Entity implements EntityParts {
     if (commit.sequence <= known) return false;
     // Followers may receive commits again, and the writer may have been retired since.
     if (known === 0 && this.context.hasLeft(commit.writer)) return false;
-    const decoded = StateCommit.decode(commit);
+    const decoded = StateCommit.decodeLazily(commit);
     this.postponed?.checkRoom(this.name);
     const follows = commit.sequence === known + 1 || (known === 0 && decoded.begins);
     if (!follows) return hold(this, decoded);

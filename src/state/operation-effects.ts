@@ -12,6 +12,8 @@ import type { StateCommit } from "./commit.ts";
 import { Contents } from "./crdt/contents.ts";
 import { DedupeTable } from "./envelope/dedupe.ts";
 import { DocumentSection } from "./documents/document-section.ts";
+import { EncodedWrite } from "./encoding/encoded-write.ts";
+import { LazyCell } from "./encoding/lazy-cell.ts";
 import type { EntityParts } from "./entity-parts.ts";
 import { documentField, feedField } from "./crdt/field-tag.ts";
 import { commitOf, holds } from "./migrations.ts";
@@ -103,8 +105,11 @@ function performOnFeed(parts: EntityParts, commit: StateCommit, operation: FeedO
   else feed.write(operation.path, removal, entryOf(commit, operation));
 }
 
-function entryOf(commit: StateCommit, { value }: WriteOperation): EntryFields {
+function entryOf(commit: StateCommit, write: WriteOperation): EntryFields {
   const { writer, sequence, hybridTime } = commit;
+  if (write instanceof EncodedWrite)
+    return new LazyCell(writer, sequence, hybridTime, write.encoded);
+  const { value } = write;
   return { writer, sequence, hybridTime, value, bytes: valueBytes(value) };
 }
 

@@ -47,12 +47,15 @@ export function writeToCell(
   removal: Removal,
   entry: EntryFields,
 ): CellEntry {
-  if (cell === undefined) return new CellEntry(entry, undefined);
-  if (cell.next === undefined && isSeen(removal, cell.writer, cell.sequence)) {
-    return new CellEntry(entry, undefined);
-  }
+  if (cell === undefined) return cellOf(entry);
+  if (cell.next === undefined && isSeen(removal, cell.writer, cell.sequence)) return cellOf(entry);
   const kept = entriesOf(cell).filter((old) => !isSeen(removal, old.writer, old.sequence));
   return linkedCell([...kept, entry])!;
+}
+
+/** Returns the cell that holds only `entry`. Copying one that is such a cell would decode its value. */
+function cellOf(entry: EntryFields | CellEntry): CellEntry {
+  return "type" in entry && entry.next === undefined ? entry : new CellEntry(entry, undefined);
 }
 
 export function removeFromCell(cell: CellEntry, removal: Removal): CellEntry | undefined {

@@ -24,22 +24,26 @@ export function showValue(value: Value): Value {
   return Object.isFrozen(value) ? value : freeze(value);
 }
 
+/** The estimated encoded size of a string, key or container without its contents. */
+export const headBytes = 3;
+export const numberBytes = 9;
+
 /** The estimated encoded size of a value. */
 export function valueBytes(value: Value): number {
   switch (typeof value) {
     case "string":
-      return value.length + 3;
+      return value.length + headBytes;
     case "object":
       return containerBytes(value);
     default:
-      return typeof value === "number" ? 9 : 1;
+      return typeof value === "number" ? numberBytes : 1;
   }
 }
 
 function containerBytes(value: Exclude<Value, boolean | number | string>): number {
   if (value === null) return 1;
-  if (ArrayBuffer.isView(value)) return value.length + 3;
-  let bytes = 3;
+  if (ArrayBuffer.isView(value)) return value.length + headBytes;
+  let bytes = headBytes;
   if (Array.isArray(value)) {
     for (const item of value as readonly Value[]) bytes += valueBytes(item);
     return bytes;
@@ -47,7 +51,7 @@ function containerBytes(value: Exclude<Value, boolean | number | string>): numbe
   const fields = value as Readonly<Record<string, Value>>;
   for (const key in fields) {
     if (Object.prototype.hasOwnProperty.call(fields, key))
-      bytes += key.length + 3 + valueBytes(fields[key]!);
+      bytes += key.length + headBytes + valueBytes(fields[key]!);
   }
   return bytes;
 }

@@ -10,6 +10,7 @@
  */
 import { ByteReader } from "../../codec/byte-reader.ts";
 import { ByteWriter } from "../../codec/byte-writer.ts";
+import { decodeValue } from "../../codec/value-bytes.ts";
 import { unreachable } from "../../model/assert.ts";
 import { isTermWriter } from "../../model/writer.ts";
 import type { EndedCall } from "../envelope/call-record.ts";
@@ -17,6 +18,7 @@ import { isUpdate } from "../documents/document-section.ts";
 import type { CommitBody, CommitLike } from "../commit-like.ts";
 import { decoding, malformed } from "./damage.ts";
 import { isEdits, readEdits, writeEdits } from "./edits-bytes.ts";
+import { EncodedWrite } from "./encoded-write.ts";
 import { leafOf, pathLengthOf, type LeafType } from "../crdt/field-tag.ts";
 import type {
   FailOperation,
@@ -26,6 +28,7 @@ import type {
   OutboxOperation,
   Path,
   SendOperation,
+  WriteOperation,
 } from "../operation.ts";
 import { sendsPerCommitMax, sequenceOfSend } from "../envelope/outbox.ts";
 import * as scalars from "./scalar-bytes.ts";
@@ -90,7 +93,7 @@ function writeOperations(
 }
 
 /** Decodes and validates a commit's body. @throws LatticeError `incompatible` if it is malformed */
-export function readDelta(commit: CommitLike): CommitBody {
+export function readDelta(commit: CommitLike, values?: "lazy"): CommitBody {
   return decoding(`a change of ${commit.entity}`, () => {
     if (!isPositive(commit.writer) || !isPositive(commit.sequence)) malformed("has no number");
     const reader = new ByteReader(commit.delta);
@@ -106,7 +109,7 @@ export function readDelta(commit: CommitLike): CommitBody {
       const isMigration = index === 0 && code === codes.migration;
       const operation = isMigration
         ? readMigration(reader)
-        : readCoded(reader, code, commit.sequence);
+        : readCoded(reader, code, commit.sequence, values);
       const isOwn = operation.type === "retire" && operation.writers.includes(commit.writer);
       if (isOwn) malformed("retires its own writer");
       operations.push(operation);
@@ -201,7 +204,7 @@ export function readOperation(reader: ByteReader, sequence: number): Operation {
   return readCoded(reader, reader.u8(), sequence);
 }
 
-function readCoded(reader: ByteReader, code: number, sequence: number): Operation {
+function readCoded(reader: ByteReader, code: number, sequence: number, values?: "lazy"): Operation {
   switch (code) {
     case codes.add: {
       const path = readPath(reader, "counter");
@@ -209,11 +212,8 @@ function readCoded(reader: ByteReader, code: number, sequence: number): Operatio
       if (first < 1) malformed("has a counter run before its writer's first commit");
       return { type: "add", path, first, by: scalars.readNumber(reader) };
     }
-    case codes.write: {
-      const path = readPath(reader, "cell");
-      const seen = scalars.readPairs(reader);
-      return { type: "write", path, seen, value: scalars.readValue(reader) };
-    }
+    case codes.write:
+      return readWrite(reader, values);
     case codes.remove: {
       const path = readPath(reader, undefined);
       const seen = scalars.readPairs(reader);
@@ -261,6 +261,14 @@ function readCoded(reader: ByteReader, code: number, sequence: number): Operatio
   }
 }
 
+function readWrite(reader: ByteReader, values: "lazy" | undefined): WriteOperation {
+  const path = readPath(reader, "cell");
+  const seen = scalars.readPairs(reader);
+  const bytes = reader.bytes();
+  const encoded = values === "lazy" ? EncodedWrite.of(path, seen, bytes) : undefined;
+  return encoded ?? { type: "write", path, seen, value: decodeValue(bytes) };
+}
+
 function readMigration(reader: ByteReader): MigrationOperation {
   const version = scalars.readPositive(reader);
   const writer = scalars.readPositive(reader);
@@ -276,7 +284,19 @@ function readMigration(reader: ByteReader): MigrationOperation {
 function readSend(reader: ByteReader): SendOperation {
   const index = reader.varint();
   if (index >= sendsPerCommitMax) malformed("sends too many calls");
-  return { type: "send", index, ...readRequest(reader) };
+  // Naming the fields is faster than spreading the request.
+  const { functionName, key, operation, input, trace, principal, wasParked } = readRequest(reader);
+  const send: SendOperation = {
+    type: "send",
+    index,
+    functionName,
+    key,
+    operation,
+    input,
+    trace,
+    principal,
+  };
+  return wasParked ? { ...send, wasParked } : send;
 }
 
 function readOutbox(reader: ByteReader): OutboxOperation {

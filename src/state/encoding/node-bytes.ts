@@ -5,10 +5,9 @@
  * Most calls use a small part of a key, so a large field can stay encoded. A dict then decodes its
  * keys on first use, and a cell its value. What is still encoded is copied into the next image.
  */
-import { ByteReader, emptyBytes } from "../../codec/byte-reader.ts";
+import { ByteReader } from "../../codec/byte-reader.ts";
 import type { ByteWriter } from "../../codec/byte-writer.ts";
-import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
-import type { Value } from "../../model/value.ts";
+import { encodeValue } from "../../codec/value-bytes.ts";
 import { entriesOf, linkedCell, type CellEntry, type EntryFields } from "../crdt/cell-entry.ts";
 import { noToken } from "../crdt/copy-on-write.ts";
 import { linked, runsOf, type RunFields } from "../crdt/counter-run.ts";
@@ -17,6 +16,7 @@ import type { LeafType } from "../crdt/field-tag.ts";
 import { LayeredMap } from "../crdt/layered-map.ts";
 import { valueBytes } from "../crdt/stored-value.ts";
 import { decoding, malformed } from "./damage.ts";
+import { LazyCell } from "./lazy-cell.ts";
 import * as scalars from "./scalar-bytes.ts";
 
 /** Smaller fields are decoded at once, which is cheaper than keeping their bytes. Tests lower it. */
@@ -88,45 +88,16 @@ class LazyChildren {
   }
 }
 
-/** A cell of one entry, whose value is decoded on first use. */
-class LazyCell implements CellEntry {
-  readonly type = "cell";
-  readonly writer: number;
-  readonly sequence: number;
-  readonly hybridTime: number;
-  readonly next = undefined;
-  #value: Value | undefined = undefined;
-  #source: Uint8Array;
-  readonly #start: number;
-  readonly #end: number;
-
-  constructor(reading: NodeReading) {
-    const { reader } = reading;
-    this.writer = readWriter(reading);
-    this.sequence = scalars.readPositive(reader);
-    this.hybridTime = reader.varint();
-    const length = reader.varint();
-    this.#source = reading.source;
-    this.#start = reader.position;
-    reader.skip(length);
-    this.#end = reader.position;
-  }
-
-  get value(): Value {
-    if (this.#value !== undefined) return this.#value;
-    this.#value = decoding("a stored value", () => decodeValue(this.encoded!));
-    this.#source = emptyBytes;
-    return this.#value;
-  }
-
-  get bytes(): number {
-    return valueBytes(this.value);
-  }
-
-  /** The encoded value, if it has not been used yet. */
-  get encoded(): Uint8Array | undefined {
-    return this.#value === undefined ? this.#source.subarray(this.#start, this.#end) : undefined;
-  }
+function readLazyCell(reading: NodeReading): LazyCell {
+  const { reader, source } = reading;
+  const writer = readWriter(reading);
+  const sequence = scalars.readPositive(reader);
+  const hybridTime = reader.varint();
+  const length = reader.varint();
+  const start = reader.position;
+  reader.skip(length);
+  const encoded = { source, start, end: reader.position, bytes: undefined };
+  return new LazyCell(writer, sequence, hybridTime, encoded);
 }
 
 /** A node's estimated size, or any number above `max` if it is larger or a table. It decodes nothing. */
@@ -205,7 +176,7 @@ export function readNode(reading: NodeReading, depth: number, leaf: LeafType): S
     return linked(runs) ?? malformed("has an empty counter");
   }
   // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- cells are told by `type`, never by their class
-  if (count === 1 && reading.values === "lazy") return new LazyCell(reading);
+  if (count === 1 && reading.values === "lazy") return readLazyCell(reading);
   const entries = [readEntry(reading)];
   for (let index = 1; index < count; index += 1) entries.push(readEntry(reading));
   return linkedCell(entries) ?? malformed("has an empty cell");
