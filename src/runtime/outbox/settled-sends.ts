@@ -48,7 +48,8 @@ export class SettledSends {
   readonly #atOnce: number;
   /**
    * The notices collected in the current period, by target. They wait one more period in `#patient`
-   * before they are due.
+   * before they are due. A newer notice of the same sender takes their place, so a target hears
+   * nothing of a sender that keeps sending: the next call would renew its record anyway.
    */
   #waiting = new Map<EntityName, Senders>();
   #patient = new Map<EntityName, Senders>();
@@ -76,24 +77,30 @@ export class SettledSends {
    * deduplicating them. Notices are sent in batches.
    */
   note(target: EntityName, ended: EndedCalls): void {
-    const known = this.#waiting.get(target) ?? this.#patient.get(target);
-    const senders: Senders = known ?? new Map<string, Ended>();
+    let senders = this.#waiting.get(target);
+    if (senders === undefined) this.#waiting.set(target, (senders = new Map<string, Ended>()));
     const before = senders.get(ended.caller);
-    if (before === undefined) senders.set(ended.caller, { ...ended });
-    else {
+    if (before === undefined) {
+      senders.set(ended.caller, { ...ended });
+      this.#patient.get(target)?.delete(ended.caller);
+    } else {
       before.below = ended.below;
       before.until = ended.until;
     }
-    if (known === undefined) this.#waiting.set(target, senders);
-    if (senders.size >= this.#atOnce) this.#tell([target]);
+    if (senders.size >= this.#atOnce) {
+      this.#waiting.delete(target);
+      this.#makeDue(target, senders);
+      this.#telling.run();
+    }
     this.#arm();
   }
 
   #passTime(): void {
-    this.#tell([...this.#patient.keys()]);
+    for (const [target, senders] of this.#patient) this.#makeDue(target, senders);
     this.#patient = this.#waiting;
     this.#waiting = new Map();
     if (this.#patient.size > 0) this.#arm();
+    this.#telling.run();
   }
 
   #arm(): void {
@@ -105,19 +112,13 @@ export class SettledSends {
     });
   }
 
-  #tell(targets: readonly EntityName[]): void {
-    for (const target of targets) {
-      const senders = this.#waiting.get(target) ?? this.#patient.get(target);
-      this.#waiting.delete(target);
-      this.#patient.delete(target);
-      if (senders === undefined) continue;
-      const due = this.#due.get(target);
-      if (due === undefined) {
-        this.#due.set(target, senders);
-        this.#telling.add(target, target);
-      } else for (const [caller, ended] of senders) due.set(caller, ended);
-    }
-    this.#telling.run();
+  #makeDue(target: EntityName, senders: Senders): void {
+    if (senders.size === 0) return;
+    const due = this.#due.get(target);
+    if (due === undefined) {
+      this.#due.set(target, senders);
+      this.#telling.add(target, target);
+    } else for (const [caller, ended] of senders) due.set(caller, ended);
   }
 
   async #end(target: EntityName): Promise<void> {

@@ -209,3 +209,22 @@ test("a thousand busy senders cost their target one notice each, in calls of bou
     [256, 256, 256, 232],
   );
 });
+
+test("a target hears of a sender only once it has stopped sending, whatever the others do", async () => {
+  const time = new VirtualTime({ seed: 1 });
+  const told: Value[] = [];
+  const change = (_entity: string, _operation: string, ended: Value): Promise<number> =>
+    Promise.resolve(told.push(ended));
+  const timers = new Scheduler(time.timers, () => time.now);
+  const sends = new SettledSends({ calls: { change }, timers, logger: silentLogger });
+  const brief = { caller: "@1:cart/a", below: 1, until: 9 };
+  const busy = (below: number) => ({ caller: "@1:cart/b", below, until: below });
+  sends.note("shop/a", brief);
+  for (let below = 1; below <= 20; below++) {
+    sends.note("shop/a", busy(below));
+    await time.advance(7_000);
+  }
+  assert.deepEqual(told, [endInput([brief])]);
+  await time.run();
+  assert.deepEqual([told.slice(1), sends.waitingCount], [[endInput([busy(20)])], 0]);
+});
