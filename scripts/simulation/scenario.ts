@@ -152,6 +152,7 @@ export interface Scenario {
     | "retireAt"
     | "historyBytes"
     | "settledMin"
+    | "promptConfirmations"
     | "watermarkLagMs"
     | "deliveryWindowMs"
   >;
@@ -364,6 +365,7 @@ function drawScenario(seed: number): Scenario {
       retireAt: drawRetireAt(seededRandom(seed, "retirement")),
       historyBytes: drawHistoryBytes(seededRandom(seed, "histories")),
       settledMin: drawSettledMin(seededRandom(seed, "settled sends")),
+      promptConfirmations: seededRandom(seed, "confirmations")() < 0.4 ? 0 : undefined,
       ...drawForgetting(seededRandom(seed, "watermarks")),
     },
     lostShare: random() < 0.85 ? 0 : random() * 0.1,

@@ -71,6 +71,8 @@ export interface Buggify {
    * notified as soon as this many of its senders have finished calls.
    */
   readonly settledMin?: number | undefined;
+  /** How many commits that remove delivered calls a node makes at once, before further ones wait. */
+  readonly promptConfirmations?: number | undefined;
   /** The most event deliveries in an outbox for one key, or before format 10 for one function. */
   readonly eventWindow?: number | undefined;
   /**

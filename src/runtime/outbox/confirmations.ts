@@ -5,8 +5,9 @@
 import type { LatticeError } from "../../model/error.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { Platform } from "../../platform/platform.ts";
-import type { OutboxEntry } from "../../state/envelope/outbox.ts";
+import type { OutboxEntry, SendLoad } from "../../state/envelope/outbox.ts";
 import type { SendSet } from "../../state/envelope/send-set.ts";
+import type { ConfirmationPace } from "./confirmation-pace.ts";
 import { retryDelayMs } from "./redelivery.ts";
 
 /** An entity with an outbox. */
@@ -18,6 +19,8 @@ export interface SendingEntity {
 export interface ConfirmingSender extends SendingEntity {
   /** The calls in the entity's committed outbox. */
   readonly pending: SendSet;
+  /** The estimated encoded size of those calls. */
+  readonly bytes: number;
   /** Whether this node has stopped delivering for the entity. */
   isDropped: boolean;
 }
@@ -28,6 +31,8 @@ export interface RefusedSend {
 }
 
 export interface ConfirmationPort {
+  /** Whether a call that took effect can stay in its outbox for a moment without harm. */
+  mayLinger(entry: OutboxEntry): boolean;
   /**
    * Commits the removal of the finished calls in `over` from the sender's outbox. `refused` lists
    * those that their targets refused, which are kept for inspection. `done` gets the number of
@@ -50,12 +55,15 @@ export interface ConfirmationPort {
 export interface ConfirmationOptions {
   readonly platform: Pick<Platform, "timers" | "random">;
   readonly port: ConfirmationPort;
+  readonly pace: ConfirmationPace;
   /** Called when a sender has nothing left to deliver or to confirm. */
   readonly onEmpty: (sender: ConfirmingSender) => void;
 }
 
 /** The retry delay after a failed attempt to remove delivered calls from an outbox. */
 const unconfirmed = { retryAfterMs: 50 };
+/** An outbox that holds more than this may soon need its room, so its removals never wait. */
+export const lingeringMax: SendLoad = { count: 64, bytes: 64 * 1_024 };
 
 export class Confirmations {
   readonly #sender: ConfirmingSender;
@@ -64,6 +72,10 @@ export class Confirmations {
   #over: OutboxEntry[] = [];
   #refused: RefusedSend[] = [];
   #isIdle = true;
+  /** Whether the next commit removes a call that must not linger. */
+  #isUrgent = false;
+  /** Whether the node's pace holds the next commit back. */
+  #isWaiting = false;
   #failedAttempts = 0;
 
   constructor(sender: ConfirmingSender, options: ConfirmationOptions) {
@@ -80,15 +92,32 @@ export class Confirmations {
   add(entry: OutboxEntry, error?: LatticeError): void {
     this.#over.push(entry);
     if (error !== undefined) this.#refused.push({ entry, error });
+    this.#isUrgent ||= error !== undefined || !this.#mayLinger(entry);
     if (this.#isIdle) this.#schedule();
+    else if (this.#isUrgent) this.stopWaiting();
+  }
+
+  /** Makes the commit that the node's pace has held back, if there is one. */
+  stopWaiting(): void {
+    if (!this.#isWaiting) return;
+    this.#isWaiting = false;
+    this.#options.platform.timers.defer(() => this.#commit());
+  }
+
+  #mayLinger(entry: OutboxEntry): boolean {
+    const { pending, bytes } = this.#sender;
+    const hasRoom = pending.count <= lingeringMax.count && bytes <= lingeringMax.bytes;
+    return hasRoom && this.#options.port.mayLinger(entry);
   }
 
   #schedule(): void {
     const { timers, random } = this.#options.platform;
     const commit = (): void => this.#commit();
     this.#isIdle = false;
-    if (this.#failedAttempts === 0) timers.defer(commit);
-    else timers.after(retryDelayMs(this.#failedAttempts, unconfirmed, random), commit);
+    if (this.#failedAttempts > 0)
+      timers.after(retryDelayMs(this.#failedAttempts, unconfirmed, random), commit);
+    else if (!this.#isUrgent && this.#options.pace.holdsBack(this)) this.#isWaiting = true;
+    else timers.defer(commit);
   }
 
   #commit(): void {
@@ -99,6 +128,7 @@ export class Confirmations {
     const refused = this.#refused;
     this.#over = [];
     this.#refused = [];
+    this.#isUrgent = false;
     port.confirm(sender, over, refused, (copies) => {
       // If this node leads the sender again, its calls may already be in flight once more.
       if (sender.isDropped) return;

@@ -16,6 +16,7 @@ import type { Outbox, OutboxEntry } from "../../state/envelope/outbox.ts";
 import { SendSet } from "../../state/envelope/send-set.ts";
 import { WorkQueue } from "../scheduler/work-queue.ts";
 import type { BatchAnswer } from "./batch-messages.ts";
+import { ConfirmationPace } from "./confirmation-pace.ts";
 import {
   Confirmations,
   type ConfirmationOptions,
@@ -82,10 +83,14 @@ export class OutboxDelivery {
   #deliveredCount = 0;
   #redeliveredCount = 0;
 
-  constructor(platform: Pick<Platform, "timers" | "random">, port: OutboxPort) {
+  constructor(
+    platform: Pick<Platform, "timers" | "random">,
+    port: OutboxPort,
+    pace = new ConfirmationPace(platform.timers),
+  ) {
     this.#platform = platform;
     this.#port = port;
-    this.#confirming = { platform, port, onEmpty: (sender) => this.#forget(sender) };
+    this.#confirming = { platform, port, pace, onEmpty: (sender) => this.#forget(sender) };
     this.#ready = new WorkQueue(platform.timers, deliveriesMax, (lane, ended) =>
       this.#deliver(lane, ended),
     );

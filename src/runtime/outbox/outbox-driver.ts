@@ -8,6 +8,7 @@ import { isInternalName } from "../registry/internal-name.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
 import { batchOperation, type BatchAnswer } from "./batch-messages.ts";
 import { sendBatch, serveBatches, type BatchOptions } from "./batches.ts";
+import { ConfirmationPace } from "./confirmation-pace.ts";
 import type { RefusedSend, SendingEntity } from "./confirmations.ts";
 import { endCalls, endOperation } from "./end-operation.ts";
 import { fullOutboxes } from "./full-outboxes.ts";
@@ -66,7 +67,8 @@ export interface OutboxDriverOptions extends BatchOptions {
   /** The cluster's time, in milliseconds since the epoch. */
   readonly clusterNow: () => number;
   readonly events: Announcer;
-  readonly buggify?: Pick<Buggify, "settledMin" | "deliveryWindowMs"> | undefined;
+  readonly buggify?:
+    Pick<Buggify, "settledMin" | "promptConfirmations" | "deliveryWindowMs"> | undefined;
 }
 
 type Done = (end: DeliveryEnd) => void;
@@ -95,6 +97,7 @@ export class OutboxDriver {
       { timers, random },
       {
         mayBatch: () => options.format.current >= 10,
+        mayLinger: (entry) => mayLinger(entry, options),
         isOfFork: ({ partition }, { writer }) => {
           const replica = options.partitions.replica(partition);
           return replica?.serving === "degraded" && replica.writer === writer;
@@ -125,6 +128,7 @@ export class OutboxDriver {
           });
         },
       },
+      new ConfirmationPace(timers, options.buggify?.promptConfirmations),
     );
   }
 
@@ -377,6 +381,16 @@ export class OutboxDriver {
 /** The answer for a delivery that sent no batch: only its first call has an end. */
 function endOfFirst(end: LatticeError | undefined): BatchAnswer {
   return { ends: [end], runCount: 0 };
+}
+
+/**
+ * A target without state would run a lingering call again after a failover. Internal calls, such as
+ * events, and redelivered ones have windows of their own, in which others wait for their places.
+ */
+function mayLinger(entry: OutboxEntry, { registry }: OutboxDriverOptions): boolean {
+  const { functionName, operation, wasParked } = entry;
+  if (wasParked === true || isInternalName(operation)) return false;
+  return registry.has(functionName) && !registry.find(functionName).isStateless;
 }
 
 function safeguardsOf(

@@ -366,6 +366,19 @@ test("a send whose handler was running runs again under its name, and its asks d
   assert.deepEqual(collectIds, [collectIds[0], collectIds[0]]);
 });
 
+test("a busy node's sends take effect once after a restore, whether they had arrived or not", async () => {
+  const bank = await Bank.start(["a"]);
+  for (let round = 0; round < 3; round++)
+    await bank.done(Promise.all(keys.map((key) => bank.account(key).pay("shop"))));
+  await bank.done(bank.account("ann").payAndClose("bob"));
+  await bank.sleep(20);
+  assert.deepEqual(await bank.balances(["shop"]), [3 * keys.length]);
+  const lines = await bank.backUp();
+  assert.ok(lines.filter((line) => line.includes('"pendingSends"')).length > keys.length / 2);
+  const anew = await Bank.restored(lines);
+  assert.deepEqual(await anew.balances(["shop", "bob"]), [3 * keys.length, 1]);
+});
+
 test("refused sends are restored with their ids, and stay; records of sends that are over are not", async () => {
   const bank = await Bank.start();
   await bank.done(Promise.all([bank.account("ann").bounce("bob"), bank.account("eve").pay("bob")]));

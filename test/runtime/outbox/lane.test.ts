@@ -6,7 +6,13 @@ import { SendSet } from "../../../src/state/envelope/send-set.ts";
 
 /** A lane with the calls 1, 2, 3 …, of which `discarded` has left the outbox. */
 function laneOf(calls: readonly Partial<OutboxEntry>[], discarded = 0) {
-  const sender = { name: "till/1", partition: 0, pending: SendSet.empty, isDropped: false };
+  const sender = {
+    name: "till/1",
+    partition: 0,
+    pending: SendSet.empty,
+    bytes: 0,
+    isDropped: false,
+  };
   const lane = new Lane(sender, "ledger/all");
   const send = { functionName: "ledger", key: "all", operation: "book", input: new Uint8Array() };
   for (const [at, call] of calls.entries()) {

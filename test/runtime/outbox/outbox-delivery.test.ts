@@ -11,7 +11,12 @@ import {
   type OutboxPort,
 } from "../../../src/runtime/outbox/outbox-delivery.ts";
 import type { Delivery } from "../../../src/runtime/outbox/lane.ts";
-import type { RefusedSend, SendingEntity } from "../../../src/runtime/outbox/confirmations.ts";
+import { periodMs, promptCountMax } from "../../../src/runtime/outbox/confirmation-pace.ts";
+import {
+  lingeringMax,
+  type RefusedSend,
+  type SendingEntity,
+} from "../../../src/runtime/outbox/confirmations.ts";
 import { SendSet } from "../../../src/state/envelope/send-set.ts";
 import { LatticeError } from "../../../src/model/error.ts";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
@@ -55,6 +60,10 @@ class Stage implements OutboxPort {
 
   isOfFork(): boolean {
     return this.isFork;
+  }
+
+  mayLinger({ key }: OutboxEntry): boolean {
+    return key !== "urgent";
   }
 
   mayBatch(): boolean {
@@ -139,6 +148,57 @@ test("what ends together leaves the outbox in one commit", async () => {
   assert.equal(s.delivery.depth, 0);
   assert.equal(s.delivery.deliveredCount, 3);
 });
+
+/** A node that has used up the prompt commits of its period. The first of `entries` has ended. */
+async function busyStage(entries: readonly OutboxEntry[]): Promise<Stage> {
+  const s = new Stage();
+  for (let at = 0; at <= promptCountMax; at++) {
+    if (at < promptCountMax) s.update(partition, `cart/${at}`, [entry(1)]);
+    else s.update(partition, sender, entries);
+    s.end();
+  }
+  await s.time.advance(1);
+  assert.equal(s.confirms.splice(0).length, promptCountMax);
+  return s;
+}
+
+const confirmedIds = ({ confirms }: Stage): number[][] => confirms.map(({ ids }) => ids);
+
+test("a busy node goes on delivering, and removes a period's calls in one commit", async () => {
+  const s = await busyStage([entry(1), entry(2)]);
+  s.end();
+  await s.time.advance(1);
+  assert.deepEqual(confirmedIds(s), []);
+  await s.time.advance(periodMs);
+  assert.deepEqual(confirmedIds(s), [[1, 2]]);
+});
+
+test("a busy node removes nothing from a sender that it no longer leads", async () => {
+  const s = await busyStage([entry(1)]);
+  s.delivery.drop(partition);
+  await s.time.advance(periodMs);
+  assert.deepEqual(confirmedIds(s), []);
+});
+
+const urgencies: Record<string, { more: OutboxEntry[]; end?: End }> = {
+  "a refusal": { more: [entry(2)], end: new LatticeError("handler_error", "no") },
+  "a call that may not linger": { more: [entry(2, "urgent")] },
+  "a filling outbox": {
+    more: Array.from({ length: lingeringMax.count }, (_, at) => entry(at + 2)),
+  },
+};
+
+for (const [what, { more, end }] of Object.entries(urgencies)) {
+  test(`on a busy node, ${what} ends the wait of the calls before it`, async () => {
+    const s = await busyStage([entry(1)]);
+    s.update(partition, sender, [entry(1), ...more]);
+    s.end(end);
+    await s.time.advance(1);
+    assert.deepEqual(confirmedIds(s), [[1, 2]]);
+    await s.time.advance(periodMs);
+    assert.equal(s.confirms.length, 1);
+  });
+}
 
 test("a call without an answer is made again after a back-off, before what comes after it", async () => {
   const s = new Stage();
