@@ -108,7 +108,7 @@ function performOnFeed(parts: EntityParts, commit: StateCommit, operation: FeedO
 function entryOf(commit: StateCommit, write: WriteOperation): EntryFields {
   const { writer, sequence, hybridTime } = commit;
   if (write instanceof EncodedWrite)
-    return new LazyCell(writer, sequence, hybridTime, write.encoded);
+    return new LazyCell(writer, sequence, hybridTime, write.lazyValue);
   const { value } = write;
   return { writer, sequence, hybridTime, value, bytes: valueBytes(value) };
 }

@@ -19,12 +19,12 @@ export class EncodedWrite implements WriteOperation {
   readonly type = "write";
   readonly path: Path;
   readonly seen: Seen;
-  readonly encoded: EncodedValue;
+  readonly lazyValue: EncodedValue;
 
-  private constructor(path: Path, seen: Seen, encoded: EncodedValue) {
+  private constructor(path: Path, seen: Seen, lazyValue: EncodedValue) {
     this.path = path;
     this.seen = seen;
-    this.encoded = encoded;
+    this.lazyValue = lazyValue;
   }
 
   /** Returns a write with its own copy of `value`, or `undefined` if that is to be decoded now. */
@@ -40,7 +40,7 @@ export class EncodedWrite implements WriteOperation {
   }
 
   get value(): Value {
-    return decodeValue(this.encoded.source);
+    return decodeValue(this.lazyValue.source);
   }
 }
 
