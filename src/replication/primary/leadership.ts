@@ -113,6 +113,8 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
    * majority.
    */
   #ownerLinks: readonly FollowerLink[] = [];
+  /** The owners for which `#ownerLinks` and `#followersKnow` were worked out. */
+  #linkedOwners: Owners | undefined;
   #merges: Merge[] = [];
   /**
    * Since when uncommitted positions have waited without progress; `Infinity` while all are
@@ -284,14 +286,15 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
    * Keeps a follower link to every member of the owner sets in force, and drops links to processes
    * that are neither owners nor `wanted`.
    */
-  alignLinks(wanted: readonly ProcessId[] = this.#links.map(({ process }) => process)): void {
-    const self = this.term.process;
+  alignLinks(wanted?: readonly ProcessId[]): void {
     const owners = this.#copy.owners;
-    const everyone = everyOwner(owners);
-    for (const process of everyone) if (process !== self) this.follow(process);
-    this.#links = this.#links.filter(
-      ({ process }) => everyone.includes(process) || wanted.includes(process),
-    );
+    if (owners !== this.#linkedOwners) this.#linkOwners(owners);
+    if (wanted !== undefined && this.#links.length > this.#ownerLinks.length) {
+      const everyone = everyOwner(owners);
+      this.#links = this.#links.filter(
+        ({ process }) => everyone.includes(process) || wanted.includes(process),
+      );
+    }
     const { processes, previous } = owners;
     const dead = processes.filter((process) => this.#peers.provenDead(process)).length;
     this.livingCount = processes.length - dead;
@@ -300,9 +303,22 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     const needed = previous.some((set) => set.hasDisks) || disksDecide(processes, this.#peers);
     if (needed && !this.#needsDisks) this.#disk.ask(this.#copy.at);
     this.#needsDisks = needed;
-    const others = processes.filter((process) => process !== self);
-    this.#ownerLinks = others.map((process) => this.follow(process));
-    this.#followersKnow = others.every((process) => twoAreEnough(owners, process, self));
+  }
+
+  #linkOwners(owners: Owners): void {
+    const self = this.term.process;
+    const links: FollowerLink[] = [];
+    this.#followersKnow = true;
+    for (const process of everyOwner(owners)) {
+      if (process === self) continue;
+      const link = this.follow(process);
+      if (!owners.processes.includes(process)) continue;
+      links.push(link);
+      this.#followersKnow &&= twoAreEnough(owners, process, self);
+    }
+    // A copy has no spare capacity, which a thousand partitions would keep.
+    this.#ownerLinks = links.slice();
+    this.#linkedOwners = owners;
   }
 
   /** Sends a first snapshot to each wanted process that is not a follower yet. */
@@ -684,16 +700,21 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
    */
   #agreed(set: readonly ProcessId[], limit: number): number {
     const peers = this.#peers;
-    const steps = [limit, ...set.map((process) => Math.min(limit, this.ackedBy(process)))];
     const byDisk = disksDecide(set, peers);
-    if (byDisk) steps.push(...set.map((process) => Math.min(limit, this.#onDisk(process))));
-    steps.sort((a, b) => b - a);
-    for (const step of steps) {
-      if (step < 0) return -1;
-      if (agrees(set, (process) => this.ackedBy(process) >= step, peers)) return step;
-      if (byDisk && this.#disksHold(set, step)) return step;
+    // The candidates are not collected with `map`. V8 would store them as fractions, and all
+    // positions and sequence numbers that follow from them too.
+    let best = -1;
+    const consider = (step: number): void => {
+      if (step <= best || step > limit) return;
+      const isAcked = agrees(set, (process) => this.ackedBy(process) >= step, peers);
+      if (isAcked || (byDisk && this.#disksHold(set, step))) best = step;
+    };
+    consider(limit);
+    for (const process of set) {
+      consider(this.ackedBy(process));
+      if (byDisk) consider(this.#onDisk(process));
     }
-    return -1;
+    return best;
   }
 
   /**

@@ -180,13 +180,11 @@ function mayChange(s: PartitionState, leadership: Leadership, next: readonly Pro
  * The processes that vote for dead owners because they have taken over their disks. The primary
  * replicates to them too, as a quorum may need those disks.
  */
-function voices({ processes, previous }: Owners, peers: Peers): readonly ProcessId[] {
+function voices(owners: Owners, peers: Peers): readonly ProcessId[] {
   const found: ProcessId[] = [];
-  for (const set of [processes, ...previous.map((replaced) => replaced.processes)]) {
-    for (const owner of set) {
-      const voice = peers.provenDead(owner) ? voiceOf(owner, peers) : undefined;
-      if (voice !== undefined) found.push(voice);
-    }
+  for (const owner of everyOwner(owners)) {
+    const voice = peers.provenDead(owner) ? voiceOf(owner, peers) : undefined;
+    if (voice !== undefined) found.push(voice);
   }
   return found;
 }

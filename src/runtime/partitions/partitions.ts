@@ -121,7 +121,7 @@ export class Partitions implements Serving {
   readonly #packer: KeyPacker;
   readonly #sweep: Sweep;
   /** The bytes that each partition keeps to answer retried calls. */
-  readonly #retryBytes: Float64Array;
+  readonly #retryBytes: number[];
   #retryBytesSum = 0;
   /** When each partition last sent or received a piece of a long message. */
   readonly #pieceAt = new Map<PartitionId, number>();
@@ -185,7 +185,7 @@ export class Partitions implements Serving {
     });
     this.#incoming = this.#makeIncoming();
     this.#told = new Array<Placement | undefined>(partitionCount).fill(undefined);
-    this.#retryBytes = new Float64Array(partitionCount);
+    this.#retryBytes = new Array<number>(partitionCount).fill(0);
     this.#snapshots = new SnapshotFlow({
       clock: platform.clock,
       timers: platform.timers,
