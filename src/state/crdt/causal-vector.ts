@@ -63,7 +63,7 @@ export class CausalVector {
     const pairs = this.#pairs;
     if (pairs === undefined) return this.#isSole(writer) ? this.#sequence : 0;
     for (let index = 0; index < pairs.length; index += 2) {
-      if (pairs[index] === writer) return pairs[index + 1]!;
+      if (pairs[index] === writer) return asInteger(pairs[index + 1]!);
     }
     return 0;
   }
@@ -108,7 +108,7 @@ export class CausalVector {
   join(other: CausalVector): void {
     const { pairs } = other;
     for (let index = 0; index < pairs.length; index += 2) {
-      this.advance(pairs[index]!, pairs[index + 1]!);
+      this.advance(pairs[index]!, asInteger(pairs[index + 1]!));
     }
     if (this.#past === undefined && other.#past === undefined) return;
     const past = joinedPast(this.#past ?? noPast, other.#past ?? noPast);
@@ -157,7 +157,7 @@ export class CausalVector {
 
   #keep(pairs: number[]): void {
     this.#pairs = pairs.length > 2 ? pairs : undefined;
-    this.#become(pairs[0] ?? 0, pairs[1] ?? 0);
+    this.#become(pairs[0] ?? 0, asInteger(pairs[1] ?? 0));
   }
 
   #become(writer: WriterId, sequence: number): void {
@@ -168,6 +168,15 @@ export class CausalVector {
 }
 
 const noPairs: readonly number[] = [];
+
+/**
+ * Returns the same number, in V8's form for small integers if it fits. An array with writer ids holds
+ * all its numbers as fractions. One such sequence would change the layout of every object that it
+ * reaches, and V8 would compile the whole path of a call again after the first takeover.
+ */
+function asInteger(sequence: number): number {
+  return sequence <= 0x7fffffff ? sequence | 0 : sequence;
+}
 
 function pairsOf(pairs: readonly number[], isWanted: (writer: WriterId) => boolean): number[] {
   const wanted: number[] = [];
