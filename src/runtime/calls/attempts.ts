@@ -17,6 +17,7 @@ import {
 } from "../../wire/messages.ts";
 import type { Links } from "../links/links.ts";
 import { failureOf } from "./served-call.ts";
+import { copyCall } from "./copy-call.ts";
 
 /** Receives the outcome of one attempt to call another node. Only one method is called, once. */
 export interface Attempt {
@@ -75,7 +76,7 @@ export class Attempts {
     const error =
       this.#links.link(node) === undefined
         ? new LatticeError("unavailable", `there is no link to ${node}; nothing took effect`)
-        : this.#links.send(node, "data", { ...call, id });
+        : this.#links.send(node, "data", copyCall(call, id, call.timeoutMs));
     if (error === undefined) {
       const runsHandler = call.metadata.outbox || !isInternalName(call.operation);
       this.#pending.set(id, { id, node, attempt, runsHandler });

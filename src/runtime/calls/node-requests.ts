@@ -2,6 +2,7 @@
  * Requests that are addressed to a node rather than a key. They travel as calls of internal
  * operations, and must be safe to repeat, because a sender that gets no answer asks again.
  */
+import { noSlot } from "../../codec/key-table.ts";
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { assert } from "../../model/assert.ts";
 import { plainMetadata } from "../../model/call-metadata.ts";
@@ -147,6 +148,7 @@ function callOf({ operation, functionName, input, timeoutMs }: NodeRequest): Cal
     hop: 1,
     functionName,
     key: "",
+    keySlot: noSlot,
     operation,
     metadata: plainMetadata,
     timeoutMs: Math.max(1, Math.ceil(timeoutMs)),

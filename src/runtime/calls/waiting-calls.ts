@@ -11,6 +11,7 @@ import type { EntityAddress } from "../turns/entity-address.ts";
 import type { Clock, Timer, Timers } from "../../platform/platform.ts";
 import type { CallMessage } from "../../wire/messages.ts";
 import type { CallUnderWay, Origin } from "./served-call.ts";
+import { copyCall } from "./copy-call.ts";
 
 /** How long a call waits for a primary before it fails with `unavailable`. */
 export const patienceMs = 1_000;
@@ -72,7 +73,7 @@ export class WaitingCall implements CallUnderWay {
   /** Returns the call with its timeout reduced by the time that it has waited. */
   remaining(now: number): CallMessage {
     const timeoutMs = Math.max(1, Math.ceil(this.call.timeoutMs - (now - this.arrivedAt)));
-    return { ...this.call, timeoutMs };
+    return copyCall(this.call, this.call.id, timeoutMs);
   }
 
   get untilAt(): number {
