@@ -76,14 +76,15 @@ function gather<T extends Record<string, number>>(hooks: readonly (() => object)
 }
 
 function keysStatus({ partitions: { budget } }: NodeParts): KeysStatus {
-  const awake = { count: budget.total("awakeKeys"), bytes: budget.total("awakeBytes") };
-  const packed = { count: budget.total("packedKeys"), bytes: budget.total("packedBytes") };
-  const cold = { count: budget.total("coldKeys"), bytes: budget.total("coldBytes") };
+  const sum = budget.totals.recount();
+  const awake = { count: sum.awakeKeys, bytes: sum.awakeBytes };
+  const packed = { count: sum.packedKeys, bytes: sum.packedBytes };
+  const cold = { count: sum.coldKeys, bytes: sum.coldBytes };
   return {
     awake,
     packed,
     cold,
-    memoryBytes: awake.bytes + packed.bytes + budget.total("indexBytes"),
+    memoryBytes: awake.bytes + packed.bytes + sum.indexBytes,
   };
 }
 

@@ -29,6 +29,12 @@ export class KeyTotals {
     this.#touched.push(partition);
   }
 
+  /** Asks all partitions, for figures that must be exact. */
+  recount(): CopyMemory {
+    for (let partition = 0; partition < this.#replicas.length; partition++) this.touch(partition);
+    return this.sum;
+  }
+
   get sum(): CopyMemory {
     for (const partition of this.#touched.splice(0)) {
       const before = this.#counted[partition]!;
