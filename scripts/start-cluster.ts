@@ -226,7 +226,9 @@ async function startNext(
     ...["--partitions", String(partitions), ...join],
     ...(folder === undefined ? [] : ["--data-dir", folder, "--durable"]),
   ];
-  const node = await NodeProcess.start(args, { flags: youngGenerationFlags() });
+  // As in `latticework start`, source maps stay off: each node would have to read and parse them.
+  const flags = ["--no-enable-source-maps", ...youngGenerationFlags()];
+  const node = await NodeProcess.start(args, { flags });
   console.log(`  ● ${node.address}  pid ${node.pid}`);
   return node;
 }
