@@ -157,7 +157,7 @@ async function busyStage(entries: readonly OutboxEntry[]): Promise<Stage> {
     else s.update(partition, sender, entries);
     s.end();
   }
-  await s.time.advance(1);
+  await s.time.sleep(1);
   assert.equal(s.confirms.splice(0).length, promptCountMax);
   return s;
 }
@@ -167,16 +167,16 @@ const confirmedIds = ({ confirms }: Stage): number[][] => confirms.map(({ ids })
 test("a busy node goes on delivering, and removes a period's calls in one commit", async () => {
   const s = await busyStage([entry(1), entry(2)]);
   s.end();
-  await s.time.advance(1);
+  await s.time.sleep(1);
   assert.deepEqual(confirmedIds(s), []);
-  await s.time.advance(periodMs);
+  await s.time.sleep(periodMs);
   assert.deepEqual(confirmedIds(s), [[1, 2]]);
 });
 
 test("a busy node removes nothing from a sender that it no longer leads", async () => {
   const s = await busyStage([entry(1)]);
   s.delivery.drop(partition);
-  await s.time.advance(periodMs);
+  await s.time.sleep(periodMs);
   assert.deepEqual(confirmedIds(s), []);
 });
 
@@ -193,9 +193,9 @@ for (const [what, { more, end }] of Object.entries(urgencies)) {
     const s = await busyStage([entry(1)]);
     s.update(partition, sender, [entry(1), ...more]);
     s.end(end);
-    await s.time.advance(1);
+    await s.time.sleep(1);
     assert.deepEqual(confirmedIds(s), [[1, 2]]);
-    await s.time.advance(periodMs);
+    await s.time.sleep(periodMs);
     assert.equal(s.confirms.length, 1);
   });
 }

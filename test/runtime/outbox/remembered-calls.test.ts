@@ -222,7 +222,7 @@ test("a target hears of a sender only once it has stopped sending, whatever the 
   sends.note("shop/a", brief);
   for (let below = 1; below <= 20; below++) {
     sends.note("shop/a", busy(below));
-    await time.advance(7_000);
+    await time.sleep(7_000);
   }
   assert.deepEqual(told, [endInput([brief])]);
   await time.run();
