@@ -27,6 +27,8 @@ import { isBareSuccess } from "./outcome.ts";
  */
 const fewMax = 8;
 
+type Mark = { -readonly [P in keyof CallRecord]: CallRecord[P] };
+
 export class CallerRecords implements Settled {
   readonly token: CopyOnWriteToken;
   received = 0;
@@ -38,7 +40,7 @@ export class CallerRecords implements Settled {
   /** The size of the records after the last pruning. They are pruned again when it has doubled. */
   #keptBytes = 0;
   /** The only record, if it is a mark and nobody else refers to it. */
-  #mark: { -readonly [P in keyof CallRecord]: CallRecord[P] } | undefined = undefined;
+  #mark: Mark | undefined = undefined;
 
   /** Creates an empty list of records, which only the holder of `token` may change in place. */
   constructor(token: CopyOnWriteToken) {
@@ -93,7 +95,7 @@ export class CallerRecords implements Settled {
   }
 
   /** If the only record is a mark, replaces it with a copy that may be changed, and returns that. */
-  #ownMark(): CallRecord | undefined {
+  #ownMark(): Mark | undefined {
     const only = this.count === 1 ? this.#records[0] : undefined;
     if (only === undefined || !isMark(only)) return undefined;
     return (this.#records[0] = recordOf(only, only.hybridTime));
