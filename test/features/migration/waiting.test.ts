@@ -89,8 +89,9 @@ test("a migrate that fails right after a deploy is still reported once all keys 
       handlers: { move: (ctx, city: string) => ctx.state.city.set(city) },
     }),
   });
+  type Place = ReturnType<typeof functionsOf>["place"];
   const { time, node } = await nodeWith(functionsOf(2));
-  const move = () => node.get("place", "p").move("Atlantis");
+  const move = () => node.parts.caller.handle<Place>("place", "p").move("Atlantis");
   await time.settled(move());
   node.parts.replaceFunctions(functionsOf(3));
   await time.settled(assert.rejects(move(), /sunken city/));

@@ -173,7 +173,7 @@ export class Pages {
     request: PageRequest,
     search: FindQuery,
     { cursor, count }: { readonly cursor: string | null | undefined; readonly count: boolean },
-  ): Promise<SearchPage<Row>> {
+  ): Promise<SearchPage<Row> & Pick<KeyPage, "count">> {
     const ends = endsOf(cursor ?? "");
     const from = ends.from && (await this.#plain(ends.from));
     const to = ends.to && (await this.#plain(ends.to));
