@@ -29,6 +29,9 @@ export class Contents {
   /**
    * The key of the first field, which is usually the only one and is stored inline. Further fields
    * go into a flat array, because a `Map` would take more memory than most entities.
+   *
+   * If there are hidden fields, one of them is the first. Every call looks for a dozen of them, such
+   * as timers and tasks, and a key that has none then needs no search.
    */
   #field: string | undefined = undefined;
   #node: StateNode | undefined = undefined;
@@ -88,7 +91,7 @@ export class Contents {
   get(field: string): StateNode | undefined {
     if (this.#field === field) return this.#node;
     const more = this.#more;
-    if (more === undefined) return undefined;
+    if (more === undefined || (isHidden(field) && !isHidden(this.#field!))) return undefined;
     for (let index = 0; index < more.length; index += 2) {
       if (more[index] === field) return more[index + 1] as StateNode;
     }
@@ -246,6 +249,13 @@ export class Contents {
       this.#node = node;
       return;
     }
+    if (isHidden(field) && !isHidden(this.#field)) {
+      const [firstField, firstNode] = [this.#field, this.#node!];
+      this.#field = field;
+      this.#node = node;
+      this.#more = this.#more?.toSpliced(0, 0, firstField, firstNode) ?? [firstField, firstNode];
+      return;
+    }
     const at = this.#more?.indexOf(field) ?? -1;
     if (at >= 0) this.#more![at + 1] = node;
     else if (this.#more !== undefined) this.#more.push(field, node);
@@ -310,4 +320,9 @@ export class Contents {
     if (this.#token === noToken) this.#token = newToken();
     return this.#token;
   }
+}
+
+/** Whether a field belongs to a feature. Its key then has no name behind the slash. */
+function isHidden(field: string): boolean {
+  return field.charCodeAt(field.length - 1) === 0x2f;
 }
