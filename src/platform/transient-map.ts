@@ -15,6 +15,8 @@ const idlePlacesMax = 4_096;
 export class TransientMap<K extends string | number, V> {
   #keys: (K | undefined)[] = new Array<undefined>(placesMin).fill(undefined);
   #values: (V | undefined)[] = new Array<undefined>(placesMin).fill(undefined);
+  /** The hash of each key, so that probing and shifting need not read the keys. */
+  #hashes = new Int32Array(placesMin);
   #size = 0;
 
   get size(): number {
@@ -22,11 +24,13 @@ export class TransientMap<K extends string | number, V> {
   }
 
   get(key: K): V | undefined {
-    return this.#size === 0 ? undefined : this.#values[this.#placeOf(key)];
+    return this.#size === 0 ? undefined : this.#values[this.#placeOf(key, hashOf(key))];
   }
 
   set(key: K, value: V): void {
-    const place = this.#placeOf(key);
+    const hash = hashOf(key);
+    const place = this.#placeOf(key, hash);
+    this.#hashes[place] = hash;
     if (this.#values[place] === undefined) this.#size += 1;
     this.#keys[place] = key;
     this.#values[place] = value;
@@ -34,7 +38,7 @@ export class TransientMap<K extends string | number, V> {
   }
 
   delete(key: K): void {
-    const place = this.#placeOf(key);
+    const place = this.#placeOf(key, hashOf(key));
     if (this.#values[place] === undefined) return;
     this.#size -= 1;
     this.#closeGap(place);
@@ -46,10 +50,11 @@ export class TransientMap<K extends string | number, V> {
   }
 
   /** The index of the slot that holds `key`, or of the free slot where it would be inserted. */
-  #placeOf(key: K): number {
+  #placeOf(key: K, hash: number): number {
     const mask = this.#keys.length - 1;
-    let place = hashOf(key) & mask;
-    while (this.#values[place] !== undefined && this.#keys[place] !== key) {
+    let place = hash & mask;
+    while (this.#values[place] !== undefined) {
+      if (this.#hashes[place] === hash && this.#keys[place] === key) break;
       place = (place + 1) & mask;
     }
     return place;
@@ -63,10 +68,11 @@ export class TransientMap<K extends string | number, V> {
       place = (place + 1) & mask;
       const value = this.#values[place];
       if (value === undefined) break;
-      const key = this.#keys[place]!;
-      const isFoundBehind = ((place - hashOf(key)) & mask) < ((place - gap) & mask);
+      const hash = this.#hashes[place]!;
+      const isFoundBehind = ((place - hash) & mask) < ((place - gap) & mask);
       if (isFoundBehind) continue;
-      this.#keys[gap] = key;
+      this.#hashes[gap] = hash;
+      this.#keys[gap] = this.#keys[place];
       this.#values[gap] = value;
       gap = place;
     }
@@ -75,12 +81,14 @@ export class TransientMap<K extends string | number, V> {
   }
 
   #moveTo(places: number): void {
-    const [keys, values] = [this.#keys, this.#values];
+    const [keys, values, hashes] = [this.#keys, this.#values, this.#hashes];
+    this.#hashes = new Int32Array(places);
     this.#keys = new Array<undefined>(places).fill(undefined);
     this.#values = new Array<undefined>(places).fill(undefined);
     for (const [at, value] of values.entries()) {
       if (value === undefined) continue;
-      const place = this.#placeOf(keys[at]!);
+      const place = this.#placeOf(keys[at]!, hashes[at]!);
+      this.#hashes[place] = hashes[at]!;
       this.#keys[place] = keys[at];
       this.#values[place] = value;
     }
@@ -92,5 +100,5 @@ export class TransientMap<K extends string | number, V> {
  * the entries up to the next gap.
  */
 function hashOf(key: string | number): number {
-  return typeof key === "number" ? Math.imul(key, 3) : hashText(key);
+  return typeof key === "number" ? Math.imul(key, 3) : hashText(key) | 0;
 }
