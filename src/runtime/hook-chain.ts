@@ -30,8 +30,8 @@ export class HookChain<Hook extends AnyHook> {
     return this.#hooks.values();
   }
 
-  push(hook: Hook): void {
-    this.#hooks.push(hook);
+  push(...hooks: Hook[]): void {
+    this.#hooks.push(...hooks);
     this.run = this.#join();
   }
 

@@ -14,6 +14,7 @@ import { contextClass, type ContextMember } from "./context/turn-context.ts";
 import { HookChain } from "./hook-chain.ts";
 import type { Keeper } from "./keeper.ts";
 import { Operations, type InternalOperation } from "./operations.ts";
+import type { RegisteredFunction } from "./registry/registry.ts";
 import type { EntityAddress } from "./turns/entity-address.ts";
 import type { TurnOutcome } from "./turns/ports.ts";
 import type { OwnCall } from "./turns/turn-request.ts";
@@ -24,6 +25,10 @@ export interface Hooks extends Partial<Callbacks> {
    * The members that the feature adds to `ctx`, by name. Each is created when a handler reads it.
    */
   readonly context?: Readonly<Record<string, ContextMember>>;
+  /** Hooks that run only for functions whose definition uses the feature. Others pay nothing for them. */
+  readonly ifUsed?: Partial<FunctionHooks> & {
+    readonly by: (registered: RegisteredFunction) => boolean;
+  };
   /** The internal operations that the feature provides, by name. */
   readonly operations?: Readonly<Record<string, InternalOperation>>;
   /** The reports that other nodes can request for operators, by topic. Results are sent as JSON. */
@@ -36,6 +41,9 @@ export interface Hooks extends Partial<Callbacks> {
   /** Saves the cluster's state outside its nodes. Only one feature may have this hook. */
   readonly keeper?: Keeper;
 }
+
+/** The hooks that are chosen for each function. */
+type FunctionHooks = Pick<Callbacks, "beforeHandler" | "beforeCommit" | "afterTurn">;
 
 /** The signature of each report topic. A feature declares its topics by augmenting this interface. */
 // eslint-disable-next-line @typescript-eslint/no-empty-object-type -- features add the members
@@ -254,12 +262,9 @@ type NodeChange =
   /** This node has enough free memory after a garbage collection. */
   | { readonly type: "memory-ample" };
 
-const callbackNames: readonly (keyof Callbacks)[] = [
+const callbackNames: readonly Exclude<keyof Callbacks, keyof FunctionHooks>[] = [
   "beforeTurns",
   "admit",
-  "beforeHandler",
-  "beforeCommit",
-  "afterTurn",
   "onSettled",
   "onSpent",
   "onTimed",
@@ -288,9 +293,6 @@ export class HookLists {
   readonly context = contextClass();
   readonly beforeTurns: Callbacks["beforeTurns"][] = [];
   readonly admit = new HookChain<Callbacks["admit"]>("admit", "until an answer");
-  readonly beforeHandler = new HookChain<Callbacks["beforeHandler"]>("beforeHandler");
-  readonly beforeCommit = new HookChain<Callbacks["beforeCommit"]>("beforeCommit");
-  readonly afterTurn: Callbacks["afterTurn"][] = [];
   readonly onSettled = new HookChain<Callbacks["onSettled"]>("onSettled");
   readonly onSpent: Callbacks["onSpent"][] = [];
   readonly onTimed: Callbacks["onTimed"][] = [];
@@ -314,8 +316,44 @@ export class HookLists {
   readonly reports: Partial<FeatureReports> = {};
   aroundHandler: AroundHandler | undefined = undefined;
   keeper: Keeper | undefined = undefined;
+  readonly #features: Hooks[] = [];
+  readonly #optional: NonNullable<Hooks["ifUsed"]>[] = [];
+  /** The joined hooks for each `hookChoice`, which has one bit for each of `#optional`. */
+  #chosen: (FunctionHooks | undefined)[] = [];
+
+  /** Returns the hooks of a function. They are chosen once, and anew for the code of each deploy. */
+  of(registered: RegisteredFunction): FunctionHooks {
+    if (registered.hookChoice < 0) registered.hookChoice = this.#choiceFor(registered);
+    return (this.#chosen[registered.hookChoice] ??= this.#join(registered));
+  }
+
+  #choiceFor(registered: RegisteredFunction): number {
+    return this.#optional.reduce(
+      (bits, { by }, at) => (by(registered) ? bits | (1 << at) : bits),
+      0,
+    );
+  }
+
+  #join(registered: RegisteredFunction): FunctionHooks {
+    const needed = this.#features.flatMap((hooks): Partial<FunctionHooks>[] =>
+      hooks.ifUsed?.by(registered) ? [hooks, hooks.ifUsed] : [hooks],
+    );
+    const joined = <Name extends keyof FunctionHooks>(name: Name): FunctionHooks[Name] => {
+      const chain = new HookChain<FunctionHooks[Name]>(`${name}${registered.hookChoice}_`);
+      chain.push(...(needed.map((hooks) => hooks[name]).filter(Boolean) as FunctionHooks[Name][]));
+      return chain.run;
+    };
+    return {
+      beforeHandler: joined("beforeHandler"),
+      beforeCommit: joined("beforeCommit"),
+      afterTurn: joined("afterTurn"),
+    };
+  }
 
   add(hooks: Hooks): void {
+    this.#features.push(hooks);
+    if (hooks.ifUsed) this.#optional.push(hooks.ifUsed);
+    this.#chosen = [];
     const { context = {}, operations = {} } = hooks;
     for (const [name, member] of Object.entries(context)) this.context.define(name, member);
     this.operations.addAll(operations);

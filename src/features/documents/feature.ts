@@ -18,8 +18,11 @@ export const documentsFeature: Feature = (runtime) => {
       },
       [editOperation]: editingOperation(runtime.registry),
     },
-    beforeCommit: ({ operation, draft }) => {
-      if (operation.function.definition.documents !== undefined) draft!.hasEditors = true;
+    ifUsed: {
+      by: ({ definition }) => definition.documents !== undefined,
+      beforeCommit: ({ draft }) => {
+        draft!.hasEditors = true;
+      },
     },
     onCommit: (_, entity, cause) => {
       if (cause === "takeover") return;

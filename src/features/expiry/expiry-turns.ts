@@ -36,12 +36,14 @@ export function expiryInTurns(services: Runtime): Hooks {
       // Without a majority `onExpire` waits, like all timers, and calls do not.
       return isFork ? empty : (onExpireBefore(turn, entity) ?? empty);
     },
-    beforeCommit: ({ operation, draft }) => {
-      const { ttlMs } = operation.function.settings;
-      if (ttlMs === undefined) return;
-      const latestAt =
-        operation.isUpkeep === true ? expiryAfter(operation.name, draft!.entity) : Infinity;
-      draft!.keepUntil(Math.min(latestAt, Math.ceil(clusterMs(services) + ttlMs)));
+    ifUsed: {
+      by: ({ settings }) => settings.ttlMs !== undefined,
+      beforeCommit: ({ operation, draft }) => {
+        const ttlMs = operation.function.settings.ttlMs!;
+        const latestAt =
+          operation.isUpkeep === true ? expiryAfter(operation.name, draft!.entity) : Infinity;
+        draft!.keepUntil(Math.min(latestAt, Math.ceil(clusterMs(services) + ttlMs)));
+      },
     },
   };
 }

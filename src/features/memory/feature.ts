@@ -31,9 +31,12 @@ export const memoryFeature = (runtime: Runtime) => {
       if (turn.draft!.writesRows) checkRoomForRows(turn, runtime);
       if (turn.draft!.hasOutput && mayWait(turn) && backlog.isTooLarge) throw tooManyPending(turn);
     },
-    afterTurn: ({ operation, request, heldBy }) => {
-      if (!operation.function.settings.cache || operation.isInternal || heldBy > 0) return;
-      if (operation.isUpkeep !== true) caches.used(request.address);
+    ifUsed: {
+      by: ({ settings }) => settings.cache,
+      afterTurn: ({ operation, request, heldBy }) => {
+        if (operation.isInternal || heldBy > 0) return;
+        if (operation.isUpkeep !== true) caches.used(request.address);
+      },
     },
     onPartition: (partition, leads) => {
       if (!leads) caches.partitionEnded(partition);

@@ -57,34 +57,37 @@ export function migrationFeature(runtime: Runtime): Migrations {
       migrationFailure: ([name = ""]) => failed.check(name),
     },
     operations: { [migrateOperation]: emptyHandler(runtime) },
-    beforeHandler: (turn, entity) => {
-      const { isInternal, function: registered } = turn.operation;
-      if (!registered.code.migrates || isInternal) return;
-      const from = turn.draft!.outdatedSince;
-      if (from === undefined) return;
-      const deadlineAt = isUnattended(turn.request) ? Infinity : turn.request.deadlineAt;
-      const refusal = registered.userCode.refusal(migrationSite(entity), deadlineAt);
-      if (refusal !== undefined) throw turn.refuse(refusal);
-      // Whether it fails depends on the state, as with a handler.
-      turn.hasRun = true;
-      try {
-        const fields = migrate(turn.draft!, entity, registered);
-        if (fields.length > 0 && !warned.has(registered)) {
-          warned.add(registered);
-          turnLogger(turn, platform.logger).warn(changesAgain, { fields });
-        }
-      } catch (error) {
-        throw noteFailure(turn, from, error);
-      }
-      turn.draft!.onOverflow = () => {
+    ifUsed: {
+      by: ({ code }) => code.migrates,
+      beforeHandler: (turn, entity) => {
+        const { isInternal, function: registered } = turn.operation;
+        if (isInternal) return;
+        const from = turn.draft!.outdatedSince;
+        if (from === undefined) return;
+        const deadlineAt = isUnattended(turn.request) ? Infinity : turn.request.deadlineAt;
+        const refusal = registered.userCode.refusal(migrationSite(entity), deadlineAt);
+        if (refusal !== undefined) throw turn.refuse(refusal);
+        // Whether it fails depends on the state, as with a handler.
+        turn.hasRun = true;
         try {
-          tryMigration(entity, registered);
+          const fields = migrate(turn.draft!, entity, registered);
+          if (fields.length > 0 && !warned.has(registered)) {
+            warned.add(registered);
+            turnLogger(turn, platform.logger).warn(changesAgain, { fields });
+          }
         } catch (error) {
-          const told = noteFailure(turn, from, error);
-          if (isUnattended(turn.request)) throw told;
+          throw noteFailure(turn, from, error);
         }
-      };
-      if (turn.operation.isQuery && turn.draft!.writesRows) void store(entity.name);
+        turn.draft!.onOverflow = () => {
+          try {
+            tryMigration(entity, registered);
+          } catch (error) {
+            const told = noteFailure(turn, from, error);
+            if (isUnattended(turn.request)) throw told;
+          }
+        };
+        if (turn.operation.isQuery && turn.draft!.writesRows) void store(entity.name);
+      },
     },
   };
 }

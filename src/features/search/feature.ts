@@ -59,7 +59,10 @@ export const searchFeature = (runtime: Runtime) => {
       ...answering(batchOperation, (request) => answerBatch(runtime, request)),
       ...keyRing.operations,
     },
-    beforeHandler: (turn, entity) => skipUnlessMatching(turn, entity, runtime),
+    ifUsed: {
+      by: ({ definition }) => definition.index !== undefined,
+      beforeHandler: (turn, entity) => skipUnlessMatching(turn, entity, runtime),
+    },
     pendingWork: (goal) => {
       if (goal === "sleep") return own.takeUse() ? "is searching" : undefined;
       const isBehind = goal !== "leave" && indexes.tracked.some(({ isBusy }) => isBusy);

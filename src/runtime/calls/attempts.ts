@@ -16,8 +16,8 @@ import {
   type ReplyMessage,
 } from "../../wire/messages.ts";
 import type { Links } from "../links/links.ts";
-import { failureOf } from "./served-call.ts";
 import { copyCall } from "./copy-call.ts";
+import { failureOf } from "./served-call.ts";
 
 /** Receives the outcome of one attempt to call another node. Only one method is called, once. */
 export interface Attempt {

@@ -10,8 +10,8 @@ import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
 import type { Clock, Timer, Timers } from "../../platform/platform.ts";
 import type { CallMessage } from "../../wire/messages.ts";
-import type { CallUnderWay, Origin } from "./served-call.ts";
 import { copyCall } from "./copy-call.ts";
+import type { CallUnderWay, Origin } from "./served-call.ts";
 
 /** How long a call waits for a primary before it fails with `unavailable`. */
 export const patienceMs = 1_000;

@@ -49,6 +49,7 @@ const unknownFunction: RegisteredFunction = {
   },
   code: { version: 1, migrates: false },
   isReplaced: false,
+  hookChoice: -1,
   definition: {},
   userCode: new UserCode(),
   handlers: [],

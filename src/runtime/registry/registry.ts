@@ -329,6 +329,8 @@ export interface RegisteredFunction {
   readonly code: Code;
   /** Whether a deploy has replaced this code. No further turn begins with it. */
   isReplaced: boolean;
+  /** Identifies the hooks that the function needs, or is -1 until `HookLists.of` has chosen them. */
+  hookChoice: number;
   /**
    * The user's definition, from which features read their settings. It is empty for a function that
    * this node lacks.
@@ -427,6 +429,7 @@ function register(
     settings: definition.settings,
     code: codeOf(definition),
     isReplaced: false,
+    hookChoice: -1,
     definition,
     userCode,
     handlers: Object.keys(definition.handlers),

@@ -86,7 +86,7 @@ export class Transactions {
   finish(turn: Turn, own: StateCommit | undefined): Change | undefined {
     const others: StateCommit[] = [];
     for (const standIn of turn.joined!) {
-      this.#hooks.beforeCommit.run(standIn, noBytes);
+      this.#hooks.of(standIn.operation.function).beforeCommit(standIn, noBytes);
       const commit = standIn.draft!.finish(this.#services.settings);
       if (commit !== undefined) others.push(commit);
     }
@@ -99,8 +99,8 @@ export class Transactions {
 
   commit(turn: Turn, commits: readonly StateCommit[], acks: Acks): void {
     this.#services.store.commitAll(turn.request.address, commits, acks, turn);
-    for (const afterTurn of this.#hooks.afterTurn)
-      for (const standIn of turn.joined!) afterTurn(standIn);
+    for (const standIn of turn.joined!)
+      this.#hooks.of(standIn.operation.function).afterTurn(standIn);
   }
 
   #standInFor(turn: Turn, address: EntityAddress): Turn {
@@ -149,7 +149,7 @@ export class Transactions {
     standIn.phase = "running";
     const start = { hybridTime: store.hybridTime(now), isEmpty: admission !== undefined };
     standIn.draft = draftOf(standIn, open, this.#services, start);
-    this.#hooks.beforeHandler.run(standIn, open.entity);
+    this.#hooks.of(standIn.operation.function).beforeHandler(standIn, open.entity);
   }
 }
 

@@ -243,7 +243,7 @@ export class TurnRunner {
   }
 
   readonly #run = (turn: Turn, entity: Entity): unknown => {
-    this.#hooks.beforeHandler.run(turn, entity);
+    this.#hooks.of(turn.operation.function).beforeHandler(turn, entity);
     const { operation } = turn;
     if (operation.isInternal) return operation.run(turn.draft, turn);
     const { input: bytes } = turn.relayed ?? turn.request;
@@ -298,7 +298,7 @@ export class TurnRunner {
         const kept = turn.request.metadata.outbox ? noBytes : value;
         draft.recordResult(recordOf(turn, okOutcome(kept, turn.seenByAsks)));
       }
-      this.#hooks.beforeCommit.run(turn, value);
+      this.#hooks.of(operation.function).beforeCommit(turn, value);
       const own = draft.finish(this.#services.settings);
       commit = turn.joined === undefined ? own : this.#transactions.finish(turn, own);
     } catch (error) {
@@ -316,7 +316,7 @@ export class TurnRunner {
     if (!isServed || batch !== undefined || mustBeFresh(turn) || this.#ends.isStopped) return false;
     const copies = opened.copiesForRead(turn.acks === 1 ? this.#confirmAcks(turn) : turn.acks);
     if (copies === 0) return false;
-    for (const afterTurn of this.#hooks.afterTurn) afterTurn(turn);
+    this.#hooks.of(turn.operation.function).afterTurn(turn);
     this.#ends.settle(turn, {
       type: "ok",
       value,
@@ -412,7 +412,7 @@ export class TurnRunner {
       this.#log(turn).error("a turn could not be committed", { error });
       this.#end(turn, indeterminate(turn, "its commit failed; its outcome is unknown"));
     }
-    for (const afterTurn of this.#hooks.afterTurn) afterTurn(turn);
+    this.#hooks.of(turn.operation.function).afterTurn(turn);
     if (isInPhase(turn, "confirming")) this.#ends.isConfirming(turn);
   }
 
