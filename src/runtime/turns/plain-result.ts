@@ -12,8 +12,6 @@ import type { AskEnd } from "./ports.ts";
 
 /** The lengths below which MessagePack keeps the length in the type byte. */
 const inline = { text: 32, items: 16 } as const;
-/** Text up to this length is measured faster in a loop than by Node.js. */
-const shortText = 16;
 const floatBytes = 9;
 const notPlain = -1;
 
@@ -96,7 +94,7 @@ function isSpecial(name: string): boolean {
 }
 
 function textBytes(text: string): number {
-  const length = text.length <= shortText ? utf8Length(text) : Buffer.byteLength(text);
+  const length = utf8Length(text);
   if (length !== text.length && unpairedSurrogateAt(text) >= 0) return notPlain;
   return length + (length < inline.text ? 1 : headerBytes(length));
 }
