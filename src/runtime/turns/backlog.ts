@@ -85,7 +85,8 @@ export class Backlog {
   #file(turn: Turn): void {
     const { request, operation } = turn;
     const share = this.#shareOf(shareNameOf(turn));
-    const goesFirst = isPartOfCall(request) || operation.isUrgent === true;
+    const isRest = request.continuesSeries === true && this.#keys.get(turn.name) === undefined;
+    const goesFirst = isRest || isPartOfCall(request) || operation.isUrgent === true;
     const caller = goesFirst || isInBackground(turn) ? undefined : share.lineOf(callerOf(turn));
     const list: LinkedList<Work> = caller?.turns ?? (goesFirst ? share.begun : share.background);
     const isUnordered = goesFirst || turn.isStateless || isWatched(request);

@@ -27,13 +27,14 @@ export class Shedding {
 
   /** The time from which a waiting turn may no longer begin. */
   lastStartAt(turn: Turn): number {
-    if (!mayShed(turn)) return turn.deadlineAt;
+    if (!mayShed(turn) || turn.request.continuesSeries === true) return turn.deadlineAt;
     const neededMs = Math.min(this.#needOf(turn)?.ms ?? 0, allowedMs(turn) / 2);
     return turn.deadlineAt - marginOf(turn) - neededMs;
   }
 
   /** Whether to refuse an arriving turn at once, given how long it is expected to wait. */
   isHopeless(turn: Turn, waitMs: number): boolean {
+    if (turn.request.continuesSeries === true) return false;
     return waitMs > 0 && waitMs > admittedShare * allowedMs(turn) - marginMs.min;
   }
 

@@ -56,6 +56,8 @@ export interface TurnRequest {
   readonly plain?: PlainValues | undefined;
   /** The same query on further keys, which runs right after this one, unless this one never begins. */
   readonly series?: QuerySeries | undefined;
+  /** Whether this query is a later one of a series, and so the rest of work that has begun. */
+  readonly continuesSeries?: boolean;
 }
 
 /** Queries that differ only in their keys. They are looked up, admitted and scheduled as one. */

@@ -574,10 +574,11 @@ export class Turns implements TurnWatcher, TurnEnds {
       const now = Math.max(request.arrivedAt, this.meter.freeAt);
       this.#enlist(turn);
       if (this.#isStopped) this.settle(turn, failed(failures.stopped(turn)));
+      else if (this.placedCount > limits.callsPerNodeMax)
+        this.settle(turn, failed(failures.nodeOverloaded(turn)));
       else if (!this.#fetchWaits.hold(turn)) {
-        const isBehind =
-          this.placedCount > limits.callsPerNodeMax || this.#backlog.hasCallFor(turn.name);
-        if (isBehind || this.#isOutOfTime(turn, now)) this.#postpone(turn, now);
+        if (this.#backlog.hasCallFor(turn.name) || this.#isOutOfTime(turn, now))
+          this.#postpone(turn, now);
         else this.#beginUnlessMoving(turn, undefined, now);
       }
       if (turn.phase !== "settled") series.waits(turn);

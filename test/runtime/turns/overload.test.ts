@@ -107,6 +107,7 @@ type Stage = Awaited<ReturnType<typeof start>>;
 const sources: Record<string, (stage: Stage) => Promise<unknown>[]> = {
   "a client's calls": ({ key }) => times(300, (at) => key(at).work(1)),
   queries: ({ key }) => times(300, (at) => key(at).read()),
+  "a query on many keys": ({ client }) => [client.queryMany("busy", times(300, String), "read")],
   "stateless calls": ({ client }) => times(300, () => client.get("stateless", "a").work()),
   "handlers that work after an await": ({ key }) => times(300, (at) => key(at).afterAwait()),
   "handlers that work after a sleep": ({ key }) => times(300, (at) => key(at).afterSleep()),
@@ -295,4 +296,13 @@ test("a full backlog is worked off at once, and refuses calls if that takes long
   const calls = times(1_000, () => stage.call("other/a work", undefined, { isRemote: true }));
   assert.ok(stage.turns.backlogCount <= 101);
   assert.deepEqual([calls[200]!.end === "overloaded", calls[999]!.end], [false, "overloaded"]);
+});
+
+test("a node that is flooded with queries on many keys finishes those that it begins", async () => {
+  const { client } = await start();
+  const keys = times(20, String);
+  const read = () => client.queryMany("busy", keys, "read", undefined, { timeoutMs: 1_000 });
+  const codes = await time.settled(Promise.all(times(200, () => codeOf(read()))));
+  const usefulMs = codes.filter((code) => code === "ok").length * keys.length;
+  assert.ok(usefulMs >= 800, `${usefulMs} of ${workedMs} ms went into answers`);
 });

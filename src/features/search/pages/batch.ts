@@ -141,7 +141,7 @@ export class BatchRun implements QuerySeries {
 
   answered(outcome: KeyOutcome): void {
     if (outcome.type === "ok") this.#bytes += outcome.bytes;
-    else if (isFinalFailure(outcome)) this.#hasFailed = true;
+    else if (endsBatch(outcome)) this.#hasFailed = true;
     if (--this.#openCount > 0) return;
     this.#onAnswered?.();
     this.#onAnswered = undefined;
@@ -166,14 +166,15 @@ export class BatchRun implements QuerySeries {
       const outcome = query.outcome!;
       outcomes.push(outcome);
       if (outcome.type === "ok") bytes += outcome.bytes;
-      if (isFinalFailure(outcome) || bytes >= limits.clientPayloadBytesMax) break;
+      if (endsBatch(outcome) || bytes >= limits.clientPayloadBytesMax) break;
     }
     return outcomes;
   }
 }
 
-function isFinalFailure(outcome: KeyOutcome): boolean {
-  return outcome.type === "failed" && !outcome.retryable;
+/** Whether no further key is tried. An overloaded node would only refuse them one by one. */
+function endsBatch(outcome: KeyOutcome): boolean {
+  return outcome.type === "failed" && (!outcome.retryable || outcome.code === "overloaded");
 }
 
 /** Returns the function if it has this query. @throws LatticeError `not_found`, `invalid_argument` */
@@ -250,6 +251,10 @@ class KeyQuery implements TurnRequest, PlainValues {
     this.deadlineAt = run.deadlineAt;
     this.origin = run.origin;
     this.#run = run;
+  }
+
+  get continuesSeries(): boolean {
+    return this.series === undefined;
   }
 
   copyInput(): Value {
