@@ -61,8 +61,9 @@ export async function compile(source: string, options: object = {}): Promise<voi
 export async function compileAs(source: string, options: object): Promise<void> {
   const compilerOptions = { ...options, ...givens };
   writeJson(path.join(source, "tsconfig.json"), { compilerOptions, include: ["**/*.ts"] });
-  // So short a run ends before optimized code has paid for itself: without it takes a third less.
-  await runNode(["--no-opt", compiler, "-p", source], { cwd: source });
+  // Most runs end before optimized code has paid for itself. Those that write declarations do not.
+  const flags = "declaration" in options ? [] : ["--no-opt"];
+  await runNode([...flags, compiler, "-p", source], { cwd: source });
 }
 
 function writeJson(file: string, content: unknown): void {

@@ -5,6 +5,9 @@
 import { spawn } from "node:child_process";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 
+/** Compilers and builds take minutes on a slow machine that runs other tests beside them. */
+const runMsMax = 2 * patienceMs;
+
 export interface CommandOptions {
   readonly cwd: string;
   readonly env?: NodeJS.ProcessEnv;
@@ -24,9 +27,9 @@ async function runCommand(
   child.stdout.setEncoding("utf8").on("data", (text: string) => output.push(text));
   child.stderr.setEncoding("utf8").on("data", (text: string) => errors.push(text));
   const timer = setTimeout(() => {
-    errors.push(`\nended: it took longer than ${patienceMs} ms`);
+    errors.push(`\nended: it took longer than ${runMsMax} ms`);
     child.kill("SIGKILL");
-  }, patienceMs);
+  }, runMsMax);
   const how = await new Promise<string>((resolve, reject) => {
     child.once("error", reject);
     child.once("close", (code, signal) => {
