@@ -3,8 +3,10 @@
  * change. It does not look for such keys, which would mean reading all keys after every takeover.
  */
 import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
+import type { HybridTime } from "../../model/time.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { messageOf } from "../../runtime/turns/turn-failures.ts";
+import { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
 import { tryMigration } from "./migration.ts";
 
@@ -14,6 +16,8 @@ const examplesMax = 5;
 interface Failure {
   readonly partition: PartitionId;
   readonly expireAt: number;
+  /** The timestamp of the state that could not be migrated. */
+  readonly hybridTime: HybridTime;
   readonly message: string;
 }
 
@@ -36,17 +40,29 @@ export class FailedMigrations {
     runtime.registry.userCode.onRelease.push(() => this.#failed.clear());
   }
 
-  add({ name, expireAt = Infinity }: Entity, thrown: unknown): void {
+  add({ name, hybridTime, expireAt = Infinity }: Entity, thrown: unknown): void {
     const { partitions } = this.#runtime;
     const partition = partitions.partitionOf(name);
     if (!partitions.isPrimary(partition)) return;
-    this.#failed.set(name, { partition, expireAt, message: messageOf(thrown) });
+    this.#failed.set(name, { partition, expireAt, hybridTime, message: messageOf(thrown) });
     if (this.#failed.size > keysMax) this.#failed.delete(this.#failed.keys().next().value!);
   }
 
-  forget(name: EntityName): void {
-    if (this.#failed.size > 0) this.#failed.delete(name);
-    if (this.#passed.size > 0) this.#passed.delete(name);
+  /** Forgets a key if its state has changed. A commit may also just record the call that failed. */
+  committed(entity: Entity): void {
+    if (this.#failed.size > 0 && !this.#stillFails(entity)) this.#failed.delete(entity.name);
+    if (this.#passed.size > 0) this.#passed.delete(entity.name);
+  }
+
+  #stillFails(entity: Entity): boolean {
+    const { name, hybridTime } = entity;
+    if (this.#failed.get(name)?.hybridTime !== hybridTime) return false;
+    // A migration that has succeeded after all leaves the timestamp as it is.
+    const { registry } = this.#runtime;
+    const { functionName } = splitEntityName(name);
+    if (!registry.has(functionName)) return false;
+    const { shape, code } = registry.find(functionName);
+    return new Draft({ entity, shape, code, writer: 0, hybridTime }).outdatedSince !== undefined;
   }
 
   forgetPartition(partition: PartitionId): void {

@@ -48,9 +48,7 @@ export function migrationFeature(runtime: Runtime): Migrations {
   return {
     failed,
     store,
-    onCommit: (_partition, { name }, cause) => {
-      if (cause !== "takeover") failed.forget(name);
-    },
+    onCommit: (_partition, entity) => failed.committed(entity),
     onPartition: (partition) => failed.forgetPartition(partition),
     reports: {
       failedMigrations: () => failed.byFunction(),

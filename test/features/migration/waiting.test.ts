@@ -78,13 +78,14 @@ test("a waiting timer whose handler a deploy has removed fires after the rollbac
   assert.equal(rings(), 1);
 });
 
-test("a migrate that fails right after a deploy is still reported once all keys are announced", async () => {
+test("a failed migrate is reported until it succeeds, whatever else is announced or committed", async () => {
+  let isSunken = true;
   const functionsOf = (version: number) => ({
     place: defineFunction({
       version,
       state: { city: crdt.register("") },
       migrate() {
-        if (version === 3) throw new Error("sunken city");
+        if (version === 3 && isSunken) throw new Error("sunken city");
       },
       handlers: { move: (ctx, city: string) => ctx.state.city.set(city) },
     }),
@@ -96,5 +97,17 @@ test("a migrate that fails right after a deploy is still reported once all keys 
   node.parts.replaceFunctions(functionsOf(3));
   await time.settled(assert.rejects(move(), /sunken city/));
   await time.sleep(1_000);
-  assert.deepEqual(node.parts.hooks.reports.failedMigrations!()[0]?.examples, ["place/p"]);
+  const reported = () => node.parts.hooks.reports.failedMigrations!()[0]?.examples;
+  assert.deepEqual(reported(), ["place/p"]);
+
+  // A call that has had to wait commits a record of its failure.
+  const resume = node.parts.turns.pause();
+  const waiting = assert.rejects(move(), /sunken city/);
+  resume();
+  await time.settled(waiting);
+  assert.deepEqual(reported(), ["place/p"]);
+
+  isSunken = false;
+  await time.settled(node.parts.caller.change("place/p", "(migrate)", null));
+  assert.equal(reported(), undefined);
 });
