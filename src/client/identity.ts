@@ -60,10 +60,9 @@ export class Identity {
     return isSameUser(this.user, user);
   }
 
-  /** Takes the user to be the `last` one of an offline store, unless a node or a token names another. */
-  assume(last: User, token: string | undefined): void {
+  /** Takes the user to be the one of a token, unless a node has named one. */
+  assume(token: string | undefined): void {
     if (!this.isConfirmed) Object.assign(this.user, userOfToken(token));
-    if (this.mayBe(last)) Object.assign(this.user, { ...last, ...this.user });
   }
 }
 

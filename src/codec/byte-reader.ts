@@ -158,10 +158,6 @@ export class ByteReader {
     this.#at = position;
   }
 
-  skipVarint(): void {
-    while (this.u8() >= 0x80);
-  }
-
   skip(length: number): void {
     this.#need(length);
     this.#at += length;

@@ -20,7 +20,7 @@ const piecesPerChunk = 16;
 /** Up to this many bytes are copied in a loop, because `set` is a slow call into the engine. */
 const fewBytes = 8;
 /** ASCII strings up to this length are written in a loop, without `TextEncoder`. */
-export const shortLength = 64;
+const shortLength = 64;
 
 export class ByteWriter {
   readonly #chunkBytesMin: number;

@@ -8,10 +8,16 @@ import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
 import { maxValueDepth, setProperty, type Value } from "../model/value.ts";
 import { ByteReader } from "./byte-reader.ts";
-import { ByteWriter, shortLength } from "./byte-writer.ts";
+import { ByteWriter } from "./byte-writer.ts";
 import { KeyCache } from "./key-cache.ts";
 import { MalformedBytes } from "./malformed.ts";
 import { utf8Length } from "./utf8.ts";
+
+/**
+ * Strings above this length are optimistically encoded as ASCII first. That avoids counting their
+ * UTF-8 bytes, which takes as long as encoding them.
+ */
+const probablyAscii = 64;
 
 const keys = new KeyCache();
 const writer = new ByteWriter();
@@ -62,26 +68,16 @@ function writeValue(value: Value): void {
 
 function writeText(text: string): void {
   if (text.length < 32 && writer.shortAscii(0xa0 | text.length, text)) return;
-  if (text.length >= 32) {
-    // Trying ASCII first avoids counting the UTF-8 bytes, which takes as long as encoding them.
+  if (text.length > probablyAscii) {
     const before = writer.length;
-    if (writeAscii(text)) return;
+    writeLength(text.length, 0xd9);
+    if (writer.ascii(text)) return;
     writer.truncate(before);
   }
   const length = utf8Length(text);
   if (length < 32) writer.u8(0xa0 | length);
   else writeLength(length, 0xd9);
   writer.text(text, length);
-}
-
-/** Writes a text of at least 32 characters. Unless it is ASCII, this stops and returns false. */
-function writeAscii(text: string): boolean {
-  if (text.length > shortLength) {
-    writeLength(text.length, 0xd9);
-    return writer.ascii(text);
-  }
-  writer.u8(0xd9);
-  return writer.shortAscii(text.length, text);
 }
 
 function writeParts(value: Exclude<Value, null | string | number | boolean>): void {

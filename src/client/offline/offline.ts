@@ -137,7 +137,8 @@ export class Offline {
     const { identity } = this.#host;
     const last = ((await this.#database.get("cluster", "user")) ?? {}) as User;
     const canTokenTell = !identity.isConfirmed && last.subject !== undefined;
-    identity.assume(last, canTokenTell ? await this.#tokenSoon() : undefined);
+    identity.assume(canTokenTell ? await this.#tokenSoon() : undefined);
+    if (identity.mayBe(last)) Object.assign(identity.user, { ...last, ...identity.user });
   }
 
   /** Returns the client's token, unless `auth` fails or is slow, as it may be without a network. */

@@ -208,9 +208,9 @@ function skipNode(reading: NodeReading, depth: number, leaf: LeafType): void {
     } else if (leaf === "counter") readRun(reading);
     else {
       // The entry's writer, its sequence, its time and its value.
-      if (reader.varint() === 0) reader.skipVarint();
-      reader.skipVarint();
-      reader.skipVarint();
+      if (reader.varint() === 0) skipVarint(reader);
+      skipVarint(reader);
+      skipVarint(reader);
       reader.skip(reader.varint());
     }
   }
@@ -265,4 +265,8 @@ function findWriter(pairs: readonly number[], id: number): number {
     if (pairs[index] === id) return index / 2;
   }
   return -1;
+}
+
+function skipVarint(reader: ByteReader): void {
+  while (reader.u8() >= 0x80);
 }
