@@ -23,7 +23,7 @@ export interface ColumnFlags {
 }
 
 /** Finds those of `names` that `wanted` means: itself, or else all that differ only in spelling. */
-export function matching(wanted: string, names: readonly string[]): readonly string[] {
+function matching(wanted: string, names: readonly string[]): readonly string[] {
   const folded = (name: string): string =>
     name
       .normalize()
