@@ -59,10 +59,8 @@ export const searchFeature = (runtime: Runtime) => {
       ...answering(batchOperation, (request) => answerBatch(runtime, request)),
       ...keyRing.operations,
     },
-    ifUsed: {
-      by: ({ definition }) => definition.index !== undefined,
-      beforeHandler: (turn, entity) => skipUnlessMatching(turn, entity, runtime),
-    },
+    // This runs for every function, because a deploy may remove an index while a page waits.
+    beforeHandler: (turn, entity) => skipUnlessMatching(turn, entity, runtime),
     pendingWork: (goal) => {
       if (goal === "sleep") return own.takeUse() ? "is searching" : undefined;
       const isBehind = goal !== "leave" && indexes.tracked.some(({ isBusy }) => isBusy);
