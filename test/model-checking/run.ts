@@ -3,7 +3,13 @@ import { diskModel } from "./disks/model.ts";
 import { runCommand } from "./exploration/command.ts";
 import { laneModel } from "./lanes/model.ts";
 import { replicationModel } from "./replication/model.ts";
+import { transactionModel } from "./transactions/model.ts";
 
-const models = { replication: replicationModel, disks: diskModel, lanes: laneModel };
+const models = {
+  replication: replicationModel,
+  disks: diskModel,
+  lanes: laneModel,
+  transactions: transactionModel,
+};
 
 process.exitCode = runCommand(models, process.argv.slice(2));

@@ -1,0 +1,124 @@
+/** All that can happen to a key besides the steps of attempts: plain calls, resolving, and faults. */
+import type { Event } from "../exploration/machine.ts";
+import type { Switches } from "../exploration/model.ts";
+import { goOn, isDelivered, isRunning, retry } from "./attempts.ts";
+import { append, callOf, confirm, newest, takeOver, termOf } from "./world.ts";
+import { tipOf, transactionOf, type World } from "./world.ts";
+
+/** `variant` is 0 or 1. For a message, 1 means that it reaches a deposed primary. */
+type Step = (world: World, broken: Switches, at: number, variant: number) => boolean;
+
+const steps: Readonly<Record<string, Step>> = {
+  go: goOn,
+
+  write(world, broken, at) {
+    const key = world.keys[at]!;
+    const primary = key.primaries.at(-1)!;
+    const { intent, writes } = tipOf(primary);
+    if (primary.locks.length > 0 || (intent !== null && !broken["intentsLockNothing"]))
+      return false;
+    const call = callOf(world, `W${world.calls.length}`);
+    append(primary, { writes: [...writes, call.name] });
+    Object.assign(call, { isAnswered: true, reads: { [at]: writes } });
+    return confirm(key, termOf(key), false);
+  },
+
+  read(world, broken, at) {
+    const key = world.keys[at]!;
+    const { intent, writes } = newest(key);
+    if (intent !== null && !broken["queriesPassIntents"]) return false;
+    if (key.primaries.at(-1)!.locks.some(({ holdsQueries }) => holdsQueries)) return false;
+    const call = callOf(world, `R${world.calls.length}`);
+    Object.assign(call, {
+      isAnswered: true,
+      reads: { [at]: writes },
+      terms: { [at]: termOf(key) },
+    });
+    return confirm(key, termOf(key), false);
+  },
+
+  /** A root tells a participant its decision. That applies it the first time, and confirms it the next. */
+  deliver(world, broken, at, age) {
+    const key = world.keys[at]!;
+    const term = termOf(key) - age;
+    const attempt = world.keys
+      .flatMap((root) => (root === key ? [] : newest(root).decisions))
+      .filter((each) => world.programs[transactionOf(each)]!.written.includes(at))
+      .find((each) => !world.applied.includes(`${each} ${at}`));
+    if (attempt === undefined || term < 0) return false;
+    const root = world.keys[world.programs[transactionOf(attempt)]!.keys[0]!]!;
+    confirm(root, termOf(root), !broken["decisionsInMemory"]);
+    const { intent, writes } = tipOf(key.primaries[term]!);
+    if (intent === attempt)
+      append(key.primaries[term]!, { intent: null, writes: [...writes, `T${attempt}`] });
+    else if (confirm(key, term, !broken["appliesInMemory"]) || broken["deposedConfirms"])
+      world.applied.push(`${attempt} ${at}`);
+    return true;
+  },
+
+  forget(world, broken, at) {
+    const [first, ...decisions] = newest(world.keys[at]!).decisions;
+    if (first === undefined || !(isDelivered(world, first) || broken["forgetsEarly"])) return false;
+    append(world.keys[at]!.primaries.at(-1)!, { decisions });
+    return true;
+  },
+
+  ask(world, broken, at, age) {
+    const { intent } = newest(world.keys[at]!);
+    if (intent === null || world.nevers.includes(intent) || broken["neverAsks"]) return false;
+    const root = world.keys[world.programs[transactionOf(intent)]!.keys[0]!]!;
+    const term = termOf(root) - age;
+    if (term < 0 || tipOf(root.primaries[term]!).decisions.includes(intent)) return false;
+    if (isRunning(world, intent, term) && !broken["guessesFromTimeout"]) return false;
+    if (!confirm(root, term, !broken["neverInMemory"]) && !broken["deposedSaysNever"]) return false;
+    world.nevers.push(intent);
+    return true;
+  },
+
+  hear({ keys, nevers }, _, at) {
+    const { intent } = newest(keys[at]!);
+    if (intent === null || !nevers.includes(intent)) return false;
+    append(keys[at]!.primaries.at(-1)!, { intent: null });
+    return true;
+  },
+
+  /** A primary gives up its locks, because it cannot reach their coordinators. */
+  drop({ keys }, _, at) {
+    return keys[at]!.primaries.at(-1)!.locks.splice(0).length > 0;
+  },
+
+  /** The coordinator of a transaction dies, and its client calls again. */
+  crash(world, _, at) {
+    if (world.calls.some(({ name, isAnswered }) => name === `T${at}` && isAnswered)) return false;
+    retry(world, world.runs[at]!);
+    return true;
+  },
+
+  failover({ keys }, _, at, keepsAll) {
+    const key = keys[at]!;
+    takeOver(key, key.primaries.at(-1)!.log.slice(0, keepsAll ? undefined : key.committed));
+    return true;
+  },
+
+  /** All owners of a key lose power. A disk that holds more than the majority's may win. */
+  cut({ keys }, _, at, keepsAll) {
+    const key = keys[at]!;
+    for (let term = termOf(key); term > key.syncedTerm; term--) key.lostTerms.push(term);
+    takeOver(key, keepsAll ? key.primaries[key.syncedTerm]!.log : key.synced);
+    return confirm(key, termOf(key), true);
+  },
+};
+
+const withVariants = ["go", "deliver", "ask", "failover", "cut"];
+
+export function possible({ programs, keys }: World): Event[] {
+  return Object.keys(steps).flatMap((type) =>
+    [...(type === "go" || type === "crash" ? programs : keys).keys()].flatMap((at) =>
+      (withVariants.includes(type) ? [0, 1] : [0]).map((variant): Event => [type, at, variant]),
+    ),
+  );
+}
+
+export function apply(world: World, [type, at, variant = 0]: Event, broken: Switches): boolean {
+  return steps[type]!(world, broken, Number(at), Number(variant));
+}

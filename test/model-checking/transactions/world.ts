@@ -1,0 +1,114 @@
+/**
+ * Three keys in three partitions, with replication taken as given. A failover keeps the committed
+ * prefix of a log, and a power cut the synced one. A deposed primary goes on as in a split, but can
+ * confirm nothing. Every write appends its name to a list, so a read shows the order of all writes.
+ */
+
+export interface State {
+  /** At a transaction's root, its name in this list is also the record of its call. */
+  readonly writes: readonly string[];
+  readonly intent: Attempt | null;
+  readonly decisions: readonly Attempt[];
+}
+
+/** The number of a transaction, and that of one of its runs. The lower transaction is the older. */
+export type Attempt = `${number}.${number}`;
+
+export interface Primary {
+  readonly log: State[];
+  /** The locks in this primary's memory. */
+  locks: { attempt: Attempt; isExclusive: boolean; holdsQueries: boolean }[];
+}
+
+export interface Key {
+  /** The primary of each term. All but the last are deposed. */
+  readonly primaries: Primary[];
+  committed: number;
+  /** The log that the disks of a majority hold. */
+  synced: State[];
+  /** The term that wrote `synced`. After a power cut, the log of that term or a later one may win. */
+  syncedTerm: number;
+  /** The terms that a power cut has taken back, because they never reached the disks. */
+  readonly lostTerms: number[];
+}
+
+export interface Program {
+  /** The keys in the order of their calls. The first is the root. */
+  readonly keys: readonly number[];
+  readonly written: readonly number[];
+}
+
+export interface Run {
+  attempt: Attempt;
+  step: number;
+  /** The term in which each key was locked. */
+  terms: Record<number, number>;
+}
+
+/** A call as its client sees it. */
+export interface Call {
+  readonly name: string;
+  /** The calls that had been answered when this one began. */
+  readonly after: readonly string[];
+  isAnswered: boolean;
+  reads: Record<number, readonly string[]>;
+  /** The term in which a call that only reads has read each key. */
+  terms?: Run["terms"];
+}
+
+export interface World {
+  readonly programs: readonly Program[];
+  readonly keys: Key[];
+  readonly runs: Run[];
+  calls: Call[];
+  /** What each attempt had read when it decided. */
+  readonly reads: Record<Attempt, Call["reads"]>;
+  /** Answers of roots that an attempt will never commit. They may arrive at any time, and again. */
+  readonly nevers: Attempt[];
+  /** The participants that have confirmed a decision, as `attempt key`. */
+  readonly applied: string[];
+  problem: string | null;
+}
+
+export function begin(programs: readonly Program[]): World {
+  const empty: State = { writes: [], intent: null, decisions: [] };
+  const keys = [0, 1, 2].map(() => ({
+    primaries: [{ log: [empty], locks: [] }],
+    committed: 1,
+    synced: [empty],
+    syncedTerm: 0,
+    lostTerms: [],
+  }));
+  const runs = programs.map((_, at): Run => ({ attempt: `${at}.0`, step: 0, terms: {} }));
+  return { programs, keys, runs, calls: [], reads: {}, nevers: [], applied: [], problem: null };
+}
+
+export const transactionOf = (attempt: Attempt): number => parseInt(attempt);
+export const termOf = ({ primaries }: Key): number => primaries.length - 1;
+export const tipOf = ({ log }: Primary): State => log.at(-1)!;
+export const newest = ({ primaries }: Key): State => tipOf(primaries.at(-1)!);
+
+export function append(primary: Primary, change: Partial<State>): void {
+  primary.log.push({ ...tipOf(primary), ...change });
+}
+
+/** Has a majority confirm a term and its whole log. Returns false for a deposed primary. */
+export function confirm(key: Key, term: number, onDisk: boolean): boolean {
+  if (term !== termOf(key)) return false;
+  const { log } = key.primaries[term]!;
+  key.committed = log.length;
+  if (onDisk) Object.assign(key, { synced: [...log], syncedTerm: term });
+  return true;
+}
+
+export function takeOver(key: Key, log: readonly State[]): void {
+  key.primaries.push({ log: [...log], locks: [] });
+  key.committed = log.length;
+}
+
+export function callOf(world: World, name: string): Call {
+  const after = world.calls.filter(({ isAnswered }) => isAnswered).map((call) => call.name);
+  if (!world.calls.some((call) => call.name === name))
+    world.calls.push({ name, after, isAnswered: false, reads: {} });
+  return world.calls.find((call) => call.name === name)!;
+}
