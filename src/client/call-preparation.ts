@@ -38,6 +38,7 @@ export function catalogueEntry(table: RoutingTable, functionName: string): Catal
  * it.
  */
 export function entryFor(entry: CatalogueEntry, operation: string): CatalogueEntry {
+  if (entry.keyed?.includes(operation)) return { ...entry, stateless: false };
   if (!isReading(operation)) return entry;
   const stateless = operation === searchOperation || operation === holderOperation;
   return { ...entry, stateless, deadlineMs: limits.deadlineMsMax };

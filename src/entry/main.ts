@@ -9,6 +9,7 @@ export { defineWebhook } from "../definition/webhook.ts";
 export { event, on } from "../definition/events.ts";
 export { handler } from "../definition/handler.ts";
 export { internal } from "../definition/internal.ts";
+export { transaction } from "../definition/transaction.ts";
 export { crdt } from "../definition/kinds.ts";
 export { pipe } from "../definition/calling/pipe.ts";
 export { LatticeError } from "../model/error.ts";
@@ -71,6 +72,7 @@ export type {
 export type { Handle, HandleMembers, HandleOf } from "../definition/calling/handle.ts";
 export type { CheckedHandler } from "../definition/handler.ts";
 export type { Internal, InternalMark } from "../definition/internal.ts";
+export type { Transactional } from "../definition/transaction.ts";
 export type {
   Counter,
   CounterKind,

@@ -141,8 +141,10 @@ export const limits = {
   /** The most items of a page, and the most keys in one request of `queryMany`. */
   pageItemsMax: 1_024,
 
-  /** The maximum number of keys in a transaction, including the called key. */
+  /** The maximum number of keys in one `ctx.transact`, including the called key. */
   transactionKeysMax: 64,
+  /** The maximum number of keys that a `transaction` calls. */
+  calledKeysMax: 10_000,
   /** The maximum size of a transaction's changes: half of the largest message between nodes. */
   transactionBytesMax: 8 * 1024 * 1024,
 

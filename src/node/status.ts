@@ -65,6 +65,8 @@ export interface NodeStatus {
   readonly heldAt?: number;
   /** Present for an hour after this node has dropped events that a follower had not received. */
   readonly followers?: { readonly problem: string };
+  /** Present while keys that this node leads have waited for seconds to finish a transaction. */
+  readonly stuckTransactions?: { readonly count: number; readonly problem: string };
   /** Present while tasks of the entities that this node leads are stuck. */
   readonly stuckTasks?: {
     readonly count: number;

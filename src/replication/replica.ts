@@ -154,6 +154,11 @@ export class Replica<E extends ReplicatedEntity<E>> {
   get isHandingOver(): boolean {
     return this.#state.handover?.isUnderWay ?? false;
   }
+  /** Whether this process is the only owner, so that a commit is committed at once. */
+  get isSoleOwner(): boolean {
+    const { leadership } = this.#state;
+    return leadership?.isServing === true && leadership.isAlone && leadership.isCommitted;
+  }
   get term(): Term | undefined {
     return this.#state.leadership?.term ?? this.#state.copy?.synced;
   }

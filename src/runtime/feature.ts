@@ -46,7 +46,11 @@ export interface Runtime extends TurnServices {
   readonly previousBoot: BootId | undefined;
   /** The node's data folder, if it has one: its record about itself, and caches. */
   readonly disk:
-    Pick<NodeDisk, "owner" | "note" | "ownerSynced" | "failure" | "openCache"> | undefined;
+    | Pick<
+        NodeDisk,
+        "owner" | "note" | "ownerSynced" | "failure" | "openCache" | "mayWriteTogether" | "together"
+      >
+    | undefined;
   /**
    * Returns the cluster's time in milliseconds, like `ctx.now`. All nodes share this clock, so a
    * time stays meaningful after the primary changes.
@@ -92,7 +96,7 @@ export interface Runtime extends TurnServices {
   readonly compute: Compute;
 
   /** Makes calls to any key, whichever node is its primary. */
-  readonly caller: Pick<NodeCaller, "id" | "call" | "change" | "close">;
+  readonly caller: Pick<NodeCaller, "id" | "call" | "callUntil" | "change" | "close">;
   /** Watches any key for changes, whichever node is its primary. */
   readonly follow: HandleCallee["watch"];
   /** Sends requests to a particular node. */

@@ -15,8 +15,8 @@ import { HookChain } from "./hook-chain.ts";
 import type { Keeper } from "./keeper.ts";
 import { Operations, type InternalOperation } from "./operations.ts";
 import type { RegisteredFunction } from "./registry/registry.ts";
-import type { EntityAddress } from "./turns/entity-address.ts";
-import type { TurnOutcome } from "./turns/ports.ts";
+import type { EntityAddress, OpenEntity } from "./turns/entity-address.ts";
+import type { Store, TurnOutcome } from "./turns/ports.ts";
 import type { OwnCall } from "./turns/turn-request.ts";
 import type { Turn } from "./turns/turn.ts";
 
@@ -40,6 +40,21 @@ export interface Hooks extends Partial<Callbacks> {
   readonly aroundHandler?: AroundHandler;
   /** Saves the cluster's state outside its nodes. Only one feature may have this hook. */
   readonly keeper?: Keeper;
+  /** Runs transactions. Only one feature may have this hook. */
+  readonly transactor?: Transactor;
+}
+
+export interface Transactor {
+  /** Whether `admits` must see every query, because a key is about to commit a transaction. */
+  readonly holdsQueries: boolean;
+  /**
+   * Sees the turns that begin a transaction, and those on a key with a ledger. Returns false if it
+   * has made the turn wait.
+   * @throws LatticeError that the turn fails with
+   */
+  admits(turn: Turn, open: OpenEntity): boolean;
+  /** The store of turns that are called within a transaction. It keeps their commits back. */
+  readonly store: Store;
 }
 
 /** The hooks that are chosen for each function. */
@@ -316,6 +331,7 @@ export class HookLists {
   readonly reports: Partial<FeatureReports> = {};
   aroundHandler: AroundHandler | undefined = undefined;
   keeper: Keeper | undefined = undefined;
+  transactor: Transactor | undefined = undefined;
   readonly #features: Hooks[] = [];
   readonly #optional: NonNullable<Hooks["ifUsed"]>[] = [];
   /** The joined hooks for each `hookChoice`, which has one bit for each of `#optional`. */
@@ -361,6 +377,7 @@ export class HookLists {
     assert(!this.aroundHandler || !hooks.aroundHandler, "only one feature can wrap handlers");
     this.aroundHandler ??= hooks.aroundHandler;
     this.keeper ??= hooks.keeper;
+    this.transactor ??= hooks.transactor;
     for (const name of callbackNames) {
       if (hooks[name] !== undefined)
         (this[name] as { push(hook: unknown): void }).push(hooks[name]);

@@ -103,7 +103,9 @@ export function answering<Input, Answer>(
 export function draftOperation(
   registry: Registry,
   run: (draft: Draft, turn: Turn) => unknown,
-  traits?: Partial<Pick<RegisteredOperation, "isQuery" | "mayCreate" | "isUpkeep">>,
+  traits?: Partial<
+    Pick<RegisteredOperation, "isQuery" | "mayCreate" | "isUpkeep" | "passesIntents">
+  >,
 ): TurnOperation {
   return {
     runsOn: "turn",

@@ -488,6 +488,11 @@ export class Draft<S extends Shape = Shape> {
     this.#openEnvelope().endCalls(ended);
   }
 
+  /** Writes an entry of the ledger, or removes it. Requires cluster format 12. */
+  writeLedger(id: string, value: Value | undefined): void {
+    this.#openEnvelope().writeLedger(id, value);
+  }
+
   /** Puts a call into the outbox. @throws LatticeError `overloaded` if it is full. */
   send(request: SendRequest, room?: SendLoad): void {
     this.#openEnvelope().send(request, room);

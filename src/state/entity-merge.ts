@@ -14,7 +14,9 @@ import { Postponed } from "./postponed.ts";
 export function mergeParts(mine: EntityParts, theirs: EntityParts): void {
   mergeContents(mine, theirs);
   mergeEnvelopes(mine, theirs);
-  mergeFeeds(mine, theirs);
+  mergeApart("feedIfAny", mine, theirs);
+  mergeApart("ledgerIfAny", mine, theirs);
+  if (mine.ledgerIfAny?.fieldCount === 0) mine.ledgerIfAny = undefined;
   mine.raiseTime(theirs.hybridTime);
   mine.context.join(theirs.context);
   if (theirs.postponed !== undefined) {
@@ -66,8 +68,15 @@ function mergeEnvelopes(mine: EntityParts, theirs: EntityParts): void {
   }
 }
 
-function mergeFeeds(mine: EntityParts, theirs: EntityParts): void {
-  if (mine.feedIfAny === undefined && theirs.feedIfAny === undefined) return;
-  mine.feedIfAny ??= new Contents();
-  mine.feedIfAny.merge(mine.context, theirs.feedIfAny ?? new Contents(), theirs.context);
+function mergeApart(
+  part: "feedIfAny" | "ledgerIfAny",
+  mine: EntityParts,
+  theirs: EntityParts,
+): void {
+  if (mine[part] === undefined && theirs[part] === undefined) return;
+  (mine[part] ??= new Contents()).merge(
+    mine.context,
+    theirs[part] ?? new Contents(),
+    theirs.context,
+  );
 }

@@ -29,6 +29,8 @@ export interface StoredParts {
   dedupeIfAny: DedupeTable | undefined;
   outboxIfAny: Outbox | undefined;
   feedIfAny: Contents | undefined;
+  /** The entity's open transactions (`envelope/ledger.ts`). It is never empty. */
+  ledgerIfAny: Contents | undefined;
   documentsIfAny: DocumentSection | undefined;
   postponed: Postponed | undefined;
 }

@@ -72,6 +72,7 @@ export class Entity implements EntityParts {
   readonly dedupeIfAny: DedupeTable | undefined;
   readonly outboxIfAny: Outbox | undefined;
   readonly feedIfAny: Contents | undefined;
+  readonly ledgerIfAny: Contents | undefined;
   readonly documentsIfAny: DocumentSection | undefined;
   readonly postponed: Postponed | undefined;
   #timeHigh: number;
@@ -85,6 +86,7 @@ export class Entity implements EntityParts {
     this.dedupeIfAny = parts.dedupeIfAny;
     this.outboxIfAny = parts.outboxIfAny;
     this.feedIfAny = parts.feedIfAny;
+    this.ledgerIfAny = parts.ledgerIfAny;
     this.documentsIfAny = parts.documentsIfAny;
     this.postponed = parts.postponed;
     this.#timeHigh = highHalf(parts.hybridTime);
@@ -105,6 +107,7 @@ export class Entity implements EntityParts {
       dedupeIfAny: undefined,
       outboxIfAny: undefined,
       feedIfAny: undefined,
+      ledgerIfAny: undefined,
       documentsIfAny: undefined,
       postponed: undefined,
     });
@@ -177,6 +180,7 @@ export class Entity implements EntityParts {
       dedupeIfAny: this.dedupeIfAny?.clone(),
       outboxIfAny: this.outboxIfAny?.clone(),
       feedIfAny: this.feedIfAny?.clone(),
+      ledgerIfAny: this.ledgerIfAny?.clone(),
       documentsIfAny: this.documentsIfAny?.clone(),
       postponed: this.postponed?.clone(),
     });
@@ -336,7 +340,8 @@ export class Entity implements EntityParts {
       this.dedupe.bytes +
       this.outbox.bytes +
       this.outbox.parked.bytes +
-      (this.feedIfAny?.bytes ?? 0);
+      (this.feedIfAny?.bytes ?? 0) +
+      (this.ledgerIfAny?.bytes ?? 0);
     return envelope + this.contents.bytes + (this.documentsIfAny?.bytes ?? 0);
   }
 
@@ -380,7 +385,7 @@ export class Entity implements EntityParts {
   get mayBePacked(): boolean {
     if (this.postponed !== undefined || this.documentsIfAny?.isInUse === true) return false;
     if (this.feedIfAny !== undefined && !new Feed(this.feedIfAny).isIdle) return false;
-    return this.#wakeAt > -Infinity;
+    return this.ledgerIfAny === undefined && this.#wakeAt > -Infinity;
   }
 
   /** Whether the entity is deleted or marked as expired. */
@@ -439,7 +444,7 @@ export class Entity implements EntityParts {
    * dropped. Possible retries of calls are checked separately, by `mayComeAgain`.
    */
   mayBeReaped(time: HybridTime): boolean {
-    if (!this.dead || this.hybridTime >= time) return false;
+    if (!this.dead || this.hybridTime >= time || this.ledgerIfAny !== undefined) return false;
     if (this.feedIfAny !== undefined && new Feed(this.feedIfAny).isNeeded) return false;
     return !hasSends(this.outbox) && this.postponed === undefined;
   }

@@ -7,6 +7,7 @@ import {
   documentField,
   expiryField,
   feedField,
+  ledgerField,
   timersField,
   versionField,
 } from "./crdt/field-tag.ts";
@@ -29,7 +30,7 @@ export function isHousekeeping(operation: Operation): boolean {
     case "write": {
       const [field, table] = operation.path;
       if (field === feedField) return table === headTable;
-      return field === versionField || field === claimsField;
+      return field === versionField || field === claimsField || field === ledgerField;
     }
     case "remove": {
       const [field] = operation.path;

@@ -15,7 +15,7 @@ import { DocumentSection } from "./documents/document-section.ts";
 import { EncodedWrite } from "./encoding/encoded-write.ts";
 import { LazyCell } from "./encoding/lazy-cell.ts";
 import type { EntityParts } from "./entity-parts.ts";
-import { documentField, feedField } from "./crdt/field-tag.ts";
+import { documentField, feedField, ledgerField } from "./crdt/field-tag.ts";
 import { commitOf, holds } from "./migrations.ts";
 import type {
   AddOperation,
@@ -49,7 +49,7 @@ export function performCommit(parts: EntityParts, commit: StateCommit): void {
     const operation = operations[index]!;
     if (operation.type === "migration") performMigration(parts, commit, operation);
     else if (!isContentOperation(operation)) performOnEnvelope(parts, commit, operation, index);
-    else if (isOfFeed(operation)) performOnFeed(parts, commit, operation);
+    else if (isApart(operation)) performApart(parts, commit, operation);
     else if (isCurrent) performOnContents(parts, commit, operation, index);
   }
 }
@@ -85,24 +85,30 @@ function isContentOperation(operation: Operation): operation is ContentOperation
   );
 }
 
-type FeedOperation = (WriteOperation | RemoveOperation) & {
-  readonly path: readonly [typeof feedField, ...string[]];
+/** An operation on the feed or the ledger, which are stored apart from the contents. */
+type ApartOperation = (WriteOperation | RemoveOperation) & {
+  readonly path: readonly [typeof feedField | typeof ledgerField, ...string[]];
 };
 
-function isOfFeed(operation: ContentOperation): operation is FeedOperation {
-  const { type } = operation;
-  return (type === "write" || type === "remove") && operation.path[0] === feedField;
+function isApart(operation: ContentOperation): operation is ApartOperation {
+  if (operation.type !== "write" && operation.type !== "remove") return false;
+  return operation.path[0] === feedField || operation.path[0] === ledgerField;
 }
 
 /**
- * Applies an operation to the event feed. It never has to wait for other commits, because only
- * primaries overwrite feed entries, and their commits are applied in log order.
+ * Applies an operation to the feed or the ledger. It never has to wait for other commits, because
+ * only primaries overwrite their entries, and their commits are applied in log order.
  */
-function performOnFeed(parts: EntityParts, commit: StateCommit, operation: FeedOperation): void {
-  const feed = (parts.feedIfAny ??= new Contents());
+function performApart(parts: EntityParts, commit: StateCommit, operation: ApartOperation): void {
+  const { path } = operation;
+  const part =
+    path[0] === feedField
+      ? (parts.feedIfAny ??= new Contents())
+      : (parts.ledgerIfAny ??= new Contents());
   const removal = removalOf(parts, commit, operation.seen);
-  if (operation.type === "remove") feed.remove(operation.path, removal);
-  else feed.write(operation.path, removal, entryOf(commit, operation));
+  if (operation.type === "remove") part.remove(path, removal);
+  else part.write(path, removal, entryOf(commit, operation));
+  if (parts.ledgerIfAny?.fieldCount === 0) parts.ledgerIfAny = undefined;
 }
 
 function entryOf(commit: StateCommit, write: WriteOperation): EntryFields {

@@ -89,8 +89,8 @@ export interface WholeState {
 export interface WholeEnvelope extends Sends {
   readonly records: readonly EndedCall[];
   readonly parked: ParkedSends;
-  /** The entity's event feed as a single field, or an empty object if it has none. */
-  readonly feed: Fields;
+  /** The fields that are stored apart from the state: the event feed and the ledger, if any. */
+  readonly apart: Fields;
 }
 
 /**
@@ -109,10 +109,24 @@ export function wholeStateOf(entity: Entity, known: readonly FieldShape[]): Whol
   return { fields: fieldsOf(entity, known), document, changedAt: entity.hybridTime };
 }
 
-export function wholeEnvelopeOf({ dedupe, outbox, feedIfAny, context }: Entity): WholeEnvelope {
-  const feed = feedIfAny === undefined ? {} : fieldsOf({ contents: feedIfAny, context }, []);
+export function wholeEnvelopeOf({
+  dedupe,
+  outbox,
+  feedIfAny,
+  ledgerIfAny,
+  context,
+}: Entity): WholeEnvelope {
+  const [feed, ledger] = [feedIfAny, ledgerIfAny].map(
+    (contents) => contents && fieldsOf({ contents, context }, []),
+  );
   const { entries, failures, parked } = outbox;
-  return { records: dedupe.records(), entries, failed: failures.shown, parked, feed };
+  return {
+    records: dedupe.records(),
+    entries,
+    failed: failures.shown,
+    parked,
+    apart: { ...feed, ...ledger },
+  };
 }
 
 /**

@@ -39,6 +39,7 @@ export class Backlog {
   #openGroup: number;
   #openAddress: number;
   #mark = 0;
+  #isKeptOpen = false;
   /** The size of the largest record since the backlog was last empty. */
   largestRecordBytes = 0;
 
@@ -77,7 +78,7 @@ export class Backlog {
    * Copies a log record into the backlog of pending writes, and returns its encoded size in bytes.
    */
   add(partition: number, bytes: Chunked, kind: RecordKind, mark: number): number {
-    if (this.#openBytes >= this.#groupBytes) this.#close();
+    if (this.#openBytes >= this.#groupBytes && !this.#isKeptOpen) this.#close();
     if (this.bytes === 0) this.largestRecordBytes = 0;
     const before = this.#openBytes;
     const writer = this.#writer;
@@ -90,6 +91,17 @@ export class Backlog {
     const length = this.#openBytes - before;
     this.largestRecordBytes = Math.max(this.largestRecordBytes, length);
     return length;
+  }
+
+  /** Puts all records that `add` adds into one group, however large that becomes. */
+  together(add: () => void): void {
+    if (this.#openBytes >= this.#groupBytes) this.#close();
+    this.#isKeptOpen = true;
+    try {
+      add();
+    } finally {
+      this.#isKeptOpen = false;
+    }
   }
 
   /** Removes and returns the next group of records to write, if there is one. */

@@ -246,6 +246,11 @@ export class DiskLog {
     if (this.#writer !== undefined) this.#fail({ code: "ETIMEDOUT" });
   }
 
+  /** Makes a crash keep all or none of the records that `append` appends. */
+  together(append: () => void): void {
+    this.#backlog.together(append);
+  }
+
   /** The sequence number (mark) of the most recently appended record. */
   get lastMark(): number {
     return this.#mark;

@@ -438,6 +438,8 @@ export interface CatalogueEntry {
    * deduplicated.
    */
   readonly stateless: boolean;
+  /** The handlers of a stateless function that are called as if it had state: its transactions. */
+  readonly keyed?: readonly string[];
 }
 
 /**

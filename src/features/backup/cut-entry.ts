@@ -43,8 +43,8 @@ function hasIdempotencyKey({ number }: CallName): boolean {
 }
 
 /** Whether the entity holds anything besides deduplication records. */
-function holdsSomething({ stateBytes, outbox, feedIfAny }: Entity): boolean {
-  if (outbox.parked.needsOperator) return true;
+function holdsSomething({ stateBytes, outbox, feedIfAny, ledgerIfAny }: Entity): boolean {
+  if (outbox.parked.needsOperator || ledgerIfAny !== undefined) return true;
   return stateBytes + outbox.entries.length + outbox.failed.length > 0 || feedIfAny !== undefined;
 }
 
@@ -52,6 +52,7 @@ function holdsSomething({ stateBytes, outbox, feedIfAny }: Entity): boolean {
 export function isActive(entity: Entity): boolean {
   const { outbox, contents, expireAt = Infinity, feedIfAny, hasTasks } = entity;
   if (outbox.entries.length > 0 || expireAt < Infinity || hasTasks) return true;
+  if (entity.ledgerIfAny !== undefined) return true;
   return contents.get(timersField) !== undefined || new Feed(feedIfAny).isNeeded;
 }
 

@@ -32,6 +32,7 @@ import {
 } from "./load-rows.ts";
 import type { ImageEntry } from "./state-entry.ts";
 import { splitImage } from "./table-rows.ts";
+import { hasIntent } from "../../state/envelope/ledger.ts";
 
 export const restoreOperation = "(restore)";
 
@@ -133,7 +134,7 @@ export function restorationOperation(runtime: Runtime): TurnOperation {
       throw error instanceof LatticeError ? turn.refuse(error) : error;
     }
   };
-  return draftOperation(registry, restore, { mayCreate: true });
+  return draftOperation(registry, restore, { mayCreate: true, passesIntents: true });
 }
 
 /** A request to restore a key, plus the facts that the primary adds. */
@@ -153,6 +154,8 @@ function restoreInto(draft: Draft, saved: Entity, restoring: Restoring): Restora
   if (isFork) {
     throw new LatticeError("unavailable", `${entity.name} has no majority of its owners`);
   }
+  // A repeated step must not wait for this transaction, whose root may not be restored yet.
+  if (hasIntent(entity) && restoring.step !== "ask") return "same";
   switch (restoring.step) {
     case "reserve":
       return isActive(saved) ? reserve(draft, saved) : write(draft, saved, restoring);

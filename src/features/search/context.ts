@@ -5,11 +5,11 @@
 import type { HandleCall, HandleCallee } from "../../definition/calling/handle.ts";
 import { searcherOf } from "../../client/searcher.ts";
 import { invalid } from "../../definition/checks/options.ts";
-import { isFunctionDefinition } from "../../definition/function-definition.ts";
+import { isFunctionDefinition, type AnyFunction } from "../../definition/function-definition.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { FunctionSearcher, LeftOut } from "../../definition/search.ts";
 import { limits } from "../../model/limits.ts";
-import { passOnFailure, tooDeep } from "../../runtime/context/ask.ts";
+import { ask, passOnFailure, tooDeep } from "../../runtime/context/ask.ts";
 import { chainFrom, readable } from "../../runtime/context/call-chain.ts";
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import { promiseOfRead } from "../../runtime/context/turn-promise.ts";
@@ -52,8 +52,33 @@ export function searchContext(runtime: Runtime, own: OwnSearches): Record<Verb, 
     queryMany:
       (turn): Method =>
       (...given) =>
-        promised(turn, "queryMany", () => methodOf(runtime, "queryMany", callOf(turn))(...given)),
+        promised(turn, "queryMany", () => {
+          const read = methodOf(runtime, "queryMany", callOf(turn));
+          return turn.part === undefined ? read(...given) : readLocked(turn, runtime, read, given);
+        }),
   };
+}
+
+/** Runs `queryMany` within a transaction, as one call for each key. */
+async function readLocked(
+  turn: Turn,
+  runtime: Runtime,
+  read: Method,
+  [target, keys, query, input, options]: readonly unknown[],
+): Promise<unknown> {
+  const readPlainly = (some: unknown) =>
+    read(target, some, query, input, options) as Promise<unknown[]>;
+  // This checks the arguments.
+  await readPlainly(Array.isArray(keys) ? [] : keys);
+  const functionName = runtime.registry.nameOf(target as AnyFunction);
+  const call = { functionName, operation: query as string, input, options: options ?? {} };
+  const chain = chainFrom(turn);
+  return Promise.all(
+    (keys as string[]).map(async (key) => {
+      const isHeld = chain.includes(runtime.addresses.of(functionName, key).name);
+      return isHeld ? (await readPlainly([key]))[0] : ask(turn, runtime, { ...call, key });
+    }),
+  );
 }
 
 /** Runs a search, and takes out of its outcome the keys that the function's caller must not learn. */

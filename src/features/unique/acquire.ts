@@ -40,11 +40,17 @@ export function askingFor(turn: Turn, runtime: Runtime): Asking {
 
 async function win(turn: Turn, runtime: Runtime, id: string, name: string): Promise<void> {
   const asking = askingFor(turn, runtime);
+  const attempt = turn.part?.attemptId;
   const bid = (replaces: string | null): Promise<Pointer | null> => {
     turn.checkActive();
-    return request(asking, claimKeyOf(id), "(claim-bid)", { candidate: turn.name, replaces });
+    return request(asking, claimKeyOf(id), "(claim-bid)", {
+      candidate: turn.name,
+      replaces,
+      ...(attempt && { attempt }),
+    });
   };
   for (let rival = await bid(null); rival !== null; rival = await bid(rival.ticket)) {
+    if (attempt !== undefined && rival.attempt === attempt) throw taken(turn, runtime, name);
     // Most rivals hold the value, which they can say without waiting for their handlers.
     let standing = await request(asking, rival.candidate, "(claim-peek)", id);
     if (standing !== "held") standing = await contest(turn, runtime, id, rival);
@@ -67,6 +73,8 @@ async function contest(
     review(runtime, id, rival);
     throw contended();
   }
+  // The same goes for a rival that this call's transaction has locked, which then gives way.
+  if (turn.part !== undefined) review(runtime, id, rival);
   giveAge(turn, runtime);
   const { deadlineAt, ageTime, ageId } = turn;
   const asking = { runtime, deadlineAt, metadata: { chain, ageTime, ageId } };

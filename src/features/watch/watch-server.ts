@@ -418,7 +418,8 @@ export class WatchServer {
 
   #readsOthers({ target: { entity, field, query } }: Selection): boolean {
     const registered = this.#runtime.registry.find(splitEntityName(entity).functionName);
-    return query && (this.#runners.has(field) || followsReads(registered));
+    const isTransaction = registered.operations.get(field)?.isTransaction === true;
+    return query && (this.#runners.has(field) || isTransaction || followsReads(registered));
   }
 
   #startQuery(selection: Selection): void {

@@ -259,9 +259,13 @@ export class CallServer {
   }
 
   /** Whether the call is a query that this node can answer without being the primary. */
-  #canRead({ metadata, seen }: CallMessage, partition: PartitionId): boolean {
+  #canRead(
+    { metadata, seen, functionName, operation }: CallMessage,
+    partition: PartitionId,
+  ): boolean {
     const isCompared = metadata.readFrom === 1;
     if (metadata.readFrom !== "any" && !isCompared) return false;
+    if (this.#options.registry.isTransaction(functionName, operation)) return false;
     const { serving } = this.#options;
     if (serving.replica(partition)?.reads.canRead(seen) === true) return true;
     if (seen !== undefined && !isCompared) catchUp(serving, partition, seen, this.now());
@@ -280,8 +284,8 @@ export class CallServer {
   ): CallUnderWay | undefined {
     const { serving, registry } = this.#options;
     const { partition } = address;
-    const { isQuery } = registry.operation(call.functionName, call.operation);
-    if (!isQuery || this.#runsAnywhere(call)) {
+    const { isQuery, isTransaction } = registry.operation(call.functionName, call.operation);
+    if (!isQuery || isTransaction === true || this.#runsAnywhere(call)) {
       return this.serve(withReadFrom(call, "primary"), origin, address, arrivedAt);
     }
     if (call.metadata.readFrom === 1) return this.#readHere(call, address, origin, arrivedAt);

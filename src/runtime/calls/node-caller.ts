@@ -19,7 +19,7 @@ import { isInternalName } from "../registry/internal-name.ts";
 import { plainCopy, resultOf } from "../turns/plain-result.ts";
 import type { Ask, AskEnd, AskRequest, Calls } from "../turns/ports.ts";
 import { internalOperation } from "../registry/internal-operation.ts";
-import type { Registry, RegisteredOperation } from "../registry/registry.ts";
+import { needsKey, type Registry, type RegisteredOperation } from "../registry/registry.ts";
 import type { SubmittedTurn, TurnRequest } from "../turns/turn-request.ts";
 import type { Turns } from "../turns/turns.ts";
 import type { ClusterClock } from "../../membership/clock/cluster-clock.ts";
@@ -184,7 +184,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
       ? internalOperation(registry, functionName, noop, request.operation)
       : registry.operation(functionName, request.operation);
     const { isQuery } = operation;
-    const isNamed = metadata.caller !== "" || isQuery || operation.function.isStateless;
+    const isNamed = metadata.caller !== "" || isQuery || !needsKey(operation);
     return this.callUntil(signal, done, {
       functionName,
       key,
@@ -247,12 +247,13 @@ export class NodeCaller implements Calls, NodeCallOwner {
   }
 
   /** Whether the call is a query that this node can serve without being the primary. */
-  #canRead({ isQuery, metadata, partition, seen }: NodeCall): boolean {
+  #canRead({ isQuery, metadata, partition, seen, functionName, operation }: NodeCall): boolean {
     if (!isQuery) return false;
     const { readFrom } = metadata;
     const { serving } = this.#options;
     if (typeof readFrom === "number") return serving.isOwner(partition);
-    if (readFrom !== "any") return false;
+    if (readFrom !== "any" || this.#options.registry.isTransaction(functionName, operation))
+      return false;
     return serving.replica(partition)?.reads.canRead(seen) === true;
   }
 
@@ -325,7 +326,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
     return new Promise((resolve, reject) => {
       const { functionName, options } = call;
       const operation = this.#options.registry.operation(functionName, call.operation);
-      const { isStateless } = operation.function;
+      const isStateless = !needsKey(operation);
       const input = checkOptionalValue(call.input, "input");
       if (isStateless) checkStatelessCall(functionName, options);
       const isProtected = !operation.isQuery && !isStateless;

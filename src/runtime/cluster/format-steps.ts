@@ -63,6 +63,6 @@ export const formatSteps = [
     field: "stage12",
     logVersion: 5,
     bucketFormat: 3,
-    unlocks: ["cursors that reveal nothing"],
+    unlocks: ["cursors that reveal nothing", "transactions between any keys"],
   },
 ] as const satisfies readonly Step[];

@@ -39,34 +39,51 @@ export interface TurnAsk {
 export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<Value | undefined> {
   checkOperation(turn, services, call);
   const what = `the call of ${call.functionName}/${call.key} ${call.operation}`;
-  return new TurnPromise({ turn, platform: services.platform, what }, (resolve, reject) => {
-    const request = requestOf(turn, services, call);
-    const open = turn.beginAsk();
-    turn.countRead(1);
-    const { operations } = services.registry.find(call.functionName);
-    const mayChange = operations.get(call.operation)?.isQuery === false;
-    if (mayChange) turn.countChangingAsk(1);
-    open.call = services.calls.ask(request, (end) => {
-      turn.endAsk(open);
-      const hasNotRun = end.type === "failed" && end.error.retryable && !end.error.indeterminate;
-      if (mayChange && hasNotRun) turn.countChangingAsk(-1);
-      if (end.type === "failed") {
-        turn.countRead(-1);
-        reject(passOnFailure(turn, end.error));
-        return;
-      }
-      if (end.degraded === true && isWatched(turn.request)) turn.noteDegradedRead();
-      turn.resume(() => {
-        turn.countRead(-1);
-        try {
-          turn.checkActive();
-          resolve(resultOf(end));
-        } catch (error) {
-          reject(error, { isHarmless: turn.isRevoked });
+  const { part } = turn;
+  const { operations } = services.registry.find(call.functionName);
+  const isHandler = operations.get(call.operation)?.isQuery === false;
+  const promise = new TurnPromise<Value | undefined>(
+    { turn, platform: services.platform, what },
+    (resolve, reject) => {
+      const request = requestOrDoom(turn, services, call);
+      const open = turn.beginAsk();
+      turn.countRead(1);
+      // The calls of a transaction leave nothing behind if this turn fails.
+      const mayChange = isHandler && part === undefined;
+      if (mayChange) turn.countChangingAsk(1);
+      open.call = (part?.calls ?? services.calls).ask(request, (end) => {
+        turn.endAsk(open);
+        const hasNotRun = end.type === "failed" && end.error.retryable && !end.error.indeterminate;
+        if (mayChange && hasNotRun) turn.countChangingAsk(-1);
+        if (end.type === "failed") {
+          turn.countRead(-1);
+          reject(passOnFailure(turn, end.error));
+          return;
         }
+        if (end.degraded === true && isWatched(turn.request)) turn.noteDegradedRead();
+        turn.resume(() => {
+          turn.countRead(-1);
+          try {
+            turn.checkActive();
+            resolve(resultOf(end));
+          } catch (error) {
+            reject(error, { isHarmless: turn.isRevoked });
+          }
+        });
       });
-    });
-  });
+    },
+  );
+  if (isHandler) part?.calls.expect(promise);
+  return promise;
+}
+
+function requestOrDoom(turn: Turn, services: TurnServices, call: TurnAsk): AskRequest {
+  try {
+    return requestOf(turn, services, call);
+  } catch (error) {
+    turn.part?.calls.doom(error);
+    throw error;
+  }
 }
 
 /**
@@ -119,11 +136,13 @@ function noteSeenBy(turn: Turn): AskRequest["noteSeen"] {
  */
 function nameOfAsk(turn: Turn, { registry }: TurnServices, call: TurnAsk): CallName {
   const { caller, number, path, endsAt } = turn.request.metadata;
-  const { isStateless } = registry.find(call.functionName);
+  const isRecorded =
+    turn.part !== undefined ||
+    !(turn.isStateless || registry.runsAnywhere(call.functionName, call.operation));
   const askNumber = String(turn.nextAskNumber());
   // Stateless runs are not recorded, so a retry cannot be matched with an earlier run. Internal
   // asks differ from run to run.
-  if (caller === "" || turn.isStateless || isStateless || isInternalName(call.operation)) {
+  if (caller === "" || !isRecorded || isInternalName(call.operation)) {
     return plainMetadata;
   }
   return { caller, number, path: path === "" ? askNumber : `${path}.${askNumber}`, endsAt };

@@ -86,6 +86,8 @@ export class NodeDisk {
   #hasEarlierLife = false;
   #readMs = 0;
   #syncedMark = 0;
+  /** The mark of the last record that `together` has written. */
+  #jointMark = 0;
   /**
    * The log position of the record that holds this process's id. Until that record is on disk, no
    * data is reported as synced, not even restored data.
@@ -307,6 +309,22 @@ export class NodeDisk {
       await pause(this.#options.platform.timers, 1);
     }
     return this.#syncedMark >= mark && this.failure === undefined;
+  }
+
+  /** Whether `together` works now. It does not while commits queue behind a large image. */
+  get mayWriteTogether(): boolean {
+    return !this.#pacer.hasQueuedNews && this.failure === undefined;
+  }
+
+  /** Makes a crash keep all or none of the commits that `commit` makes, in whichever partitions. */
+  together(commit: () => void): void {
+    this.#log.together(commit);
+    this.#jointMark = this.#log.lastMark;
+  }
+
+  /** Whether a copy that left this node now could keep one part of what a crash takes back here. */
+  get holdsCopies(): boolean {
+    return this.#jointMark > this.#syncedMark && this.failure === undefined;
   }
 
   /** Opens files that spare the node reads of cold keys; `undefined` without `coldKeys`. */

@@ -30,6 +30,10 @@ export class PartPacer {
     return this.#journals.size === 0;
   }
 
+  get hasQueuedNews(): boolean {
+    return !this.isIdle && [...this.#journals].some((journal) => journal.hasQueuedNews);
+  }
+
   /** The bytes of new data that wait in the journals' queues. */
   get waitingBytes(): number {
     let bytes = 0;

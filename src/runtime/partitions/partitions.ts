@@ -82,7 +82,8 @@ export interface PartitionsOptions {
     Pick<IntakeOptions, "pauseCalls" | "announce">;
   readonly buggify?: Buggify | undefined;
   /** The node's disk, which stores changes to the copies and holds those restored at startup. */
-  readonly disk?: Pick<NodeDisk, "cold" | "journalOf" | "pin" | "restored"> | undefined;
+  readonly disk?:
+    Pick<NodeDisk, "cold" | "holdsCopies" | "journalOf" | "pin" | "restored"> | undefined;
 }
 
 /**
@@ -189,7 +190,8 @@ export class Partitions implements Serving {
     this.#snapshots = new SnapshotFlow({
       clock: platform.clock,
       timers: platform.timers,
-      isHeld: (isWhole) => options.recovery?.()?.holdsCopies(isWhole) === true,
+      isHeld: (isWhole) =>
+        options.disk?.holdsCopies === true || options.recovery?.()?.holdsCopies(isWhole) === true,
       isQueued: (to, partition) => this.#outgoing.isSending(to, partition),
       underWayMax: buggify?.snapshotsUnderWayMax,
       look: (partition) => this.look(partition),

@@ -20,6 +20,8 @@ export interface FunctionListing {
   readonly acks: number;
   readonly deadlineMs: number;
   readonly stateless: boolean;
+  /** The handlers of a stateless function that need their key's primary. */
+  readonly keyed?: readonly string[];
 }
 
 /** The description of a function that nodes send to each other. */

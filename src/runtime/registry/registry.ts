@@ -30,6 +30,7 @@ import type { FunctionListing, FunctionOfNode } from "./function-listing.ts";
 import { isInternalName } from "./internal-name.ts";
 import { OtherFunctions } from "./other-functions.ts";
 import { UserCode } from "./user-code.ts";
+import { isTransaction } from "../../definition/transaction.ts";
 
 /** The number that encodes `acks: "all"` on the wire. */
 const allOwners = 255;
@@ -243,12 +244,18 @@ export class Registry {
   }
 
   /**
-   * Whether a call can run on any node, because its function is stateless and the operation is not
-   * internal.
+   * Whether a call can run on any node, because its function is stateless and the operation is neither
+   * internal nor a transaction.
    */
   runsAnywhere(functionName: string, operation: string): boolean {
-    const isStateless = this.#functions.get(functionName)?.isStateless === true;
-    return isStateless && !isInternalName(operation);
+    const registered = this.#functions.get(functionName);
+    if (registered?.isStateless !== true || isInternalName(operation)) return false;
+    const found = registered.operations.get(operation);
+    return found === undefined || !needsKey(found);
+  }
+
+  isTransaction(functionName: string, operation: string): boolean {
+    return this.#functions.get(functionName)?.operations.get(operation)?.isTransaction === true;
   }
 
   /**
@@ -292,6 +299,7 @@ export class Registry {
       acks: acksNumber(registered.settings.acks ?? acksDefault),
       deadlineMs: registered.settings.deadlineMs,
       stateless: registered.isStateless,
+      ...(registered.isStateless && keyedHandlers(registered)),
     }));
   }
 
@@ -370,6 +378,10 @@ export interface RegisteredOperation {
    * a use of the key for `ttlMs` or `cache`.
    */
   readonly isUpkeep?: boolean;
+  /** Whether the operation begins a transaction, unless it is called within one. */
+  readonly isTransaction?: boolean;
+  /** Whether the operation runs on a key that an intent has locked. It must then change nothing. */
+  readonly passesIntents?: boolean;
   readonly run: (ctx: unknown, input: unknown) => unknown;
   readonly schema: StandardSchema | undefined;
   /**
@@ -450,6 +462,7 @@ function register(
       permission: isQuery ? "query" : permissionToCall(run),
       mayCreate: !isQuery && !isInternalName(name),
       run: run as RegisteredOperation["run"],
+      isTransaction: isTransaction(run),
       schema: schemaOf(run),
       quickRuns: 0,
     });
@@ -459,6 +472,19 @@ function register(
   for (const [operation, run] of Object.entries(queries)) add(operation, true, run);
   for (const [operation, run] of callbacksOf(definition)) add(operation, false, run);
   return registered;
+}
+
+/**
+ * Whether an operation runs at its key's primary. Without state only a handler's transaction does,
+ * whose key stores its decision and the record of its call.
+ */
+export function needsKey({ function: of, isTransaction, isQuery }: RegisteredOperation): boolean {
+  return !of.isStateless || (isTransaction === true && !isQuery);
+}
+
+function keyedHandlers({ forClients, operations }: RegisteredFunction): { keyed?: string[] } {
+  const keyed = forClients.handlers.filter((name) => needsKey(operations.get(name)!));
+  return keyed.length === 0 ? {} : { keyed };
 }
 
 function permissionToCall(handler: Operation): Permission {

@@ -3,7 +3,8 @@
  *
  * - Functions share the time equally: the one that has used least is next (start-time fair queueing;
  *   Goyal, Vin, Cheng 1996).
- * - Indexing counts as one more function, and all watched queries together as a quarter of one.
+ * - Indexing counts as one more function, and so do the commits of transactions. All
+ *   watched queries together count as a quarter of one.
  * - A function finishes what it has begun before it begins more. Asks count as work of the function
  *   at the root of their chain, so that it begins calls no faster than their asks are served.
  * - Then its callers, its background work and its released keys take turns.
@@ -23,7 +24,7 @@ import type { Turn } from "./turn.ts";
 export type Work = Turn | EntityQueue | (() => void);
 
 /** The shares that the node has beside those of functions. */
-export type OwnShare = "(watches)" | "(indexes)";
+export type OwnShare = "(watches)" | "(indexes)" | "(commits)";
 
 /** The time of watches counts this many times, because one late run makes up for all that it skipped. */
 const watchesCostFactor = 4;

@@ -6,13 +6,16 @@
  * cycle.
  */
 import type { EntityName } from "../../model/ids.ts";
-import { isYounger } from "./age.ts";
+import { isYounger, type Age } from "./age.ts";
 import type { Turn } from "./turn.ts";
+import type { Lock } from "./transaction-part.ts";
 
 export class EntityQueue {
   readonly name: EntityName;
   /** The running turn, which has exclusive access to the entity. */
   running: Turn | undefined = undefined;
+  /** The locks that transactions hold, and those that they wait for, oldest first (`key-locks.ts`). */
+  locks: { readonly held: Lock[]; readonly wanted: Lock[] } | undefined = undefined;
   readonly #all = new Line();
   /**
    * The queued turns that were called from other handlers. To prevent deadlock, such a turn may
@@ -26,6 +29,26 @@ export class EntityQueue {
 
   get waitingCount(): number {
     return this.#all.count;
+  }
+
+  /** Whether a turn or a transaction has the entity. */
+  get isHeld(): boolean {
+    return this.running !== undefined || (this.locks !== undefined && this.locks.held.length > 0);
+  }
+
+  /** Whether an intent has locked the entity. */
+  get hasIntent(): boolean {
+    return this.locks?.held.some(({ owner }) => owner === undefined) === true;
+  }
+
+  /** The turn that runs next. A transaction that has given way lets nested calls go first. */
+  get first(): Turn | undefined {
+    const turn = this.#all.first();
+    return turn?.part === undefined ? turn : (this.#nested.first() ?? turn);
+  }
+
+  get oldestNested(): Turn | undefined {
+    return this.#nested.last();
   }
 
   push(turn: Turn): void {
@@ -44,7 +67,7 @@ export class EntityQueue {
 
   /** Removes and returns the first waiting turn. */
   shift(): Turn | undefined {
-    const turn = this.#all.first();
+    const turn = this.first;
     if (turn !== undefined) this.drop(turn);
     return turn;
   }
@@ -70,10 +93,10 @@ export class EntityQueue {
 
   /**
    * Removes and returns the queued nested calls whose call chains are younger than that of
-   * `asking`, the running turn. `asking` now waits for another entity, so they must be refused to
+   * `asking`, which holds the entity. `asking` now waits for another entity, so they must be refused to
    * prevent deadlock (wait–die).
    */
-  takeYounger(asking: Turn): readonly Turn[] {
+  takeYounger(asking: Age): readonly Turn[] {
     let younger: Turn[] | undefined;
     for (;;) {
       const turn = this.#nested.first();

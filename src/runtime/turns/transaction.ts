@@ -22,6 +22,8 @@ import { ownTurn, type TurnRequest } from "./turn-request.ts";
 import type { TurnServices } from "./turn-services.ts";
 import type { Turn } from "./turn.ts";
 import { checkUnsaved } from "./unsaved-changes.ts";
+import { hasIntent } from "../../state/envelope/ledger.ts";
+import type { EntityQueue } from "./entity-queue.ts";
 
 /** The commit of a turn's own entity, or the commits of all entities in its transaction. */
 export type Change = StateCommit | StateCommit[];
@@ -29,13 +31,12 @@ export type Change = StateCommit | StateCommit[];
 /** What transactions need from `Turns`. */
 interface TurnSource {
   turnOf(request: TurnRequest, operation: RegisteredOperation): Turn;
-  /** The asynchronous turn that has locked an entity, if any. */
-  holderOf(name: EntityName): Turn | undefined;
+  queueOf(name: EntityName): EntityQueue | undefined;
+  /** Counts a transaction that was refused because one of its entities was locked. */
+  aborted(): void;
 }
 
 export class Transactions {
-  /** The number of transactions that were refused because one of their entities was locked. */
-  abortedCount = 0;
   readonly #services: TurnServices;
   readonly #hooks: HookLists;
   readonly #turns: TurnSource;
@@ -53,12 +54,16 @@ export class Transactions {
    *   get
    */
   join(turn: Turn, address: EntityAddress): Turn {
-    if (this.#turns.holderOf(turn.name) === turn) throw awaitsWhileJoined(turn);
+    const { part } = turn;
+    if (part?.calls.isAwaiting ?? this.#turns.queueOf(turn.name)?.running === turn)
+      throw awaitsWhileJoined(turn);
     const { chain } = turn.request.metadata;
     if (chain.includes(address.name)) throw reentry(address.name, chain);
     const standIn = this.#standInFor(turn, address);
-    if (this.#turns.holderOf(address.name) !== undefined) {
-      this.abortedCount += 1;
+    if (
+      part?.isRoot === false ? !part.lockNow(address) : this.#turns.queueOf(address.name)?.isHeld
+    ) {
+      this.#turns.aborted();
       throw isHeld(standIn);
     }
     this.#begin(standIn);
@@ -141,6 +146,7 @@ export class Transactions {
     const open = store.open(standIn.request.address);
     if (open === undefined) throw notServed(standIn);
     if (open.degraded) throw splitRefused(standIn);
+    if (hasIntent(open.entity)) throw isHeld(standIn);
     const refusal = refusalTo(standIn, open, this.#services);
     if (refusal?.type === "failed") throw refusal.error;
     const admission = admissionOf(standIn, open, this.#hooks);
@@ -158,7 +164,8 @@ function neverSettled(): void {
 }
 
 function isHeld(standIn: Turn): LatticeError {
-  const why = "a handler that awaits something holds the key, or its onExpire is due";
+  const why =
+    "a transaction or a handler that awaits something holds the key, or its onExpire is due";
   return turnError(standIn, "aborted", `${why}; ${nothing}, try again`);
 }
 

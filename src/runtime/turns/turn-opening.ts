@@ -67,7 +67,8 @@ function disksRefusal(turn: Turn, { settings }: TurnServices): TurnOutcome {
 function degradedRefusal(turn: Turn): TurnOutcome | undefined {
   const { request, operation } = turn;
   const { readFrom, inSession } = request.metadata;
-  if (turn.isOwn || readFrom === 1) return failed(failures.notServed(turn));
+  if (turn.isOwn || readFrom === 1 || operation.isTransaction === true)
+    return failed(failures.notServed(turn));
   if (inSession) return failed(failures.degradedInSession(turn));
   if (turn.acks === "durable" && !operation.isQuery) return failed(failures.splitRefused(turn));
   const isLinearizable = operation.isQuery && readFrom === "linearizable";

@@ -7,7 +7,7 @@
  */
 import { applySchema } from "../../definition/handler.ts";
 import { noBytes } from "../../model/empty.ts";
-import { majority, type Acks } from "../../model/acks.ts";
+import { majority, stricterAcks, type Acks } from "../../model/acks.ts";
 import { isThenable } from "../../model/any-realm.ts";
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError, withDetails } from "../../model/error.ts";
@@ -40,6 +40,7 @@ import { turnLogger } from "./turn-log.ts";
 import type { TurnMeter } from "../metering/turn-meter.ts";
 import type { TurnServices } from "./turn-services.ts";
 import { checkUnsaved } from "./unsaved-changes.ts";
+import type { RootPart } from "./transaction-part.ts";
 
 /** The callbacks through which the turn runner reports progress and outcomes. */
 export interface TurnEnds {
@@ -65,7 +66,7 @@ export class TurnRunner {
   readonly #throttle: LogThrottle;
   readonly #hooks: HookLists;
   readonly #ends: TurnEnds;
-  readonly #transactions: Transactions;
+  readonly transactions: Transactions;
 
   constructor(
     services: TurnServices,
@@ -77,7 +78,7 @@ export class TurnRunner {
     this.#throttle = new LogThrottle(services.platform.timers, services.platform.logger);
     this.#hooks = hooks;
     this.#ends = ends;
-    this.#transactions = transactions;
+    this.transactions = transactions;
   }
 
   /**
@@ -100,6 +101,7 @@ export class TurnRunner {
         this.#ends.settle(turn, refusal);
         return undefined;
       }
+      if (!this.#passesTransactions(turn, open)) return undefined;
       // A query makes no stamp, because a node answers some before it knows the cluster's time.
       const { isQuery } = turn.operation;
       const hybridTime = isQuery ? store.timeAt(now) : store.hybridTime(now);
@@ -111,7 +113,7 @@ export class TurnRunner {
       noteStanding(turn, this.#services);
       const isEmpty = admission === "empty";
       turn.draft = draftOf(turn, open, this.#services, { hybridTime, isEmpty });
-      const result = this.#wrapped(turn, this.#run, open.entity);
+      const result = this.#runCode(turn, open.entity);
       // The handler may have caused its own cancellation.
       if (!isInPhase(turn, "running")) return undefined;
       if (isThenable(result)) return this.#promiseOf(turn, result);
@@ -122,8 +124,28 @@ export class TurnRunner {
     return undefined;
   }
 
+  #passesTransactions(turn: Turn, open: OpenEntity): boolean {
+    const { transactor } = this.#hooks;
+    const { isQuery, isTransaction } = turn.operation;
+    const isConcerned =
+      isTransaction === true ||
+      open.entity.ledgerIfAny !== undefined ||
+      (isQuery && transactor?.holdsQueries === true);
+    return !isConcerned || transactor!.admits(turn, open);
+  }
+
+  #runCode(turn: Turn, entity: Entity): unknown {
+    return turn.part === undefined
+      ? this.#wrapped(turn, this.#run, entity)
+      : this.#runPart(turn, entity);
+  }
+
+  #runPart(turn: Turn, entity: Entity): unknown {
+    return turn.part!.run(() => this.#wrapped(turn, this.#run, entity));
+  }
+
   #promiseOf(turn: Turn, result: PromiseLike<unknown>): Promise<unknown> {
-    if (turn.joined !== undefined) this.#transactions.refusePromise(turn, result);
+    if (turn.joined !== undefined) this.transactions.refusePromise(turn, result);
     return Promise.resolve(result);
   }
 
@@ -280,7 +302,6 @@ export class TurnRunner {
 
   #finish(turn: Turn, result: unknown): void {
     const { operation } = turn;
-    const draft = turn.draft!;
     if (operation.isQuery) {
       const value = this.#encodeResult(turn, result);
       turn.revoke();
@@ -289,10 +310,12 @@ export class TurnRunner {
     }
     if (turn.rollback !== undefined) throw turn.rollback.error;
     checkUnsaved(turn, this.#services);
-    if (turn.joined !== undefined) this.#transactions.checkUnsaved(turn);
+    if (turn.joined !== undefined) this.transactions.checkUnsaved(turn);
     const value = this.#encodeResult(turn, result);
     let commit: Change | undefined;
     try {
+      if (turn.part?.isRoot === true) this.#decide(turn, turn.part);
+      const draft = turn.draft!;
       if (turn.isProtected) {
         // The answer to an outbox carries no value, so none is kept for its retries.
         const kept = turn.request.metadata.outbox ? noBytes : value;
@@ -300,12 +323,25 @@ export class TurnRunner {
       }
       this.#hooks.of(operation.function).beforeCommit(turn, value);
       const own = draft.finish(this.#services.settings);
-      commit = turn.joined === undefined ? own : this.#transactions.finish(turn, own);
+      commit = turn.joined === undefined ? own : this.transactions.finish(turn, own);
     } catch (error) {
       throw refusalOf(turn, error);
     }
     turn.revoke();
     this.#answerWhenConfirmed(turn, value, commit, false);
+  }
+
+  /** Adds the decision of a transaction to the draft of its root. */
+  #decide(turn: Turn, root: RootPart): void {
+    if (turn.isStateless) {
+      // Other transactions may have committed on this key meanwhile.
+      const open = this.#reopen(turn)!;
+      const start = { hybridTime: turn.draft!.hybridTime, isEmpty: false };
+      turn.draft = draftOf(turn, open, this.#services, start);
+      // A deleted key is reaped once its records have ended.
+      if (open.entity.isBlank) turn.draft.delete();
+    }
+    turn.acks = stricterAcks(turn.acks, root.decide(turn.draft!));
   }
 
   /** Answers a query without replication, if enough copies hold its key. Returns whether it did. */
@@ -404,16 +440,29 @@ export class TurnRunner {
     turn.phase = "confirming";
     turn.request.batch?.ran(turn.answer!.error);
     try {
-      if (commit !== undefined) this.#commit(turn, commit);
-      else if (turn.heldBy > 0)
-        turn.confirmed({ type: "ok", copies: turn.heldBy, synced: false, degraded: false });
-      else this.#confirm(turn);
+      if (!this.#commitsWithOthers(turn, commit)) this.#commitOrConfirm(turn, commit);
     } catch (error) {
       this.#log(turn).error("a turn could not be committed", { error });
       this.#end(turn, indeterminate(turn, "its commit failed; its outcome is unknown"));
     }
     this.#hooks.of(turn.operation.function).afterTurn(turn);
     if (isInPhase(turn, "confirming")) this.#ends.isConfirming(turn);
+  }
+
+  #commitsWithOthers(turn: Turn, own: Change | undefined): boolean {
+    const { part } = turn;
+    if (part?.isRoot !== true || turn.answer!.error !== undefined) return false;
+    return part.commit(
+      own === undefined ? [] : Array.isArray(own) ? own : [own],
+      this.#commitAcks(turn),
+    );
+  }
+
+  #commitOrConfirm(turn: Turn, commit: Change | undefined): void {
+    if (commit !== undefined) this.#commit(turn, commit);
+    else if (turn.heldBy > 0)
+      turn.confirmed({ type: "ok", copies: turn.heldBy, synced: false, degraded: false });
+    else this.#confirm(turn);
   }
 
   /** Waits until enough copies hold the state that a turn without a commit has read. */
@@ -431,7 +480,7 @@ export class TurnRunner {
 
   #commit(turn: Turn, change: Change): void {
     const acks = this.#commitAcks(turn);
-    if (Array.isArray(change)) this.#transactions.commit(turn, change, acks);
+    if (Array.isArray(change)) this.transactions.commit(turn, change, acks);
     else this.#services.store.commit(turn.request.address, change, acks, turn);
   }
 
@@ -453,7 +502,7 @@ export class TurnRunner {
           fromDedupe,
           seen: seenBy(turn, this.#services),
         });
-      if (turn.hasAfterCommit && error === undefined) this.#runAfterCommit(turn);
+      if (turn.hasAfterCommit && error === undefined) this.#afterCommit(turn);
     } else if (hasCommit || (error === undefined && !turn.operation.isQuery)) {
       this.#end(turn, indeterminate(turn, unconfirmed));
     } else {
@@ -483,6 +532,11 @@ export class TurnRunner {
 
   #end(turn: Turn, outcome: TurnOutcome): void {
     if (turn.phase === "confirming") this.#ends.settle(turn, outcome);
+  }
+
+  #afterCommit(turn: Turn): void {
+    if (turn.part?.isRoot === false) turn.part.afterCommit(() => this.#runAfterCommit(turn));
+    else this.#runAfterCommit(turn);
   }
 
   #runAfterCommit(turn: Turn): void {
@@ -610,12 +664,14 @@ const nothingSeen: readonly SeenPosition[] = Object.freeze([]);
 
 /**
  * Whether a turn that commits nothing must prove, before answering, that this node was still the
- * primary when the call arrived. Linearizable reads must. So must nested calls in a session: they
+ * primary when the call arrived. Linearizable reads and transactions must.
+ * So must nested calls in a session: they
  * do not know what the session has seen, and could otherwise return older state.
  */
 function mustBeFresh({ request, operation }: Turn): boolean {
   const { readFrom, inSession, chain } = request.metadata;
   if (readFrom === "linearizable" && (operation.isQuery || operation.isInternal)) return true;
+  if (operation.isTransaction === true && !operation.isQuery) return true;
   return inSession && chain.length > 0;
 }
 

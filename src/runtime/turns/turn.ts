@@ -23,6 +23,7 @@ import type { Ask, Confirmed, CopyStanding, Confirmation } from "./ports.ts";
 import type { RegisteredOperation } from "../registry/registry.ts";
 import type { SubmittedTurn, TurnRequest } from "./turn-request.ts";
 import type { RecordedSpan } from "./turn-span.ts";
+import type { TransactionPart } from "./transaction-part.ts";
 
 export type TurnPhase = "waiting" | "running" | "confirming" | "settled";
 
@@ -189,7 +190,41 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
 
   /** Whether the call is deduplicated, so that retries cannot take effect twice. */
   get isProtected(): boolean {
-    return this.request.metadata.caller !== "" && !this.operation.isQuery && !this.isStateless;
+    const { isQuery, isTransaction } = this.operation;
+    if (this.request.metadata.caller === "" || isQuery || this.isCalledPart) return false;
+    return !this.isStateless || isTransaction === true;
+  }
+
+  /** Whether the turn waits for others in the queue `queueName`, and makes them wait while it runs. */
+  get isExclusive(): boolean {
+    return !this.operation.isQuery && (this.isStateless ? this.isProtected : !this.isCalledPart);
+  }
+
+  /** A transaction without state excludes only repetitions of its own call, so that is its queue. */
+  get queueName(): string {
+    return this.isStateless && this.isProtected ? `${this.name}\n${this.callId}` : this.name;
+  }
+
+  /** The turn's part in a `transaction`, if it has one. */
+  get part(): TransactionPart | undefined {
+    return this.#extras?.part;
+  }
+
+  set part(part: TransactionPart | undefined) {
+    this.#open().part = part;
+  }
+
+  get isCalledPart(): boolean {
+    return this.#extras?.part?.isRoot === false;
+  }
+
+  /** The turn that has taken over this one's call, after a conflict has ended its transaction. */
+  get successor(): Turn | undefined {
+    return this.#extras?.successor;
+  }
+
+  set successor(next: Turn | undefined) {
+    this.#open().successor = next;
   }
 
   get signal(): AbortSignal {
@@ -287,6 +322,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
 
   cancel(): void {
     if (this.phase !== "settled") this.#watcher.cancelled(this);
+    else this.successor?.cancel();
   }
 
   expire(): void {
@@ -400,6 +436,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
 
   /** Whether the turn has not committed, and every handler that it has called is in that state too. */
   async hasNoEffect(): Promise<boolean> {
+    if (this.successor !== undefined) return this.successor.hasNoEffect();
     if (this.phase !== "waiting" && this.phase !== "running") return false;
     const { asks = [], changingAskCount = 0 } = this.#extras ?? {};
     const changing = asks.filter(({ call }) => call?.isQuery === false);
@@ -569,6 +606,8 @@ class TurnExtras {
   missedRead: LatticeError | undefined = undefined;
   hasDegradedRead = false;
   joined: Turn[] | undefined = undefined;
+  part: TransactionPart | undefined = undefined;
+  successor: Turn | undefined = undefined;
   relayed: Relayed | undefined = undefined;
   seen: readonly SeenPosition[] | undefined = undefined;
   trace: Trace | undefined = undefined;

@@ -31,8 +31,8 @@ import { Backlog, heapBytesOf, type OwnShare } from "./backlog.ts";
 import { EntityQueue } from "./entity-queue.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import { FetchWaits } from "./fetch-waits.ts";
-import type { Confirmation, TurnOutcome } from "./ports.ts";
-import type { RegisteredOperation } from "../registry/registry.ts";
+import type { Confirmation, Store, TurnOutcome } from "./ports.ts";
+import { needsKey, type RegisteredOperation } from "../registry/registry.ts";
 import { isInternalName } from "../registry/internal-name.ts";
 import { internalOperation } from "../registry/internal-operation.ts";
 import { Latencies } from "../metering/latencies.ts";
@@ -57,13 +57,15 @@ import {
 import { RecordedSpan, spanBelow } from "./turn-span.ts";
 import { TurnRunner, type TurnEnds } from "./turn-runner.ts";
 import type { TurnServices } from "./turn-services.ts";
+import { KeyLocks } from "./key-locks.ts";
+import type { TransactionPart } from "./transaction-part.ts";
 
 /** How long a node with a full backlog works without yielding before it refuses clients' calls. */
 const fullSliceMsMax = 250;
 
 export class Turns implements TurnWatcher, TurnEnds {
   readonly meter: TurnMeter;
-  readonly transactions: Transactions;
+  readonly locks: KeyLocks;
   readonly latencies = new Latencies();
   /** Whether calls are refused as on a stopped node, unless they are part of work that has begun. */
   refusesCalls = false;
@@ -74,6 +76,8 @@ export class Turns implements TurnWatcher, TurnEnds {
   readonly #wheel: DeadlineWheel;
   readonly #runner: TurnRunner;
   readonly #statelessRunner: TurnRunner;
+  /** Runs the turns that are called within transactions. It is made on first use. */
+  #partRunner: TurnRunner | undefined = undefined;
   /** The queues of the entities that an asynchronous turn has locked. Other entities have none. */
   readonly #queues = new TransientMap<EntityName, EntityQueue>();
   /**
@@ -112,17 +116,48 @@ export class Turns implements TurnWatcher, TurnEnds {
       held: (turn) => this.#watchWaiting(turn, this.#now()),
       released: (turns) => {
         for (const turn of turns) this.#backlog.add(turn);
-        if (!this.#isBusy && !this.#isStopped) this.#takeUp();
+        this.#takeUpIfFree();
       },
     });
-    this.transactions = new Transactions(services, hooks, {
-      turnOf: (request, operation) => this.#turnOf(request, operation),
-      holderOf: (name) => this.#queues.get(name)?.running,
+    this.locks = new KeyLocks({
+      all: this.#queues,
+      ageOf: (turn) =>
+        turn.ageTime > 0
+          ? turn
+          : { ageTime: services.store.timeAt(turn.request.arrivedAt), ageId: "" },
+      refuse: (turn) => this.abort(turn, this.#letGo(turn)),
+      release: (queue, functionName) => {
+        this.#release(queue, functionName);
+        this.#takeUpIfFree();
+      },
     });
-    this.#runner = new TurnRunner(services, hooks, this, this.transactions);
-    const store = new StatelessStore(services.store);
-    this.#statelessRunner = new TurnRunner({ ...services, store }, hooks, this, this.transactions);
+    this.#runner = this.#runnerOn(services.store);
+    this.#statelessRunner = this.#runnerOn(new StatelessStore(services.store));
     this.meter = new TurnMeter(services, hooks);
+  }
+
+  #runnerOn(store: Store): TurnRunner {
+    const services = store === this.#services.store ? this.#services : { ...this.#services, store };
+    const transactions = new Transactions(services, this.#hooks, {
+      turnOf: (request, operation) => this.#turnOf(request, operation),
+      queueOf: (name) => this.#queues.get(name),
+      aborted: () => void (this.#abortedCount += 1),
+    });
+    return new TurnRunner(services, this.#hooks, this, transactions);
+  }
+
+  #runnerOf(turn: Turn): TurnRunner {
+    const { isCalledPart } = turn;
+    if (turn.isStateless && (isCalledPart || !needsKey(turn.operation)))
+      return this.#statelessRunner;
+    return isCalledPart
+      ? (this.#partRunner ??= this.#runnerOn(this.#hooks.transactor!.store))
+      : this.#runner;
+  }
+
+  /** Adds an entity to a running turn's commit, for `ctx.transact`. See `Transactions.join`. */
+  join(turn: Turn, address: EntityAddress): Turn {
+    return this.#runnerOf(turn).transactions.join(turn, address);
   }
 
   readonly spanBelow = (parent: string): Trace => spanBelow(parent, this.#services);
@@ -163,34 +198,42 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   /** The number of nested calls and transactions that were aborted to prevent a deadlock. */
   get abortedCount(): number {
-    return this.#abortedCount + this.transactions.abortedCount;
+    return this.#abortedCount;
   }
 
   /** The number of turns that are queued for the entity `name` or running asynchronously on it. */
   queuedCount(name: EntityName): number {
     const queue = this.#queues.get(name);
-    return queue === undefined ? 0 : queue.waitingCount + (queue.running === undefined ? 0 : 1);
+    return queue === undefined ? 0 : queue.waitingCount + (queue.isHeld ? 1 : 0);
   }
 
   /** Whether a handler that began before a deploy may still change a key of this partition. */
   hasReplacedHandler(functionName: string, partition: PartitionId): boolean {
-    return this.#open.values().some((turn) => {
-      const { address } = turn.request;
-      const isThere = address.partition === partition && address.functionName === functionName;
-      return (
-        isThere && turn.phase !== "waiting" && !turn.operation.isQuery && runsReplacedCode(turn)
+    const isThere = (address: EntityAddress): boolean =>
+      address.partition === partition && address.functionName === functionName;
+    const locks = this.#queues.values().flatMap((queue) => queue.locks?.held ?? []);
+    if (locks.some((lock) => isThere(lock.address) && lock.hasReplacedCode)) return true;
+    return this.#open
+      .values()
+      .some(
+        (turn) =>
+          isThere(turn.request.address) &&
+          turn.phase !== "waiting" &&
+          !turn.operation.isQuery &&
+          runsReplacedCode(turn),
       );
-    });
   }
 
   /**
    * Submits a call to be run. Passes its outcome to `request.settle` exactly once, possibly before
    * this returns.
+   * @param partOf makes the turn a part of a transaction
    */
-  submit(request: TurnRequest): SubmittedTurn {
+  submit(request: TurnRequest, partOf?: (turn: Turn) => TransactionPart): SubmittedTurn {
     const operation = this.#operationOf(request);
     if (operation instanceof LatticeError) return refuse(request, operation);
     const turn = this.#turnOf(request, operation);
+    if (partOf !== undefined) turn.part = partOf(turn);
     const refusal = this.#admission(turn);
     if (refusal !== undefined) {
       turn.phase = "settled";
@@ -264,7 +307,7 @@ export class Turns implements TurnWatcher, TurnEnds {
    */
   runInShare(share: OwnShare, work: () => void): void {
     this.#backlog.addOwn(share, work);
-    if (!this.#isBusy && !this.#isStopped) this.#takeUp();
+    this.#takeUpIfFree();
   }
 
   /**
@@ -301,7 +344,47 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   confirmed(turn: Turn, confirmation: Confirmation): void {
-    this.#runner.confirmed(turn, confirmation);
+    const { part } = turn;
+    if (part?.isRoot === true)
+      part.confirmed(confirmation, this.#runner.confirmed.bind(this.#runner, turn));
+    else this.#runner.confirmed(turn, confirmation);
+  }
+
+  /** Ends a turn with an error, unless it has committed or ended already. */
+  abort(turn: Turn, error: LatticeError): void {
+    if (turn.phase === "waiting" || turn.phase === "running") this.#cutOff(turn, error);
+  }
+
+  /** Aborts the root of a transaction, and gives its call to a new turn, which keeps its place. */
+  restart(turn: Turn, partOf: (next: Turn) => TransactionPart): void {
+    const next = new Turn(turn.request, turn.operation, turn, this);
+    next.part = partOf(next);
+    turn.successor = next;
+    this.#enlist(next);
+    const keepsPlace = turn.isExclusive && !turn.isNested;
+    if (keepsPlace) this.requeue(next);
+    this.#cutOff(turn, this.#letGo(turn));
+    if (!keepsPlace) this.#postpone(next, this.#now());
+  }
+
+  /** Puts a turn that was about to run back at the front of its queue, which must be held. */
+  requeue(turn: Turn): void {
+    this.park(turn);
+    this.#queues.get(turn.queueName)!.pushFirst(turn);
+  }
+
+  /** Makes a turn that was about to run wait, until the returned function is called. */
+  park(turn: Turn): () => void {
+    const now = this.#now();
+    this.meter.pause(turn, now);
+    turn.phase = "waiting";
+    this.#watch(turn, now);
+    return () => {
+      this.#backlog.addRest(turn, () => {
+        if (turn.phase === "waiting") this.#begin(turn, undefined, this.#now());
+      });
+      this.#takeUpIfFree();
+    };
   }
 
   cancelled(turn: Turn): void {
@@ -331,7 +414,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   beganAsking(turn: Turn): void {
-    const queue = this.#queues.get(turn.name);
+    const queue = this.#queues.get(turn.queueName);
     if (queue?.running !== turn) return;
     for (const waiting of queue.takeYounger(turn)) {
       this.#cutOff(waiting, this.#letGo(waiting));
@@ -360,7 +443,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     const now = this.#now();
     this.meter.pause(turn, now);
     const { address } = turn.request;
-    const queue = this.#queues.get(turn.name) ?? new EntityQueue(turn.name);
+    const queue = this.#queues.get(turn.queueName) ?? new EntityQueue(turn.name);
     this.#queues.set(turn.name, queue);
     turn.waitForPrelude();
     queue.pushFirst(turn);
@@ -373,7 +456,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     const first = this.#turnOf(request, turn.operation.function.operations.get(call.operation)!);
     this.#enlist(first);
     this.#begin(first, queue, now);
-    this.#release(queue, turn);
+    this.#release(queue, turn.request.address.functionName);
   }
 
   /** Looks up the code of a call, and returns the error for its caller if there is none. */
@@ -489,6 +572,10 @@ export class Turns implements TurnWatcher, TurnEnds {
     return this.#backlog.heapBytes + moreBytes > bytesMax;
   }
 
+  #takeUpIfFree(): void {
+    if (!this.#isBusy && !this.#isStopped) this.#takeUp();
+  }
+
   /** Works on the backlog until it is empty, the slice is spent or turns are paused. */
   #takeUp(): void {
     this.#isBusy = true;
@@ -544,15 +631,15 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   #shed(turn: Turn, now: number): LatticeError {
     this.#shedding.noteShed(turn, now);
-    const holder = this.#queues.get(turn.name)?.running;
+    const holder = this.#queues.get(turn.queueName)?.running;
     return failures.shed(turn, now, mayHaveRun(turn, holder, this.#services.store));
   }
 
   /** Runs a turn, or queues it if its entity is busy. */
   #place(turn: Turn, now: number): void {
-    const mayWait = this.#queues.size > 0 && !turn.operation.isQuery && !turn.isStateless;
-    const queue = mayWait ? this.#queues.get(turn.name) : undefined;
-    if (queue === undefined) {
+    const mayWait = this.#queues.size > 0 && turn.isExclusive;
+    const queue = mayWait ? this.#queues.get(turn.queueName) : undefined;
+    if (queue === undefined || (turn.operation.passesIntents === true && queue.hasIntent)) {
       this.#beginUnlessMoving(turn, undefined, now);
       if (turn.operation.isQuery && turn.request.series) this.#runSeries(turn, turn.request.series);
       return;
@@ -564,6 +651,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     }
     queue.push(turn);
     this.#watch(turn, this.#now());
+    if (turn.isNested) this.locks.review(queue);
   }
 
   /** Runs the queries that follow `first` in one pass. Only those that cannot run now are scheduled. */
@@ -607,7 +695,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     const deadlineAt = isUnattended(request) ? Infinity : turn.deadlineAt;
     const { partition } = request.address;
     const retryAfterMs = this.#services.moves?.retryAfterMs(partition, operation, deadlineAt) ?? 0;
-    if (retryAfterMs === 0 || turn.isNested) {
+    if (retryAfterMs === 0 || turn.isNested || turn.isCalledPart) {
       this.#begin(turn, queue, now);
       return;
     }
@@ -623,14 +711,15 @@ export class Turns implements TurnWatcher, TurnEnds {
       turn.deadlineAt = Math.min(request.deadlineAt, now + operation.function.settings.deadlineMs);
     }
     this.meter.begin(turn, now);
-    const runner = turn.isStateless ? this.#statelessRunner : this.#runner;
+    const runner = this.#runnerOf(turn);
     const promise = runner.begin(turn, now);
     if (promise === undefined) return;
     const pausedAt = this.#now();
     this.meter.pause(turn, pausedAt);
     this.#leaveTimeFor(turn, pausedAt);
-    if (!turn.isStateless) this.#services.moves?.began(request.address.partition, turn, operation);
-    if (!operation.isQuery && !turn.isStateless) this.#holdEntity(turn, queue);
+    if (runner !== this.#statelessRunner)
+      this.#services.moves?.began(request.address.partition, turn, operation);
+    if (turn.isExclusive) this.#holdEntity(turn, queue);
     this.#watch(turn, pausedAt);
     promise.then(
       (result) => {
@@ -660,10 +749,11 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   #holdEntity(turn: Turn, existing: EntityQueue | undefined): void {
-    const queue = existing ?? new EntityQueue(turn.name);
+    const queue = existing ?? new EntityQueue(turn.queueName);
     queue.running = turn;
-    if (existing === undefined) this.#queues.set(turn.name, queue);
+    if (existing === undefined) this.#queues.set(queue.name, queue);
     if (turn.isAsking) this.beganAsking(turn);
+    this.locks.review(queue);
   }
 
   #noteOpen(turn: Turn): void {
@@ -712,16 +802,17 @@ export class Turns implements TurnWatcher, TurnEnds {
   /** Releases the entity and its partition, if `turn` holds them. */
   #free(turn: Turn): void {
     this.#services.moves?.ended(turn.request.address.partition, turn);
-    const queue = this.#queues.get(turn.name);
+    const queue = this.#queues.get(turn.queueName);
     if (queue?.running !== turn) return;
     queue.running = undefined;
-    this.#release(queue, turn);
+    this.#release(queue, turn.request.address.functionName);
   }
 
-  /** Lets the next turn of an entity follow `last`, unless a turn holds the entity. */
-  #release(queue: EntityQueue, last: Turn): void {
-    if (queue.running !== undefined) return;
-    if (queue.waitingCount > 0) this.#backlog.addReleased(queue, last.request.address.functionName);
+  /** Lets the next turn or transaction have an entity, unless one holds it. */
+  #release(queue: EntityQueue, functionName: string): void {
+    this.locks.review(queue);
+    if (queue.isHeld) return;
+    if (queue.waitingCount > 0) this.#backlog.addReleased(queue, functionName);
     else this.#forget(queue);
   }
 
@@ -730,7 +821,8 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   #runQueue(queue: EntityQueue, now: number): void {
-    if (queue.running !== undefined) return;
+    this.locks.review(queue);
+    if (queue.isHeld) return;
     const turn = queue.shift();
     if (turn === undefined) {
       this.#forget(queue);
@@ -738,17 +830,17 @@ export class Turns implements TurnWatcher, TurnEnds {
     }
     if (now < this.#shedding.lastStartAt(turn)) this.#beginUnlessMoving(turn, queue, now);
     else this.settle(turn, failed(this.#overdue(turn, now)));
-    this.#release(queue, turn);
+    this.#release(queue, turn.request.address.functionName);
   }
 
   /** Aborts a waiting or running turn. The handler may keep running, but its context is revoked. */
   #cutOff(turn: Turn, error: LatticeError): void {
-    this.#queues.get(turn.name)?.drop(turn);
+    this.#queues.get(turn.queueName)?.drop(turn);
     this.#backlog.remove(turn);
     turn.revoke(error);
     this.settle(turn, failed(error));
     this.#free(turn);
-    if (!this.#isBusy && !this.#isStopped) this.#takeUp();
+    this.#takeUpIfFree();
   }
 
   #now(): number {
@@ -779,6 +871,8 @@ export class Turns implements TurnWatcher, TurnEnds {
     if (turn.openId > 0) this.#open.delete(turn.openId);
     this.#wheel.cancel(turn);
     turn.span?.end(outcome);
+    if (turn.part?.isRoot === true) turn.part.ended();
+    if (turn.successor !== undefined) return;
     this.#hooks.onSettled.run(turn, outcome);
     if (this.holdsAnswer?.(turn, outcome) !== true) turn.request.settle(named(turn, outcome));
   }
@@ -801,8 +895,10 @@ function deadlineOf(request: TurnRequest, deadlineMs: number): number {
   return Math.min(deadlineAt, arrivedAt + deadlineMs);
 }
 
-/** Whether a failure is the node's own affair: it runs the watched query again, or no longer needs it. */
+/** Whether a failure is the node's own affair: it runs a watched query or a transaction again, or no longer needs it. */
 function isSetback(turn: Turn, error: LatticeError): boolean {
+  if (turn.successor !== undefined || (turn.isCalledPart && error.code === "cancelled"))
+    return true;
   if (!isWatched(turn.request) || !isCutShort(error)) return false;
   return !turn.wasStuck || error.code !== "deadline_exceeded";
 }
@@ -815,6 +911,7 @@ function runsReplacedCode({ operation }: Turn): boolean {
 function isAdmittedAlike(one: RegisteredOperation, other: RegisteredOperation): boolean {
   return (
     one.isQuery === other.isQuery &&
+    one.isTransaction === other.isTransaction &&
     one.isForClients === other.isForClients &&
     one.permission === other.permission &&
     one.function.isStateless === other.function.isStateless

@@ -38,6 +38,8 @@ export const followedField = "mr/";
 export const claimsField = "s/";
 /** The key of the field that holds an entity's event feed, which is stored apart from its state. */
 export const feedField = "mv/";
+/** The key of the field that holds an entity's ledger, which is also stored apart. */
+export const ledgerField = "mx/";
 /**
  * The key of the hidden field that identifies an entity's current Yjs document. A commit that
  * writes this field starts a new document, and serves as that document's identity.

@@ -26,13 +26,15 @@ import type { Losses, SendFailure } from "../envelope/parked-sends.ts";
 import { collectFields, type WholeEnvelope } from "../whole-state.ts";
 import type { Scope } from "./scope.ts";
 import { requestOf, type SendId, type SendRequest } from "../envelope/send.ts";
+import type { Value } from "../../model/value.ts";
+import { ledgerChange } from "../envelope/ledger.ts";
 
 export class EnvelopeDraft {
   readonly emitted: StoredEvent[] = [];
   feed: Feed | undefined = undefined;
   readonly #scope: Scope;
   readonly #operations: Operation[] = [];
-  #adoptedFeed: WholeEnvelope["feed"] | undefined = undefined;
+  #adopted: WholeEnvelope["apart"] | undefined = undefined;
   #sends = 0;
   #sendBytes = 0;
   #emittedBytes = 0;
@@ -110,6 +112,10 @@ export class EnvelopeDraft {
     this.#add({ type: "park", writer, number, failedAt, code, message });
   }
 
+  writeLedger(id: string, value: Value | undefined): void {
+    this.#add(ledgerChange(this.#scope.entity, this.#scope.writer, id, value));
+  }
+
   noteLosses(losses: Losses): void {
     this.#add({ type: "losses", ...losses });
   }
@@ -140,18 +146,18 @@ export class EnvelopeDraft {
    * Imports the deduplication records, outgoing calls and event feed that the entity had in another
    * cluster.
    */
-  adopt({ records, entries: pending, failed, parked, feed }: WholeEnvelope): void {
+  adopt({ records, entries: pending, failed, parked, apart }: WholeEnvelope): void {
     const entries = [...pending, ...parked.sends];
     for (const call of records) this.#add({ type: "record", call });
     if (entries.length + failed.length > 0) this.#add({ type: "outbox", entries, failed });
     for (const send of parked.sends) this.park(send, send);
     if (parked.lostCount > 0) this.noteLosses(parked.losses);
-    this.#adoptedFeed = feed;
+    this.#adopted = apart;
   }
 
   collect(operations: OperationList): void {
-    // Only counters need the sequence number, and a feed has none.
-    if (this.#adoptedFeed !== undefined) collectFields(this.#adoptedFeed, operations, 0);
+    // Only counters need the sequence number, and these fields have none.
+    if (this.#adopted !== undefined) collectFields(this.#adopted, operations, 0);
     for (const operation of this.#operations) operations.push(operation);
     this.feed?.collect(operations, this.#scope.writer);
   }

@@ -23,7 +23,14 @@ import { decoding, malformed } from "./damage.ts";
 import type { StateNode } from "../crdt/dict-node.ts";
 import { readEnvelope, writeEnvelope } from "./envelope-bytes.ts";
 import type { StoredParts } from "../entity-parts.ts";
-import { feedField, isHiddenField, isTableField, leafOf, pathLengthOf } from "../crdt/field-tag.ts";
+import {
+  feedField,
+  ledgerField,
+  isHiddenField,
+  isTableField,
+  leafOf,
+  pathLengthOf,
+} from "../crdt/field-tag.ts";
 import {
   readNode,
   readNodeLazily,
@@ -74,6 +81,7 @@ export function writeChunks(parts: StoredParts, hashAt?: number, encoded?: Encod
   writePast(writer, parts.context.past ?? noPast);
   const fields = parts.contents.entries(canonical);
   if (parts.feedIfAny !== undefined) fields.push(...parts.feedIfAny.entries(canonical));
+  if (parts.ledgerIfAny !== undefined) fields.push(...parts.ledgerIfAny.entries(canonical));
   writeFields(writing, fields);
   writeEnvelope(writer, parts, hashAt);
   if (canonical) return writer.peek();
@@ -138,7 +146,9 @@ export function readImage(name: string, image: Chunked, options: ImageOptions = 
       rows,
       checksRows: image instanceof Uint8Array && options.stateBytes === undefined,
     };
-    const { fields, feedIfAny } = readFields(reading, options);
+    const fields = readFields(reading, options);
+    const feedIfAny = takeApart(fields, feedField);
+    const ledgerIfAny = takeApart(fields, ledgerField);
     const { dedupeIfAny, outboxIfAny, documentsIfAny, postponed } = readEnvelope(reader, name);
     reader.finish();
     if (rows.remaining > 0) malformed("has bytes left over");
@@ -154,6 +164,7 @@ export function readImage(name: string, image: Chunked, options: ImageOptions = 
       context,
       contents,
       feedIfAny,
+      ledgerIfAny,
       dedupeIfAny,
       outboxIfAny,
       documentsIfAny,
@@ -219,19 +230,19 @@ function readPast(reader: ByteReader): PastWriters | undefined {
   return { left, digest: reader.varint(), stays };
 }
 
-function readFields(
-  reading: Reading,
-  options: ImageOptions,
-): { readonly fields: Fields; readonly feedIfAny: Contents | undefined } {
+function readFields(reading: Reading, options: ImageOptions): [string, StateNode][] {
   const fields: [string, StateNode][] = [];
   for (let left = reading.reader.count(scalars.lengthMax, 3); left > 0; left -= 1) {
     const field = scalars.readName(reading.reader);
     if (fields.some((other) => other[0] === field)) malformed("has a field twice");
     fields.push([field, readField(reading, field, options)]);
   }
-  const feedAt = fields.findIndex((entry) => entry[0] === feedField);
-  const feedIfAny = feedAt < 0 ? undefined : Contents.of(fields.splice(feedAt, 1));
-  return { fields, feedIfAny };
+  return fields;
+}
+
+function takeApart(fields: [string, StateNode][], field: string): Contents | undefined {
+  const at = fields.findIndex((entry) => entry[0] === field);
+  return at < 0 ? undefined : Contents.of(fields.splice(at, 1));
 }
 
 function readField(reading: Reading, field: string, options: ImageOptions): StateNode {

@@ -11,6 +11,7 @@ import {
   expiryField,
   failedTasksField,
   feedField,
+  ledgerField,
   reservedField,
   taskRecordsField,
   timersField,
@@ -51,6 +52,7 @@ export function packedDigestOf({
 }
 
 const tendedFields = [
+  ledgerField,
   timersField,
   expiryField,
   feedField,

@@ -2,7 +2,13 @@
 import { editorIdsEnd } from "../../model/documents.ts";
 import type { CommitLike } from "../commit-like.ts";
 import { StateCommit } from "../commit.ts";
-import { claimsField, documentField, expiryField, reservedField } from "../crdt/field-tag.ts";
+import {
+  claimsField,
+  documentField,
+  expiryField,
+  ledgerField,
+  reservedField,
+} from "../crdt/field-tag.ts";
 import type { CallName } from "../envelope/call-record.ts";
 import { isStamping } from "../envelope/code-version.ts";
 import type { Operation } from "../operation.ts";
@@ -18,14 +24,15 @@ export interface LoggedCommit {
   /** Whether the commit has no further effect if it was also made on the other side of a split. */
   readonly isIdempotent: boolean;
   /**
-   * Whether a rebase can keep or drop the commit. It cannot if the commit replaces a document, or
+   * Whether a rebase can keep or drop the commit. It cannot if the commit replaces a document, takes
+   * a step of a transaction, or
    * claims a unique value, which another key may have taken once the commit was left out.
    */
   readonly isRebasable: boolean;
 }
 
 /** The fields whose changes only a majority can decide. */
-const majorityFields = [documentField, reservedField, claimsField];
+const majorityFields = [documentField, reservedField, claimsField, ledgerField];
 
 export function describe(commit: CommitLike): LoggedCommit {
   const { operations } = StateCommit.decode(commit);

@@ -6,12 +6,8 @@
 import type { WriterId } from "../../model/ids.ts";
 import type { CommitLike } from "../commit-like.ts";
 import { StateCommit } from "../commit.ts";
-import { seenInCell } from "../crdt/cell-entry.ts";
-import { openRun } from "../crdt/counter-run.ts";
-import { asCell, asCounter } from "../crdt/dict-node.ts";
 import { feedField } from "../crdt/field-tag.ts";
 import { OperationList } from "../drafts/operation-list.ts";
-import { removalAt } from "../drafts/removal-draft.ts";
 import type { Entity } from "../entity.ts";
 import {
   exactStamp,
@@ -22,8 +18,9 @@ import {
 } from "../envelope/code-version.ts";
 import { carriesEvent, Feed, type StoredEvent } from "../envelope/feed.ts";
 import { commitOf, migrationIn } from "../migrations.ts";
-import type { MigrationOperation, Operation, Path } from "../operation.ts";
+import type { MigrationOperation, Operation } from "../operation.ts";
 import { TextRebase } from "./text-rebase.ts";
+import { retarget } from "../retarget.ts";
 
 export interface RebaseStep {
   readonly commit: CommitLike;
@@ -49,8 +46,6 @@ export function rebase(
   const replay = new Replay(base, writer);
   return steps.map(({ commit, fate }) => replay.take(StateCommit.decode(commit), fate));
 }
-
-type Dot = Pick<CommitLike, "writer" | "sequence">;
 
 /** Replays the steps side by side as they were made, and as they are rewritten. */
 class Replay {
@@ -139,27 +134,6 @@ function isOfDocument({ type }: Operation): boolean {
 function needsPrimary(operation: Operation): boolean {
   if ("path" in operation) return operation.path[0] === feedField;
   return operation.type === "send" ? carriesEvent(operation) : operation.type === "retire";
-}
-
-/**
- * Makes operations refer to what `entity` holds, in place of what they had seen.
- * @param entity `undefined` if the commit starts a new generation, and so sees nothing
- */
-function retarget(operations: readonly Operation[], dot: Dot, entity?: Entity): Operation[] {
-  const { writer, sequence } = dot;
-  const removed = new Set<string>();
-  const isRemoved = (path: Path): boolean =>
-    path.some((_, index) => removed.has(JSON.stringify(path.slice(0, index + 1))));
-  return operations.flatMap((operation): Operation | readonly Operation[] => {
-    if (!("path" in operation)) return operation;
-    const { path } = operation;
-    const node = isRemoved(path) ? undefined : entity?.contents.at(path);
-    if (operation.type === "write") return { ...operation, seen: seenInCell(asCell(node), writer) };
-    if (operation.type === "add")
-      return { ...operation, first: openRun(asCounter(node), writer) || sequence };
-    removed.add(JSON.stringify(path));
-    return (entity && removalAt({ entity, writer }, path, node)) ?? [];
-  });
 }
 
 /** The operations that leave events for the next primary to number. */

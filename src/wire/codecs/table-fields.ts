@@ -61,6 +61,7 @@ const catalogueFields: FieldsOf<CatalogueEntry> = {
   acks: varint,
   deadlineMs: milliseconds,
   stateless: bool,
+  keyed: { absent: since(12, optional(list(operation, operationsMax)), undefined) },
 };
 
 export const tableFields: FieldsOf<Omit<TableMessage, "type">> = {

@@ -1,0 +1,58 @@
+/** `transaction(run)` makes a handler or query, with all that it calls, one atomic step. */
+import { LatticeError } from "../model/error.ts";
+import { isMarkedInternal } from "./internal.ts";
+
+/**
+ * A handler or query wrapped by `transaction`, with context `C`, arguments `A` and result `R`. `I`
+ * is the input type of its schema, or `never` if it has none.
+ */
+export interface Transactional<C, A extends readonly unknown[], R, I = never> {
+  (ctx: C, ...input: A): R;
+  readonly "~input"?: I;
+}
+
+/**
+ * Makes all that a handler does, and all that it calls with `ctx.get`, take effect together or not
+ * at all, as if nothing else ran meanwhile. Around a query, it reads several keys at one moment.
+ *
+ * Every function with state that takes part needs `whenSplit: "refuse"`. After a conflict the
+ * handlers run again, so leave outside effects to `ctx.afterCommit` or a task. The full order of
+ * wrappers is `internal(transaction(handler(schema, run)))`.
+ * @throws LatticeError `invalid_argument` for anything but a function
+ * @example
+ * ```ts
+ * import { crdt, defineFunction, internal, transaction } from "latticework";
+ *
+ * const wallet = defineFunction({
+ *   whenSplit: "refuse",
+ *   state: { balance: crdt.counter() },
+ *   handlers: {
+ *     receive: internal((ctx, amount: number) => ctx.state.balance.add(amount)),
+ *     tip: transaction(async (ctx, to: string): Promise<void> => {
+ *       await ctx.get(wallet, to).receive(1);
+ *       if (ctx.state.balance.value < 1) ctx.fail("failed_precondition", "too little");
+ *       ctx.state.balance.add(-1);
+ *     }),
+ *   },
+ * });
+ * ```
+ */
+export function transaction<C, A extends readonly unknown[], R, I = never>(run: {
+  (ctx: C, ...input: A): R;
+  readonly "~input"?: I;
+}): Transactional<C, A, R, I> {
+  if (typeof run !== "function")
+    throw new LatticeError("invalid_argument", "transaction: takes a handler or query");
+  if (isMarkedInternal(run)) {
+    const message = "transaction: write internal(transaction(run)), which clients' types leave out";
+    throw new LatticeError("invalid_argument", message);
+  }
+  const marked = (ctx: C, ...input: A): R => run(ctx, ...input);
+  return Object.assign(marked, run, { "~transaction": true, "~wrapped": run });
+}
+
+/** Whether one of an operation's wrappers is `transaction`, of this copy of the package or another. */
+export function isTransaction(operation: object): boolean {
+  if ("~transaction" in operation) return true;
+  return "~wrapped" in operation && isTransaction(operation["~wrapped"] as object);
+}

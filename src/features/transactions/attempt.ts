@@ -1,0 +1,264 @@
+/**
+ * One run of a transaction, on the node that coordinates it.
+ *
+ *     calling ─▶ preparing ─▶ decided
+ *        └───────────┴──▶ aborted      after a conflict, a new attempt takes over the call
+ */
+import { majority, stricterAcks, type Acks } from "../../model/acks.ts";
+import { noop } from "../../model/empty.ts";
+import type { LatticeError } from "../../model/error.ts";
+import type { EntityName } from "../../model/ids.ts";
+import type { TransientMap } from "../../platform/transient-map.ts";
+import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
+import type { Confirmation } from "../../runtime/turns/ports.ts";
+import type { RootPart } from "../../runtime/turns/transaction-part.ts";
+import { mustNotWait } from "../../runtime/turns/turn-failures.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import type { StateCommit } from "../../state/commit.ts";
+import type { Draft } from "../../state/draft.ts";
+import type { Branch } from "./branch.ts";
+import { excess, locksLost } from "./failures.ts";
+import { betweenTurns, openLed, safeAcks } from "./led-keys.ts";
+import type { LockedKey } from "./locked-key.ts";
+import {
+  abortRequest,
+  attemptIdOf,
+  prepareRequest,
+  type BranchName,
+  type Conflict,
+  type Preparation,
+  type Prepared,
+  type Ticket,
+} from "./messages.ts";
+import { commitAtOnce, fitsOneCommit } from "./one-commit.ts";
+import type { Services } from "./services.ts";
+import { TurnCalls, type CallingPart } from "./turn-calls.ts";
+
+export interface Coordination extends Services {
+  /** The attempts that may still commit, by id. */
+  readonly running: TransientMap<string, Attempt>;
+  /** For each root that is preparing, the functions that resume the queries which wait for it. */
+  readonly sealed: TransientMap<EntityName, (() => void)[]>;
+}
+
+const abortTimeoutMs = 1_000;
+
+export class Attempt implements RootPart, CallingPart {
+  readonly isRoot = true;
+  readonly path = "";
+  readonly ticket: Ticket;
+  readonly calls: TurnCalls;
+  readonly #host: Coordination;
+  readonly #turn: Turn;
+  #phase: "calling" | "preparing" | "decided" | "aborted" = "calling";
+  #isSealed = false;
+  #isGivingWay = false;
+  /** The keys whose handlers the root has called, in this attempt and in the earlier ones. */
+  #changed: EntityName[] = [];
+  #changedEarlier: ReadonlySet<EntityName> | undefined = undefined;
+  /** The keys that have stored an intent. */
+  #written: readonly EntityName[] = [];
+  /** The only branch and its keys, if they commit together with the root. */
+  #together: { readonly branch: Branch; readonly keys: readonly LockedKey[] } | undefined =
+    undefined;
+
+  constructor(host: Coordination, turn: Turn, ticket: Ticket) {
+    this.#host = host;
+    this.#turn = turn;
+    this.ticket = ticket;
+    this.calls = new TurnCalls(host, turn, this);
+    turn.ageTime = ticket.ageTime;
+    turn.ageId = ticket.ageId;
+    host.running.set(ticket.id, this);
+  }
+
+  get rank(): Ticket {
+    return this.ticket;
+  }
+
+  get attemptId(): string {
+    return this.ticket.id;
+  }
+
+  /** Locks the key of a query, which has no turn in its queue. Returns false if the query must wait. */
+  lockRoot(): boolean {
+    if (!this.calls.isEmpty) return true;
+    const branch = this.#host.branches.of(this.ticket);
+    this.calls.note(branch.name);
+    const key = branch.keyAt(this.#turn.request.address);
+    let resume = noop;
+    key.enter({ path: this.path, isCalling: false }, "shared", () => resume());
+    if (key.mode === "shared") return true;
+    resume = this.#host.runtime.turns.park(this.#turn);
+    const { turns } = this.#host.runtime;
+    branch.calls.add({ abort: () => key.mode === "none" && turns.abort(this.#turn, locksLost()) });
+    return false;
+  }
+
+  run(code: () => unknown): unknown {
+    return this.calls.run(code);
+  }
+
+  beforeCall({ name }: EntityAddress, isQuery: boolean): boolean {
+    if (!isQuery) this.#changed.push(name);
+    return this.#changedEarlier?.has(name) === true;
+  }
+
+  /** Returns whether the attempt goes on all the same. */
+  giveWay(conflict: Conflict): boolean {
+    if (this.#isGivingWay) return false;
+    if (conflict === "poll" || this.#phase !== "calling") return true;
+    this.#isGivingWay = true;
+    const { runtime } = this.#host;
+    const turn = this.#turn;
+    betweenTurns(runtime, () => {
+      if (turn.phase !== "running" && turn.phase !== "waiting") return;
+      if (conflict === "die") runtime.turns.abort(turn, mustNotWait(turn));
+      else runtime.turns.restart(turn, (next) => this.#successor(next, conflict === "entangled"));
+    });
+    return false;
+  }
+
+  #successor(turn: Turn, isEntangled: boolean): Attempt {
+    const run = this.ticket.run + 1;
+    const id = attemptIdOf(this.ticket.transaction, run);
+    const isSerial = this.ticket.isSerial || isEntangled;
+    const next = new Attempt(this.#host, turn, { ...this.ticket, id, run, isSerial });
+    next.#changedEarlier = new Set([...(this.#changedEarlier ?? []), ...this.#changed]);
+    return next;
+  }
+
+  conclude(isSuccess: boolean): Promise<void> | undefined {
+    // The turn is about to be aborted, and must not fail on its own first.
+    if (this.#isGivingWay) return new Promise((resolve) => this.#turn.onRevoke(() => resolve()));
+    this.#phase = "preparing";
+    if (this.calls.branches.length === 0 || this.calls.failure?.retryable === true)
+      return undefined;
+    const commits = isSuccess && !this.#turn.operation.isQuery;
+    if (commits && this.#findsOneCommit()) return undefined;
+    // A refusal rests on what was read, like a result.
+    return (commits ? this.#prepare() : this.#validate()).catch((error: unknown) => {
+      throw this.#turn.letPass(error as LatticeError);
+    });
+  }
+
+  #findsOneCommit(): boolean {
+    const { runtime, branches } = this.#host;
+    const [node, id] = this.calls.branches[0]!;
+    const isOnlyHere = this.calls.branches.length === 1 && node === runtime.self;
+    const branch = isOnlyHere ? branches.find(this.ticket.id, id) : undefined;
+    if (branch === undefined) return false;
+    const keys = [...branch.keys.values()];
+    if (fitsOneCommit(runtime, this.#turn, keys)) this.#together = { branch, keys };
+    return this.#together !== undefined;
+  }
+
+  /** Stores all intents, and only then validates the reads. A lone branch does both in one trip. */
+  async #prepare(): Promise<void> {
+    const { branches } = this.calls;
+    this.#isSealed = !this.#turn.isStateless;
+    if (this.#isSealed) this.#host.sealed.set(this.ticket.root, []);
+    const isLone = branches.length === 1;
+    const answers = await this.#askAll(branches, true, isLone ? "on disk" : "no");
+    this.#written = answers.flatMap(({ written }) => written);
+    const reading = branches.filter((_, at) => answers[at]!.keyCount > answers[at]!.written.length);
+    if (!isLone && reading.length > 0) await this.#askAll(reading, false, "on disk");
+  }
+
+  async #validate(): Promise<void> {
+    const isDurable = this.#turn.acks === "durable";
+    await this.#askAll(this.calls.branches, false, isDurable ? "on disk" : "in memory");
+    // No branch is left that would need to hear of the end.
+    this.calls.branches.length = 0;
+  }
+
+  async #askAll(
+    branches: readonly BranchName[],
+    stores: boolean,
+    validates: Preparation["validates"],
+  ): Promise<Prepared[]> {
+    const { requests, platform } = this.#host.runtime;
+    const { inSession } = this.#turn.request.metadata;
+    const timeoutMs = this.#turn.deadlineAt - platform.clock.now();
+    const answers = await Promise.all(
+      branches.map(([node, branch]) => {
+        const preparation = { attempt: this.ticket.id, branch, stores, validates, inSession };
+        return requests.ask(node, prepareRequest, preparation, { timeoutMs });
+      }),
+    );
+    let [keyCount, bytes] = [0, 0];
+    for (const answer of answers) {
+      this.#turn.noteSeen(answer.seen);
+      keyCount += answer.keyCount;
+      bytes += answer.bytes;
+    }
+    const error = excess(keyCount, bytes);
+    if (error !== undefined) throw error;
+    return answers;
+  }
+
+  decide(draft: Draft): Acks {
+    const { runtime } = this.#host;
+    if (this.calls.failure !== undefined) throw this.calls.failure;
+    if (this.#written.length > 0) {
+      draft.writeLedger(this.ticket.id, this.#written);
+      return safeAcks(runtime, this.#turn.request.address);
+    }
+    const acks = majority(runtime.settings.replicas);
+    if (this.#together === undefined) return acks;
+    const { branch, keys } = this.#together;
+    if (branch.isDropped || !fitsOneCommit(runtime, this.#turn, keys)) throw locksLost();
+    for (const key of keys) key.check(openLed(runtime, key.address));
+    return stricterAcks(acks, branch.acks);
+  }
+
+  commit(own: readonly StateCommit[], acks: Acks): boolean {
+    this.#close("decided");
+    if (this.#together === undefined) return false;
+    const { branch, keys } = this.#together;
+    const hasCommitted = commitAtOnce(this.#host.runtime, this.#turn, keys, { own, acks });
+    branch.drop();
+    return hasCommitted;
+  }
+
+  confirmed(confirmation: Confirmation, answer: (confirmation: Confirmation) => void): void {
+    if (confirmation.type !== "ok" || this.#phase !== "decided") return answer(confirmation);
+    const { decisions } = this.#host;
+    const { address } = this.#turn.request;
+    const isRetry = this.#turn.answer!.fromDedupe;
+    if (!isRetry && this.#written.length === 0) {
+      answer(confirmation);
+      for (const key of this.#together?.keys ?? []) key.runAfterCommit();
+      return;
+    }
+    const delivery = isRetry
+      ? decisions.deliverAll(address)
+      : decisions.deliver(address, this.ticket.id, this.#written);
+    delivery.then(
+      () => answer(confirmation),
+      () => answer({ type: "indeterminate" }),
+    );
+  }
+
+  ended(): void {
+    if (this.#phase === "decided") return;
+    this.#close("aborted");
+    const { requests, self } = this.#host.runtime;
+    const { branches, failure } = this.calls;
+    // A call that has failed may not have named its branches.
+    const nodes =
+      failure === undefined ? branches.map(([node]) => node) : [self, ...requests.peers];
+    for (const node of nodes)
+      requests.ask(node, abortRequest, this.ticket.id, { timeoutMs: abortTimeoutMs }).catch(noop);
+  }
+
+  #close(phase: "decided" | "aborted"): void {
+    const { running, sealed } = this.#host;
+    this.#phase = phase;
+    running.delete(this.ticket.id);
+    if (!this.#isSealed) return;
+    const queries = sealed.get(this.ticket.root)!;
+    sealed.delete(this.ticket.root);
+    for (const resume of queries) resume();
+  }
+}

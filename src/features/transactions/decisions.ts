@@ -1,0 +1,130 @@
+/** Brings the decisions of the roots that this node leads to their intents, and then removes them. */
+import type { EntityName } from "../../model/ids.ts";
+import { TransientMap } from "../../platform/transient-map.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
+import type { Draft } from "../../state/draft.ts";
+import { decisionsOf } from "../../state/envelope/ledger.ts";
+import type { Intents } from "./intents.ts";
+import { askKey, confirmedStep, safeAcks } from "./led-keys.ts";
+import { applyOperation } from "./messages.ts";
+
+/** How many keys of one decision are told at once. */
+const parallelMax = 1_024;
+
+class Delivery {
+  readonly root: EntityAddress;
+  readonly attempt: string;
+  /** The keys that have not confirmed the decision. */
+  readonly untold: Set<EntityName>;
+  readonly begunAt: number;
+  /** The try that is under way or has succeeded. */
+  sending: Promise<void> | undefined = undefined;
+  isBeingRemoved = false;
+
+  constructor(root: EntityAddress, attempt: string, keys: readonly EntityName[], now: number) {
+    this.root = root;
+    this.attempt = attempt;
+    this.untold = new Set(keys);
+    this.begunAt = now;
+  }
+}
+
+export class Decisions {
+  readonly #runtime: Runtime;
+  readonly #intents: Intents;
+  readonly #sweepSoon: () => void;
+  readonly #deliveries = new TransientMap<string, Delivery>();
+
+  constructor(runtime: Runtime, intents: Intents, sweepSoon: () => void) {
+    this.#runtime = runtime;
+    this.#intents = intents;
+    this.#sweepSoon = sweepSoon;
+  }
+
+  get count(): number {
+    return this.#deliveries.size;
+  }
+
+  /** Describes the decisions that have been under way since before a time of the monotonic clock. */
+  waitingSince(time: number): string[] {
+    return this.#deliveries
+      .values()
+      .filter(({ begunAt, untold }) => begunAt < time && untold.size > 0)
+      .map(({ root, untold: [first] }) => `${root.name} has committed, and waits for ${first!}`);
+  }
+
+  /** Whether a decision is being delivered, or has been. */
+  isSent(attempt: string): boolean {
+    return this.#deliveries.get(attempt)?.sending !== undefined;
+  }
+
+  /** Delivers a decision that is safely stored, and resolves once all its keys have applied it. */
+  deliver(root: EntityAddress, attempt: string, keys: readonly EntityName[]): Promise<void> {
+    let delivery = this.#deliveries.get(attempt);
+    if (delivery === undefined) {
+      delivery = new Delivery(root, attempt, keys, this.#runtime.platform.clock.now());
+      this.#deliveries.set(attempt, delivery);
+      this.#sweepSoon();
+    }
+    return (delivery.sending ??= this.#send(delivery));
+  }
+
+  /** Delivers all decisions that a root stores, whichever primary has made them. */
+  async deliverAll(root: EntityAddress): Promise<void> {
+    const runtime = this.#runtime;
+    let decisions!: ReturnType<typeof decisionsOf>;
+    await confirmedStep(runtime, root, ({ entity }, waiter) => {
+      decisions = decisionsOf(entity);
+      runtime.store.confirm(root, safeAcks(runtime, root), waiter);
+    });
+    await Promise.all([...decisions].map(([attempt, keys]) => this.deliver(root, attempt, keys)));
+  }
+
+  async #send(delivery: Delivery): Promise<void> {
+    const keys = [...delivery.untold];
+    for (let at = 0; at < keys.length; at += parallelMax)
+      await Promise.all(keys.slice(at, at + parallelMax).map((key) => this.#tell(key, delivery)));
+    if (delivery.untold.size === 0) return;
+    delivery.sending = undefined;
+    throw new Error("a key has not applied the decision");
+  }
+
+  async #tell(name: EntityName, { attempt, untold }: Delivery): Promise<void> {
+    const { addresses, partitions } = this.#runtime;
+    const address = addresses.ofName(name);
+    const ask = (): Promise<boolean> => askKey(this.#runtime, address, applyOperation, attempt);
+    try {
+      const isHere = partitions.isPrimary(address.partition);
+      await (isHere ? this.#intents.end(address, attempt, "apply").catch(ask) : ask());
+      untold.delete(name);
+    } catch {
+      // The key has no majority. A later sweep tries again.
+    }
+  }
+
+  /** Removes the delivered decisions, with one commit for each root. */
+  sweep(): void {
+    const byRoot = new Map<EntityName, Delivery[]>();
+    for (const delivery of this.#deliveries.values()) {
+      const { root, attempt, untold, isBeingRemoved } = delivery;
+      if (!this.#runtime.partitions.isPrimary(root.partition)) this.#deliveries.delete(attempt);
+      else if (untold.size === 0 && !isBeingRemoved) {
+        delivery.isBeingRemoved = true;
+        if (byRoot.get(root.name)?.push(delivery) === undefined) byRoot.set(root.name, [delivery]);
+      } else if (delivery.sending === undefined)
+        this.deliver(root, attempt, []).catch(() => undefined);
+    }
+    for (const delivered of byRoot.values()) this.#remove(delivered);
+  }
+
+  #remove(delivered: readonly Delivery[]): void {
+    const change = (draft: Draft): void => {
+      if (draft.entity.ledgerIfAny === undefined) return;
+      for (const { attempt } of delivered) draft.writeLedger(attempt, undefined);
+    };
+    this.#runtime.turns.runInternal(delivered[0]!.root, change, () => {
+      for (const { attempt } of delivered) this.#deliveries.delete(attempt);
+    });
+  }
+}

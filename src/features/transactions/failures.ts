@@ -1,0 +1,38 @@
+/** The errors of transactions. */
+import { LatticeError } from "../../model/error.ts";
+import type { EntityName } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
+import { nothing } from "../../runtime/turns/turn-failures.ts";
+
+export function notLed(name: EntityName): LatticeError {
+  const why = "is moving to another node, is being restored, or has no majority of its owners";
+  return new LatticeError("unavailable", `${name} ${why}; ${nothing}, try again`);
+}
+
+export function locksLost(): LatticeError {
+  const why = "the transaction has lost a lock, because a node has failed or a key has moved";
+  return new LatticeError("unavailable", `${why}; ${nothing}, try again`);
+}
+
+export function servesSplit(functionName: string): LatticeError {
+  const advice = `give ${functionName} the option whenSplit: "refuse", or reach it with ctx.send`;
+  return new LatticeError(
+    "invalid_argument",
+    `a transaction cannot use keys that merge: ${advice}`,
+  );
+}
+
+export function notAwaited(): LatticeError {
+  const why = "a transaction must wait for every handler that it calls";
+  return new LatticeError("invalid_argument", `${why}; ${nothing}: write await ctx.get(…)`);
+}
+
+/** The error for a transaction that is above one of its limits, if it is. */
+export function excess(keyCount: number, bytes: number): LatticeError | undefined {
+  const { calledKeysMax, transactionBytesMax } = limits;
+  if (keyCount <= calledKeysMax && bytes <= transactionBytesMax) return undefined;
+  const most =
+    keyCount > calledKeysMax ? `call ${calledKeysMax} keys` : `write ${transactionBytesMax} bytes`;
+  const advice = "split the work, or leave the rest to ctx.send or a task";
+  return new LatticeError("too_large", `a transaction can ${most}; ${nothing}: ${advice}`);
+}

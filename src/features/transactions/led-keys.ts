@@ -1,0 +1,107 @@
+/** Reads and commits the keys that this node leads, outside any turn. */
+import { majority, type Acks } from "../../model/acks.ts";
+import { plainMetadata } from "../../model/call-metadata.ts";
+import { LatticeError } from "../../model/error.ts";
+import { limits } from "../../model/limits.ts";
+import { emptyReply } from "../../runtime/calls/newest-read.ts";
+import { failureOf } from "../../runtime/calls/served-call.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { InternalOperation } from "../../runtime/operations.ts";
+import type { EntityAddress, OpenEntity } from "../../runtime/turns/entity-address.ts";
+import type { Confirmed } from "../../runtime/turns/ports.ts";
+import { notLed } from "./failures.ts";
+
+/** @throws LatticeError that is worth a retry, unless this node is the primary of the whole key */
+export function openLed({ store }: Runtime, address: EntityAddress): OpenEntity {
+  const open = store.open(address);
+  if (open === undefined || open.degraded || open.entity.isReserved) throw notLed(address.name);
+  return open;
+}
+
+export function isStillLed(
+  runtime: Runtime,
+  { partition }: EntityAddress,
+  leadership: object,
+): boolean {
+  return runtime.partitions.replica(partition)?.leadership === leadership;
+}
+
+/** What must hold a change before another partition acts on it: a majority, on disk if possible. */
+export function safeAcks({ store, settings }: Runtime, address: EntityAddress): Acks {
+  return store.writesDisks(address) ? "durable" : majority(settings.replicas);
+}
+
+/** Does some work when no turn is running and no backup has paused them, possibly at once. */
+export function betweenTurns({ turns }: Runtime, work: () => void): void {
+  turns.runInShare("(commits)", work);
+}
+
+/** Runs `step` on a key between turns. It passes `waiter` to the store, which settles the promise. */
+export function confirmedStep(
+  runtime: Runtime,
+  address: EntityAddress,
+  step: (open: OpenEntity, waiter: Confirmed) => void,
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const waiter: Confirmed = {
+      confirmed: (end) =>
+        end.type === "ok" && !end.degraded ? resolve() : reject(notLed(address.name)),
+    };
+    betweenTurns(runtime, () => {
+      try {
+        step(openLed(runtime, address), waiter);
+      } catch (error) {
+        if (!(error instanceof LatticeError)) runtime.defects.note(error);
+        reject(error instanceof LatticeError ? error : notLed(address.name));
+      }
+    });
+  });
+}
+
+/** Defines an operation about one attempt that a key's primary answers outside the key's queue. */
+export function keyOperation(
+  { self, values }: Runtime,
+  answer: (address: EntityAddress, attempt: string) => Promise<unknown>,
+): InternalOperation {
+  return {
+    runsOn: "key",
+    serve: ({ id, input }, address, origin) => {
+      void answer(address, values.decode(input) as string)
+        .then(
+          (result) => ({ ...emptyReply(id, self), value: values.encode(result === true) }),
+          (error: unknown) => failureOf(id, error as LatticeError, self),
+        )
+        .then((message) => {
+          origin.done(id);
+          origin.answer(message);
+        });
+      return undefined;
+    },
+  };
+}
+
+/** Calls a `keyOperation`, which must be safe to repeat. */
+export function askKey(
+  { caller, values }: Runtime,
+  { functionName, key }: EntityAddress,
+  operation: string,
+  attempt: string,
+): Promise<boolean> {
+  const call = {
+    functionName,
+    key,
+    operation,
+    isQuery: true,
+    input: values.encode(attempt),
+    metadata: plainMetadata,
+    timeoutMs: limits.deadlineMsDefault,
+    numbers: { settled: 0 },
+    isRetry: false,
+    session: undefined,
+  };
+  return new Promise((resolve, reject) => {
+    caller.call(call, (end) =>
+      end.type === "ok" ? resolve(values.decode(end.value) === true) : reject(end.error),
+    );
+  });
+}

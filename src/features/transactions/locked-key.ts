@@ -1,0 +1,157 @@
+/** A key that an attempt locks, with the commits that its calls have made. Both are only in memory. */
+import { noop } from "../../model/empty.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
+import type { EntityAddress, OpenEntity } from "../../runtime/turns/entity-address.ts";
+import type { Contender, Lock, LockMode } from "../../runtime/turns/transaction-part.ts";
+import type { StateCommit } from "../../state/commit.ts";
+import type { Entity } from "../../state/entity.ts";
+import { locksLost } from "./failures.ts";
+
+/** A call that needs the key. The calls of one attempt use it one at a time. */
+export interface KeyUser {
+  readonly path: string;
+  /** Whether the call waits for other keys. */
+  readonly isCalling: boolean;
+}
+
+/** What one call has done to the key. */
+class Step {
+  commit: StateCommit | undefined = undefined;
+  afterCommit: (() => void) | undefined = undefined;
+  readonly user: KeyUser;
+  readonly mode: LockMode;
+  readonly begin: () => void;
+
+  constructor(user: KeyUser, mode: LockMode, begin: () => void) {
+    this.user = user;
+    this.mode = mode;
+    this.begin = begin;
+  }
+}
+
+export class LockedKey implements Lock {
+  readonly address: EntityAddress;
+  /** The term in which the lock counts. */
+  readonly leadership: object;
+  owner: Contender | undefined;
+  mode: LockMode = "none";
+  wanted: LockMode = "none";
+  /** The incarnation of the state that the first call found, or -1 before that. */
+  incarnation = -1;
+  readonly #runtime: Runtime;
+  readonly #code: RegisteredFunction | undefined;
+  #sequence = 0;
+  #steps: Step[] = [];
+  /** The index of the step that runs or waits for the lock. The earlier ones have ended. */
+  #current = 0;
+  /** The state after the first `#shownCount` steps, made when a call follows a commit. */
+  #shown: Entity | undefined = undefined;
+  #shownCount = 0;
+
+  constructor(runtime: Runtime, address: EntityAddress, leadership: object, owner?: Contender) {
+    const { registry } = runtime;
+    this.#runtime = runtime;
+    this.address = address;
+    this.leadership = leadership;
+    this.owner = owner;
+    const isKnown = owner !== undefined && registry.has(address.functionName);
+    this.#code = isKnown ? registry.find(address.functionName) : undefined;
+  }
+
+  get hasReplacedCode(): boolean {
+    return this.mode === "exclusive" && this.#code?.isReplaced !== false;
+  }
+
+  get user(): KeyUser | undefined {
+    return this.#steps[this.#current]?.user;
+  }
+
+  /** Whether further calls wait behind the current one. */
+  get hasLine(): boolean {
+    return this.#steps.length > this.#current + 1;
+  }
+
+  get isWritten(): boolean {
+    return this.#steps.some(hasEffect);
+  }
+
+  get commits(): StateCommit[] {
+    const commits: StateCommit[] = [];
+    for (const { commit } of this.#steps) if (commit !== undefined) commits.push(commit);
+    return commits;
+  }
+
+  /** Calls `begin` once the key is locked and the earlier calls have left it, possibly at once. */
+  enter(user: KeyUser, mode: LockMode, begin: () => void = noop): Pick<Step, "afterCommit"> {
+    const step = new Step(user, mode, begin);
+    if (this.#steps.push(step) === this.#current + 1) this.granted();
+    return step;
+  }
+
+  leave(): void {
+    this.#current += 1;
+    this.granted();
+  }
+
+  granted(): void {
+    const step = this.#steps[this.#current];
+    if (step === undefined) return;
+    if (this.mode === "exclusive" || this.mode === step.mode) return step.begin();
+    this.wanted = step.mode;
+    this.#runtime.turns.locks.want(this);
+  }
+
+  release(): void {
+    this.#current = this.#steps.length;
+    this.#runtime.turns.locks.release(this);
+  }
+
+  /** @throws LatticeError `unavailable` unless the key is still as the first call found it */
+  check({ leadership, entity, writer }: OpenEntity): void {
+    if (leadership !== this.leadership) throw locksLost();
+    if (this.incarnation < 0) return;
+    // Only the reaping of a deleted key passes a lock.
+    const isSame =
+      entity.incarnation === this.incarnation && entity.sequenceOf(writer) === this.#sequence;
+    if (!isSame) throw locksLost();
+  }
+
+  /** Returns the key as the attempt sees it. */
+  withCommits(open: OpenEntity): OpenEntity {
+    this.check(open);
+    const { entity, writer, usedUp, degraded, watermark, copiesMax, leadership } = open;
+    this.incarnation = entity.incarnation;
+    this.#sequence = entity.sequenceOf(writer);
+    for (; this.#shownCount < this.#current; this.#shownCount += 1) {
+      const { commit } = this.#steps[this.#shownCount]!;
+      if (commit !== undefined) (this.#shown ??= entity.clone()).apply(commit);
+    }
+    if (this.#shown === undefined) return open;
+    return { entity: this.#shown, writer, usedUp, degraded, watermark, copiesMax, leadership };
+  }
+
+  add(commit: StateCommit): void {
+    this.#steps[this.#current]!.commit = commit;
+  }
+
+  /** Discards what the calls below a path have done. Returns false if another call has seen it. */
+  undo(path: string): boolean {
+    const isBelow = ({ user }: Step): boolean => user.path.startsWith(path);
+    const first = this.#steps.findIndex((step) => isBelow(step) && hasEffect(step));
+    if (first < 0) return true;
+    if (!this.#steps.slice(first).every(isBelow)) return false;
+    this.#steps.length = this.#current = first;
+    this.#shown = undefined;
+    this.#shownCount = 0;
+    return true;
+  }
+
+  runAfterCommit(): void {
+    for (const { afterCommit } of this.#steps) afterCommit?.();
+  }
+}
+
+function hasEffect({ commit, afterCommit }: Step): boolean {
+  return commit !== undefined || afterCommit !== undefined;
+}

@@ -1,0 +1,219 @@
+/** One call within a transaction, on the node that runs it: it locks its key, and then takes a turn. */
+import { refusalCodes } from "../../definition/contexts.ts";
+import { LatticeError } from "../../model/error.ts";
+import { isInternalName } from "../../runtime/registry/internal-name.ts";
+import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
+import type { Ask, TurnOutcome } from "../../runtime/turns/ports.ts";
+import type { CalledPart, LockMode } from "../../runtime/turns/transaction-part.ts";
+import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
+import { ownTurn } from "../../runtime/turns/turn-request.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import type { Branch } from "./branch.ts";
+import { excess, locksLost, servesSplit } from "./failures.ts";
+import { betweenTurns } from "./led-keys.ts";
+import type { KeyUser, LockedKey } from "./locked-key.ts";
+import { undoRequest, type PartAnswer, type PartRequest, type Ticket } from "./messages.ts";
+import type { Services } from "./services.ts";
+import { TurnCalls, type CallingPart } from "./turn-calls.ts";
+
+export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
+  readonly isRoot = false;
+  readonly ticket: Ticket;
+  readonly path: string;
+  isCalling = false;
+  readonly #services: Services;
+  readonly #address: EntityAddress;
+  readonly #request: PartRequest;
+  readonly #deadlineAt: number;
+  #done: ((answer: PartAnswer) => void) | undefined;
+  /** The attempt's branch on this node. A function without state needs none. */
+  #branch: Branch | undefined = undefined;
+  /** The called key, and those that `ctx.transact` has added. */
+  readonly #keys: LockedKey[] = [];
+  #step: ReturnType<LockedKey["enter"]> | undefined = undefined;
+  #turn: Turn | undefined = undefined;
+  #calls: TurnCalls | undefined = undefined;
+  /** How many locks and turns must end before the next turn begins. */
+  #awaitedCount = 0;
+  #runsAgain = false;
+
+  constructor(
+    services: Services,
+    address: EntityAddress,
+    request: PartRequest,
+    done: (answer: PartAnswer) => void,
+  ) {
+    this.#services = services;
+    this.#address = address;
+    this.#request = request;
+    this.#done = done;
+    this.ticket = request.ticket;
+    this.path = request.path;
+    this.#deadlineAt = services.runtime.platform.clock.now() + request.timeoutMs;
+  }
+
+  get attemptId(): string {
+    return this.ticket.id;
+  }
+
+  get calls(): TurnCalls {
+    return this.#calls!;
+  }
+
+  start(): this {
+    try {
+      const mode = this.#modeNeeded();
+      this.#awaitedCount = 1;
+      if (mode !== "none") {
+        this.#branch = this.#services.branches.of(this.ticket);
+        this.#branch.calls.add(this);
+        this.#step = this.#enter(this.#branch.keyAt(this.#address), mode);
+      }
+      this.#goOn();
+    } catch (error) {
+      if (!(error instanceof LatticeError)) throw error;
+      this.#fail(error);
+    }
+    return this;
+  }
+
+  #modeNeeded(): LockMode {
+    const { operation, isForUpdate } = this.#request;
+    if (isInternalName(operation)) return "exclusive";
+    const { registry } = this.#services.runtime;
+    const { isQuery, function: of } = registry.operation(this.#address.functionName, operation);
+    if (of.isStateless) return "none";
+    if (of.settings.whenSplit !== "refuse") throw servesSplit(of.name);
+    return isQuery && !isForUpdate ? "shared" : "exclusive";
+  }
+
+  #enter(key: LockedKey, mode: LockMode): ReturnType<LockedKey["enter"]> {
+    // The call that has the key may in turn be waiting for one of this call's callers.
+    if (key.user?.isCalling === true) this.#branch!.giveWay("entangled");
+    this.#keys.push(key);
+    this.#awaitedCount += 1;
+    return key.enter(this, mode, () => this.#goOn());
+  }
+
+  #goOn(): void {
+    if (--this.#awaitedCount > 0 || this.#done === undefined) return;
+    const { turns, platform } = this.#services.runtime;
+    const { operation, input, metadata } = this.#request;
+    this.#awaitedCount = 1;
+    this.#runsAgain = this.isCalling = false;
+    const request = ownTurn({
+      address: this.#address,
+      operation,
+      input,
+      metadata,
+      arrivedAt: platform.clock.now(),
+      deadlineAt: this.#deadlineAt,
+      settle: (outcome) => this.#ended(outcome),
+    });
+    turns.submit(request, (turn) => {
+      this.#turn = turn;
+      this.#calls = new TurnCalls(this.#services, turn, this);
+      return this;
+    });
+  }
+
+  run(code: () => unknown): unknown {
+    // A deploy may have changed the function since the key was locked.
+    const mode = this.#modeNeeded();
+    const held = this.#keys[0]?.mode ?? "none";
+    if (held !== mode && held !== "exclusive") throw locksLost();
+    return this.calls.run(code);
+  }
+
+  beforeCall(): boolean {
+    this.isCalling = true;
+    if (this.#keys.some((key) => key.hasLine)) this.#branch!.giveWay("entangled");
+    return false;
+  }
+
+  /** If the lock is not free, the turn fails, and runs again once the call has it. */
+  lockNow(address: EntityAddress): boolean {
+    const key = this.#branch!.keyAt(address);
+    if (!this.#keys.includes(key)) this.#enter(key, "exclusive");
+    if (this.#awaitedCount === 1) return true;
+    this.#runsAgain = true;
+    this.beforeCall();
+    return false;
+  }
+
+  afterCommit(run: () => void): void {
+    this.#step!.afterCommit = run;
+  }
+
+  #ended(outcome: TurnOutcome): void {
+    if (this.#done === undefined) return;
+    if (outcome.type === "ok") return this.#succeed(outcome.value);
+    const calls = this.#calls;
+    if (this.#runsAgain && calls!.isEmpty) return this.#goOn();
+    const error = ownTurnError(outcome);
+    const isRefusal = refusalCodes.some((code) => code === error.code);
+    if (!isRefusal || calls === undefined || calls.failure !== undefined) this.#fail(error);
+    else if (calls.isEmpty) this.#answer({ type: "refused", error, branches: this.#branches() });
+    else void this.#undo(error);
+  }
+
+  #succeed(value: Uint8Array): void {
+    const error = this.#branch && excess(this.#branch.keys.size, this.#branch.bytes);
+    if (error === undefined) this.#answer({ type: "ok", value, branches: this.#branches() });
+    else this.#fail(error);
+  }
+
+  /** Undoes what a refused call has called, and then answers it. */
+  async #undo(error: LatticeError): Promise<void> {
+    const { runtime } = this.#services;
+    const timeoutMs = this.#deadlineAt - runtime.platform.clock.now();
+    const answers = await Promise.all(
+      this.calls.branches.map(([node]) =>
+        runtime.requests
+          .ask(node, undoRequest, [this.ticket.id, this.path], { timeoutMs })
+          .catch(() => false),
+      ),
+    );
+    betweenTurns(runtime, () => {
+      if (answers.every(Boolean))
+        this.#answer({ type: "refused", error, branches: this.#branches() });
+      else this.#fail(locksLost());
+    });
+  }
+
+  #branches(): PartAnswer["branches"] {
+    const below = this.#calls?.branches ?? [];
+    return this.#branch === undefined ? below : [this.#branch.name, ...below];
+  }
+
+  #fail(error: LatticeError): void {
+    this.#answer({ type: "failed", error, branches: this.#branches() });
+  }
+
+  #answer(answer: PartAnswer): void {
+    const done = this.#done;
+    if (done === undefined) return;
+    this.#done = undefined;
+    this.#branch?.calls.delete(this);
+    done(answer);
+    // A call that fails while it waits for a lock cannot pass the key on.
+    if (this.#awaitedCount === 1) for (const key of this.#keys) key.leave();
+    else betweenTurns(this.#services.runtime, () => this.#branch?.drop());
+  }
+
+  /** Ends the call because its caller has given up, and so has its attempt. */
+  cancel(error: LatticeError): void {
+    betweenTurns(this.#services.runtime, () => {
+      if (this.#done === undefined) return;
+      this.abort(error);
+      this.#branch?.drop();
+    });
+  }
+
+  abort(error = locksLost()): void {
+    const done = this.#done;
+    this.#done = undefined;
+    this.#turn?.cancel();
+    done?.({ type: "failed", error, branches: this.#branches() });
+  }
+}

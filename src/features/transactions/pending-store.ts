@@ -1,0 +1,42 @@
+/** The store of calls within transactions. They see their attempt's commits, and nobody else does. */
+import type { Acks } from "../../model/acks.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { Confirmation, Confirmed, Store } from "../../runtime/turns/ports.ts";
+import type { StateCommit } from "../../state/commit.ts";
+import type { Branch } from "./branch.ts";
+import { openLed } from "./led-keys.ts";
+import type { LockedKey } from "./locked-key.ts";
+
+/** Nothing waits for copies here, because the attempt confirms all its keys at its end. */
+const atOnce: Confirmation = { type: "ok", copies: 1, synced: false, degraded: false };
+
+export function pendingStore(runtime: Runtime): Store {
+  const { store, turns } = runtime;
+  const keyOf = (name: string) => turns.locks.exclusiveOn(name) as LockedKey | undefined;
+  const keep = (commits: readonly StateCommit[], acks: Acks, turn: Confirmed): void => {
+    for (const commit of commits) {
+      const key = keyOf(commit.entity)!;
+      key.add(commit);
+      (key.owner as Branch).count(commit, acks);
+    }
+    turn.confirmed(atOnce);
+  };
+  return {
+    open: (address) => {
+      const open = openLed(runtime, address);
+      return keyOf(address.name)?.withCommits(open) ?? open;
+    },
+    commit: (_, commit, acks, turn) => keep([commit], acks, turn),
+    commitAll: (_, commits, acks, turn) => keep(commits, acks, turn),
+    confirm: (_address, _acks, turn) => turn.confirmed(atOnce),
+    confirmTerm: (_address, _acks, turn) => turn.confirmed(atOnce),
+    openCopy: () => undefined,
+    hasSeen: () => true,
+    logPositionOf: () => undefined,
+    standingOf: () => undefined,
+    writesDisks: (address) => store.writesDisks(address),
+    remembersMore: true,
+    hybridTime: (now) => store.hybridTime(now),
+    timeAt: (now) => store.timeAt(now),
+  };
+}

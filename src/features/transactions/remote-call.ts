@@ -1,0 +1,137 @@
+/**
+ * Carries a call within a transaction to its key's primary. It has no call record, so it is repeated
+ * only if it has not begun. All later failures travel inside the answer.
+ */
+import { plainMetadata } from "../../model/call-metadata.ts";
+import { LatticeError, withDetails, type ErrorCode, type ErrorDetails } from "../../model/error.ts";
+import { checkValue } from "../../model/value-check.ts";
+import type { Value } from "../../model/value.ts";
+import { emptyReply } from "../../runtime/calls/newest-read.ts";
+import { failureOf } from "../../runtime/calls/served-call.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { InternalOperation } from "../../runtime/operations.ts";
+import { deliberate, isDeliberate } from "../../runtime/turns/deliberate-refusal.ts";
+import type { Ask, AskRequest } from "../../runtime/turns/ports.ts";
+import type { CallMessage } from "../../wire/messages.ts";
+import { locksLost, notLed } from "./failures.ts";
+import {
+  attemptIdOf,
+  callOperation,
+  type BranchName,
+  type PartAnswer,
+  type PartRequest,
+} from "./messages.ts";
+import type { Services } from "./services.ts";
+
+type RequestTuple = readonly [
+  ticket: readonly [transaction: string, run: number, coordinator: string, root: string],
+  flags: readonly [isNested: boolean, isSerial: boolean, isForUpdate: boolean],
+  name: readonly [caller: string, number: number, path: string],
+  path: string,
+  operation: string,
+  input: Uint8Array,
+];
+
+type ErrorTuple = readonly [ErrorCode, message: string, ErrorDetails, isDeliberate: boolean];
+type AnswerTuple = readonly [PartAnswer["type"], readonly BranchName[], Uint8Array | ErrorTuple];
+
+export function callRemotely(
+  { caller, values }: Runtime,
+  { functionName, key, signal }: AskRequest,
+  request: PartRequest,
+  done: (answer: PartAnswer) => void,
+): Ask {
+  const call = {
+    functionName,
+    key,
+    operation: callOperation,
+    isQuery: false,
+    input: values.encode(tupleOf(request)),
+    metadata: { ...request.metadata, caller: plainMetadata.caller, number: 0, path: "", endsAt: 0 },
+    timeoutMs: request.timeoutMs,
+    numbers: { settled: 0 },
+    isRetry: false,
+    session: undefined,
+  };
+  return caller.callUntil(
+    signal,
+    (end) => {
+      if (end.type === "ok") done(answerOf(values.decode(end.value) as AnswerTuple));
+      else done({ type: "failed", error: withoutEffect(end.error), branches: [] });
+    },
+    call,
+  );
+}
+
+/** Rewords the failure of a call's transport. Whatever the call has done, it never commits. */
+function withoutEffect(error: LatticeError): LatticeError {
+  if (!error.indeterminate) return error;
+  if (error.retryable || error.code === "indeterminate") return locksLost();
+  return withDetails(error, { indeterminate: false });
+}
+
+export function serveRemoteCalls(services: Services): InternalOperation {
+  const { self, values, partitions } = services.runtime;
+  return {
+    runsOn: "key",
+    serve: (call, address, origin) => {
+      const { id } = call;
+      if (!partitions.isPrimary(address.partition)) {
+        origin.done(id);
+        origin.answer(failureOf(id, notLed(address.name), self));
+        return undefined;
+      }
+      const request = requestOf(values.decode(call.input) as RequestTuple, call);
+      let isOver = false as boolean;
+      const served = services.serve(address, request, (answer) => {
+        isOver = true;
+        const result = answer.type === "ok" ? answer.value : tupleOfError(answer.error);
+        const value = values.encode([answer.type, answer.branches, result]);
+        origin.done(id);
+        origin.answer({ ...emptyReply(id, self), value });
+      });
+      return isOver ? undefined : { cancel: () => served.cancel(locksLost()) };
+    },
+  };
+}
+
+function tupleOf({
+  ticket,
+  isForUpdate,
+  metadata,
+  path,
+  operation,
+  input,
+}: PartRequest): RequestTuple {
+  return [
+    [ticket.transaction, ticket.run, ticket.coordinator, ticket.root],
+    [ticket.isNested, ticket.isSerial, isForUpdate],
+    [metadata.caller, metadata.number, metadata.path],
+    path,
+    operation,
+    input,
+  ];
+}
+
+function requestOf(tuple: RequestTuple, call: CallMessage): PartRequest {
+  const [[transaction, run, coordinator, root], flags, name, path, operation, input] = tuple;
+  const [isNested, isSerial, isForUpdate] = flags;
+  const metadata = { ...call.metadata, caller: name[0], number: name[1], path: name[2] };
+  const { ageTime, ageId } = metadata;
+  const id = attemptIdOf(transaction, run);
+  const ticket = { id, transaction, run, coordinator, root, ageTime, ageId, isNested, isSerial };
+  return { ticket, path, isForUpdate, operation, input, metadata, timeoutMs: call.timeoutMs };
+}
+
+function tupleOfError(error: LatticeError): Value {
+  const { code, message, key, call, data, retryAfterMs } = error;
+  const details = { function: error.function, key, call, data, retryAfterMs };
+  return checkValue([code, message, details, isDeliberate(error)] satisfies ErrorTuple, "error");
+}
+
+function answerOf([type, branches, result]: AnswerTuple): PartAnswer {
+  if (type === "ok") return { type, branches, value: result as Uint8Array };
+  const [code, message, details, isChosen] = result as ErrorTuple;
+  const error = new LatticeError(code, message, details);
+  return { type, branches, error: isChosen ? deliberate(error) : error };
+}

@@ -1,0 +1,88 @@
+/** Looks after what transactions have left open on this node, for as long as there is any. */
+import { noop } from "../../model/empty.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { EntityName } from "../../model/ids.ts";
+import { TransientMap } from "../../platform/transient-map.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { Entity } from "../../state/entity.ts";
+import { decisionsOf } from "../../state/envelope/ledger.ts";
+import { Branches } from "./branches.ts";
+import { Decisions } from "./decisions.ts";
+import { Intents } from "./intents.ts";
+import { betweenTurns, openLed } from "./led-keys.ts";
+
+const sweepEveryMs = 100;
+/** A key that has waited this long is reported to operators. */
+const stuckAfterMs = 5_000;
+const examplesMax = 3;
+
+export class Sweeper {
+  readonly intents: Intents;
+  readonly branches: Branches;
+  readonly decisions: Decisions;
+  readonly #runtime: Runtime;
+  /** The led keys that have a ledger. Some have it from an earlier primary, or from a backup. */
+  readonly #keys = new TransientMap<EntityName, EntityName>();
+  #isDue = false;
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+    this.intents = new Intents(runtime, this.#sweepSoon);
+    this.branches = new Branches(runtime, this.intents, this.#sweepSoon);
+    this.decisions = new Decisions(runtime, this.intents, this.#sweepSoon);
+  }
+
+  get isIdle(): boolean {
+    return this.#keys.size + this.branches.count + this.intents.count + this.decisions.count === 0;
+  }
+
+  /** What has waited for long, in words for operators. */
+  get stuck(): { readonly count: number; readonly problem: string } | undefined {
+    const since = this.#runtime.platform.clock.now() - stuckAfterMs;
+    const waits = [...this.intents.waitingSince(since), ...this.decisions.waitingSince(since)];
+    if (waits.length === 0) return undefined;
+    const more = waits.length > examplesMax ? `; and ${waits.length - examplesMax} more` : "";
+    const examples = waits.sort().slice(0, examplesMax).join("; ") + more;
+    const advice = "they finish by themselves once those keys have a majority of their owners";
+    return { count: waits.length, problem: `transactions are stuck (${examples}): ${advice}` };
+  }
+
+  committed({ name, ledgerIfAny }: Entity): void {
+    if (ledgerIfAny !== undefined) {
+      this.#keys.set(name, name);
+      this.#sweepSoon();
+    } else if (this.#keys.size > 0) this.#keys.delete(name);
+  }
+
+  readonly #sweepSoon = (): void => {
+    if (this.#isDue) return;
+    this.#isDue = true;
+    this.#runtime.scheduler.after(sweepEveryMs, () => betweenTurns(this.#runtime, this.#sweep));
+  };
+
+  readonly #sweep = (): void => {
+    this.#isDue = false;
+    if (!this.isIdle) this.#sweepSoon();
+    for (const name of this.#keys.values()) this.#resume(name);
+    this.branches.sweep();
+    this.intents.sweep();
+    this.decisions.sweep();
+  };
+
+  /** Takes up the entries of a key's ledger that nobody is working on. */
+  #resume(name: EntityName): void {
+    const { addresses, partitions } = this.#runtime;
+    const address = addresses.ofName(name);
+    try {
+      const open = openLed(this.#runtime, address);
+      this.committed(open.entity);
+      this.intents.find(address, open);
+      const attempts = [...decisionsOf(open.entity).keys()];
+      if (!attempts.every((attempt) => this.decisions.isSent(attempt)))
+        this.decisions.deliverAll(address).catch(noop);
+    } catch (error) {
+      if (!(error instanceof LatticeError)) throw error;
+      if (partitions.replica(address.partition)?.role !== "primary") this.#keys.delete(name);
+    }
+  }
+}

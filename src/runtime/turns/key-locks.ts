@@ -1,0 +1,136 @@
+/**
+ * The locks that transactions hold on keys, beside the turns that wait in those keys' queues.
+ *
+ * Transactions follow wound–wait (Rosenkrantz, Stearns, Lewis 1978): they always wait, oldest first,
+ * and a younger holder gives way. Plain handlers cannot be undone, so their calls keep to wait–die,
+ * and so do the transactions that they call. The youngest chain in a cycle would wait for an older
+ * one and have an older one waiting for it. One of the two rules ends it, so there is no deadlock.
+ */
+import type { EntityName } from "../../model/ids.ts";
+import type { TransientMap } from "../../platform/transient-map.ts";
+import { isYounger, type Age } from "./age.ts";
+import { EntityQueue } from "./entity-queue.ts";
+import type { Contender, Lock, Rank } from "./transaction-part.ts";
+import type { Turn } from "./turn.ts";
+
+/** What the locks need from `Turns`. */
+interface Queues {
+  readonly all: TransientMap<EntityName, EntityQueue>;
+  /** The age of a turn's chain. One that has none yet counts from its arrival. */
+  ageOf(turn: Turn): Age;
+  /** Fails a nested call that must not wait. */
+  refuse(turn: Turn): void;
+  /** Reviews a queue that has lost a lock, and runs its next turn if it is free. */
+  release(queue: EntityQueue, functionName: string): void;
+}
+
+export class KeyLocks {
+  readonly #queues: Queues;
+
+  constructor(queues: Queues) {
+    this.#queues = queues;
+  }
+
+  /** Asks for a lock, or for a higher mode. It may be granted before this returns. */
+  want(lock: Lock): void {
+    const queue = this.#queueOf(lock);
+    const { wanted } = queue.locks!;
+    const { rank } = lock.owner!;
+    wanted.splice(wanted.findLastIndex(({ owner }) => !precedes(rank, owner!.rank)) + 1, 0, lock);
+    this.review(queue);
+  }
+
+  /** Adds the lock of an intent that an earlier primary has stored. */
+  impose(lock: Lock): void {
+    this.#queueOf(lock).locks!.held.push(lock);
+  }
+
+  /** Ends a lock, or the wait for it. */
+  release(lock: Lock): void {
+    const queue = this.#queueOf(lock);
+    const { held, wanted } = queue.locks!;
+    remove(held, lock);
+    if (lock.mode !== lock.wanted) remove(wanted, lock);
+    if (held.length + wanted.length === 0) queue.locks = undefined;
+    this.#queues.release(queue, lock.address.functionName);
+  }
+
+  /** The lock that holds a key alone, if there is one. */
+  exclusiveOn(name: EntityName): Lock | undefined {
+    const first = this.#queues.all.get(name)?.locks?.held[0];
+    return first?.mode === "exclusive" ? first : undefined;
+  }
+
+  /** Grants what can be granted, and ends every wait that could become a deadlock. */
+  review(queue: EntityQueue): void {
+    if (queue.locks === undefined && queue.running?.part === undefined) return;
+    for (let lock = this.#grant(queue); lock !== undefined; lock = this.#grant(queue))
+      lock.granted();
+    const wanted = queue.locks?.wanted ?? [];
+    if (wanted.length === 0 && queue.oldestNested === undefined) return;
+    const holders = queue.locks?.held.flatMap(({ owner }) => owner ?? []) ?? [];
+    const refused = holders.flatMap(({ rank }) => queue.takeYounger(rank));
+    const dying = this.#dying(queue, holders, wanted);
+    if (queue.running?.part?.isRoot === true) holders.push(queue.running.part);
+    const oldest = wanted[0]?.owner!.rank;
+    const wounded = holders.filter(
+      ({ rank }) => (oldest !== undefined && precedes(oldest, rank)) || isOutranked(rank, queue),
+    );
+    for (const turn of refused) this.#queues.refuse(turn);
+    for (const { owner } of dying) owner!.giveWay("die");
+    for (const holder of wounded) holder.giveWay("wound");
+  }
+
+  /** The waiting locks that keep to wait–die, and are younger than a holder. */
+  #dying({ running }: EntityQueue, holders: Contender[], wanted: readonly Lock[]): Lock[] {
+    const nested = wanted.filter(({ owner }) => owner!.rank.isNested);
+    if (nested.length === 0) return nested;
+    const ages = running ? [this.#queues.ageOf(running)] : holders.map(({ rank }) => rank);
+    return nested.filter(({ owner }) => ages.some((age) => isYounger(owner!.rank, age)));
+  }
+
+  #grant(queue: EntityQueue): Lock | undefined {
+    const lock = queue.locks?.wanted[0];
+    if (lock === undefined || queue.running !== undefined) return undefined;
+    const { held, wanted } = queue.locks!;
+    const other = held[0] === lock ? held[1] : held[0];
+    if (other !== undefined && (other.mode === "exclusive" || lock.wanted === "exclusive"))
+      return undefined;
+    if (lock.mode === "none") {
+      if (this.#comesAfterTurns(lock.owner!.rank, queue)) return undefined;
+      held.push(lock);
+    }
+    lock.mode = lock.wanted;
+    return wanted.shift();
+  }
+
+  #comesAfterTurns(rank: Rank, queue: EntityQueue): boolean {
+    const { first } = queue;
+    if (first === undefined) return false;
+    return isYounger(rank, this.#queues.ageOf(first)) || isOutranked(rank, queue);
+  }
+
+  #queueOf({ address: { name } }: Lock): EntityQueue {
+    let queue = this.#queues.all.get(name);
+    if (queue === undefined) this.#queues.all.set(name, (queue = new EntityQueue(name)));
+    queue.locks ??= { held: [], wanted: [] };
+    return queue;
+  }
+}
+
+/** Whether `a` goes before `b`. A later attempt goes before what is left of an earlier one. */
+function precedes(a: Rank, b: Rank): boolean {
+  if (a.transaction === b.transaction) return a.run > b.run;
+  return isYounger(b, a) || (!isYounger(a, b) && a.transaction < b.transaction);
+}
+
+/** Whether a nested call waits that is older than an attempt, or is a plain call of its own chain. */
+function isOutranked(rank: Rank, { oldestNested: turn }: EntityQueue): boolean {
+  if (turn === undefined || isYounger(turn, rank)) return false;
+  return isYounger(rank, turn) || turn.operation.isTransaction !== true;
+}
+
+function remove(locks: Lock[], lock: Lock): void {
+  const at = locks.indexOf(lock);
+  if (at >= 0) locks.splice(at, 1);
+}

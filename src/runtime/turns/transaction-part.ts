@@ -1,0 +1,82 @@
+/** What turns need from `features/transactions`. A turn outside any transaction uses none of it. */
+import type { Acks } from "../../model/acks.ts";
+import type { Draft } from "../../state/draft.ts";
+import type { StateCommit } from "../../state/commit.ts";
+import type { Age } from "./age.ts";
+import type { EntityAddress } from "./entity-address.ts";
+import type { Calls, Confirmation } from "./ports.ts";
+
+/** One attempt of a transaction, as the queue of a key sees it. */
+export interface Contender {
+  readonly rank: Rank;
+  /**
+   * Asks the attempt to release its locks, unless it is committing already. After a `wound` it
+   * runs again by itself. To `die` is to fail with `aborted`, so that its callers release theirs.
+   */
+  giveWay(how: "wound" | "die"): void;
+}
+
+/** What decides between two attempts that want the same key. */
+export interface Rank extends Age {
+  /** Identifies the transaction across its attempts. */
+  readonly transaction: string;
+  /** The number of the attempt, counted from 1. */
+  readonly run: number;
+  /** Whether a plain handler has called the transaction, and keeps its own key locked meanwhile. */
+  readonly isNested: boolean;
+}
+
+/** The calls that one turn makes within a transaction. */
+export interface PartCalls extends Calls {
+  /** Whether the handler has returned a promise. */
+  readonly isAwaiting: boolean;
+  /** Notes the promise of a handler's call, which must be awaited. */
+  expect(promise: { readonly isAwaited: boolean }): void;
+  /** Makes the whole transaction fail with this error, even if the handler catches it. */
+  doom(error: unknown): void;
+}
+
+interface Part {
+  /** Identifies the attempt in the whole cluster. */
+  readonly attemptId: string;
+  readonly calls: PartCalls;
+  /** Runs the turn's code, and returns its result once the turn may commit. */
+  run(code: () => unknown): unknown;
+}
+
+/** The turn that has begun a transaction, and whose commit decides it. */
+export interface RootPart extends Part, Contender {
+  readonly isRoot: true;
+  /** Writes the decision, and returns the acknowledgments that it needs. May throw instead. */
+  decide(draft: Draft): Acks;
+  /** Is called instead of the commit. If it returns false, the turn then commits as usual. */
+  commit(own: readonly StateCommit[], acks: Acks): boolean;
+  /** Passes a confirmation on once all keys show the transaction. */
+  confirmed(confirmation: Confirmation, answer: (confirmation: Confirmation) => void): void;
+  /** Is called when the turn has its outcome, whatever that is. */
+  ended(): void;
+}
+
+/** A turn that was called within a transaction. Its key is locked already, and its commit waits. */
+export interface CalledPart extends Part {
+  readonly isRoot: false;
+  /** Locks one more key for `ctx.transact`, and returns false if that would have to wait. */
+  lockNow(address: EntityAddress): boolean;
+  afterCommit(run: () => void): void;
+}
+
+export type TransactionPart = RootPart | CalledPart;
+
+export type LockMode = "none" | "shared" | "exclusive";
+
+/** A transaction's lock on one key. `KeyLocks` raises its `mode` to `wanted`. */
+export interface Lock {
+  readonly address: EntityAddress;
+  /** The attempt, or `undefined` once the key stores an intent, which gives way to nobody. */
+  readonly owner: Contender | undefined;
+  mode: LockMode;
+  readonly wanted: LockMode;
+  /** Whether it may yet commit what code has written that a deploy has since replaced. */
+  readonly hasReplacedCode: boolean;
+  granted(): void;
+}

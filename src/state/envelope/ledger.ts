@@ -1,0 +1,67 @@
+/**
+ * The ledger of an entity: what it stores about transactions that are being committed
+ * (`features/transactions`). Like the feed, it survives a deletion, and only primaries write it. It
+ * requires cluster format 12, and an entity without such a transaction has none.
+ *
+ *     ""         the intent: [attempt, root, incarnation, [writer, sequence, delta]…]
+ *     <attempt>  a decision to commit: the names of the entities that have its intents
+ */
+import type { EntityName, WriterId } from "../../model/ids.ts";
+import type { Value } from "../../model/value.ts";
+import type { CommitLike } from "../commit-like.ts";
+import { seenInCell, winner } from "../crdt/cell-entry.ts";
+import { asCell, asDict } from "../crdt/dict-node.ts";
+import { ledgerField } from "../crdt/field-tag.ts";
+import type { EntityParts } from "../entity-parts.ts";
+import type { Operation } from "../operation.ts";
+
+type Holder = Pick<EntityParts, "name" | "ledgerIfAny">;
+
+/** The changes that an entity has promised to make if a transaction commits. */
+export interface Intent {
+  readonly attempt: string;
+  /** The entity that decides the transaction. */
+  readonly root: EntityName;
+  /** The incarnation of the state on which the first commit was made. */
+  readonly incarnation: number;
+  readonly commits: readonly CommitLike[];
+}
+
+type IntentTuple = [string, string, number, ...[WriterId, number, Uint8Array][]];
+
+/** The id of the intent among the entries of a ledger. */
+export const intentId = "";
+const intentPath = [ledgerField, intentId];
+
+export function hasIntent({ ledgerIfAny }: Holder): boolean {
+  return ledgerIfAny?.at(intentPath) !== undefined;
+}
+
+export function intentOf({ name: entity, ledgerIfAny }: Holder): Intent | undefined {
+  const cell = asCell(ledgerIfAny?.at(intentPath));
+  if (cell === undefined) return undefined;
+  const [attempt, root, incarnation, ...stored] = winner(cell).value as IntentTuple;
+  const commits = stored.map(([writer, sequence, delta]) => ({ entity, writer, sequence, delta }));
+  return { attempt, root, incarnation, commits };
+}
+
+export function intentValue({ attempt, root, incarnation, commits }: Intent): Value {
+  const stored = commits.map(({ writer, sequence, delta }) => [writer, sequence, delta]);
+  return [attempt, root, incarnation, ...stored];
+}
+
+/** The committed attempts that an entity still has to tell of, with the entities to tell. */
+export function decisionsOf({ ledgerIfAny }: Holder): Map<string, readonly EntityName[]> {
+  const decisions = new Map<string, readonly EntityName[]>();
+  for (const [id, cell] of asDict(ledgerIfAny?.get(ledgerField))?.children ?? [])
+    if (id !== intentId) decisions.set(id, winner(asCell(cell)!).value as EntityName[]);
+  return decisions;
+}
+
+/** The operation that writes an entry of the ledger, or removes it if there is no value. */
+export function ledgerChange(of: Holder, writer: WriterId, id: string, value?: Value): Operation {
+  const path = [ledgerField, id];
+  const seen = seenInCell(asCell(of.ledgerIfAny?.at(path)), writer);
+  if (value === undefined) return { type: "remove", path, seen, floors: [] };
+  return { type: "write", path, seen, value };
+}

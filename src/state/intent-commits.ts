@@ -1,0 +1,74 @@
+/**
+ * Turns an intent into ordinary commits. It may have been stored by another primary, or in another
+ * cluster, so its commits get new numbers. No handler runs again.
+ */
+import type { WriterId } from "../model/ids.ts";
+import { StateCommit } from "./commit.ts";
+import { feedField } from "./crdt/field-tag.ts";
+import type { Entity } from "./entity.ts";
+import { intentId, ledgerChange, type Intent } from "./envelope/ledger.ts";
+import { sendsPerCommitMax } from "./envelope/outbox.ts";
+import { migrated, migrationIn } from "./migrations.ts";
+import type { Operation } from "./operation.ts";
+import { retarget } from "./retarget.ts";
+
+interface Target {
+  readonly entity: Entity;
+  readonly writer: WriterId;
+  readonly usedUp: number;
+}
+
+/** Returns the commits that make an intent's changes. The first also removes the intent. */
+export function commitsOfIntent({ entity, writer, usedUp }: Target, intent: Intent): StateCommit[] {
+  const state = intent.commits.length > 1 ? entity.clone() : entity;
+  let madeOn = intent.incarnation;
+  return intent.commits.map((stored, index) => {
+    const original = StateCommit.decode(stored);
+    const last = state.sequenceOf(writer);
+    const id = { entity: entity.name, writer, sequence: (last || usedUp) + 1 };
+    const incarnation = incarnationAfter(state.incarnation, madeOn, original.incarnation);
+    const operations = operationsOf(original, id, state, incarnation === state.incarnation);
+    if (index === 0) operations.push(ledgerChange(entity, writer, intentId));
+    const { hybridTime } = original;
+    const begins = last === 0 && usedUp > 0;
+    const commit = new StateCommit(id, { incarnation, hybridTime, operations, begins });
+    if (index < intent.commits.length - 1) state.apply(commit);
+    madeOn = original.incarnation;
+    return commit;
+  });
+}
+
+/** Repeats on the incarnation `present` the creation or deletion that led from `from` to `to`. */
+function incarnationAfter(present: number, from: number, to: number): number {
+  const isAlike = present % 2 === to % 2;
+  if (from !== to) return present + (isAlike ? 2 : 1);
+  return isAlike || to % 2 === 1 ? present : present + 1;
+}
+
+function operationsOf(
+  original: StateCommit,
+  dot: Pick<StateCommit, "writer" | "sequence">,
+  entity: Entity,
+  keepsContents: boolean,
+): Operation[] {
+  const stored = migrationIn(original.operations);
+  const migration = stored && {
+    ...stored,
+    operations: retarget(stored.operations, stored, entity),
+  };
+  const ofFeed: Operation[] = [];
+  const others: Operation[] = [];
+  for (const operation of original.operations) {
+    if (operation.type === "park") {
+      // A handler parks only the sends of its own commit.
+      const number = operation.number + (dot.sequence - original.sequence) * sendsPerCommitMax;
+      others.push({ ...operation, writer: dot.writer, number });
+    } else if ("path" in operation && operation.path[0] === feedField) ofFeed.push(operation);
+    else if (operation !== stored && operation.type !== "retire") others.push(operation);
+  }
+  const { feedIfAny: contents, context } = entity;
+  const operations = retarget(others, dot, keepsContents ? migrated(entity, migration) : undefined);
+  if (migration !== undefined) operations.unshift(migration);
+  if (ofFeed.length === 0) return operations;
+  return operations.concat(retarget(ofFeed, dot, contents && { contents, context }));
+}
