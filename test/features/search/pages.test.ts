@@ -16,6 +16,7 @@ import { nextOf } from "../../support/next-of.ts";
 
 const constant = { list: [1] };
 let signals: AbortSignal[] = [];
+let gate: (() => Promise<void>) | undefined;
 let onRank: (() => void) | undefined;
 
 const post = defineFunction({
@@ -36,6 +37,10 @@ const post = defineFunction({
   queries: {
     rank(ctx) {
       onRank?.();
+      return ctx.state.rank.value;
+    },
+    async slowRank(ctx) {
+      await gate?.();
       return ctx.state.rank.value;
     },
     likes: (ctx) => ctx.state.likes.value,
@@ -237,6 +242,34 @@ test("a key that stops matching between the search and its query is dropped", as
   onRank = undefined;
   await changed;
   assert.deepEqual(resultsOf(page), upTo(38));
+});
+
+test("a waiting page drops a removed key also after a deploy has removed the index", async () => {
+  const cluster = await SimulatedCluster.create({ functions, seed: 1, partitionCount: 16 });
+  const { time } = cluster;
+  cluster.start("a", { join: [] });
+  await time.sleep(10_000);
+  const node = cluster.running()[0]!;
+  const client = await time.settled(cluster.connect<typeof functions>(["a"]));
+  await time.settled(Promise.all(upTo(40).map((at) => client.get("post", `p${at}`).set(at))));
+  const waiting: (() => void)[] = [];
+  gate = () => new Promise((resolve) => waiting.push(resolve));
+  const page = client.find("post", {}, { order: "rank" }).page({ query: "slowRank" }).then();
+  // The first 32 queries are at the gate, and the others wait for them.
+  await time.sleep(500);
+  assert.equal(waiting.length, 32);
+  await time.settled(client.get("post", "p39").remove());
+  const unindexed = defineFunction({
+    state: post.state,
+    handlers: {},
+    queries: { slowRank: (ctx) => ctx.state.rank.value },
+  });
+  // A definition from a package that predates indexes lacks even the empty index.
+  const withoutIndex = { ...unindexed };
+  Reflect.deleteProperty(withoutIndex, "index");
+  await node.reload({ ...functions, post: withoutIndex });
+  for (const goOn of waiting) goOn();
+  assert.deepEqual(resultsOf(await time.settled(page)), upTo(39));
 });
 
 test("a page drops a key whose unconfirmed change no longer matches", async () => {
