@@ -117,6 +117,7 @@ async function runMany(options: Options): Promise<number> {
   console.log(`simulating ${which} in ${workers} processes`);
   await runSeeds({
     workerCount: Math.min(workers, seeds),
+    seedCount: seeds,
     next: () => chosen.next().value,
     ended: (outcome) => {
       totals.add(outcome);

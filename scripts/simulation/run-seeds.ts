@@ -8,6 +8,8 @@ export interface RunSeedsOptions {
   /** Asked for the next one until it gives none. */
   next(): number | undefined;
   readonly workerCount: number;
+  /** How many seeds will run, if that is known. Long runs get better compiled code. */
+  readonly seedCount?: number;
   readonly isReadable?: boolean;
   /** Of another tree: that of a mutant. @default this tree's */
   readonly root?: string;
@@ -23,9 +25,11 @@ export class SeedProcessError extends Error {}
 const program = "scripts/simulation/seed-worker.ts";
 /** A run makes much garbage, and every core has a worker, so helper threads would only be in the way. */
 const workerFlags = [
-  ...["--enable-source-maps", "--single-threaded-gc", "--no-turbo-inlining"],
+  ...["--enable-source-maps", "--single-threaded-gc"],
   ...["--min-semi-space-size=64", "--max-semi-space-size=64"],
 ];
+/** V8's inlining slows down a worker's first seeds, and has paid for that after this many. */
+const inliningSeedsMin = 25;
 const hangMsDefault = 120_000;
 /** Time is counted in ticks, so that none passes for it while this program is itself stopped. */
 const tickMs = 1_000;
@@ -46,8 +50,10 @@ function runWorker(
   options: RunSeedsOptions,
   run: { isStopped: boolean },
 ): Promise<void> {
-  const { hangMs = hangMsDefault } = options;
-  const worker = fork(script, { execArgv: workerFlags });
+  const { hangMs = hangMsDefault, seedCount = 0, workerCount } = options;
+  const isLong = seedCount / workerCount >= inliningSeedsMin;
+  const execArgv = isLong ? workerFlags : [...workerFlags, "--no-turbo-inlining"];
+  const worker = fork(script, { execArgv });
   return new Promise((resolve, reject) => {
     let seed: number | undefined;
     let hang: NodeJS.Timeout | undefined;
