@@ -24,6 +24,7 @@ for (let first = 1; first <= seedCount; first += batchSize) {
     let next = first;
     await runSeeds({
       workerCount: isThorough ? availableParallelism() : 1,
+      seedCount: batchSize,
       next: () => (next <= last ? next++ : undefined),
       ended: (outcome) => {
         totals.add(outcome);
