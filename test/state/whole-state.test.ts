@@ -94,7 +94,7 @@ test("an envelope arrives whole over the wire, and its sends are confirmed like 
         const { entries, failed, feed, records } = wholeEnvelopeOf(copy);
         assert.deepEqual(
           [entries, failed, feed],
-          [envelope.entries, envelope.failed, envelope.feed],
+          [envelope.entries, envelope.failed, envelope.apart],
         );
         assert.equal(records.length, envelope.records.length);
         const before = copy.clone();

@@ -144,7 +144,7 @@ function addRows(draft: Draft, { field, rows }: RowsInput): void {
   draft.continueLoad(isTableField(field) ? { [field]: Object.fromEntries(rows) } : {}, "more");
   if (field === parkedPart) {
     const parked = sendsIn(rows).reduce((all, send) => all.with(send), ParkedSends.none);
-    draft.adoptEnvelope({ parked, records: [], entries: [], failed: [], feed: {} });
+    draft.adoptEnvelope({ parked, records: [], entries: [], failed: [], apart: {} });
   } else if (!isTableField(field))
     for (const [key, value] of rows) draft.failedTaskRecords.set(field, key, value);
 }

@@ -43,8 +43,7 @@ export class Sweeper {
     if (waits.length === 0) return undefined;
     const more = waits.length > examplesMax ? `; and ${waits.length - examplesMax} more` : "";
     const examples = waits.sort().slice(0, examplesMax).join("; ") + more;
-    const advice = "they finish by themselves once those keys have a majority of their owners";
-    return { count: waits.length, problem: `transactions are stuck (${examples}): ${advice}` };
+    return { count: waits.length, problem: `transactions are stuck (${examples})` };
   }
 
   committed({ name, ledgerIfAny }: Entity): void {

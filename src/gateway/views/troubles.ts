@@ -125,6 +125,10 @@ function otherProblemsOf(status: NodeStatus): readonly Remark[] {
     const problem = (field as { readonly problem?: unknown } | null)?.problem;
     if (typeof problem !== "string" || explainedFields.has(name)) return [];
     const what = `on ${status.node}, ${printable(problem)}`;
+    if (name === "stuckTransactions")
+      return [
+        { what, advice: "bring back the nodes that are down; they then finish by themselves" },
+      ];
     if (name !== "stuckTasks") return [{ what, advice: "check its log" }];
     return [{ what, advice: "to list them", command: ["tasks", "--status", "stuck"] }];
   });

@@ -20,6 +20,7 @@ import * as events from "./events-and-texts/functions.ts";
 import * as excerpts from "./excerpts/functions.ts";
 import { filledThing } from "./filled-thing.ts";
 import { functionsThat, partitionCount } from "./functions.ts";
+import * as ledgers from "./ledgers/functions.ts";
 import * as migrations from "./migrations/functions.ts";
 import * as sinks from "./sinks/functions.ts";
 import * as tables from "./tables/functions.ts";
@@ -99,6 +100,11 @@ for (const format of ["format-4", "0.4.0"]) {
     assert.ok(nodes.some(({ parts }) => parts.foundation.disk!.cold!.branchCount > 0));
   });
 }
+
+test("open transactions are resolved from data folders of format-5", async (t) => {
+  const [node] = await open(t, "ledgers/format-5", ledgers.functionsThat());
+  assert.deepEqual(await ledgers.balancesAt(node!), [-1, 1, 0, 0]);
+});
 
 test("encrypted cursors stay the same in data folders of format-5", async (t) => {
   const cursor =

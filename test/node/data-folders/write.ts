@@ -3,7 +3,7 @@
  * `node --import tsx test/node/data-folders/write.ts format-5`, and the same with
  * `events-and-texts/format-5`, `tables/format-5`, `tasks/format-5`, `sinks/format-5`, `unique/format-5`,
  * `migrations/format-5`, `cold-keys/format-5`, `excerpts/format-5`, `cursors/format-5`,
- * `task-outcomes/format-5`
+ * `task-outcomes/format-5`, `ledgers/format-5`
  * and `transactions/format-5`.
  * Every format that was released has its folders, which are never written again. Compress large
  * files with `gzip` afterwards.
@@ -21,6 +21,7 @@ import { fill } from "./events-and-texts/fill.ts";
 import { functionsThat as eventFunctionsThat } from "./events-and-texts/functions.ts";
 import * as excerpts from "./excerpts/functions.ts";
 import { functionsThat, partitionCount, type Known } from "./functions.ts";
+import * as ledgers from "./ledgers/functions.ts";
 import * as migrations from "./migrations/functions.ts";
 import * as sinks from "./sinks/functions.ts";
 import * as tables from "./tables/functions.ts";
@@ -49,6 +50,7 @@ const samples = {
   unique,
   excerpts,
   cursors,
+  ledgers,
 };
 const sample = samples[path.dirname(format) as keyof typeof samples];
 const folder = mkdtempSync(path.join(tmpdir(), "data-folders-"));

@@ -1,0 +1,136 @@
+/** `transaction` together with schemas, claims, tags, sends and sessions, and at its limits. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { z } from "zod";
+import { crdt, defineFunction, handler, internal, transaction } from "../../../src/entry/main.ts";
+import { createTestCluster } from "../../../src/entry/testing.ts";
+import { limits } from "../../../src/model/limits.ts";
+import { openWallets, payment, teller, wallet } from "./wallets.ts";
+
+const effects: string[] = [];
+const merging = defineFunction({
+  state: { n: crdt.counter() },
+  handlers: { add: (ctx) => ctx.state.n.add(1) },
+});
+const user = defineFunction({
+  whenSplit: "refuse",
+  state: { text: crdt.register("") },
+  handlers: {
+    take: (ctx, name: string) => ctx.claim("name", name),
+    greet: (ctx) => ctx.afterCommit(() => void effects.push(ctx.key)),
+    fill: (ctx) => ctx.state.text.set("x".repeat(1_000_000)),
+    tip: (ctx, key: string) => ctx.transact(wallet, key).state.balance.add(1),
+    order(ctx) {
+      for (let at = 0; at < 20; at++) ctx.send(teller, "t").spread(["a", "b"]);
+    },
+  },
+});
+const steps = z.array(z.string());
+const script = defineFunction({
+  handlers: {
+    run: transaction(
+      handler(steps, async (ctx, lines) => {
+        for (const [verb, key = "", input = ""] of lines.map((line) => line.split(" "))) {
+          if (verb === "refuse") ctx.fail("failed_precondition", "on purpose");
+          else if (verb === "merge")
+            await ctx
+              .get(merging, key)
+              .add()
+              .catch(() => 0);
+          else await ctx.get(user, key)[verb as "take"](input);
+        }
+      }),
+    ),
+    hidden: internal(transaction(handler(steps, (_, lines) => lines.length))),
+  },
+});
+
+async function open(nodes = 3) {
+  const cluster = await createTestCluster({
+    functions: { user, merging, script, wallet, teller },
+    nodes,
+    partitions: 8,
+  });
+  return {
+    cluster,
+    client: cluster.client,
+    run: (...lines: string[]) => cluster.client.get("script", "s").run(lines),
+  };
+}
+
+test("a transaction keeps its schema, its types and `internal`", async () => {
+  const { client, cluster } = await open(1);
+  // @ts-expect-error -- the schema takes strings
+  await assert.rejects(client.get("script", "s").run([1]), { code: "invalid_argument" });
+  const hidden = Reflect.get(client.get("script", "s"), "hidden") as () => Promise<unknown>;
+  await assert.rejects(async () => hidden(), { code: "not_found" });
+  assert.equal((await cluster.nodes[0]!.get("script", "s").hidden([""])) satisfies number, 1);
+});
+
+test("a transaction names the function that lacks whenSplit", async () => {
+  await assert.rejects((await open()).run("merge m"), /give merging the option whenSplit/);
+});
+
+test("claims commit with their transaction, and two of its keys cannot hold one value", async () => {
+  const { run, client } = await open();
+  await assert.rejects(run("take ann x", "refuse"), /on purpose/);
+  await assert.rejects(run("take ann x", "take bob x"), { code: "already_exists" });
+  // The claim key still points to ann, which this transaction has locked.
+  await run("take ann y", "take bob x");
+  assert.equal(await client.holderOf("user", "name", "x"), "bob");
+});
+
+for (const nodes of [1, 3]) {
+  test(`afterCommit waits for the whole transaction, on ${nodes} node(s)`, async () => {
+    const { run } = await open(nodes);
+    await assert.rejects(run("greet ann", "refuse"), /on purpose/);
+    await run("greet bob", "greet cy");
+    assert.deepEqual(effects.splice(0).sort(), ["bob", "cy"]);
+  });
+
+  test(`ctx.transact joins a transaction, and waits for its keys, on ${nodes} node(s)`, async () => {
+    const { run, client } = await open(nodes);
+    const jar = client.get("wallet", "{t}jar");
+    await assert.rejects(run("tip {t}ann {t}jar", "refuse"), /on purpose/);
+    await Promise.all([
+      jar.plainly({ key: "", add: 10, waitMs: 500 }),
+      run("tip {t}ann {t}jar", "tip {t}bob {t}jar"),
+      run("tip {t}bob {t}jar", "tip {t}ann {t}jar"),
+    ]);
+    assert.equal(await jar.balance(), 14);
+  });
+
+  test(`a transaction can write 8 MiB and no more, on ${nodes} node(s)`, async () => {
+    const { run } = await open(nodes);
+    const fill = (length: number) => run(...Array.from({ length }, (_, at) => `fill k${at}`));
+    await assert.rejects(fill(9), { code: "too_large" });
+    await fill(8);
+  });
+}
+
+test("sends begin transactions without state, once each through a crash", async () => {
+  const { client, cluster } = await open();
+  await client.get("user", "ann").order();
+  await cluster.advance(30);
+  cluster.crash(cluster.primaryOf("teller", "t"));
+  await cluster.settled();
+  assert.deepEqual(await client.get("teller", "t").audit(["a", "b"]), [20, 20]);
+});
+
+test("a session reads the other keys of its transaction from any copy", async () => {
+  const { cluster, spread } = await openWallets({ nodes: 3 });
+  const [from, to] = spread as [string, string];
+  const session = await cluster.connect({ session: true });
+  for (let count = 1; count <= 10; count++) {
+    await session.get("wallet", from).atomically(payment(from, to));
+    assert.equal(await session.get("wallet", to).with({ readFrom: "any" }).balance(), count);
+  }
+});
+
+test("a transaction can call 10,000 keys and no more", async () => {
+  const { teller: main, balances } = await openWallets();
+  const keys = Array.from({ length: limits.calledKeysMax }, (_, at) => `k${at}`);
+  await main.spread(keys);
+  assert.deepEqual(await balances([keys[0]!, keys.at(-1)!]), [1, 1]);
+  await assert.rejects(main.audit([...keys, "more"]), { code: "too_large" });
+});
