@@ -16,7 +16,8 @@ export function flightsBench(commit?: string): ClusterBench {
     title: "The flights of npm start, on 3 nodes and on 1",
     ...atPlaces([warm, ...earlier, cold, ["flights-on-one", pass], redis]),
     references: ["flights-on-redis"],
-    warmUpLoad: closed(256),
+    // Ten such rounds are two passes, after which V8 has compiled the path of a flight.
+    warmUpLoad: closed(256, { callCount: 4_000 }),
     targets: [
       target("3 warm nodes, beside Redis with 2 replicas", warm, redis, 4),
       target("the first pass, beside a warm one", cold, warm, 2),
