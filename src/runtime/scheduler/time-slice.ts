@@ -11,6 +11,8 @@ import type { Clock, Timers } from "../../platform/platform.ts";
 export const sliceMs = 5;
 /** The longest that a slice grows to match the rest of the event loop. */
 const matchingMsMax = 25;
+/** A slice that has grown takes one break after this time, in which its first answers are sent. */
+const breakAfterMs = 2;
 /** A poll has found no input if it took less than this, or than twice the quickest poll. */
 const emptyPollMs = 0.05;
 
@@ -41,6 +43,7 @@ export class TimeSlice {
   #reservedMs = 0;
   /** Whether some work waits for the next slice. */
   #isAwaited = false;
+  #break: "none" | "due" | "now" = "none";
   #polledAt = -Infinity;
   #pollsUntilAt = Infinity;
   #quickestPollMs = sliceMs / 10;
@@ -77,8 +80,22 @@ export class TimeSlice {
     if (now - this.open(now) >= this.#lengthMs || this.#reservedMs >= this.#lengthMs) {
       this.#spentAt = Math.min(this.#spentAt, now);
       this.end();
-    }
-    return this.#isAwaited;
+    } else if (this.#break === "due" && now - this.#openedAt >= breakAfterMs) this.#takeBreak();
+    return this.#isAwaited || this.#break === "now";
+  }
+
+  /** Quiet functions are served first, but their answers are only sent when the work stops. */
+  #takeBreak(): void {
+    this.#break = "now";
+    this.#afterJobs(() => {
+      this.#break = "none";
+      this.#onRenewed();
+    });
+  }
+
+  /** What a promise job defers runs after all other promise jobs, and after what is deferred now. */
+  #afterJobs(run: () => void): void {
+    void Promise.resolve().then(() => this.#timers.defer(run));
   }
 
   /** Gives up the rest of the open slice. */
@@ -92,8 +109,7 @@ export class TimeSlice {
     this.#unmeasured.add(cost);
     if (++this.#unmeasuredCount > 1) return;
     this.#unmeasuredAt = now;
-    // What a promise job defers runs after all other promise jobs.
-    void Promise.resolve().then(() => this.#timers.defer(this.#measure));
+    this.#afterJobs(this.#measure);
   }
 
   readonly #measure = (): void => {
@@ -113,6 +129,7 @@ export class TimeSlice {
     const mayGrow = isAwaited && this.#options.matchesOthers === true;
     const othersMs = mayGrow ? this.#clock.now() - this.#spentAt - this.#reservedMs : 0;
     this.#lengthMs = Math.min(matchingMsMax, Math.max(sliceMs, othersMs));
+    if (this.#break !== "now") this.#break = this.#lengthMs > 2 * sliceMs ? "due" : "none";
     this.#openedAt = this.#pollsUntilAt = this.#spentAt = Infinity;
     this.#polledAt = -Infinity;
     this.#reservedMs = 0;

@@ -153,11 +153,16 @@ export function shed(turn: Turn, now: number, mayHaveRun: boolean): LatticeError
   const { deadlineAt } = turn.request.deadlineAt === Infinity ? turn : turn.request;
   const retryAfterMs = Math.ceil(Math.max(0, deadlineAt - now)) + overloadRetryMs;
   const what = `it cannot begin in time, because other calls are ahead of it; ${nothing}`;
-  // A stack trace would cost more than the rest of a refusal, and say nothing.
+  const details = { retryAfterMs, indeterminate: mayHaveRun };
+  return withoutStack(() => turnError(turn, "overloaded", what, details));
+}
+
+/** Builds a refusal. Its stack trace would cost more than all the rest, and say nothing. */
+export function withoutStack(build: () => LatticeError): LatticeError {
   const { stackTraceLimit } = Error;
   Reflect.set(Error, "stackTraceLimit", 0);
   try {
-    return turnError(turn, "overloaded", what, { retryAfterMs, indeterminate: mayHaveRun });
+    return build();
   } finally {
     Reflect.set(Error, "stackTraceLimit", stackTraceLimit);
   }

@@ -8,6 +8,7 @@ import type { Runtime } from "../../../runtime/feature.ts";
 import type { NodeRequest } from "../../../runtime/operations.ts";
 import type { EntityAddress } from "../../../runtime/turns/entity-address.ts";
 import { plainBytes, resultOf } from "../../../runtime/turns/plain-result.ts";
+import { withoutStack } from "../../../runtime/turns/turn-failures.ts";
 import { copyOf } from "../../../state/drafts/copies.ts";
 import {
   batchOperation,
@@ -179,5 +180,7 @@ function errorOf(
   { code, message, data }: KeyFailure,
 ): LatticeError {
   const named = message.startsWith(name) ? message : `${name}: ${message}`;
-  return new LatticeError(code, named, { function: functionName, key, data });
+  const build = (): LatticeError =>
+    new LatticeError(code, named, { function: functionName, key, data });
+  return code === "overloaded" ? withoutStack(build) : build();
 }
