@@ -6,11 +6,11 @@
  */
 import { decodeUtf8 } from "./utf8.ts";
 
-const slotCount = 512;
+const slotCount = 4_096;
 const keyBytesMax = 32;
 
 export class KeyCache {
-  readonly #keys: string[] = Array.from({ length: slotCount }, () => "");
+  readonly #keys: string[] = new Array<string>(slotCount).fill("");
 
   /**
    * Decodes `bytes[start, end)` as UTF-8, reusing a cached string if possible. The range must be
@@ -19,9 +19,8 @@ export class KeyCache {
   decode(bytes: Uint8Array, start: number, end: number): string {
     const length = end - start;
     if (length === 0 || length > keyBytesMax) return decodeUtf8(bytes, start, end);
-    const first = bytes[start]!;
-    const last = bytes[end - 1]!;
-    const slot = (first * 31 + last * 7 + length * 67 + bytes[start + (length >> 1)]!) % slotCount;
+    let slot = 0;
+    for (let at = start; at < end; at += 1) slot = (slot * 31 + bytes[at]!) & (slotCount - 1);
     const known = this.#keys[slot]!;
     if (known.length === length && sameAscii(known, bytes, start)) return known;
     const key = decodeUtf8(bytes, start, end);

@@ -92,7 +92,9 @@ export class AwakeSlots<E extends ReplicatedEntity<E>> {
   }
 }
 
-function memoryOf({ byteSize, tableBytes, unreadBytes = 0 }: AnyEntity): number {
+function memoryOf(entity: AnyEntity): number {
+  const { byteSize, tableBytes } = entity;
+  const unreadBytes = tableBytes === 0 ? 0 : (entity.unreadBytes ?? 0);
   const rowBytes = tableBytes - unreadBytes + Math.ceil(unreadShare * unreadBytes);
   return emptyBytes + objectFactor * (byteSize - tableBytes) + rowBytes;
 }

@@ -72,8 +72,10 @@ export class Contents {
   #sumOfTables(measure: "bytes" | "unreadBytes"): number {
     let bytes = this.#node?.type === "table" ? this.#node[measure] : 0;
     if (this.#more === undefined) return bytes;
-    for (const item of this.#more) {
-      if (item instanceof TableNode) bytes += item[measure];
+    // Entities share the keys of their fields, whereas each node would have to be fetched from memory.
+    const more = this.#more;
+    for (let index = 0; index < more.length; index += 2) {
+      if (isTableField(more[index] as string)) bytes += (more[index + 1] as TableNode)[measure];
     }
     return bytes;
   }

@@ -73,9 +73,9 @@ export interface RunFields {
 const runBytes = 24;
 
 /**
- * Adds `change.by` in place to a counter that the caller owns. This works only if the counter
- * consists of a single run of additions, which `writer` began at sequence `change.first`. Otherwise
- * it changes nothing and returns false.
+ * Adds `change.by` in place to a counter that the caller owns. Counters share no runs, so the owner
+ * of the first owns all. If no run was begun by `writer` at sequence `change.first`, this changes
+ * nothing and returns false.
  */
 export function addToOwnCounter(
   counter: CounterRun,
@@ -83,9 +83,11 @@ export function addToOwnCounter(
   sequence: number,
   change: { readonly first: number; readonly by: number },
 ): boolean {
-  if (counter.next !== undefined || !isRun(counter, writer, change.first)) return false;
-  counter.total = finite(counter.total + change.by);
-  counter.last = sequence;
+  let run: CounterRun | undefined = counter;
+  while (run !== undefined && !isRun(run, writer, change.first)) run = run.next;
+  if (run === undefined) return false;
+  run.total = finite(run.total + change.by);
+  run.last = sequence;
   return true;
 }
 
@@ -102,7 +104,10 @@ export function addToCounter(
   const { first, by } = change;
   if (counter === undefined) {
     const total = finite(by);
-    return new CounterRun({ writer, first, last: sequence, total, ...noFloor }, undefined);
+    return new CounterRun(
+      { writer, first, last: sequence, total, floor: 0, floorTotal: 0 },
+      undefined,
+    );
   }
   if (counter.next === undefined && isRun(counter, writer, first)) {
     const { floor, floorTotal } = counter;

@@ -45,10 +45,9 @@ export class SendSet<S extends Send = Send> {
   }
 
   without(id: SendId): SendSet<S> {
-    if (!this.has(id)) return this;
-    return this.count === 1
-      ? (SendSet.empty as SendSet<S>)
-      : new SendSet(remove(this.#root!, id), this.count - 1);
+    const root = remove(this.#root, id);
+    if (root === this.#root) return this;
+    return root === undefined ? (SendSet.empty as SendSet<S>) : new SendSet(root, this.count - 1);
   }
 
   /** Yields the sends oldest first, at a cost that depends on how many are taken. */
@@ -122,13 +121,14 @@ function insert(tree: Tree, send: Send, rank: number): TreeNode {
     : withChildren(tree, tree.left, insert(tree.right, send, rank));
 }
 
-/** Removes a send, which must be in the tree. */
-function remove(node: TreeNode, id: SendId): Tree {
+/** Removes a send. A tree without it is returned as it is. */
+function remove(node: Tree, id: SendId): Tree {
+  if (node === undefined) return undefined;
   const order = compareIds(id, node.send);
   if (order === 0) return join(node.left, node.right);
   return order < 0
-    ? withChildren(node, remove(node.left!, id), node.right)
-    : withChildren(node, node.left, remove(node.right!, id));
+    ? withChildren(node, remove(node.left, id), node.right)
+    : withChildren(node, node.left, remove(node.right, id));
 }
 
 /** Joins two trees. Every id in `low` must be less than every id in `high`. */
