@@ -111,7 +111,7 @@ export function draftOperation(
     runsOn: "turn",
     resolve: ({ address, operation }) => {
       const resolved = internalOperation(registry, address.functionName, run, operation);
-      return traits === undefined ? resolved : { ...resolved, ...traits };
+      return Object.assign(resolved, traits);
     },
   };
 }

@@ -187,3 +187,20 @@ export interface RetireOperation {
   readonly type: "retire";
   readonly writers: readonly WriterId[];
 }
+
+/** Naming the fields is faster than spreading the request, and gives sends one hidden type. */
+export function sendOperation(index: number, request: SendRequest): SendOperation {
+  const { functionName, key, operation, input, trace, principal, wasParked } = request;
+  const type = "send";
+  const send: SendOperation = {
+    type,
+    index,
+    functionName,
+    key,
+    operation,
+    input,
+    trace,
+    principal,
+  };
+  return wasParked ? { ...send, wasParked } : send;
+}

@@ -26,6 +26,7 @@ import type { CallServer } from "../calls/call-server.ts";
 import { socketWaitMs } from "./socket-wait.ts";
 import { reserved } from "../operations.ts";
 import { oversizedInput } from "../../wire/codecs/call-codec.ts";
+import { copyCall } from "../calls/copy-call.ts";
 import { failureOf, lateFailure, type CallUnderWay, type Origin } from "../calls/served-call.ts";
 
 const retryAfterMs = 20;
@@ -111,7 +112,7 @@ export class ConnectionCalls implements Origin {
     const waitedMs = unreadMs === 0 ? 0 : socketWaitMs(call, unreadMs, this.#server.endAfter(0));
     if (waitedMs === 0) this.#admit(call, known, arrivedAt);
     else if (waitedMs < call.timeoutMs) {
-      this.#admit({ ...call, timeoutMs: call.timeoutMs - waitedMs }, known, arrivedAt);
+      this.#admit(copyCall(call, call.id, call.timeoutMs - waitedMs), known, arrivedAt);
     } else this.answer(lateFailure(call.id, this.#server.endAfter(0), this.#self));
   }
 

@@ -62,7 +62,7 @@ export function serveBatches(options: BatchOptions): InternalOperation {
         const { self } = options.caller;
         if (origin.node !== self) options.countServed(answer.ends.length);
         origin.done(id);
-        origin.answer({ ...emptyReply(id, self), value: encodeAnswer(answer) });
+        origin.answer(Object.assign(emptyReply(id, self), { value: encodeAnswer(answer) }));
       });
       run.start();
       return run.isOver ? undefined : run;

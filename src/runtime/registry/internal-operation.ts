@@ -18,12 +18,14 @@ export function internalOperation(
   name = "(internal)",
 ): RegisteredOperation {
   const isKnown = registry.has(functionName);
+  // With the fields of a handler in the same order, V8 sees one kind of object.
   return {
     function: isKnown ? registry.find(functionName) : { ...unknownFunction, name: functionName },
     name,
     isQuery: false,
     isInternal: true,
     isForClients: false,
+    permission: undefined,
     mayCreate: false,
     isUpkeep: false,
     run: (draft, turn) => change(draft as Draft, turn as Turn),

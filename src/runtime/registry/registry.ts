@@ -368,7 +368,7 @@ export interface RegisteredOperation {
   /** Whether clients can call the operation. False if it is built in or marked with `internal`. */
   readonly isForClients: boolean;
   /** The permission that a client needs to call the operation. Built-in operations have none. */
-  readonly permission?: Permission;
+  readonly permission?: Permission | undefined;
   /** Whether the operation may write to a key that has no state yet. */
   readonly mayCreate: boolean;
   /** Whether the operation goes ahead of the calls that are queued for its key. */
@@ -461,6 +461,7 @@ function register(
       isForClients: !isMarkedInternal(run) && !isInternalName(name),
       permission: isQuery ? "query" : permissionToCall(run),
       mayCreate: !isQuery && !isInternalName(name),
+      isUpkeep: false,
       run: run as RegisteredOperation["run"],
       isTransaction: isTransaction(run),
       schema: schemaOf(run),

@@ -285,7 +285,8 @@ export class Turns implements TurnWatcher, TurnEnds {
     const run = (draft: Draft): void => {
       change(draft);
     };
-    const operation = { ...internalOperation(registry, address.functionName, run), isUpkeep: true };
+    const operation = internalOperation(registry, address.functionName, run);
+    Object.assign(operation, { isUpkeep: true });
     const request = ownTurn({
       address,
       operation: operation.name,

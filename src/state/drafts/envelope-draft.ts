@@ -11,7 +11,7 @@ import {
   type Feed,
   type StoredEvent,
 } from "../envelope/feed.ts";
-import type { EndOperation, Operation } from "../operation.ts";
+import { sendOperation, type EndOperation, type Operation } from "../operation.ts";
 import type { OperationList } from "./operation-list.ts";
 import type { FailedSend } from "../envelope/failed-sends.ts";
 import {
@@ -80,7 +80,7 @@ export class EnvelopeDraft {
     const bytes = this.#sendBytes + sendBytes(request);
     const waiting = { count: this.#placesTaken(request), bytes: this.#scope.entity.outbox.bytes };
     checkOutboxRoom({ count: this.#sends + 1, bytes }, waiting, room);
-    this.#add({ type: "send", index: this.#sends, ...request });
+    this.#add(sendOperation(this.#sends, request));
     this.#sends += 1;
     this.#sendBytes = bytes;
   }
@@ -88,7 +88,7 @@ export class EnvelopeDraft {
   /** Adds a send even to a full outbox, and returns its number in the commit `sequence`. */
   sendUnchecked(request: SendRequest, sequence: number): number {
     const index = this.#sends++;
-    this.#add({ type: "send", index, ...request });
+    this.#add(sendOperation(index, request));
     return sequence * sendsPerCommitMax + index;
   }
 

@@ -20,15 +20,16 @@ import { decoding, malformed } from "./damage.ts";
 import { isEdits, readEdits, writeEdits } from "./edits-bytes.ts";
 import { EncodedWrite } from "./encoded-write.ts";
 import { leafOf, pathLengthOf, type LeafType } from "../crdt/field-tag.ts";
-import type {
-  FailOperation,
-  Floor,
-  MigrationOperation,
-  Operation,
-  OutboxOperation,
-  Path,
-  SendOperation,
-  WriteOperation,
+import {
+  sendOperation,
+  type FailOperation,
+  type Floor,
+  type MigrationOperation,
+  type Operation,
+  type OutboxOperation,
+  type Path,
+  type SendOperation,
+  type WriteOperation,
 } from "../operation.ts";
 import { sendsPerCommitMax, sequenceOfSend } from "../envelope/outbox.ts";
 import * as scalars from "./scalar-bytes.ts";
@@ -284,19 +285,7 @@ function readMigration(reader: ByteReader): MigrationOperation {
 function readSend(reader: ByteReader): SendOperation {
   const index = reader.varint();
   if (index >= sendsPerCommitMax) malformed("sends too many calls");
-  // Naming the fields is faster than spreading the request.
-  const { functionName, key, operation, input, trace, principal, wasParked } = readRequest(reader);
-  const send: SendOperation = {
-    type: "send",
-    index,
-    functionName,
-    key,
-    operation,
-    input,
-    trace,
-    principal,
-  };
-  return wasParked ? { ...send, wasParked } : send;
+  return sendOperation(index, readRequest(reader));
 }
 
 function readOutbox(reader: ByteReader): OutboxOperation {
@@ -354,6 +343,8 @@ function readPath(reader: ByteReader, leaf: LeafType | undefined): Path {
   const full = pathLengthOf(field);
   const fits = leaf === undefined ? length <= full : length === full && leafOf(field) === leaf;
   if (!fits || length === 0) malformed(`has a path that does not fit its field`);
+  // Pushing to an array would reserve room for 17 steps.
+  if (length === 2) return [field, scalars.readString(reader)];
   const path = [field];
   for (let index = 1; index < length; index += 1) {
     path.push(scalars.readString(reader));

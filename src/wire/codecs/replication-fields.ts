@@ -259,7 +259,12 @@ const partitionMessage = union<PartitionMessage | ImagePiece>({
   },
 });
 
-const receipt = struct<Receipt>({ batch: varint, except: list(varint, itemsMax) });
+const except = list(varint, itemsMax);
+/** Read into a literal, whose hidden type outlasts a pause (`node/specimens.ts`). */
+const receipt: Field<Receipt> = {
+  ...struct<Receipt>({ batch: varint, except }),
+  read: (from) => ({ batch: from.bytes.varint(), except: except.read(from) }),
+};
 
 const entry: Field<ReplicationMessage["entries"][number]> = {
   bytesMin: 2,
