@@ -25,6 +25,8 @@ import type { NodeStats, StatsOptions } from "../node/stats.ts";
 import type { NodeStatus } from "../node/status.ts";
 import type { StateEntry } from "../features/backup/state-entry.ts";
 import { asyncDisposable } from "../platform/async-disposable.ts";
+import { keepSpecimens } from "../node/specimens.ts";
+import { tuneCollector } from "../platform/node/collector.ts";
 import { nodePlatform } from "../platform/node/node-platform.ts";
 import { programTracer } from "../platform/node/program-tracer.ts";
 import type { HttpServer } from "../transport/node/shared-server.ts";
@@ -226,6 +228,7 @@ export async function startNode<F extends Functions>(
 ): Promise<Node<F>> {
   const settings = checkNodeOptions(options);
   const { logger = "info" } = options;
+  keepSpecimens();
   const platform = nodePlatform({
     ...(typeof logger === "string" ? { logLevel: logger } : { logger }),
     tracer: await programTracer(),
@@ -238,6 +241,8 @@ export async function startNode<F extends Functions>(
       throw error;
     },
   );
+  // Changed flags invalidate the code cache of Node.js, which the start still needs.
+  tuneCollector();
   void node.stopped.then(() => platform.close());
   const leave = (): Promise<void> => node.leave();
   const running: Omit<Node<F>, keyof AsyncDisposable> = {

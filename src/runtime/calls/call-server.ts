@@ -490,7 +490,7 @@ export class CallServer {
 }
 
 /** Passes the answer of the node that ran the call back to the sender. */
-class ForwardedCall implements Attempt {
+export class ForwardedCall implements Attempt {
   readonly #id: number;
   readonly #origin: Origin;
   readonly #self: NodeId;

@@ -112,7 +112,7 @@ export class NodeCall
   settled = 0;
   retry: boolean;
   readonly trigger = undefined;
-  arrivedAt = 0;
+  arrivedAt = -Infinity;
   seen: LogPosition | undefined = undefined;
   readonly plain: PlainValues | undefined;
   resultBytes = 0;

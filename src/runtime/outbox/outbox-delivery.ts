@@ -261,7 +261,7 @@ export class OutboxDelivery {
   }
 }
 
-class Sender implements TrackedSender {
+export class Sender implements TrackedSender {
   readonly name: EntityName;
   readonly partition: PartitionId;
   readonly lanes = new TransientMap<EntityName, Lane<Sender>>();
@@ -270,7 +270,7 @@ class Sender implements TrackedSender {
   readonly confirmations: Confirmations;
   pending = SendSet.empty;
   bytes = 0;
-  digest = 0;
+  digest = NaN;
   isDropped = false;
 
   constructor(name: EntityName, partition: PartitionId, options: ConfirmationOptions) {

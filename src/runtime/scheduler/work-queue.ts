@@ -215,7 +215,7 @@ class FunctionWork<T> {
 }
 
 /** A key with items that are waiting or under way. */
-class KeyWork<T> implements QueueItem {
+export class KeyWork<T> implements QueueItem {
   readonly name: EntityName;
   readonly owner: FunctionWork<T>;
   /** The head of the linked list of waiting items. */

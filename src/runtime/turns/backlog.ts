@@ -241,7 +241,7 @@ export function heapBytesOf({ request }: Turn): number {
 }
 
 /** Where a turn waits: in one list of its function and, if its order matters, in that of its key. */
-class Place {
+export class Place {
   readonly share: Share;
   readonly caller: CallerLine | undefined;
   readonly list: LinkedList<Work>;
@@ -304,15 +304,15 @@ class Share implements QueueItem {
 }
 
 /** The waiting calls of one caller to one function. It ends when it is empty. */
-class CallerLine {
+export class CallerLine {
   readonly id: CallerId;
   readonly link: Link<CallerLine>;
   readonly turns = new LinkedList<Turn>();
   hadOverdue = false;
   #takenCount = 0;
   #takenAt = -Infinity;
-  /** The mean time from one call to the next. */
-  #paceMs = 0;
+  /** The mean time from one call to the next. V8 stores -0 as a fraction from the start. */
+  #paceMs = -0;
 
   constructor(id: CallerId, rotation: LinkedList<CallerLine>) {
     this.id = id;

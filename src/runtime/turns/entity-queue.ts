@@ -111,7 +111,7 @@ export class EntityQueue {
  * A FIFO queue of turns. A removed turn leaves a gap, which is cleaned up when it reaches the front
  * or when there are too many gaps.
  */
-class Line {
+export class Line {
   #turns: Turn[] = [];
   #head = 0;
   /** The number of turns that are still waiting. */

@@ -587,7 +587,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
  * Rarely used fields, kept apart because every field of a turn costs memory and time with every
  * call.
  */
-class TurnExtras {
+export class TurnExtras {
   /** The nested calls that have not been answered yet. */
   readonly asks: OpenAsk[] = [];
   askNumber = 0;

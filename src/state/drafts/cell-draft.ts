@@ -78,7 +78,7 @@ export class CellDraft implements DraftNode {
   }
 }
 
-class RegisterHandle implements Register<Value> {
+export class RegisterHandle implements Register<Value> {
   readonly #draft: CellDraft;
   readonly #isWritable: boolean;
 
@@ -111,7 +111,7 @@ class RegisterHandle implements Register<Value> {
 }
 guardHandles(RegisterHandle, "use set(value) on a register");
 
-class FlagHandle implements Flag {
+export class FlagHandle implements Flag {
   readonly #draft: CellDraft;
   readonly #isWritable: boolean;
 
@@ -141,7 +141,7 @@ class FlagHandle implements Flag {
 }
 guardHandles(FlagHandle, "use enable() or disable() on a flag");
 
-class ExtremeHandle implements Extreme {
+export class ExtremeHandle implements Extreme {
   readonly #draft: CellDraft;
   readonly #isWritable: boolean;
 

@@ -16,7 +16,7 @@ interface Place {
  * This is a class because V8 may come to allocate a literal in the old generation. Every copy that a
  * handler reads would then stay until a full collection.
  */
-class Copy {
+export class Copy {
   readonly value: Value;
   readonly original: Value;
   /** Reads the current value of the field or entry that was copied. */

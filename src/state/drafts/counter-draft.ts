@@ -81,7 +81,7 @@ export class CounterDraft implements DraftNode {
   }
 }
 
-class CounterHandle implements Counter {
+export class CounterHandle implements Counter {
   readonly #draft: CounterDraft;
   readonly #isWritable: boolean;
 

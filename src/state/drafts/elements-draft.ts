@@ -182,7 +182,7 @@ export class ElementsDraft implements DraftNode {
   }
 }
 
-class SetHandle implements SetOf<Value> {
+export class SetHandle implements SetOf<Value> {
   readonly #draft: ElementsDraft;
   readonly #isWritable: boolean;
 
@@ -233,7 +233,7 @@ class SetHandle implements SetOf<Value> {
 }
 guardHandles(SetHandle, "use add(value) or delete(value) on a set");
 
-class ValueMapHandle implements ValueMap<Value> {
+export class ValueMapHandle implements ValueMap<Value> {
   readonly #draft: ElementsDraft;
   readonly #isWritable: boolean;
 

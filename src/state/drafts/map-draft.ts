@@ -153,7 +153,7 @@ export class MapDraft implements DraftNode, Container {
   }
 }
 
-class MapHandle implements MapOf<unknown, Value | undefined> {
+export class MapHandle implements MapOf<unknown, Value | undefined> {
   readonly #draft: MapDraft;
   readonly #isWritable: boolean;
 

@@ -150,7 +150,7 @@ function compile(shape: Shape): StateShape {
 }
 
 /** The target of the `ctx.state` proxy. */
-class State {
+export class State {
   readonly #nodes: FieldDrafts;
   readonly #isWritable: boolean;
 

@@ -251,7 +251,7 @@ function rangeTooLarge(table: string, fitCount: number): DataError {
   return new DataError("too_large", undefined, `${table}: ${rule}; ${advice}`);
 }
 
-class TableHandle implements Table<Value> {
+export class TableHandle implements Table<Value> {
   readonly #draft: TableDraft;
   readonly #isWritable: boolean;
   readonly #name: string;

@@ -69,7 +69,7 @@ function lazyReading(source: Uint8Array, pairs: readonly number[]): NodeReading 
  * The encoded children of a dict. This is a class because V8 allocates a literal in the old generation
  * once many of its kind have survived. Each read key's bytes would then stay until a full collection.
  */
-class LazyChildren {
+export class LazyChildren {
   readonly bytes: Uint8Array;
   readonly pairs: readonly number[];
   readonly #depth: number;

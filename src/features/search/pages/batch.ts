@@ -222,7 +222,7 @@ export function failureOf({ code, message, retryable, data }: LatticeError): Key
 }
 
 /** The request for one key's turn, which also receives its outcome. */
-class KeyQuery implements TurnRequest, PlainValues {
+export class KeyQuery implements TurnRequest, PlainValues {
   readonly address: EntityAddress;
   readonly operation: string;
   readonly input: Uint8Array;

@@ -1,0 +1,140 @@
+/**
+ * Keeps a node's code compiled while the node is idle. When no instance of a class is left, the
+ * collection that V8 makes in a pause drops its hidden type, and all optimized code that mentions
+ * that type. The next calls then cost two to three times as much, for many seconds. One unused
+ * instance of each class prevents that, and holds no data of any call.
+ */
+import { ByteReader } from "../codec/byte-reader.ts";
+import { createAskHandle } from "../definition/calling/ask-handle.ts";
+import { createHandle } from "../definition/calling/handle.ts";
+import { createSender } from "../definition/calling/sender.ts";
+import type { Trace } from "../definition/contexts.ts";
+import { BatchRun as QueryRun, KeyQuery } from "../features/search/pages/batch.ts";
+import { Slot } from "../replication/keys/slot.ts";
+import { ForwardedCall } from "../runtime/calls/call-server.ts";
+import { NodeCall } from "../runtime/calls/node-call.ts";
+import { ServedCall } from "../runtime/calls/served-call.ts";
+import { WaitingCall } from "../runtime/calls/waiting-calls.ts";
+import { BatchRun } from "../runtime/outbox/batch-run.ts";
+import { Confirmations } from "../runtime/outbox/confirmations.ts";
+import { Lane } from "../runtime/outbox/lane.ts";
+import { Sender } from "../runtime/outbox/outbox-delivery.ts";
+import { SendQueue } from "../runtime/partitions/send-queue.ts";
+import { Link } from "../runtime/scheduler/linked-list.ts";
+import { KeyWork } from "../runtime/scheduler/work-queue.ts";
+import { Place as BacklogPlace, CallerLine } from "../runtime/turns/backlog.ts";
+import { EntityAddress } from "../runtime/turns/entity-address.ts";
+import { EntityQueue, Line } from "../runtime/turns/entity-queue.ts";
+import { Turn, TurnExtras } from "../runtime/turns/turn.ts";
+import { StateCommit } from "../state/commit.ts";
+import { CausalVector } from "../state/crdt/causal-vector.ts";
+import { CellEntry } from "../state/crdt/cell-entry.ts";
+import { Contents } from "../state/crdt/contents.ts";
+import { CounterRun } from "../state/crdt/counter-run.ts";
+import { DictNode } from "../state/crdt/dict-node.ts";
+import { LayeredMap } from "../state/crdt/layered-map.ts";
+import { Draft } from "../state/draft.ts";
+import {
+  CellDraft,
+  RegisterHandle,
+  FlagHandle,
+  ExtremeHandle,
+} from "../state/drafts/cell-draft.ts";
+import { Copy, Copies } from "../state/drafts/copies.ts";
+import { CounterDraft, CounterHandle } from "../state/drafts/counter-draft.ts";
+import { Place } from "../state/drafts/draft-node.ts";
+import { ElementsDraft, SetHandle, ValueMapHandle } from "../state/drafts/elements-draft.ts";
+import { EnvelopeDraft } from "../state/drafts/envelope-draft.ts";
+import { MapDraft, MapHandle } from "../state/drafts/map-draft.ts";
+import { OperationList } from "../state/drafts/operation-list.ts";
+import { Scope } from "../state/drafts/scope.ts";
+import { FieldDrafts, State } from "../state/drafts/state-shape.ts";
+import { TableDraft, TableHandle } from "../state/drafts/table-draft.ts";
+import { EncodedWrite } from "../state/encoding/encoded-write.ts";
+import { LazyCell } from "../state/encoding/lazy-cell.ts";
+import { LazyChildren } from "../state/encoding/node-bytes.ts";
+import { Entity } from "../state/entity.ts";
+import { CallerRecords } from "../state/envelope/caller-records.ts";
+import { Outbox } from "../state/envelope/outbox.ts";
+
+/** The classes that calls use, and of which an idle node may have no instance. */
+const transient = [
+  ByteReader,
+  QueryRun,
+  KeyQuery,
+  Slot,
+  ForwardedCall,
+  NodeCall,
+  ServedCall,
+  WaitingCall,
+  BatchRun,
+  Confirmations,
+  Lane,
+  Sender,
+  SendQueue,
+  Link,
+  KeyWork,
+  BacklogPlace,
+  CallerLine,
+  EntityAddress,
+  EntityQueue,
+  Line,
+  Turn,
+  TurnExtras,
+  StateCommit,
+  CausalVector,
+  CellEntry,
+  Contents,
+  CounterRun,
+  DictNode,
+  LayeredMap,
+  Draft,
+  CellDraft,
+  RegisterHandle,
+  FlagHandle,
+  ExtremeHandle,
+  Copy,
+  Copies,
+  CounterDraft,
+  CounterHandle,
+  Place,
+  ElementsDraft,
+  SetHandle,
+  ValueMapHandle,
+  EnvelopeDraft,
+  MapDraft,
+  MapHandle,
+  OperationList,
+  Scope,
+  FieldDrafts,
+  State,
+  TableDraft,
+  TableHandle,
+  EncodedWrite,
+  LazyCell,
+  LazyChildren,
+  Entity,
+  CallerRecords,
+  Outbox,
+];
+
+const specimens: unknown[] = [];
+
+export function keepSpecimens(): void {
+  if (specimens.length > 0) return;
+  for (const type of transient)
+    specimens.push(Reflect.construct(type, new Array<unknown>(type.length).fill(blank)));
+  for (const create of [createAskHandle, createHandle, createSender])
+    specimens.push(create(blank as never));
+  // Freezing gives a trace another hidden type than its literal has.
+  specimens.push(Object.freeze({ traceId: "", spanId: "", traceparent: "" } satisfies Trace));
+}
+
+/** Stands for any argument of a constructor. It counts as 0, and its properties and results are itself. */
+const blank: unknown = new Proxy(() => blank, {
+  get: (_target, name) => {
+    if (name === Symbol.toPrimitive) return () => 0;
+    return name === "length" ? 0 : blank;
+  },
+  set: () => true,
+});
