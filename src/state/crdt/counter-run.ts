@@ -117,7 +117,7 @@ export function addToCounter(
   }
   const runs = runsOf(counter);
   const index = runs.findIndex((run) => isRun(run, writer, first));
-  const old = index < 0 ? { total: 0, ...noFloor } : runs[index]!;
+  const old = index < 0 ? noRun : runs[index]!;
   const { floor, floorTotal } = old;
   const total = finite(old.total + by);
   const run = { writer, first, last: sequence, total, floor, floorTotal };
@@ -125,7 +125,7 @@ export function addToCounter(
   return linked(runs)!;
 }
 
-const noFloor = { floor: 0, floorTotal: 0 } as const;
+const noRun = { total: 0, floor: 0, floorTotal: 0 } as const;
 
 /** The counter's value: all writers' additions minus those removed, clamped to a finite number. */
 export function counterValue(counter: CounterRun | undefined): number {

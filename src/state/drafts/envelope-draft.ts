@@ -52,8 +52,8 @@ export class EnvelopeDraft {
    * Makes a caller's deduplication records expire no later than `ended.until`, for all its calls
    * with numbers less than `ended.below`.
    */
-  endCalls(ended: Omit<EndOperation, "type">): void {
-    this.#add({ type: "end", ...ended });
+  endCalls({ caller, below, until }: Omit<EndOperation, "type">): void {
+    this.#add({ type: "end", caller, below, until });
   }
 
   emit(event: StoredEvent): void {

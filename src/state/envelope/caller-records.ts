@@ -34,7 +34,7 @@ export class CallerRecords implements Settled {
   received = 0;
   settled = 0;
   /** The latest time until which any of this caller's recorded calls may be retried. */
-  until = 0;
+  until = -Infinity;
   bytes = 0;
   #records: CallRecord[] = [];
   /** The size of the records after the last pruning. They are pruned again when it has doubled. */

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as loopTurn } from "node:timers/promises";
-import { nodeClock } from "../../src/platform/node/node-clock.ts";
-import { nodeTimers } from "../../src/platform/node/node-timers.ts";
-import { TimeSlice } from "../../src/runtime/scheduler/time-slice.ts";
+import { nodeClock } from "../../../src/platform/node/node-clock.ts";
+import { nodeTimers } from "../../../src/platform/node/node-timers.ts";
+import { TimeSlice } from "../../../src/runtime/scheduler/time-slice.ts";
 
 test("a slice that has grown sends its first answers early, and keeps its length", async () => {
   let now = 0;
