@@ -10,11 +10,19 @@ import { createHandle } from "../definition/calling/handle.ts";
 import { createSender } from "../definition/calling/sender.ts";
 import type { Trace } from "../definition/contexts.ts";
 import { BatchRun as QueryRun, KeyQuery } from "../features/search/pages/batch.ts";
+import { Attempt } from "../features/transactions/attempt.ts";
+import { Branch } from "../features/transactions/branch.ts";
+import { Delivery } from "../features/transactions/decisions.ts";
+import { HeldIntent } from "../features/transactions/intents.ts";
+import { LockedKey, Step } from "../features/transactions/locked-key.ts";
+import { Participant } from "../features/transactions/participant.ts";
+import { TurnCalls } from "../features/transactions/turn-calls.ts";
 import { Slot } from "../replication/keys/slot.ts";
 import { ForwardedCall } from "../runtime/calls/call-server.ts";
 import { NodeCall } from "../runtime/calls/node-call.ts";
 import { ServedCall } from "../runtime/calls/served-call.ts";
 import { WaitingCall } from "../runtime/calls/waiting-calls.ts";
+import { TurnPromise } from "../runtime/context/turn-promise.ts";
 import { BatchRun } from "../runtime/outbox/batch-run.ts";
 import { Confirmations } from "../runtime/outbox/confirmations.ts";
 import { Lane } from "../runtime/outbox/lane.ts";
@@ -62,6 +70,15 @@ const transient = [
   ByteReader,
   QueryRun,
   KeyQuery,
+  Attempt,
+  Branch,
+  Delivery,
+  HeldIntent,
+  LockedKey,
+  Step,
+  Participant,
+  TurnCalls,
+  TurnPromise,
   Slot,
   ForwardedCall,
   NodeCall,

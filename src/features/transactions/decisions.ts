@@ -12,7 +12,7 @@ import { applyOperation } from "./messages.ts";
 /** How many keys of one decision are told at once. */
 const parallelMax = 1_024;
 
-class Delivery {
+export class Delivery {
   readonly root: EntityAddress;
   readonly attempt: string;
   /** The keys that have not confirmed the decision. */

@@ -27,7 +27,7 @@ import { outcomeOperation, type Ticket } from "./messages.ts";
 const askAfterMs = 500;
 const noFields = {};
 
-class HeldIntent {
+export class HeldIntent {
   /** The functions that resume the queries which wait for the outcome. */
   readonly queries: (() => void)[] = [];
   readonly key: LockedKey;

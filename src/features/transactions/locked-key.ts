@@ -16,7 +16,7 @@ export interface KeyUser {
 }
 
 /** What one call has done to the key. */
-class Step {
+export class Step {
   commit: StateCommit | undefined = undefined;
   afterCommit: (() => void) | undefined = undefined;
   readonly user: KeyUser;

@@ -29,6 +29,7 @@ export function internalOperation(
     mayCreate: false,
     isUpkeep: false,
     run: (draft, turn) => change(draft as Draft, turn as Turn),
+    isTransaction: false,
     schema: undefined,
     quickRuns: 0,
   };

@@ -25,7 +25,7 @@ const thing = defineFunction({
       ctx.state.text.insert(0, word);
       ctx.emit("noted", word);
       ctx.send(wallet, "sent").add(1);
-      ctx.schedule(1, "ring");
+      ctx.schedule("ring", undefined, { afterMs: 1 });
     },
     ring: (ctx) => ctx.send(wallet, "rung").add(1),
     erase: (ctx) => ctx.delete(),
@@ -125,7 +125,11 @@ for (const [ending, end] of Object.entries(endings)) {
 }
 
 test("a key waits for a root that is down, however long, and says so", async () => {
-  const { get, run, cluster, node, time, start } = await started({ hasDisks: true, replicas: 1 });
+  const { get, run, cluster, node, time, start } = await started({
+    hasDisks: true,
+    replicas: 1,
+    partitionCount: 32,
+  });
   await time.sleep(10_000);
   const keyOn = (id: string) =>
     [...Array(50).keys()].map(String).find((key) => {
