@@ -25,7 +25,7 @@ const thing = defineFunction({
       ctx.state.text.insert(0, word);
       ctx.emit("noted", word);
       ctx.send(wallet, "sent").add(1);
-      ctx.schedule("ring", undefined, { afterMs: 1 });
+      ctx.schedule("ring", { inMs: 1 });
     },
     ring: (ctx) => ctx.send(wallet, "rung").add(1),
     erase: (ctx) => ctx.delete(),
