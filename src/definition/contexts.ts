@@ -140,7 +140,7 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
   /**
    * Adds another key to this run's transaction, to read and change it: all keys change, or none
    * does. It must have the same `{tag}` as this key, both functions need `whenSplit: "refuse"`, and
-   * the handler must be synchronous.
+   * the handler must be synchronous unless it runs within a `transaction`.
    *
    * @throws LatticeError `invalid_argument` if one of these conditions is not met; `aborted`, which
    *   is retried, while a handler that awaits something holds that key

@@ -16,6 +16,7 @@ import { Delivery } from "../features/transactions/decisions.ts";
 import { HeldIntent } from "../features/transactions/intents.ts";
 import { LockedKey, Step } from "../features/transactions/locked-key.ts";
 import { Participant } from "../features/transactions/participant.ts";
+import { RootKeys } from "../features/transactions/root-keys.ts";
 import { TurnCalls } from "../features/transactions/turn-calls.ts";
 import { Slot } from "../replication/keys/slot.ts";
 import { ForwardedCall } from "../runtime/calls/call-server.ts";
@@ -77,6 +78,7 @@ const transient = [
   LockedKey,
   Step,
   Participant,
+  RootKeys,
   TurnCalls,
   TurnPromise,
   Slot,

@@ -6,7 +6,7 @@
  */
 import { majority, stricterAcks, type Acks } from "../../model/acks.ts";
 import { noop } from "../../model/empty.ts";
-import type { LatticeError } from "../../model/error.ts";
+import { isCutShort, type LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { TransientMap } from "../../platform/transient-map.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
@@ -31,13 +31,14 @@ import {
   type Ticket,
 } from "./messages.ts";
 import { commitAtOnce, fitsOneCommit } from "./one-commit.ts";
+import { RootKeys } from "./root-keys.ts";
 import type { Services } from "./services.ts";
 import { TurnCalls, type CallingPart } from "./turn-calls.ts";
 
 export interface Coordination extends Services {
   /** The attempts that may still commit, by id. */
   readonly running: TransientMap<string, Attempt>;
-  /** For each root that is preparing, the functions that resume the queries which wait for it. */
+  /** For each key of a root that is preparing, the functions that resume the queries which wait for it. */
   readonly sealed: TransientMap<EntityName, (() => void)[]>;
 }
 
@@ -51,7 +52,11 @@ export class Attempt implements RootPart, CallingPart {
   readonly #host: Coordination;
   readonly #turn: Turn;
   #phase: "calling" | "preparing" | "decided" | "aborted" = "calling";
-  #isSealed = false;
+  /** The keys whose queries wait for the decision. */
+  #sealed: readonly EntityName[] = [];
+  #own: RootKeys | undefined = undefined;
+  /** The keys that an earlier attempt has used with `ctx.transact`, which cannot wait for a lock. */
+  #lockedFirst: readonly EntityAddress[] = [];
   #isGivingWay = false;
   /** The keys whose handlers the root has called, in this attempt and in the earlier ones. */
   #changed: EntityName[] = [];
@@ -82,21 +87,37 @@ export class Attempt implements RootPart, CallingPart {
 
   /** Locks the key of a query, which has no turn in its queue. Returns false if the query must wait. */
   lockRoot(): boolean {
-    if (!this.calls.isEmpty) return true;
-    const branch = this.#host.branches.of(this.ticket);
-    this.calls.note(branch.name);
-    const key = branch.keyAt(this.#turn.request.address);
-    let resume = noop;
-    key.enter({ path: this.path, isCalling: false }, "shared", () => resume());
-    if (key.mode === "shared") return true;
-    resume = this.#host.runtime.turns.park(this.#turn);
-    const { turns } = this.#host.runtime;
-    branch.calls.add({ abort: () => key.mode === "none" && turns.abort(this.#turn, locksLost()) });
+    const own = this.#ownKeys();
+    if (own.lock(this.#turn.request.address, "shared")) return true;
+    own.onLocked = this.#host.runtime.turns.park(this.#turn);
     return false;
   }
 
+  lockNow(address: EntityAddress): boolean {
+    if (this.#phase !== "calling") return false;
+    const isHeld = this.#ownKeys().lock(address, "exclusive");
+    if (!isHeld) this.giveWay("wound");
+    return isHeld;
+  }
+
+  #ownKeys(): RootKeys {
+    this.#own ??= new RootKeys(this.#host, this.#turn, this.#host.branches.of(this.ticket));
+    this.calls.note(this.#own.branch.name);
+    return this.#own;
+  }
+
   run(code: () => unknown): unknown {
-    return this.calls.run(code);
+    const areHeld = this.#lockedFirst.map((address) => this.#ownKeys().lock(address, "exclusive"));
+    return this.calls.run(areHeld.includes(false) ? () => this.#runOnceLocked(code) : code);
+  }
+
+  async #runOnceLocked(code: () => unknown): Promise<unknown> {
+    const turn = this.#turn;
+    const waiting = turn.beginAsk();
+    await new Promise<void>((resolve) => (this.#own!.onLocked = () => turn.resume(resolve)));
+    turn.endAsk(waiting);
+    turn.checkActive();
+    return this.calls.runFirstStep(code);
   }
 
   beforeCall({ name }: EntityAddress, isQuery: boolean): boolean {
@@ -125,6 +146,8 @@ export class Attempt implements RootPart, CallingPart {
     const isSerial = this.ticket.isSerial || isEntangled;
     const next = new Attempt(this.#host, turn, { ...this.ticket, id, run, isSerial });
     next.#changedEarlier = new Set([...(this.#changedEarlier ?? []), ...this.#changed]);
+    if (!turn.operation.isQuery)
+      next.#lockedFirst = this.#own?.keys.map(({ address }) => address) ?? [];
     return next;
   }
 
@@ -132,14 +155,25 @@ export class Attempt implements RootPart, CallingPart {
     // The turn is about to be aborted, and must not fail on its own first.
     if (this.#isGivingWay) return new Promise((resolve) => this.#turn.onRevoke(() => resolve()));
     this.#phase = "preparing";
-    if (this.calls.branches.length === 0 || this.calls.failure?.retryable === true)
-      return undefined;
+    const { branches, failure } = this.calls;
     const commits = isSuccess && !this.#turn.operation.isQuery;
+    if (commits && this.#own !== undefined) this.#detach(this.#own);
+    if (branches.length === 0 || (failure !== undefined && isCutShort(failure))) return undefined;
     if (commits && this.#findsOneCommit()) return undefined;
     // A refusal rests on what was read, like a result.
     return (commits ? this.#prepare() : this.#validate()).catch((error: unknown) => {
       throw this.#turn.letPass(error as LatticeError);
     });
+  }
+
+  #detach(own: RootKeys): void {
+    own.detach();
+    const { branches } = this.calls;
+    if (own.branch.isDropped)
+      branches.splice(
+        branches.findIndex(([node]) => node === own.branch.name[0]),
+        1,
+      );
   }
 
   #findsOneCommit(): boolean {
@@ -156,8 +190,9 @@ export class Attempt implements RootPart, CallingPart {
   /** Stores all intents, and only then validates the reads. A lone branch does both in one trip. */
   async #prepare(): Promise<void> {
     const { branches } = this.calls;
-    this.#isSealed = !this.#turn.isStateless;
-    if (this.#isSealed) this.#host.sealed.set(this.ticket.root, []);
+    const own = this.#own?.keys.map(({ address }) => address.name) ?? [];
+    if (!this.#turn.isStateless) this.#sealed = [this.ticket.root, ...own];
+    for (const name of this.#sealed) this.#host.sealed.set(name, []);
     const isLone = branches.length === 1;
     const answers = await this.#askAll(branches, true, isLone ? "on disk" : "no");
     this.#written = answers.flatMap(({ written }) => written);
@@ -200,6 +235,7 @@ export class Attempt implements RootPart, CallingPart {
   decide(draft: Draft): Acks {
     const { runtime } = this.#host;
     if (this.calls.failure !== undefined) throw this.calls.failure;
+    for (const key of this.#own?.keys ?? []) key.check(openLed(runtime, key.address));
     if (this.#written.length > 0) {
       draft.writeLedger(this.ticket.id, this.#written);
       return safeAcks(runtime, this.#turn.request.address);
@@ -256,9 +292,11 @@ export class Attempt implements RootPart, CallingPart {
     const { running, sealed } = this.#host;
     this.#phase = phase;
     running.delete(this.ticket.id);
-    if (!this.#isSealed) return;
-    const queries = sealed.get(this.ticket.root)!;
-    sealed.delete(this.ticket.root);
-    for (const resume of queries) resume();
+    for (const name of this.#sealed) {
+      const queries = sealed.get(name)!;
+      sealed.delete(name);
+      for (const resume of queries) resume();
+    }
+    this.#own?.release();
   }
 }

@@ -22,6 +22,11 @@ export function servesSplit(functionName: string): LatticeError {
   );
 }
 
+export function usedBothWays(name: EntityName): LatticeError {
+  const what = `this transaction uses ${name} both with ctx.transact and with ctx.get`;
+  return new LatticeError("invalid_argument", `${what}; ${nothing}: choose one of them`);
+}
+
 export function notAwaited(): LatticeError {
   const why = "a transaction must wait for every handler that it calls";
   return new LatticeError("invalid_argument", `${why}; ${nothing}: write await ctx.get(…)`);

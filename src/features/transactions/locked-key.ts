@@ -141,7 +141,8 @@ export class LockedKey implements Lock {
     const first = this.#steps.findIndex((step) => isBelow(step) && hasEffect(step));
     if (first < 0) return true;
     if (!this.#steps.slice(first).every(isBelow)) return false;
-    this.#steps.length = this.#current = first;
+    this.#steps.splice(first, this.#current - first);
+    this.#current = first;
     this.#shown = undefined;
     this.#shownCount = 0;
     return true;

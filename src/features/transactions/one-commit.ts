@@ -45,6 +45,7 @@ export function commitAtOnce(
     if (metadata.inSession) root.noteSeen(positionsOf(runtime, keys));
     // The log has one order, so it is enough to wait for the last commit.
     if (own[0] === undefined) store.confirm(written.at(-1)!.address, acks, root);
+    else if (own.length > 1) store.commitAll(address, own, acks, root);
     else store.commit(address, own[0], acks, root);
   };
   if (disk === undefined) commitEach();

@@ -9,7 +9,7 @@ import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
 import { ownTurn } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Branch } from "./branch.ts";
-import { excess, locksLost, servesSplit } from "./failures.ts";
+import { excess, locksLost, servesSplit, usedBothWays } from "./failures.ts";
 import { betweenTurns } from "./led-keys.ts";
 import type { KeyUser, LockedKey } from "./locked-key.ts";
 import { undoRequest, type PartAnswer, type PartRequest, type Ticket } from "./messages.ts";
@@ -88,6 +88,8 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   }
 
   #enter(key: LockedKey, mode: LockMode): ReturnType<LockedKey["enter"]> {
+    if (key.user !== undefined && this.path.startsWith(key.user.path))
+      throw usedBothWays(key.address.name);
     // The call that has the key may in turn be waiting for one of this call's callers.
     if (key.user?.isCalling === true) this.#branch!.giveWay("entangled");
     this.#keys.push(key);
@@ -112,7 +114,9 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     });
     turns.submit(request, (turn) => {
       this.#turn = turn;
+      const reached = this.#calls?.branches ?? [];
       this.#calls = new TurnCalls(this.#services, turn, this);
+      for (const branch of reached) this.#calls.note(branch);
       return this;
     });
   }
@@ -149,12 +153,17 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     if (this.#done === undefined) return;
     if (outcome.type === "ok") return this.#succeed(outcome.value);
     const calls = this.#calls;
-    if (this.#runsAgain && calls!.isEmpty) return this.#goOn();
     const error = ownTurnError(outcome);
     const isRefusal = refusalCodes.some((code) => code === error.code);
-    if (!isRefusal || calls === undefined || calls.failure !== undefined) this.#fail(error);
-    else if (calls.isEmpty) this.#answer({ type: "refused", error, branches: this.#branches() });
+    if (!(isRefusal || this.#runsAgain) || calls === undefined || calls.failure !== undefined)
+      this.#fail(error);
+    else if (calls.isEmpty) this.#undone(error);
     else void this.#undo(error);
+  }
+
+  #undone(error: LatticeError): void {
+    if (this.#runsAgain) this.#goOn();
+    else this.#answer({ type: "refused", error, branches: this.#branches() });
   }
 
   #succeed(value: Uint8Array): void {
@@ -163,7 +172,7 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     else this.#fail(error);
   }
 
-  /** Undoes what a refused call has called, and then answers it. */
+  /** Undoes what a call has called, before it is refused or runs again. */
   async #undo(error: LatticeError): Promise<void> {
     const { runtime } = this.#services;
     const timeoutMs = this.#deadlineAt - runtime.platform.clock.now();
@@ -175,8 +184,7 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
       ),
     );
     betweenTurns(runtime, () => {
-      if (answers.every(Boolean))
-        this.#answer({ type: "refused", error, branches: this.#branches() });
+      if (answers.every(Boolean)) this.#undone(error);
       else this.#fail(locksLost());
     });
   }

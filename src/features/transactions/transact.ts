@@ -53,7 +53,8 @@ function join(turn: Turn, address: EntityAddress, runtime: Runtime): Turn {
     const isFirst = turn.joined === undefined;
     const other = runtime.turns.join(turn, address);
     // The rest of the turn is synchronous. Any write that is refused in it would leave a part undone.
-    if (isFirst) turn.onRevoke(observeErrors((error) => turn.rollBack(error)));
+    if (isFirst && turn.part === undefined)
+      turn.onRevoke(observeErrors((error) => turn.rollBack(error)));
     return other;
   } catch (error) {
     throw error instanceof LatticeError ? turn.letPass(error) : error;

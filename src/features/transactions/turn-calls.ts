@@ -1,7 +1,7 @@
 /** The calls that one turn makes within a transaction. The turn ends only after all of them. */
 import { isThenable } from "../../model/any-realm.ts";
 import { DataError } from "../../model/data-error.ts";
-import { LatticeError } from "../../model/error.ts";
+import { LatticeError, observeErrors } from "../../model/error.ts";
 import { noop } from "../../model/empty.ts";
 import { accidental } from "../../runtime/turns/deliberate-refusal.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
@@ -27,7 +27,6 @@ export interface CallingPart {
 const parallelCallsMax = 1_024;
 
 export class TurnCalls implements PartCalls {
-  isAwaiting = false;
   /** The branches that the calls have reached, directly or not. */
   readonly branches: BranchName[] = [];
   /** Why the transaction cannot commit, if it cannot. */
@@ -147,7 +146,7 @@ export class TurnCalls implements PartCalls {
   /** Runs the turn's code. Its outcome waits for its calls, and then for the part's conclusion. */
   run(code: () => unknown): unknown {
     try {
-      const result = code();
+      const result = this.runFirstStep(code);
       return this.isEmpty && !isThenable(result) ? result : this.#finish(result);
     } catch (error) {
       if (this.isEmpty) throw error;
@@ -156,8 +155,20 @@ export class TurnCalls implements PartCalls {
     }
   }
 
+  /** Runs a handler up to its first `await`. As outside a transaction, an error after `ctx.transact` fails it. */
+  runFirstStep(code: () => unknown): unknown {
+    const turn = this.#turn;
+    const stop = observeErrors(
+      (error) => turn.joined !== undefined && this.#starts.length === 0 && turn.rollBack(error),
+    );
+    try {
+      return code();
+    } finally {
+      stop();
+    }
+  }
+
   async #finish(pending: unknown): Promise<unknown> {
-    this.isAwaiting = true;
     let outcome: unknown;
     try {
       outcome = await pending;

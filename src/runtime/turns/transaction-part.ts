@@ -28,8 +28,6 @@ export interface Rank extends Age {
 
 /** The calls that one turn makes within a transaction. */
 export interface PartCalls extends Calls {
-  /** Whether the handler has returned a promise. */
-  readonly isAwaiting: boolean;
   /** Notes the promise of a handler's call, which must be awaited. */
   expect(promise: { readonly isAwaited: boolean }): void;
   /** Makes the whole transaction fail with this error, even if the handler catches it. */
@@ -42,6 +40,8 @@ interface Part {
   readonly calls: PartCalls;
   /** Runs the turn's code, and returns its result once the turn may commit. */
   run(code: () => unknown): unknown;
+  /** Locks a key for `ctx.transact`. If it is not free, the handler runs again once it is. */
+  lockNow(address: EntityAddress): boolean;
 }
 
 /** The turn that has begun a transaction, and whose commit decides it. */
@@ -60,8 +60,6 @@ export interface RootPart extends Part, Contender {
 /** A turn that was called within a transaction. Its key is locked already, and its commit waits. */
 export interface CalledPart extends Part {
   readonly isRoot: false;
-  /** Locks one more key for `ctx.transact`, and returns false if that would have to wait. */
-  lockNow(address: EntityAddress): boolean;
   afterCommit(run: () => void): void;
 }
 

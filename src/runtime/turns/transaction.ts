@@ -3,7 +3,8 @@
  *
  * Each other entity gets a stand-in: a turn that has a draft and passes through the hooks, but runs no
  * handler. The handler must be synchronous, so no other entity is locked or waited for, and transactions
- * cannot deadlock. A turn without stand-ins never enters this file.
+ * cannot deadlock. Only within a `transaction`, which locks the entities, may it await.
+ * A turn without stand-ins never enters this file.
  */
 import type { Acks } from "../../model/acks.ts";
 import { assert } from "../../model/assert.ts";
@@ -55,14 +56,12 @@ export class Transactions {
    */
   join(turn: Turn, address: EntityAddress): Turn {
     const { part } = turn;
-    if (part?.calls.isAwaiting ?? this.#turns.queueOf(turn.name)?.running === turn)
+    if (part === undefined && this.#turns.queueOf(turn.name)?.running === turn)
       throw awaitsWhileJoined(turn);
     const { chain } = turn.request.metadata;
     if (chain.includes(address.name)) throw reentry(address.name, chain);
     const standIn = this.#standInFor(turn, address);
-    if (
-      part?.isRoot === false ? !part.lockNow(address) : this.#turns.queueOf(address.name)?.isHeld
-    ) {
+    if (part !== undefined ? !part.lockNow(address) : this.#turns.queueOf(address.name)?.isHeld) {
       this.#turns.aborted();
       throw isHeld(standIn);
     }
@@ -163,15 +162,15 @@ function neverSettled(): void {
   assert(false, "a stand-in ends with the turn that it has joined");
 }
 
-function isHeld(standIn: Turn): LatticeError {
+export function isHeld(turn: Turn): LatticeError {
   const why =
     "a transaction or a handler that awaits something holds the key, or its onExpire is due";
-  return turnError(standIn, "aborted", `${why}; ${nothing}, try again`);
+  return turnError(turn, "aborted", `${why}; ${nothing}, try again`);
 }
 
 function awaitsWhileJoined(turn: Turn): LatticeError {
   const why = "a handler that uses ctx.transact must be synchronous, and so must its schema";
-  const advice = "remove async and await, or do that work in an earlier call";
+  const advice = "remove async and await, or wrap the handler in transaction(…)";
   return turnError(turn, "invalid_argument", `${why}; ${nothing}: ${advice}`);
 }
 

@@ -28,7 +28,7 @@ import type { OpenEntity } from "./entity-address.ts";
 import { plainBytes } from "./plain-result.ts";
 import type { Confirmation, TurnOutcome } from "./ports.ts";
 import { comesUntil, failsUntil } from "./retention.ts";
-import type { Change, Transactions } from "./transaction.ts";
+import { isHeld, type Change, type Transactions } from "./transaction.ts";
 import { admissionOf, draftOf, openFor, refusalTo } from "./turn-opening.ts";
 import { isUnattended, isWatched } from "./turn-request.ts";
 import type { Turn, TurnPhase } from "./turn.ts";
@@ -145,7 +145,8 @@ export class TurnRunner {
   }
 
   #promiseOf(turn: Turn, result: PromiseLike<unknown>): Promise<unknown> {
-    if (turn.joined !== undefined) this.transactions.refusePromise(turn, result);
+    if (turn.joined !== undefined && turn.part === undefined)
+      this.transactions.refusePromise(turn, result);
     return Promise.resolve(result);
   }
 
@@ -204,6 +205,8 @@ export class TurnRunner {
     if (admission === undefined) return "whole";
     if (admission.type === "empty") return "empty";
     if (admission.type === "refused") this.#ends.settle(turn, failed(admission.error));
+    // The prelude is due anyway, and runs as soon as the transaction has released the key.
+    else if (turn.isCalledPart) this.#ends.settle(turn, failed(isHeld(turn)));
     else this.#ends.runFirst(turn, admission);
     return "not now";
   }

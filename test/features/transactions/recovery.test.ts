@@ -5,7 +5,7 @@ import { crdt, defineFunction, event, on, transaction } from "../../../src/entry
 import type { ImageEntry } from "../../../src/features/backup/state-entry.ts";
 import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { collect } from "../../support/collect.ts";
-import { openBank } from "../bucket/bank.ts";
+import { openBank, prod } from "../bucket/bank.ts";
 import { stall } from "./stall.ts";
 import { openWallets, outcomeOf, payment, wallet } from "./wallets.ts";
 
@@ -32,7 +32,7 @@ const thing = defineFunction({
   },
   queries: {
     show: ({ state }) =>
-      `${[...state.counts.keys()].join()} ${state.rows.get(1) ?? ""} ${state.text.value}`,
+      `${[...state.counts.keys()].join()} ${state.rows.get(1) ?? ""} ${state.text.toString()}`,
   },
 });
 const reader = defineFunction({
@@ -71,7 +71,7 @@ const endings: Record<string, (bank: Started) => Promise<Started>> = {
   async "a start from the bucket"(bank) {
     await bank.time.sleep(15_000);
     bank.kill(ids);
-    await bank.start(["d"]);
+    await bank.start(["d"], { from: prod });
     return bank;
   },
   async "a restore whose steps are repeated"({ run, node, cluster }) {

@@ -15,11 +15,21 @@ const merging = defineFunction({
 const user = defineFunction({
   whenSplit: "refuse",
   state: { text: crdt.register("") },
+  onExpire: (ctx) => ctx.send(wallet, "expired").add(1),
   handlers: {
     take: (ctx, name: string) => ctx.claim("name", name),
     greet: (ctx) => ctx.afterCommit(() => void effects.push(ctx.key)),
     fill: (ctx) => ctx.state.text.set("x".repeat(1_000_000)),
     tip: (ctx, key: string) => ctx.transact(wallet, key).state.balance.add(1),
+    collect: transaction(async (ctx, key: string) => {
+      await ctx.get(wallet, "far").add(-1);
+      const { balance } = ctx.transact(wallet, "{t}jar").state;
+      const before = balance.value;
+      await ctx.get(wallet, key).plainly({ key, waitMs: 5 });
+      balance.add(before);
+    }),
+    expire: (ctx) => ctx.expireIn(50),
+    pause: (ctx) => ctx.sleep(100),
     order(ctx) {
       for (let at = 0; at < 20; at++) ctx.send(teller, "t").spread(["a", "b"]);
     },
@@ -100,6 +110,26 @@ for (const nodes of [1, 3]) {
     assert.equal(await jar.balance(), 14);
   });
 
+  test(`ctx.transact may await within a transaction, on ${nodes} node(s)`, async () => {
+    const { run, client, cluster } = await open(nodes);
+    await Promise.all([
+      client.get("wallet", "{t}jar").plainly({ key: "", add: 1, waitMs: 500 }),
+      cluster
+        .advance(100)
+        .then(() =>
+          Promise.all(
+            ["a", "b", "c"].flatMap((key) => [
+              run(`collect {t}${key} ${key}`),
+              client.get("user", `{t}${key}${key}`).collect(key),
+            ]),
+          ),
+        ),
+    ]);
+    await assert.rejects(client.get("user", "{t}a").collect("{t}jar"), /choose one/);
+    assert.deepEqual(await client.get("teller", "t").audit(["{t}jar", "far"]), [64, -6]);
+    await cluster.settled();
+  });
+
   test(`a transaction can write 8 MiB and no more, on ${nodes} node(s)`, async () => {
     const { run } = await open(nodes);
     const fill = (length: number) => run(...Array.from({ length }, (_, at) => `fill k${at}`));
@@ -107,6 +137,14 @@ for (const nodes of [1, 3]) {
     await fill(8);
   });
 }
+
+test("a key that expires under a lock runs onExpire once, before the transaction", async () => {
+  const { run, client, cluster } = await open();
+  await client.get("user", "ann").expire();
+  await run("pause ann", "fill ann");
+  await cluster.settled();
+  assert.equal(await client.get("wallet", "expired").balance(), 1);
+});
 
 test("sends begin transactions without state, once each through a crash", async () => {
   const { client, cluster } = await open();
