@@ -9,6 +9,7 @@ import type { Emitter, EventSchemas } from "./events.ts";
 import type { FunctionSearcher } from "./search.ts";
 import type { Omittable } from "./omittable.ts";
 import type { FailedTaskView, TaskError } from "./task-view.ts";
+import { isTransaction, misplaced } from "./transaction.ts";
 
 /**
  * A `Value`, or an object whose type is an interface. The symbols rule out dates, maps, sets,
@@ -274,6 +275,7 @@ export function checkTasks(tasks: unknown = {}): Tasks {
     checkFieldName(name, "task");
     if (typeof run !== "function")
       throw invalid("defineFunction", `task ${name} is not a function`);
+    if (isTransaction(run)) throw misplaced();
   }
   return Object.freeze({ ...tasks }) as Tasks;
 }

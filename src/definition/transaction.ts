@@ -47,8 +47,26 @@ export function transaction<C, A extends readonly unknown[], R, I = never>(run: 
     const message = "transaction: write internal(transaction(run)), which clients' types leave out";
     throw new LatticeError("invalid_argument", message);
   }
-  const marked = (ctx: C, ...input: A): R => run(ctx, ...input);
+  const marked = (ctx: C, ...input: A): R => {
+    if (Reflect.get(Object(ctx) as object, inTransaction) === false) throw misplaced();
+    return run(ctx, ...input);
+  };
+  // `await transaction(run)`, as other libraries have it, would otherwise run nothing and succeed.
+  Object.defineProperty(marked, "then", {
+    value: () => {
+      throw misplaced();
+    },
+  });
   return Object.assign(marked, run, { "~transaction": true, "~wrapped": run });
+}
+
+/** The key under which a `ctx` says whether its handler runs within a transaction. */
+export const inTransaction: unique symbol = Symbol.for("latticework.inTransaction");
+
+export function misplaced(): LatticeError {
+  const example = "handlers: { pay: transaction(async (ctx, input) => …) }";
+  const what = "transaction must wrap a whole handler or query, outside any wrapper of your own";
+  return new LatticeError("invalid_argument", `${what}: write ${example}`);
 }
 
 /** Whether one of an operation's wrappers is `transaction`, of this copy of the package or another. */

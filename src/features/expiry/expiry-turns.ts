@@ -33,6 +33,7 @@ export function expiryInTurns(services: Runtime): Hooks {
     admit: (turn, entity, isFork) => {
       if (entity.expireAt === undefined || isInternalName(turn.operation.name)) return undefined;
       if (!entity.hasExpired(services.expiryNow())) return undefined;
+      if (!entity.hasExpired(lockedSince(turn, services))) return undefined;
       // Without a majority `onExpire` waits, like all timers, and calls do not.
       return isFork ? empty : (onExpireBefore(turn, entity) ?? empty);
     },
@@ -46,6 +47,13 @@ export function expiryInTurns(services: Runtime): Hooks {
       },
     },
   };
+}
+
+/** When a turn's transaction has locked its key. As under a running handler, it cannot expire meanwhile. */
+function lockedSince({ part, operation, name }: Turn, { turns }: Runtime): number {
+  if (part?.isRoot === false) return part.lock?.grantedAt ?? Infinity;
+  // Only the stand-in of `ctx.transact` can write a key that is locked.
+  return operation.isQuery ? Infinity : (turns.locks.exclusiveOn(name)?.grantedAt ?? Infinity);
 }
 
 /**

@@ -17,6 +17,7 @@ import type { Runtime } from "../../runtime/feature.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { OwnSearches, Searching } from "./own-searches.ts";
 import { CursorError } from "./pages/cursor.ts";
+import { checkKey } from "../../model/names.ts";
 
 type Verb = keyof FunctionSearcher;
 type Method = (target: unknown, ...rest: unknown[]) => unknown;
@@ -66,18 +67,15 @@ async function readLocked(
   read: Method,
   [target, keys, query, input, options]: readonly unknown[],
 ): Promise<unknown> {
-  const readPlainly = (some: unknown) =>
-    read(target, some, query, input, options) as Promise<unknown[]>;
   // This checks the arguments.
-  await readPlainly(Array.isArray(keys) ? [] : keys);
+  await read(target, Array.isArray(keys) ? [] : keys, query, input, options);
+  for (const key of keys as string[]) checkKey(key);
   const functionName = runtime.registry.nameOf(target as AnyFunction);
   const call = { functionName, operation: query as string, input, options: options ?? {} };
-  const chain = chainFrom(turn);
+  // Only a query at the root can read its own key, which then has no uncommitted change.
+  const mayReadItself = turn.operation.isQuery && turn.part!.isRoot;
   return Promise.all(
-    (keys as string[]).map(async (key) => {
-      const isHeld = chain.includes(runtime.addresses.of(functionName, key).name);
-      return isHeld ? (await readPlainly([key]))[0] : ask(turn, runtime, { ...call, key });
-    }),
+    (keys as string[]).map((key) => ask(turn, runtime, { ...call, key, mayReadItself })),
   );
 }
 

@@ -58,9 +58,6 @@ export class Attempt implements RootPart, CallingPart {
   /** The keys that an earlier attempt has used with `ctx.transact`, which cannot wait for a lock. */
   #lockedFirst: readonly EntityAddress[] = [];
   #isGivingWay = false;
-  /** The keys whose handlers the root has called, in this attempt and in the earlier ones. */
-  #changed: EntityName[] = [];
-  #changedEarlier: ReadonlySet<EntityName> | undefined = undefined;
   /** The keys that have stored an intent. */
   #written: readonly EntityName[] = [];
   /** The only branch and its keys, if they commit together with the root. */
@@ -79,10 +76,6 @@ export class Attempt implements RootPart, CallingPart {
 
   get rank(): Ticket {
     return this.ticket;
-  }
-
-  get attemptId(): string {
-    return this.ticket.id;
   }
 
   /** Locks the key of a query, which has no turn in its queue. Returns false if the query must wait. */
@@ -120,11 +113,6 @@ export class Attempt implements RootPart, CallingPart {
     return this.calls.runFirstStep(code);
   }
 
-  beforeCall({ name }: EntityAddress, isQuery: boolean): boolean {
-    if (!isQuery) this.#changed.push(name);
-    return this.#changedEarlier?.has(name) === true;
-  }
-
   /** Returns whether the attempt goes on all the same. */
   giveWay(conflict: Conflict): boolean {
     if (this.#isGivingWay) return false;
@@ -145,7 +133,7 @@ export class Attempt implements RootPart, CallingPart {
     const id = attemptIdOf(this.ticket.transaction, run);
     const isSerial = this.ticket.isSerial || isEntangled;
     const next = new Attempt(this.#host, turn, { ...this.ticket, id, run, isSerial });
-    next.#changedEarlier = new Set([...(this.#changedEarlier ?? []), ...this.#changed]);
+
     if (!turn.operation.isQuery)
       next.#lockedFirst = this.#own?.keys.map(({ address }) => address) ?? [];
     return next;

@@ -15,7 +15,7 @@ export function locksLost(): LatticeError {
 }
 
 export function servesSplit(functionName: string): LatticeError {
-  const advice = `give ${functionName} the option whenSplit: "refuse", or reach it with ctx.send`;
+  const advice = `give ${functionName} the option whenSplit: "refuse", or use it outside the transaction`;
   return new LatticeError(
     "invalid_argument",
     `a transaction cannot use keys that merge: ${advice}`,

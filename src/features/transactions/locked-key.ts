@@ -39,6 +39,7 @@ export class LockedKey implements Lock {
   wanted: LockMode = "none";
   /** The incarnation of the state that the first call found, or -1 before that. */
   incarnation = -1;
+  grantedAt = Infinity;
   readonly #runtime: Runtime;
   readonly #code: RegisteredFunction | undefined;
   #sequence = 0;
@@ -97,9 +98,11 @@ export class LockedKey implements Lock {
   granted(): void {
     const step = this.#steps[this.#current];
     if (step === undefined) return;
-    if (this.mode === "exclusive" || this.mode === step.mode) return step.begin();
-    this.wanted = step.mode;
-    this.#runtime.turns.locks.want(this);
+    if (this.wanted !== "exclusive") this.wanted = step.mode;
+    if (this.mode !== "exclusive" && this.mode !== step.mode)
+      return this.#runtime.turns.locks.want(this);
+    if (this.grantedAt === Infinity) this.grantedAt = this.#runtime.expiryNow();
+    step.begin();
   }
 
   release(): void {

@@ -1,5 +1,4 @@
 /** What the nodes of a transaction tell each other. Only nodes send it, so nothing is validated. */
-import type { CallName } from "../../model/call-metadata.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { EntityName, NodeId } from "../../model/ids.ts";
 import type { SeenPosition } from "../../model/log-position.ts";
@@ -20,14 +19,12 @@ export function attemptIdOf(transaction: string, run: number): string {
   return `${transaction}.${run}`;
 }
 
-/** A call within a transaction. The `CallName` in its metadata serves only `ctx.callId`. */
+/** A call within a transaction. The caller and number in its metadata serve only `ctx.callId`. */
 export interface PartRequest extends Pick<AskRequest, "operation" | "input" | "timeoutMs"> {
   readonly ticket: Ticket;
   /** The call's place in the tree of its attempt, such as `2.1.`. It is a prefix of the calls below. */
   readonly path: string;
-  /** Whether even a query locks the key exclusively, because an earlier attempt went on to write it. */
-  readonly isForUpdate: boolean;
-  readonly metadata: AskRequest["metadata"] & CallName;
+  readonly metadata: AskRequest["metadata"];
 }
 
 /** Names what an attempt holds on a node. If the node loses that, a later branch has another id. */

@@ -52,12 +52,12 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     this.#deadlineAt = services.runtime.platform.clock.now() + request.timeoutMs;
   }
 
-  get attemptId(): string {
-    return this.ticket.id;
-  }
-
   get calls(): TurnCalls {
     return this.#calls!;
+  }
+
+  get lock(): LockedKey | undefined {
+    return this.#keys[0];
   }
 
   start(): this {
@@ -78,13 +78,13 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   }
 
   #modeNeeded(): LockMode {
-    const { operation, isForUpdate } = this.#request;
+    const { operation } = this.#request;
     if (isInternalName(operation)) return "exclusive";
     const { registry } = this.#services.runtime;
     const { isQuery, function: of } = registry.operation(this.#address.functionName, operation);
     if (of.isStateless) return "none";
     if (of.settings.whenSplit !== "refuse") throw servesSplit(of.name);
-    return isQuery && !isForUpdate ? "shared" : "exclusive";
+    return isQuery ? "shared" : "exclusive";
   }
 
   #enter(key: LockedKey, mode: LockMode): ReturnType<LockedKey["enter"]> {
@@ -124,15 +124,14 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   run(code: () => unknown): unknown {
     // A deploy may have changed the function since the key was locked.
     const mode = this.#modeNeeded();
-    const held = this.#keys[0]?.mode ?? "none";
+    const held = this.lock?.mode ?? "none";
     if (held !== mode && held !== "exclusive") throw locksLost();
     return this.calls.run(code);
   }
 
-  beforeCall(): boolean {
+  beforeCall(): void {
     this.isCalling = true;
     if (this.#keys.some((key) => key.hasLine)) this.#branch!.giveWay("entangled");
-    return false;
   }
 
   /** If the lock is not free, the turn fails, and runs again once the call has it. */

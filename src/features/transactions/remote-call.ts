@@ -3,14 +3,13 @@
  * only if it has not begun. All later failures travel inside the answer.
  */
 import { plainMetadata } from "../../model/call-metadata.ts";
-import { LatticeError, withDetails, type ErrorCode, type ErrorDetails } from "../../model/error.ts";
+import { LatticeError, type ErrorCode, type ErrorDetails } from "../../model/error.ts";
 import { checkValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
 import { emptyReply } from "../../runtime/calls/newest-read.ts";
 import { failureOf } from "../../runtime/calls/served-call.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { InternalOperation } from "../../runtime/operations.ts";
-import { deliberate, isDeliberate } from "../../runtime/turns/deliberate-refusal.ts";
 import type { Ask, AskRequest } from "../../runtime/turns/ports.ts";
 import type { CallMessage } from "../../wire/messages.ts";
 import { locksLost, notLed } from "./failures.ts";
@@ -25,14 +24,14 @@ import type { Services } from "./services.ts";
 
 type RequestTuple = readonly [
   ticket: readonly [transaction: string, run: number, coordinator: string, root: string],
-  flags: readonly [isNested: boolean, isSerial: boolean, isForUpdate: boolean],
+  flags: readonly [isNested: boolean, isSerial: boolean],
   name: readonly [caller: string, number: number, path: string],
   path: string,
   operation: string,
   input: Uint8Array,
 ];
 
-type ErrorTuple = readonly [ErrorCode, message: string, ErrorDetails, isDeliberate: boolean];
+type ErrorTuple = readonly [ErrorCode, message: string, ErrorDetails];
 type AnswerTuple = readonly [PartAnswer["type"], readonly BranchName[], Uint8Array | ErrorTuple];
 
 export function callRemotely(
@@ -57,21 +56,25 @@ export function callRemotely(
     signal,
     (end) => {
       if (end.type === "ok") done(answerOf(values.decode(end.value) as AnswerTuple));
-      else done({ type: "failed", error: withoutEffect(end.error), branches: [] });
+      else done({ type: "failed", error: withoutEffect(end.error, request), branches: [] });
     },
     call,
   );
 }
 
 /** Rewords the failure of a call's transport. Whatever the call has done, it never commits. */
-function withoutEffect(error: LatticeError): LatticeError {
-  if (!error.indeterminate) return error;
-  if (error.retryable || error.code === "indeterminate") return locksLost();
-  return withDetails(error, { indeterminate: false });
+function withoutEffect(error: LatticeError, { operation }: PartRequest): LatticeError {
+  const { code, message, retryAfterMs, cause } = error;
+  if (error.indeterminate && (error.retryable || code === "indeterminate")) return locksLost();
+  return new LatticeError(
+    code,
+    message.replace(callOperation, () => operation),
+    { retryAfterMs, cause },
+  );
 }
 
 export function serveRemoteCalls(services: Services): InternalOperation {
-  const { self, values, partitions } = services.runtime;
+  const { self, values, partitions, scheduler } = services.runtime;
   return {
     runsOn: "key",
     serve: (call, address, origin) => {
@@ -90,22 +93,18 @@ export function serveRemoteCalls(services: Services): InternalOperation {
         origin.done(id);
         origin.answer({ ...emptyReply(id, self), value });
       });
-      return isOver ? undefined : { cancel: () => served.cancel(locksLost()) };
+      // A caller on this node must first fail with its own reason.
+      return isOver
+        ? undefined
+        : { cancel: () => scheduler.defer(() => served.cancel(locksLost())) };
     },
   };
 }
 
-function tupleOf({
-  ticket,
-  isForUpdate,
-  metadata,
-  path,
-  operation,
-  input,
-}: PartRequest): RequestTuple {
+function tupleOf({ ticket, metadata, path, operation, input }: PartRequest): RequestTuple {
   return [
     [ticket.transaction, ticket.run, ticket.coordinator, ticket.root],
-    [ticket.isNested, ticket.isSerial, isForUpdate],
+    [ticket.isNested, ticket.isSerial],
     [metadata.caller, metadata.number, metadata.path],
     path,
     operation,
@@ -115,23 +114,21 @@ function tupleOf({
 
 function requestOf(tuple: RequestTuple, call: CallMessage): PartRequest {
   const [[transaction, run, coordinator, root], flags, name, path, operation, input] = tuple;
-  const [isNested, isSerial, isForUpdate] = flags;
+  const [isNested, isSerial] = flags;
   const metadata = { ...call.metadata, caller: name[0], number: name[1], path: name[2] };
   const { ageTime, ageId } = metadata;
   const id = attemptIdOf(transaction, run);
   const ticket = { id, transaction, run, coordinator, root, ageTime, ageId, isNested, isSerial };
-  return { ticket, path, isForUpdate, operation, input, metadata, timeoutMs: call.timeoutMs };
+  return { ticket, path, operation, input, metadata, timeoutMs: call.timeoutMs };
 }
 
 function tupleOfError(error: LatticeError): Value {
   const { code, message, key, call, data, retryAfterMs } = error;
   const details = { function: error.function, key, call, data, retryAfterMs };
-  return checkValue([code, message, details, isDeliberate(error)] satisfies ErrorTuple, "error");
+  return checkValue([code, message, details] satisfies ErrorTuple, "error");
 }
 
 function answerOf([type, branches, result]: AnswerTuple): PartAnswer {
   if (type === "ok") return { type, branches, value: result as Uint8Array };
-  const [code, message, details, isChosen] = result as ErrorTuple;
-  const error = new LatticeError(code, message, details);
-  return { type, branches, error: isChosen ? deliberate(error) : error };
+  return { type, branches, error: new LatticeError(...(result as ErrorTuple)) };
 }

@@ -40,7 +40,10 @@ export class RootKeys implements KeyUser {
       if (key.isWritten || key.user !== undefined) throw usedBothWays(address.name);
       this.keys.push(key);
       this.#awaitedCount += 1;
-      key.enter(this, mode, () => --this.#awaitedCount === 0 && this.onLocked());
+      key.enter(this, mode, () => {
+        if (mode === "shared") key.leave();
+        if (--this.#awaitedCount === 0) this.onLocked();
+      });
     }
     if (this.#awaitedCount > 0) return false;
     key.withCommits(openLed(this.#services.runtime, address));

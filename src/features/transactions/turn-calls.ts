@@ -1,10 +1,9 @@
 /** The calls that one turn makes within a transaction. The turn ends only after all of them. */
 import { isThenable } from "../../model/any-realm.ts";
 import { DataError } from "../../model/data-error.ts";
-import { LatticeError, observeErrors } from "../../model/error.ts";
+import { LatticeError, observeErrors, withDetails } from "../../model/error.ts";
 import { noop } from "../../model/empty.ts";
 import { accidental } from "../../runtime/turns/deliberate-refusal.ts";
-import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { Ask, AskEnd, AskRequest } from "../../runtime/turns/ports.ts";
 import type { PartCalls } from "../../runtime/turns/transaction-part.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
@@ -12,13 +11,13 @@ import { locksLost, notAwaited } from "./failures.ts";
 import type { BranchName, PartAnswer, Ticket } from "./messages.ts";
 import { callRemotely } from "./remote-call.ts";
 import type { Services } from "./services.ts";
+import { isInternalName } from "../../runtime/registry/internal-name.ts";
 
 /** The part of a transaction whose turn makes the calls. */
 export interface CallingPart {
   readonly ticket: Ticket;
   readonly path: string;
-  /** Is told of each call, and returns its `isForUpdate`. */
-  beforeCall(address: EntityAddress, isQuery: boolean): boolean;
+  beforeCall?(): void;
   /** Is called when the handler and all its calls have ended, and can delay or fail the turn. */
   conclude?(isSuccess: boolean): Promise<void> | undefined;
 }
@@ -39,9 +38,10 @@ export class TurnCalls implements PartCalls {
   readonly #starts: (() => void)[] = [];
   #startedCount = 0;
   #endedCount = 0;
+  /** The calls of handlers that are open, and were made since the last refusal. */
   #openHandlerCount = 0;
   #isStarting = false;
-  #hasRefusal = false;
+  #refusalCount = 0;
   #end: "returned" | "threw" | undefined = undefined;
   #onIdle = noop;
 
@@ -74,22 +74,26 @@ export class TurnCalls implements PartCalls {
 
   ask(request: AskRequest, done: (end: AskEnd) => void): Ask {
     const { operations } = this.#services.runtime.registry.find(request.functionName);
-    const isQuery = operations.get(request.operation)?.isQuery === true;
+    const isHandler = operations.get(request.operation)?.isQuery === false;
     if (this.#end !== undefined) {
-      if (this.#end === "returned" && !isQuery) this.doom(notAwaited());
+      if (this.#end === "returned" && isHandler) this.doom(notAwaited());
       done({ type: "failed", error: notAwaited() });
       return { cancel: noop };
     }
+    const refusalCount = this.#refusalCount;
     let call: Ask | undefined;
     const answered = (answer: PartAnswer): void => {
       this.#endedCount += 1;
-      if (!isQuery) this.#openHandlerCount -= 1;
+      if (isHandler && refusalCount === this.#refusalCount) this.#openHandlerCount -= 1;
+      // The failure of a claim's check would name the key that holds the value.
+      if (answer.type === "failed" && answer.error.retryable && isInternalName(request.operation))
+        this.doom(locksLost());
       done(this.#endOf(answer));
       this.#startMore();
     };
-    if (!isQuery) this.#openHandlerCount += 1;
+    if (isHandler) this.#openHandlerCount += 1;
     this.#starts.push(() => {
-      if (this.failure === undefined) call = this.#start(request, isQuery, answered);
+      if (this.failure === undefined) call = this.#start(request, answered);
       else answered({ type: "failed", error: this.failure, branches: [] });
     });
     this.#startMore();
@@ -114,14 +118,14 @@ export class TurnCalls implements PartCalls {
     if (this.#endedCount === this.#starts.length) this.#onIdle();
   }
 
-  #start(ask: AskRequest, isQuery: boolean, done: (answer: PartAnswer) => void): Ask {
+  #start(ask: AskRequest, done: (answer: PartAnswer) => void): Ask {
     const { runtime } = this.#services;
     const { functionName, key, operation, input, metadata, timeoutMs } = ask;
     const address = runtime.addresses.of(functionName, key);
     const { ticket } = this.#part;
     const path = `${this.#part.path}${this.#startedCount}.`;
-    const isForUpdate = this.#part.beforeCall(address, isQuery);
-    const request = { ticket, path, isForUpdate, operation, input, metadata, timeoutMs };
+    this.#part.beforeCall?.();
+    const request = { ticket, path, operation, input, metadata, timeoutMs };
     // A call with a signal or a timeout of its own needs the node's caller to watch those.
     const endsWithTurn =
       ask.signal === undefined &&
@@ -138,9 +142,11 @@ export class TurnCalls implements PartCalls {
     if (answer.type === "failed") this.doom(answer.error);
     if (this.failure !== undefined) return { type: "failed", error: this.failure };
     if (answer.type === "ok") return answer;
-    this.#hasRefusal = true;
-    // Unless the handler catches it, the refusal becomes its own.
-    return { type: "failed", error: this.#turn.letPass(accidental(answer.error)) };
+    this.#refusalCount += 1;
+    this.#openHandlerCount = 0;
+    // Unless the handler catches it, its caller gets the refusal. But the handler has not chosen
+    // it, so background work is kept as failed.
+    return { type: "failed", error: this.#turn.letPass(accidental(withDetails(answer.error, {}))) };
   }
 
   /** Runs the turn's code. Its outcome waits for its calls, and then for the part's conclusion. */
@@ -190,7 +196,7 @@ export class TurnCalls implements PartCalls {
 
   /** Whether a refusal could go unnoticed. `Promise.all` may leave calls behind once it has seen one. */
   get #hasLooseCalls(): boolean {
-    if (this.#openHandlerCount > 0 && !this.#hasRefusal) return true;
+    if (this.#openHandlerCount > 0) return true;
     return this.#expected.some(({ isAwaited }) => !isAwaited);
   }
 }

@@ -1,7 +1,7 @@
 /** Wins the claim keys of values for a running turn, which may then commit those values. */
 import { plainMetadata } from "../../model/call-metadata.ts";
 import type { LatticeError } from "../../model/error.ts";
-import { giveAge } from "../../runtime/context/ask.ts";
+import { ask, giveAge } from "../../runtime/context/ask.ts";
 import { chainFrom } from "../../runtime/context/call-chain.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { accidental } from "../../runtime/turns/deliberate-refusal.ts";
@@ -12,6 +12,7 @@ import { review } from "./claim-key.ts";
 import { claimKeyOf, type Claims } from "./claims.ts";
 import { awaitMajority, contended, request, type Asking } from "./requests.ts";
 import type { Pointer, Standing } from "./rules.ts";
+import { splitEntityName } from "../../model/ids.ts";
 
 /**
  * Points the claim keys at the turn's key. They stay so for as long as the turn runs.
@@ -40,23 +41,34 @@ export function askingFor(turn: Turn, runtime: Runtime): Asking {
 
 async function win(turn: Turn, runtime: Runtime, id: string, name: string): Promise<void> {
   const asking = askingFor(turn, runtime);
-  const attempt = turn.part?.attemptId;
   const bid = (replaces: string | null): Promise<Pointer | null> => {
     turn.checkActive();
-    return request(asking, claimKeyOf(id), "(claim-bid)", {
-      candidate: turn.name,
-      replaces,
-      ...(attempt && { attempt }),
-    });
+    return request(asking, claimKeyOf(id), "(claim-bid)", { candidate: turn.name, replaces });
   };
   for (let rival = await bid(null); rival !== null; rival = await bid(rival.ticket)) {
-    if (attempt !== undefined && rival.attempt === attempt) throw taken(turn, runtime, name);
     // Most rivals hold the value, which they can say without waiting for their handlers.
     let standing = await request(asking, rival.candidate, "(claim-peek)", id);
-    if (standing !== "held") standing = await contest(turn, runtime, id, rival);
+    if (
+      standing === "free" &&
+      turn.part !== undefined &&
+      !chainFrom(turn).includes(rival.candidate)
+    )
+      standing = await checkUnderLock(turn, runtime, id, rival);
+    else if (standing !== "held") standing = await contest(turn, runtime, id, rival);
     if (standing === "held") throw taken(turn, runtime, name);
     if (standing !== "free") throw contended();
   }
+}
+
+/** Makes the rival part of the turn's transaction, which may have locked it already. */
+function checkUnderLock(
+  turn: Turn,
+  runtime: Runtime,
+  id: string,
+  rival: Pointer,
+): Promise<Standing> {
+  const call = { operation: "(claim-locked)", input: id, options: {} };
+  return ask(turn, runtime, { ...call, ...splitEntityName(rival.candidate) }) as Promise<Standing>;
 }
 
 /** Waits in the rival's queue like a call of `ctx.get`, so wait–die prevents deadlocks. */
@@ -73,16 +85,14 @@ async function contest(
     review(runtime, id, rival);
     throw contended();
   }
-  // The same goes for a rival that this call's transaction has locked, which then gives way.
-  if (turn.part !== undefined) review(runtime, id, rival);
   giveAge(turn, runtime);
   const { deadlineAt, ageTime, ageId } = turn;
   const asking = { runtime, deadlineAt, metadata: { chain, ageTime, ageId } };
-  const ask = turn.beginAsk();
+  const waiting = turn.beginAsk();
   try {
     return await request(asking, rival.candidate, "(claim-contest)", id);
   } finally {
-    turn.endAsk(ask);
+    turn.endAsk(waiting);
   }
 }
 

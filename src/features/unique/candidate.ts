@@ -12,6 +12,8 @@ import { freedOperation } from "../../state/housekeeping.ts";
 import { claimFunction, claimsIn, hasClaims } from "./claims.ts";
 import { awaitDisks, awaitMajority } from "./requests.ts";
 import { standingOf, type Standing } from "./rules.ts";
+import type { Confirmation } from "../../runtime/turns/ports.ts";
+import { claimsField } from "../../state/crdt/field-tag.ts";
 
 export function candidateOperations(runtime: Runtime): Record<string, TurnOperation> {
   const { registry, values, expiryNow } = runtime;
@@ -35,8 +37,33 @@ export function candidateOperations(runtime: Runtime): Record<string, TurnOperat
   return {
     "(claim-peek)": draftOperation(registry, peek, { isQuery: true }),
     "(claim-check)": draftOperation(registry, check, { isUpkeep: true }),
+    "(claim-locked)": draftOperation(registry, (_, turn) => checkLocked(turn, runtime), {
+      isUpkeep: true,
+    }),
     "(claim-contest)": draftOperation(registry, contest, { isUpkeep: true }),
   };
+}
+
+/**
+ * Checks a candidate for the transaction that has locked it. It holds a value that the transaction
+ * has claimed or freed for it, because either may yet be undone.
+ */
+async function checkLocked(turn: Turn, runtime: Runtime): Promise<Standing> {
+  const { address, input } = turn.request;
+  const id = runtime.values.decode(input) as string;
+  const pending = runtime.turns.locks
+    .exclusiveOn(turn.name)!
+    .commits.flatMap(({ operations }) => operations);
+  const isPending = pending.some(
+    (one) => "path" in one && one.path[0] === claimsField && one.path[1] === id,
+  );
+  if (isPending || id in claimsIn(runtime.store.open(address)!.entity)) return "held";
+  awaitDisks(turn, runtime);
+  const { type } = await new Promise<Confirmation>((confirmed) =>
+    runtime.store.confirmTerm(address, turn.acks, { confirmed }),
+  );
+  if (type !== "ok") throw needsMajority(turn);
+  return "free";
 }
 
 /**

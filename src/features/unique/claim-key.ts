@@ -23,7 +23,7 @@ const reviewEveryMs = 30_000;
 export function claimKeyOperations(runtime: Runtime): Record<string, TurnOperation> {
   const bid = (draft: ClaimDraft, input: Bid): Pointer | null => {
     const obstacle = obstacleTo(input, pointerOf(draft));
-    if (obstacle === null) point(draft, input, runtime);
+    if (obstacle === null) point(draft, input.candidate, runtime);
     return obstacle;
   };
   return {
@@ -34,7 +34,7 @@ export function claimKeyOperations(runtime: Runtime): Record<string, TurnOperati
       const pointer = pointerOf(draft);
       // The record of this send would otherwise keep an empty key alive.
       if (pointer === null) draft.delete();
-      else point(draft, pointer, runtime);
+      else point(draft, pointer.candidate, runtime);
     }),
     // The review runs outside the turn, because its candidate may be waiting for this key.
     [reviewOperation]: operationOf(runtime, (draft, _, id) => {
@@ -57,12 +57,8 @@ function pointerOf(draft: ClaimDraft): Pointer | null {
   return draft.view.pointer.value;
 }
 
-function point(
-  draft: ClaimDraft,
-  { candidate, attempt }: Bid | Pointer,
-  { platform, clusterNow }: Runtime,
-): void {
-  draft.live.pointer.set({ candidate, ticket: platform.ids.unique(), ...(attempt && { attempt }) });
+function point(draft: ClaimDraft, candidate: string, { platform, clusterNow }: Runtime): void {
+  draft.live.pointer.set({ candidate, ticket: platform.ids.unique() });
   draft.timers.set({
     id: reviewOperation,
     operation: reviewOperation,

@@ -6,8 +6,6 @@ export interface Pointer {
   readonly candidate: string;
   /** Is new with every write, so that a verdict on an earlier pointer cannot be applied. */
   readonly ticket: string;
-  /** The attempt of a transaction that has written the pointer, if one has. */
-  readonly attempt?: string;
 }
 
 /** A request to point a claim key at a candidate. */
@@ -15,7 +13,6 @@ export interface Bid {
   readonly candidate: string;
   /** The ticket of a pointer whose candidate has since been found free of the value. */
   readonly replaces: string | null;
-  readonly attempt?: string;
 }
 
 /** Returns the pointer that is in a bid's way, or `null` if the bid may be written. */

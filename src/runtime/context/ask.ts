@@ -12,7 +12,7 @@ import { entityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
-import { chainFrom } from "./call-chain.ts";
+import { chainFrom, entityOf, readable } from "./call-chain.ts";
 import { isInternalName } from "../registry/internal-name.ts";
 import { resultOf } from "../turns/plain-result.ts";
 import type { AskRequest } from "../turns/ports.ts";
@@ -28,6 +28,8 @@ export interface TurnAsk {
   /** The input as the handler passed it, not yet validated. */
   readonly input: unknown;
   readonly options: AskOptions;
+  /** Whether a query may call its own key. */
+  readonly mayReadItself?: boolean;
 }
 
 /**
@@ -45,7 +47,7 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
   const promise = new TurnPromise<Value | undefined>(
     { turn, platform: services.platform, what },
     (resolve, reject) => {
-      const request = requestOrDoom(turn, services, call);
+      const request = orDoom(turn, () => requestOf(turn, services, call));
       const open = turn.beginAsk();
       turn.countRead(1);
       // The calls of a transaction leave nothing behind if this turn fails.
@@ -77,9 +79,10 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
   return promise;
 }
 
-function requestOrDoom(turn: Turn, services: TurnServices, call: TurnAsk): AskRequest {
+/** Prepares a call. If that fails within a transaction, so does the transaction. */
+export function orDoom<T>(turn: Turn, prepare: () => T): T {
   try {
-    return requestOf(turn, services, call);
+    return prepare();
   } catch (error) {
     turn.part?.calls.doom(error);
     throw error;
@@ -103,7 +106,8 @@ function requestOf(turn: Turn, services: TurnServices, call: TurnAsk): AskReques
   turn.checkActive();
   const { functionName, key, operation, options } = call;
   const input = checkOptionalValue(call.input, "input");
-  const chain = chainFrom(turn);
+  const links = chainFrom(turn);
+  const chain = call.mayReadItself === true ? links.with(-1, readable(links.at(-1)!)) : links;
   checkChain(turn, call, chain);
   giveAge(turn, services);
   const name = nameOfAsk(turn, services, call);
@@ -174,7 +178,7 @@ function checkChain(turn: Turn, call: TurnAsk, chain: readonly string[]): void {
 export function reentry(name: string, chain: readonly string[]): LatticeError {
   return new LatticeError(
     "invalid_argument",
-    `${name} is already held by this chain of calls (${chain.join(" → ")}): it would wait for ` +
+    `${name} is already held by this chain of calls (${chain.map(entityOf).join(" → ")}): it would wait for ` +
       `itself; use ctx.send, or move the work into one handler`,
   );
 }

@@ -22,7 +22,10 @@ export function active(turn: Turn): Turn {
  */
 export function withState(turn: Turn, member: string): Turn {
   if (!active(turn).isStateless) return turn;
-  const advice = member === "send" ? "use ctx.get, or give it state" : "give it state";
+  const advice =
+    member === "send" && turn.part === undefined
+      ? "use ctx.get, or give it state"
+      : "give it state";
   throw new LatticeError(
     "invalid_argument",
     `${turn.label}: a function without state has no ctx.${member}: ${advice}`,

@@ -17,7 +17,7 @@ import { splitEntityName } from "../../model/ids.ts";
 import { checkKey } from "../../model/names.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
-import { ask } from "./ask.ts";
+import { ask, orDoom } from "./ask.ts";
 import { entityOf } from "./call-chain.ts";
 import { stableCallId } from "./call-id.ts";
 import { outboxSender } from "../outbox/outbox-caller.ts";
@@ -36,6 +36,7 @@ import type { Turn } from "../turns/turn.ts";
 import { deliberate } from "../turns/deliberate-refusal.ts";
 import { turnLogger } from "../turns/turn-log.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
+import { inTransaction } from "../../definition/transaction.ts";
 
 /** Returns the value of a `ctx` property when the given turn's handler reads it. */
 export type ContextMember = (turn: Turn) => unknown;
@@ -77,6 +78,10 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
   /** Returns the turn behind a `ctx`, for features and internal operations. */
   static turnOf(context: TurnContext): Turn {
     return context.#turn;
+  }
+
+  get [inTransaction](): boolean {
+    return this.#turn.part !== undefined;
   }
 
   get key(): string {
@@ -136,9 +141,12 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
   get get(): <F extends AnyFunction>(target: F, key: string) => AskHandle<F> {
     return (definition, key, ...extra: unknown[]) => {
       const turn = active(this.#turn);
-      checkEnd("get", key, extra, "write ctx.get(definition, key).handler(input)");
-      const functionName = this.#services.registry.nameOf(definition);
-      checkKey(key);
+      const functionName = orDoom(turn, () => {
+        checkEnd("get", key, extra, "write ctx.get(definition, key).handler(input)");
+        const name = this.#services.registry.nameOf(definition);
+        checkKey(key);
+        return name;
+      });
       return createAskHandle({
         functionName,
         key,

@@ -10,12 +10,20 @@ import { isYounger, type Age } from "./age.ts";
 import type { Turn } from "./turn.ts";
 import type { Lock } from "./transaction-part.ts";
 
+interface Locks {
+  readonly held: Lock[];
+  /** The locks that are waited for, oldest first. */
+  readonly wanted: Lock[];
+  /** Whether the last readers went on to write. The next then get the key alone, or all but one would run again. */
+  expectsWrites: boolean;
+}
+
 export class EntityQueue {
   readonly name: EntityName;
   /** The running turn, which has exclusive access to the entity. */
   running: Turn | undefined = undefined;
-  /** The locks that transactions hold, and those that they wait for, oldest first (`key-locks.ts`). */
-  locks: { readonly held: Lock[]; readonly wanted: Lock[] } | undefined = undefined;
+  /** Is present while transactions hold the entity or wait for it (`key-locks.ts`). */
+  locks: Locks | undefined = undefined;
   readonly #all = new Line();
   /**
    * The queued turns that were called from other handlers. To prevent deadlock, such a turn may

@@ -36,6 +36,7 @@ export class KeyLocks {
     const queue = this.#queueOf(lock);
     const { wanted } = queue.locks!;
     const { rank } = lock.owner!;
+    if (lock.mode === "shared") queue.locks!.expectsWrites = true;
     wanted.splice(wanted.findLastIndex(({ owner }) => !precedes(rank, owner!.rank)) + 1, 0, lock);
     this.review(queue);
   }
@@ -50,7 +51,8 @@ export class KeyLocks {
     const queue = this.#queueOf(lock);
     const { held, wanted } = queue.locks!;
     remove(held, lock);
-    if (lock.mode !== lock.wanted) remove(wanted, lock);
+    if (lock.mode === "exclusive") queue.locks!.expectsWrites &&= lock.wanted === "exclusive";
+    else if (lock.mode !== lock.wanted) remove(wanted, lock);
     if (held.length + wanted.length === 0) queue.locks = undefined;
     this.#queues.release(queue, lock.address.functionName);
   }
@@ -76,9 +78,11 @@ export class KeyLocks {
     const wounded = holders.filter(
       ({ rank }) => (oldest !== undefined && precedes(oldest, rank)) || isOutranked(rank, queue),
     );
+    // The contest of a claim needs a moment after its turn, so its victim must back off.
+    const how = queue.oldestNested?.operation.isInternal === true ? "die" : "wound";
     for (const turn of refused) this.#queues.refuse(turn);
     for (const { owner } of dying) owner!.giveWay("die");
-    for (const holder of wounded) holder.giveWay("wound");
+    for (const holder of wounded) holder.giveWay(how);
   }
 
   /** The waiting locks that keep to wait–die, and are younger than a holder. */
@@ -92,15 +96,16 @@ export class KeyLocks {
   #grant(queue: EntityQueue): Lock | undefined {
     const lock = queue.locks?.wanted[0];
     if (lock === undefined || queue.running !== undefined) return undefined;
-    const { held, wanted } = queue.locks!;
+    const { held, wanted, expectsWrites } = queue.locks!;
+    const mode = expectsWrites ? "exclusive" : lock.wanted;
     const other = held[0] === lock ? held[1] : held[0];
-    if (other !== undefined && (other.mode === "exclusive" || lock.wanted === "exclusive"))
+    if (other !== undefined && (other.mode === "exclusive" || mode === "exclusive"))
       return undefined;
     if (lock.mode === "none") {
       if (this.#comesAfterTurns(lock.owner!.rank, queue)) return undefined;
       held.push(lock);
     }
-    lock.mode = lock.wanted;
+    lock.mode = mode;
     return wanted.shift();
   }
 
@@ -113,7 +118,7 @@ export class KeyLocks {
   #queueOf({ address: { name } }: Lock): EntityQueue {
     let queue = this.#queues.all.get(name);
     if (queue === undefined) this.#queues.all.set(name, (queue = new EntityQueue(name)));
-    queue.locks ??= { held: [], wanted: [] };
+    queue.locks ??= { held: [], wanted: [], expectsWrites: false };
     return queue;
   }
 }

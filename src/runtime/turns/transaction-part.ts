@@ -35,8 +35,6 @@ export interface PartCalls extends Calls {
 }
 
 interface Part {
-  /** Identifies the attempt in the whole cluster. */
-  readonly attemptId: string;
   readonly calls: PartCalls;
   /** Runs the turn's code, and returns its result once the turn may commit. */
   run(code: () => unknown): unknown;
@@ -60,6 +58,8 @@ export interface RootPart extends Part, Contender {
 /** A turn that was called within a transaction. Its key is locked already, and its commit waits. */
 export interface CalledPart extends Part {
   readonly isRoot: false;
+  /** The lock of the turn's key, unless its function has no state. */
+  readonly lock: Lock | undefined;
   afterCommit(run: () => void): void;
 }
 
@@ -67,7 +67,7 @@ export type TransactionPart = RootPart | CalledPart;
 
 export type LockMode = "none" | "shared" | "exclusive";
 
-/** A transaction's lock on one key. `KeyLocks` raises its `mode` to `wanted`. */
+/** A transaction's lock on one key. `KeyLocks` raises its `mode` to at least `wanted`. */
 export interface Lock {
   readonly address: EntityAddress;
   /** The attempt, or `undefined` once the key stores an intent, which gives way to nobody. */
@@ -76,5 +76,9 @@ export interface Lock {
   readonly wanted: LockMode;
   /** Whether it may yet commit what code has written that a deploy has since replaced. */
   readonly hasReplacedCode: boolean;
+  /** The time by which the key's expiry is judged for as long as the lock lasts. */
+  readonly grantedAt: number;
+  /** What the attempt has done to the key so far. */
+  readonly commits: readonly StateCommit[];
   granted(): void;
 }

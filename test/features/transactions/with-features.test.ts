@@ -5,7 +5,7 @@ import { z } from "zod";
 import { crdt, defineFunction, handler, internal, transaction } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 import { limits } from "../../../src/model/limits.ts";
-import { openWallets, payment, teller, wallet } from "./wallets.ts";
+import { openWallets, outcomeOf, payment, teller, wallet } from "./wallets.ts";
 
 const effects: string[] = [];
 const merging = defineFunction({
@@ -15,6 +15,10 @@ const merging = defineFunction({
 const user = defineFunction({
   whenSplit: "refuse",
   state: { text: crdt.register("") },
+  queries: {
+    text: (ctx) => ctx.state.text.value,
+    own: transaction((ctx): Promise<string[]> => ctx.queryMany(user, [ctx.key], "text")),
+  },
   onExpire: (ctx) => ctx.send(wallet, "expired").add(1),
   handlers: {
     take: (ctx, name: string) => ctx.claim("name", name),
@@ -28,7 +32,17 @@ const user = defineFunction({
       await ctx.get(wallet, key).plainly({ key, waitMs: 5 });
       balance.add(before);
     }),
+    wrapped: (ctx) => transaction((_: unknown) => 1)(ctx),
+    inline: async () => void (await Promise.resolve(transaction(() => 1))),
+    reread: transaction((ctx): Promise<string[]> => ctx.queryMany(user, [ctx.key], "text")),
+    plan: (ctx) => ctx.schedule("refund", { inMs: 0 }),
+    refund: transaction((ctx) => ctx.get(wallet, "b").plainly({ key: "b", ends: "refusing" })),
     expire: (ctx) => ctx.expireIn(50),
+    check: (ctx) => ctx.state.text.value !== "" || ctx.fail("not_found", "empty"),
+    async regret(ctx, name: string) {
+      await ctx.claim("name", name);
+      ctx.fail("not_found", "no");
+    },
     pause: (ctx) => ctx.sleep(100),
     order(ctx) {
       for (let at = 0; at < 20; at++) ctx.send(teller, "t").spread(["a", "b"]);
@@ -47,6 +61,9 @@ const script = defineFunction({
               .get(merging, key)
               .add()
               .catch(() => 0);
+          else if (verb === "try")
+            await (async () => ctx.get(user, key).regret(input))().catch(() => 0);
+          else if (verb === "hurry") await ctx.get(user, key).with({ timeoutMs: 20 }).pause();
           else await ctx.get(user, key)[verb as "take"](input);
         }
       }),
@@ -81,6 +98,30 @@ test("a transaction names the function that lacks whenSplit", async () => {
   await assert.rejects((await open()).run("merge m"), /give merging the option whenSplit/);
 });
 
+test("a misplaced transaction fails instead of running unprotected, or not at all", async () => {
+  const ann = (await open(1)).client.get("user", "ann");
+  await assert.rejects(ann.wrapped(), /must wrap a whole handler/);
+  await assert.rejects(ann.inline(), /must wrap a whole handler/);
+  const tasks = { pay: transaction(() => Promise.resolve()) };
+  assert.throws(
+    () => defineFunction({ state: {}, handlers: {}, tasks }),
+    /must wrap a whole handler/,
+  );
+});
+
+test("queryMany does not show a transaction its own key without its changes", async () => {
+  const ann = (await open(1)).client.get("user", "ann");
+  assert.deepEqual(await ann.own(), [""]);
+  await assert.rejects(ann.reread(), /wait for itself/);
+});
+
+test("a timer's transaction is kept as failed if a handler that it calls refuses", async () => {
+  const { client, cluster } = await open(1);
+  await client.get("user", "ann").plan();
+  await cluster.advance(1_000);
+  assert.equal(cluster.nodes[0]!.failedSends().length, 1);
+});
+
 test("claims commit with their transaction, and two of its keys cannot hold one value", async () => {
   const { run, client } = await open();
   await assert.rejects(run("take ann x", "refuse"), /on purpose/);
@@ -91,6 +132,24 @@ test("claims commit with their transaction, and two of its keys cannot hold one 
 });
 
 for (const nodes of [1, 3]) {
+  test(`crossed claims have one winner, and a refused call keeps none, on ${nodes} node(s)`, async () => {
+    const { run } = await open(nodes);
+    const both = [run("take a v", "pause a", "take b w"), run("take c w", "pause c", "take d v")];
+    assert.deepEqual((await Promise.all(both.map(outcomeOf))).sort(), ["already_exists", "ok"]);
+    await run("try e x", "take f x");
+  });
+
+  test(`a caught bad key and a call's own timeout fail the transaction, on ${nodes} node(s)`, async () => {
+    const { run } = await open(nodes);
+    await assert.rejects(run("try"), { code: "invalid_argument" });
+    for (const key of "abcd")
+      await assert.rejects(run("expire e", `hurry ${key}`), {
+        code: "deadline_exceeded",
+        message: /pause/,
+        indeterminate: false,
+      });
+  });
+
   test(`afterCommit waits for the whole transaction, on ${nodes} node(s)`, async () => {
     const { run } = await open(nodes);
     await assert.rejects(run("greet ann", "refuse"), /on purpose/);
@@ -138,10 +197,11 @@ for (const nodes of [1, 3]) {
   });
 }
 
-test("a key that expires under a lock runs onExpire once, before the transaction", async () => {
+test("a key does not expire under a lock, and runs onExpire once afterwards", async () => {
   const { run, client, cluster } = await open();
   await client.get("user", "ann").expire();
-  await run("pause ann", "fill ann");
+  await run("fill ann", "pause ann", "check ann");
+  await assert.rejects(run("check ann"), /empty/);
   await cluster.settled();
   assert.equal(await client.get("wallet", "expired").balance(), 1);
 });
