@@ -40,6 +40,8 @@ export interface Coordination extends Services {
   readonly running: TransientMap<string, Attempt>;
   /** For each key of a root that is preparing, the functions that resume the queries which wait for it. */
   readonly sealed: TransientMap<EntityName, (() => void)[]>;
+  /** How many attempts have given way to an older one. */
+  woundCount: number;
 }
 
 const abortTimeoutMs = 1_000;
@@ -118,6 +120,7 @@ export class Attempt implements RootPart, CallingPart {
     if (this.#isGivingWay) return false;
     if (conflict === "poll" || this.#phase !== "calling") return true;
     this.#isGivingWay = true;
+    if (conflict === "wound") this.#host.woundCount += 1;
     const { runtime } = this.#host;
     const turn = this.#turn;
     betweenTurns(runtime, () => {

@@ -26,6 +26,7 @@ export class Coordinator implements Transactor, Coordination {
   readonly store: Store;
   readonly running = new TransientMap<string, Attempt>();
   readonly sealed = new TransientMap<EntityName, (() => void)[]>();
+  woundCount = 0;
   /** The term in which each query has waited. Any later transaction began to commit after it arrived. */
   readonly #waitedIn = new WeakMap<Turn, object>();
   #begunCount = 0;

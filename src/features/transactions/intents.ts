@@ -44,6 +44,9 @@ export class HeldIntent {
 }
 
 export class Intents {
+  /** How many intents this node has found that were stored in an earlier term. */
+  inheritedCount = 0;
+  discardedCount = 0;
   readonly #runtime: Runtime;
   readonly #sweepSoon: () => void;
   readonly #held = new TransientMap<EntityName, HeldIntent>();
@@ -83,6 +86,7 @@ export class Intents {
     this.#runtime.turns.locks.impose(key);
     const held = this.#hold(key, intentOf(entity)!);
     held.askAt = -Infinity;
+    this.inheritedCount += 1;
     return held;
   }
 
@@ -96,6 +100,7 @@ export class Intents {
       if (held?.intent.attempt !== attempt)
         return runtime.store.confirmTerm(address, safeAcks(runtime, address), waiter);
       if (outcome === "apply") applied = held.key;
+      else this.discardedCount += 1;
       const commits = outcome === "apply" ? commitsOfIntent(open, held.intent) : [];
       this.#commit(address, commits.length > 0 ? commits : [this.#ledgerCommit(open)], waiter);
       this.#release(held);
