@@ -2,10 +2,12 @@
 import { searchFeature } from "../../src/features/search/feature.ts";
 import type { LatticeNode } from "../../src/node/lattice-node.ts";
 import { timersFeature } from "../../src/features/timers/feature.ts";
+import type { Coordinator } from "../../src/features/transactions/coordinator.ts";
 import type { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
 import type { Faults } from "./faults/faults.ts";
 import type { InvariantName, Violations } from "./judges/invariants.ts";
 import type { Observer } from "./judges/observer.ts";
+import type { Transfer } from "./judges/serial-order.ts";
 import type { Scenario } from "./scenario.ts";
 import type { Workload } from "./workload/workload.ts";
 
@@ -37,6 +39,7 @@ export function reportOf(run: {
   readonly scenario: Scenario;
   readonly cluster: SimulatedCluster;
   readonly violations: Violations;
+  readonly transfers: readonly Transfer[];
   readonly lostBatches: number;
   readonly hash: string;
   readonly faults?: Faults;
@@ -61,6 +64,9 @@ export function reportOf(run: {
     calls: callTotals(workload),
     mechanisms: {
       ...mechanismTotals(cluster, run.observer),
+      "transfers committed": run.transfers.filter(
+        ({ answer, writes }) => answer === "ok" && writes.length > 1,
+      ).length,
       "batches of replication lost": run.lostBatches,
     },
     checks: Object.fromEntries(run.violations.checked),
@@ -111,6 +117,10 @@ function mechanismTotals(
     add("outbox deliveries", outbox.deliveredCount);
     add("outbox redeliveries", outbox.redeliveredCount);
     add("timers fired", timers.firedCount);
+    const { woundCount, branches } = node.parts.hooks.transactor as Coordinator;
+    add("transactions wounded", woundCount);
+    add("intents inherited", branches.intents.inheritedCount);
+    add("intents discarded", branches.intents.discardedCount);
     add("fork commits merged", counts.forksMerged);
     add("tombstones reaped", counts.reaped);
     add("late commits refused", counts.lateCommits);

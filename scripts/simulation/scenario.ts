@@ -99,6 +99,8 @@ export interface Scenario {
   readonly taskCount: number;
   /** How often some transactions are made at nearly the same time. */
   readonly transactionBurstCount: number;
+  /** Bursts of transactions between any keys. If there are any, ambushes and backups add more. */
+  readonly transferBurstCount: number;
   /** Bursts of sends and events between a few keys. If there are any, ambushes and backups add more. */
   readonly flowBurstCount: number;
   /** How often all nodes change one table at the same time. */
@@ -197,6 +199,7 @@ const busyShare = 0.08;
 const wedgeShare = 0.025;
 const diskShare = 0.35;
 const bucketShare = 0.2;
+const transferShare = 0.4;
 const claimShare = 0.2;
 const watchedShare = 0.15;
 const deployShare = 0.15;
@@ -326,6 +329,7 @@ function drawScenario(seed: number): Scenario {
     backupCount: drawBackups(seededRandom(seed, "backup count")),
     taskCount: drawTasks(seededRandom(seed, "task calls")),
     transactionBurstCount: seededRandom(seed, "transaction count")() < 0.6 ? 0 : 12,
+    transferBurstCount: seededRandom(seed, "transfer bursts")() < transferShare ? 8 : 0,
     flowBurstCount: drawFlowBursts(seededRandom(seed, "flow bursts")),
     tableBurstCount: drawTableBursts(seededRandom(seed, "table bursts")),
     claimBurstCount: seededRandom(seed, "claim bursts")() < claimShare ? 16 : 0,

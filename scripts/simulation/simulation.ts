@@ -51,6 +51,9 @@ import { StormWatch } from "./judges/storm-watch.ts";
 import { TableCalls, tableFunctions } from "./workload/table-calls.ts";
 import { TaskCalls } from "./workload/task-calls.ts";
 import { TransactionCalls } from "./workload/transaction-calls.ts";
+import { TransferCalls } from "./workload/transfer-calls.ts";
+import { transferFunctions } from "./workload/transfer-functions.ts";
+import { judgeTransfers } from "./judges/transfer-judge.ts";
 import { UniqueCalls } from "./workload/unique-calls.ts";
 import { armUpgrade } from "./workload/upgrade.ts";
 import { authByName, connectUsers, WatchedCalls } from "./workload/watched-calls.ts";
@@ -132,6 +135,7 @@ class Simulation {
   readonly #flow: FlowCalls;
   readonly #backups: Backups;
   readonly #transactions: TransactionCalls;
+  readonly #transfers: TransferCalls;
   readonly #tables: TableCalls;
   readonly #bucket: BucketRun | undefined;
 
@@ -143,7 +147,8 @@ class Simulation {
     this.#records = records;
     this.#lost = lost;
     this.#flow = new FlowCalls(cluster, scenario);
-    this.#backups = new Backups(cluster, scenario, this.#flow);
+    this.#transfers = new TransferCalls(cluster, scenario);
+    this.#backups = new Backups(cluster, scenario, [this.#flow, this.#transfers]);
     this.#tasks = tasks;
     this.#unique = setting.unique;
     this.#transactions = new TransactionCalls(cluster, scenario, this.#violations);
@@ -173,6 +178,7 @@ class Simulation {
       ...(scenario.motionCallCount > 0 && motionFunctions),
       ...(scenario.editCount > 0 && editedFunctions),
       ...(scenario.backupCount + scenario.transactionBurstCount > 0 && bankFunctions),
+      ...(scenario.transferBurstCount > 0 && transferFunctions(1)),
       ...(scenario.flowBurstCount > 0 && flowFunctions),
       ...(scenario.tableBurstCount > 0 && tableFunctions),
       ...(scenario.watchedCallCount > 0 && watchedFunctions(1, scenario.watchedDeadlineMs)),
@@ -230,6 +236,7 @@ class Simulation {
           this.#unique.burst(withinMs);
           this.#watched?.callWithin(withinMs);
           this.#flow.ambush();
+          this.#transfers.ambush(withinMs);
         },
         resumed: sessions.readInside,
       });
@@ -265,6 +272,7 @@ class Simulation {
       this.#tasks.start(this.#cluster, workload.protectedClient);
       this.#transactions.start(workload.protectedClient);
       this.#flow.start(workload.protectedClient);
+      this.#transfers.start(workload.protectedClient, faults);
       this.#tables.start();
       this.#unique.start(this.#cluster);
       this.#deploys?.start();
@@ -276,6 +284,7 @@ class Simulation {
       await time.sleep(this.#scenario.durationMs);
       workload.end();
       this.#transactions.end();
+      this.#transfers.end();
       this.#flow.end();
       this.#unique.end();
       this.#deploys?.end();
@@ -291,6 +300,7 @@ class Simulation {
         scenario: this.#scenario,
         cluster: this.#cluster,
         violations: this.#violations,
+        transfers: this.#transfers.records,
         lostBatches: this.#lost.count,
         hash: this.#transcript.hash,
         ...(parts ?? {}),
@@ -368,7 +378,9 @@ class Simulation {
       (name) => this.#committed(name),
       (name) =>
         deleted.has(name) ||
-        [MotionCalls, Backups, UniqueCalls, WatchedCalls].some((one) => one.mayGo(name)),
+        [MotionCalls, Backups, UniqueCalls, WatchedCalls, TransferCalls].some((one) =>
+          one.mayGo(name),
+        ),
     );
     const history = this.#history(workload, faults, observer);
     judge(history, final, this.#violations);
@@ -376,6 +388,7 @@ class Simulation {
     const isCalm = this.#scenario.lostShare === 0 && this.#scenario.faults.every(isPlannedMove);
     judgeTasks(tasks, { ...history, isCalm }, this.#violations);
     this.#transactions.judge((name) => this.#committed(name), history);
+    judgeTransfers(this.#transfers.records, this.#cluster.running(), history, this.#violations);
     this.#tables.judge(history);
     this.#editors?.judge(history, this.#violations);
     this.#judgeFlow(history);

@@ -5,10 +5,12 @@ import { blockingGzip } from "../../../src/features/bucket/format/gzip.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import { isoTime } from "../../../src/platform/iso-time.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
+import { keyWithLedger } from "../judges/transfer-judge.ts";
 import type { Scenario } from "../scenario.ts";
 import { prefix, type StoreCopy } from "./store-watch.ts";
 
 const loadLimitMs = 30_000;
+const resolveMs = 3_000;
 
 export class Audit {
   readonly #cluster: SimulatedCluster;
@@ -49,6 +51,9 @@ export class Audit {
       condition: () => life.state !== "up" || life.node?.isReady === true,
     });
     const result = life.node?.isReady === true ? life.node : (life.problem?.message ?? "it hangs");
+    // An instant may hold intents, which the copy resolves by the decisions that it holds.
+    if (typeof result !== "string" && keyWithLedger([result]) !== undefined)
+      await time.sleep(resolveMs);
     this.#cluster.crash("copy");
     return result;
   }

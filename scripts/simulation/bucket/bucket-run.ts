@@ -16,6 +16,7 @@ import { writtenOf } from "../../../src/state/plain.ts";
 import type { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { whyBusy } from "../../../src/testing/why-busy.ts";
 import { clockToleranceMs, type InvariantName, type Violations } from "../judges/invariants.ts";
+import { judgePurses } from "../judges/transfer-judge.ts";
 import type { BucketScenario, Scenario } from "../scenario.ts";
 import { shuffled } from "../shuffled.ts";
 import { Audit } from "./audit.ts";
@@ -92,7 +93,7 @@ export class BucketRun {
       this.#check("S8", isRefused ? `${id}: ${problem.message}` : undefined);
     }
     if (await this.#catchUp(old)) await this.#replace(old);
-    await this.#audit();
+    await this.#audit(isLossy);
   }
 
   async #replace(old: readonly NodeId[]): Promise<void> {
@@ -231,8 +232,8 @@ export class BucketRun {
     });
   }
 
-  async #audit(): Promise<void> {
-    const { scenario, functions } = this.#setting;
+  async #audit(isLossy: boolean): Promise<void> {
+    const { scenario, functions, violations } = this.#setting;
     const last = this.#watch.copy();
     for (const store of [...this.#watch.swept.values(), last]) {
       const audit = await Audit.of(store, scenario, functions);
@@ -242,6 +243,8 @@ export class BucketRun {
         const copy = await audit.load(dateOf(instant));
         const problem = typeof copy === "string" ? copy : this.#gapIn(numbersIn([copy]), 0);
         this.#check("S3", problem && `${instant.key}: ${problem}`);
+        if (typeof copy !== "string" && !isLossy)
+          judgePurses([copy], `in ${instant.key}`, violations);
       }
     }
   }

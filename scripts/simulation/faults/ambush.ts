@@ -68,13 +68,13 @@ export class Ambush {
   #ends: (() => void)[] = [];
   #stepsLeft: number;
 
-  constructor(options: AmbushOptions) {
+  constructor(options: AmbushOptions, partition?: PartitionId) {
     const { ledger, entities } = options;
     this.#options = options;
     this.#ledger = ledger;
     this.#target = ledger.pick(entities);
     const { partitionCount } = ledger.cluster;
-    this.#partition = partitionOf(this.#target[0], this.#target[1], partitionCount);
+    this.#partition = partition ?? partitionOf(this.#target[0], this.#target[1], partitionCount);
     this.#stepsLeft = stepsMin + randomBelow(ledger.random, stepsMax - stepsMin + 1);
   }
 
@@ -111,6 +111,16 @@ export class Ambush {
     };
     look();
     return true;
+  }
+
+  /** Strikes the primary once, right now, in a way that is likely to end its term. */
+  depose(): void {
+    const cast = this.#cast();
+    if (cast === undefined) return;
+    const { network, crash } = this.#options;
+    const { random, cluster } = this.#ledger;
+    if (random() < 0.5 && crash(cluster.life(cast.primary))) return;
+    network.shun(cast.primary, successionMs.to);
   }
 
   #goOn(): void {

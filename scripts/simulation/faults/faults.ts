@@ -2,7 +2,7 @@
  * Injects faults into a cluster, by seed: starts random faults, ends them after a while, and
  * records what the judge must know. Faults overlap and end in any order.
  */
-import type { NodeId } from "../../../src/model/ids.ts";
+import type { NodeId, PartitionId } from "../../../src/model/ids.ts";
 import { randomBelow } from "../../../src/model/random.ts";
 import type {
   Life,
@@ -100,6 +100,12 @@ export class Faults {
   start(): void {
     this.#watchHealth();
     this.#next();
+  }
+
+  /** Aims a fault at a partition's primary right now, if the scenario has ambushes. */
+  depose(partition: PartitionId): void {
+    if (this.#ledger.isOver || !this.#scenario.faults.includes("ambush")) return;
+    new Ambush(this.#ambush, partition).depose();
   }
 
   /** Ends all faults: the network is whole, everybody goes on, the dead are started again. */

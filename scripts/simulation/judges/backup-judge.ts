@@ -1,6 +1,6 @@
 /**
  * Restores a backup into a new cluster, days later and key by key. Then counts the money (C29), and
- * judges the busy pairs of keys.
+ * judges the busy pairs of keys and the purses.
  */
 import { isActive, RestorePlan } from "../../../src/cli/state/restore-plan.ts";
 import type { RestoreOptions } from "../../../src/features/backup/restore-key.ts";
@@ -13,6 +13,7 @@ import { accountKeys, backedUpFunctions } from "../workload/backups.ts";
 import { tillsOf, tillTags, type bankFunctions } from "../workload/bank-functions.ts";
 import { judgeFlow } from "./flow-judge.ts";
 import type { Violations } from "./invariants.ts";
+import { judgePurses, judgeReceipts } from "./transfer-judge.ts";
 
 const laterMs = 3 * 24 * 3_600_000;
 /** So that the second pass finds the first one's records at a later watermark. */
@@ -55,6 +56,8 @@ export async function judgeBackup(
   // A backup holds no forks, as if their processes had ended.
   const setting = { wasDegraded, endCount: 1, where: "after a restore" };
   judgeFlow(nodes, setting, violations);
+  judgePurses(nodes, setting.where, violations);
+  judgeReceipts(nodes, setting.where, violations);
   cluster.crash("anew");
 }
 

@@ -1,8 +1,8 @@
 /**
  * What must hold in every simulated run, by name. M: membership, P: the promises of replication and
  * placement, C: state and calls, U: unique values, V: versions of code, W: watched queries, S: saving to a bucket,
- * L: liveness, B: bounds. A failure names one of these; anything else that goes wrong
- * (an exception out of the node's code) is reported as what it is.
+ * X: transactions between any keys, L: liveness, B: bounds. A failure names one of these;
+ * anything else that goes wrong (an exception out of the node's code) is reported as what it is.
  */
 export const invariants = {
   M1: "a node's own incarnation never falls",
@@ -55,6 +55,10 @@ export const invariants = {
   C36: "every copy of a table holds, in order, what a map holds that got the same changes",
   C37: "a row stays if its call was acknowledged, and is absent if the call was refused",
   C38: "rows are refused until an upgrade is finished, and otherwise only because of a fault",
+  X1: "a transaction between any keys takes effect once on all of them or on none, also in a restored copy",
+  X2: "it has taken effect if it was answered, and has not if it was refused or reported as not run",
+  X3: "transactions, plain calls and linearizable reads are strictly serializable",
+  X4: "at rest no key has an intent, a decision or a lock",
   U1: "two keys never hold one unique value at the same time",
   U2: "a claim is refused, and a lookup names a key, only if the value was held meanwhile",
   U3: "in the end, exactly the values that are held have claim keys",

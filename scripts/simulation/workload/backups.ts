@@ -8,11 +8,11 @@ import { seededRandom } from "../../../src/platform/seeded-random.ts";
 import type { Life, SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import type { Scenario } from "../scenario.ts";
 import { bankFunctions, ways, type Payment } from "./bank-functions.ts";
-import type { FlowCalls } from "./flow-calls.ts";
 import { flowFunctions } from "./flow-functions.ts";
+import { transferFunctions } from "./transfer-functions.ts";
 import type { SimulatedClient } from "./workload.ts";
 
-export const backedUpFunctions = { ...bankFunctions, ...flowFunctions };
+export const backedUpFunctions = { ...bankFunctions, ...flowFunctions, ...transferFunctions(1) };
 export const accountKeys = ["a", "b", "c", "d", "e"] as const;
 
 const paymentCount = 4;
@@ -23,18 +23,23 @@ interface Bank {
   get(functionName: "account", key: string): { pay(payment: Payment): Promise<void> };
 }
 
+/** Another workload that is to be busy while a cut is taken. */
+interface Bursting {
+  burst(): void;
+}
+
 export class Backups {
   /** The lines of each backup that was read to its end. */
   readonly taken: (readonly string[])[] = [];
   readonly #cluster: SimulatedCluster;
   readonly #scenario: Scenario;
   readonly #random: Random;
-  readonly #flow: FlowCalls;
+  readonly #others: readonly Bursting[];
 
-  constructor(cluster: SimulatedCluster, scenario: Scenario, flow: FlowCalls) {
+  constructor(cluster: SimulatedCluster, scenario: Scenario, others: readonly Bursting[]) {
     this.#cluster = cluster;
     this.#scenario = scenario;
-    this.#flow = flow;
+    this.#others = others;
     this.#random = seededRandom(scenario.seed, "backups");
   }
 
@@ -57,7 +62,7 @@ export class Backups {
   async #backUp(bank: Bank): Promise<void> {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       this.#pay(bank);
-      this.#flow.burst();
+      for (const other of this.#others) other.burst();
       // A payment takes about four trips for each account on its route.
       await this.#pause(this.#random() * 4 * routeLength * this.#scenario.latencyMs);
       const node = this.#pick(this.#cluster.running());

@@ -19,6 +19,7 @@ import { committedEntity } from "../judges/committed-entity.ts";
 import type { Violations } from "../judges/invariants.ts";
 import type { Scenario } from "../scenario.ts";
 import { orderState, shopFunctions } from "./deploy-functions.ts";
+import { transferFunctions } from "./transfer-functions.ts";
 
 interface Setting {
   readonly cluster: SimulatedCluster;
@@ -130,7 +131,9 @@ export class DeployCalls {
         if (entity.name.startsWith("order/")) this.#judge(entity);
       });
     }
-    return node.reload({ ...this.#setting.functions, ...shopFunctions(version) });
+    const { functions, scenario } = this.#setting;
+    const purses = scenario.transferBurstCount > 0 && transferFunctions(version);
+    return node.reload({ ...functions, ...purses, ...shopFunctions(version) });
   }
 
   #judge(entity: Entity): void {

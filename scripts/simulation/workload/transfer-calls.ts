@@ -1,0 +1,164 @@
+/** Transactions between keys of any partitions, among plain calls and reads of the same keys. */
+import { LatticeError } from "../../../src/model/error.ts";
+import { randomBelow } from "../../../src/model/random.ts";
+import type { LatticeNode } from "../../../src/node/lattice-node.ts";
+import { seededRandom } from "../../../src/platform/seeded-random.ts";
+import type { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
+import type { Faults } from "../faults/faults.ts";
+import type { Transfer } from "../judges/serial-order.ts";
+import type { Scenario } from "../scenario.ts";
+import {
+  purseKeys,
+  readsOfRefusal,
+  type Read,
+  type Step,
+  type transferFunctions,
+} from "./transfer-functions.ts";
+import type { SimulatedClient } from "./workload.ts";
+
+type Defined = ReturnType<typeof transferFunctions>;
+type Caller = Pick<LatticeNode, "get">;
+
+const mistakes: readonly string[] = ["handler_error", "invalid_argument", "internal", "not_found"];
+const rareWays = ["send", "send", "emit", "emit", "flip", "flip", "flip", "renew"] as const;
+const burstSize = 4;
+/** The share of the aimed faults that get a burst. A transaction costs as much as ten plain calls. */
+const ambushShare = 0.2;
+/** The share of the stored intents and decisions whose primary is struck. */
+const struckShare = 0.03;
+
+export class TransferCalls {
+  readonly records: Transfer[] = [];
+  readonly #cluster: SimulatedCluster;
+  readonly #scenario: Scenario;
+  readonly #random;
+  readonly #hooked = new WeakSet<LatticeNode>();
+  #faults: Faults | undefined;
+  #client: Caller | undefined;
+  /** Orders the beginnings and ends of all calls. */
+  #tick = 0;
+  #stepCount = 0;
+
+  constructor(cluster: SimulatedCluster, scenario: Scenario) {
+    this.#cluster = cluster;
+    this.#scenario = scenario;
+    this.#random = seededRandom(scenario.seed, "transfers");
+  }
+
+  /** Whether this entity may have been removed in the end. */
+  static mayGo(name: string): boolean {
+    return /^(purse|slip|broker)\//.test(name);
+  }
+
+  start({ client }: SimulatedClient, faults: Faults): void {
+    this.#faults = faults;
+    const { transferBurstCount, durationMs } = this.#scenario;
+    if (transferBurstCount > 0) this.#client = client as unknown as Caller;
+    for (let i = 0; i < transferBurstCount; i++)
+      this.#cluster.time.timers.after(this.#random() * durationMs, () => this.burst());
+  }
+
+  burst(withinMs = 12 * this.#scenario.latencyMs): void {
+    for (let i = 0; this.#client !== undefined && i < burstSize; i++)
+      this.#cluster.time.timers.after(this.#random() * withinMs, () => this.#callAnywhere());
+  }
+
+  ambush(withinMs: number): void {
+    if (this.#random() < ambushShare) this.burst(withinMs);
+  }
+
+  end(): void {
+    this.#client = undefined;
+  }
+
+  /** A client outlives a coordinator and retries. A node may be cut off together with a primary. */
+  #callAnywhere(): void {
+    if (this.#client === undefined) return;
+    const nodes = [...this.#cluster.lives.values()].flatMap(({ state, node }) =>
+      state === "up" && node?.isReady === true ? node : [],
+    );
+    for (const node of nodes) this.#aimAtCommits(node);
+    void this.#call(this.#pick([this.#client, this.#client, ...nodes]));
+  }
+
+  /** A commit takes a few trips, so faults at random times would hardly ever meet one. */
+  #aimAtCommits(node: LatticeNode): void {
+    if (this.#hooked.has(node)) return;
+    this.#hooked.add(node);
+    const { hooks, partitions } = node.parts;
+    hooks.onCommit.push((_, { name, ledgerIfAny }, cause) => {
+      if (cause !== "commit" || ledgerIfAny === undefined || this.#random() >= struckShare) return;
+      this.#cluster.time.timers.after(this.#random() * 3 * this.#scenario.latencyMs, () =>
+        this.#faults!.depose(partitions.partitionOf(name)),
+      );
+    });
+  }
+
+  async #call(caller: Caller): Promise<void> {
+    const id = `t${this.records.length + 1}`;
+    const from = ++this.#tick;
+    const record: Transfer = { id, from, to: Infinity, answer: "unknown", writes: [], reads: [] };
+    this.records.push(record);
+    try {
+      record.reads = await this.#send(caller, record);
+    } catch (error) {
+      if (!(error instanceof LatticeError) || mistakes.includes(error.code)) throw error;
+      const reads = readsOfRefusal(error);
+      if (!error.indeterminate) record.answer = "not run";
+      if (reads === undefined) return;
+      record.reads = reads;
+    }
+    record.answer = "ok";
+    record.to = ++this.#tick;
+  }
+
+  #send(caller: Caller, record: Transfer): Promise<readonly Read[]> {
+    const [key, dice] = [this.#pick(purseKeys), this.#random()];
+    const options = { timeoutMs: this.#scenario.callTimeoutMs };
+    const purse = caller.get<Defined["purse"]>("purse", key).with(options);
+    const broker = caller.get<Defined["broker"]>("broker", key).with(options);
+    const others = purseKeys.filter((other) => other !== key);
+    const orderOf = (step: Step) => {
+      record.writes = writesOf(step);
+      return { step, size: record.writes.length };
+    };
+    if (dice < 0.12) return purse.with({ readFrom: "linearizable" }).read();
+    if (dice < 0.2) return purse.audit(others.filter((_, at) => at === 0 || this.#random() < 0.4));
+    if (dice < 0.27) return broker.audit(others);
+    const step = this.#step(record.id, key, others, 1 + randomBelow(this.#random, 3));
+    if (dice < 0.42)
+      return purse.plainly(orderOf({ ...step, way: "write", calls: [], refuses: false }));
+    if (dice < 0.6) return broker.atomically(orderOf({ ...step, way: "read" }));
+    return purse.atomically(orderOf(step));
+  }
+
+  /** @param free the keys that the step may call, which are all but its own and its callers' */
+  #step(transfer: string, key: string, free: readonly string[], callCount: number): Step {
+    const random = this.#random;
+    const calls = Array.from({ length: callCount }, () => {
+      const next = this.#pick(free);
+      const rest = free.filter((other) => other !== next);
+      return this.#step(transfer, next, rest, rest.length > 0 && random() < 0.2 ? 1 : 0);
+    });
+    const dice = random();
+    return {
+      id: `${transfer}.${++this.#stepCount}`,
+      key,
+      way: dice < 0.3 ? "read" : dice < 0.75 ? "write" : this.#pick(rareWays),
+      calls,
+      isParallel: random() < 0.5,
+      sleepMs: random() < 0.8 ? 0 : Math.ceil(random() * 10 * this.#scenario.latencyMs),
+      refuses: random() < 0.12,
+    };
+  }
+
+  #pick<T>(from: readonly T[]): T {
+    return from[randomBelow(this.#random, from.length)]!;
+  }
+}
+
+/** The ids of the steps that leave a row if this one commits. */
+function writesOf({ id, way, calls, refuses }: Step): string[] {
+  if (refuses) return [];
+  return [...(way === "read" ? [] : [id]), ...calls.flatMap(writesOf)];
+}
