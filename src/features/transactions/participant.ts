@@ -202,6 +202,8 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     if (done === undefined) return;
     this.#done = undefined;
     this.#branch?.calls.delete(this);
+    // The answer may start the next call of this key at once, which must not count as entangled.
+    this.isCalling = false;
     done(answer);
     // A call that fails while it waits for a lock cannot pass the key on.
     if (this.#awaitedCount === 1) for (const key of this.#keys) key.leave();

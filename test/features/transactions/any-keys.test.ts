@@ -60,6 +60,13 @@ for (const nodes of [1, 3]) {
       assert.deepEqual(await balances("bcdef"), [6, 6, 0, 5, 1]);
     });
 
+    it("finishes parallel calls of one key that each call another", async () => {
+      const { run, balances } = await openWallets({ nodes });
+      const slow = payment("b", "c", { waitMs: 100 });
+      await run({ key: "a", together: [slow, slow] });
+      assert.deepEqual(await balances("bc"), [-2, 2]);
+    });
+
     it("resolves cycles with transactions, plain chains, and transactions within those", async () => {
       const { run, get, balances } = await openWallets({ nodes });
       await times(120, (at) => {
