@@ -355,6 +355,7 @@ class Simulation {
         this.#leases?.unansweredCount === 0,
     });
     await askAcross(this.#cluster, this.#scenario, workload, this.#violations);
+    await this.#transfers.finish(workload.protectedClient, this.#violations);
     this.#judgeAnswers(workload, healedAt);
     await time.sleep(Math.max(echoMs, virtualMsMin - time.now));
     // The last calls may have been answered, or run late, after everything had settled.

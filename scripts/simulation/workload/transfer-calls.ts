@@ -5,6 +5,7 @@ import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import { seededRandom } from "../../../src/platform/seeded-random.ts";
 import type { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import type { Faults } from "../faults/faults.ts";
+import type { Violations } from "../judges/invariants.ts";
 import type { Transfer } from "../judges/serial-order.ts";
 import type { Scenario } from "../scenario.ts";
 import {
@@ -21,6 +22,7 @@ type Caller = Pick<LatticeNode, "get">;
 
 const mistakes: readonly string[] = ["handler_error", "invalid_argument", "internal", "not_found"];
 const rareWays = ["send", "send", "emit", "emit", "flip", "flip", "flip", "renew"] as const;
+const successLimitMs = 30_000;
 const burstSize = 4;
 /** The share of the aimed faults that get a burst. A transaction costs as much as ten plain calls. */
 const ambushShare = 0.2;
@@ -71,6 +73,21 @@ export class TransferCalls {
     this.#client = undefined;
   }
 
+  /** Once the cluster is at rest, a last burst must succeed, whatever its conflicts. */
+  async finish({ client }: SimulatedClient, violations: Violations): Promise<void> {
+    const isUpgraded = this.#cluster.running().every(({ parts }) => parts.format.current >= 12);
+    if (this.records.length === 0 || !isUpgraded) return;
+    const calls = Array.from({ length: burstSize }, () =>
+      this.#call(client as unknown as Caller, successLimitMs),
+    );
+    for (const error of await this.#cluster.time.settled(Promise.all(calls)))
+      violations.check(
+        "L1",
+        error === undefined,
+        () => `a last transfer failed: ${error!.message}`,
+      );
+  }
+
   /** A client outlives a coordinator and retries. A node may be cut off together with a primary. */
   #callAnywhere(): void {
     if (this.#client === undefined) return;
@@ -94,27 +111,35 @@ export class TransferCalls {
     });
   }
 
-  async #call(caller: Caller): Promise<void> {
+  /** Resolves with the failure of the call, unless that was planned. */
+  async #call(
+    caller: Caller,
+    timeoutMs = this.#scenario.callTimeoutMs,
+  ): Promise<LatticeError | undefined> {
     const id = `t${this.records.length + 1}`;
     const from = ++this.#tick;
     const record: Transfer = { id, from, to: Infinity, answer: "unknown", writes: [], reads: [] };
     this.records.push(record);
     try {
-      record.reads = await this.#send(caller, record);
+      record.reads = await this.#send(caller, record, { timeoutMs });
     } catch (error) {
       if (!(error instanceof LatticeError) || mistakes.includes(error.code)) throw error;
       const reads = readsOfRefusal(error);
       if (!error.indeterminate) record.answer = "not run";
-      if (reads === undefined) return;
+      if (reads === undefined) return error;
       record.reads = reads;
     }
     record.answer = "ok";
     record.to = ++this.#tick;
+    return undefined;
   }
 
-  #send(caller: Caller, record: Transfer): Promise<readonly Read[]> {
+  #send(
+    caller: Caller,
+    record: Transfer,
+    options: { timeoutMs: number },
+  ): Promise<readonly Read[]> {
     const [key, dice] = [this.#pick(purseKeys), this.#random()];
-    const options = { timeoutMs: this.#scenario.callTimeoutMs };
     const purse = caller.get<Defined["purse"]>("purse", key).with(options);
     const broker = caller.get<Defined["broker"]>("broker", key).with(options);
     const others = purseKeys.filter((other) => other !== key);
