@@ -3,6 +3,7 @@ import { LatticeError } from "../../../src/model/error.ts";
 import { randomBelow } from "../../../src/model/random.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import { seededRandom } from "../../../src/platform/seeded-random.ts";
+import { intentOf } from "../../../src/state/envelope/ledger.ts";
 import type { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import type { Faults } from "../faults/faults.ts";
 import type { Violations } from "../judges/invariants.ts";
@@ -26,8 +27,8 @@ const successLimitMs = 30_000;
 const burstSize = 4;
 /** The share of the aimed faults that get a burst. A transaction costs as much as ten plain calls. */
 const ambushShare = 0.2;
-/** The share of the stored intents and decisions whose primary is struck. */
-const struckShare = 0.03;
+/** The share of the stored intents and decisions at which a primary is struck: theirs or the root's. */
+const struckShare = 0.06;
 
 export class TransferCalls {
   readonly records: Transfer[] = [];
@@ -105,8 +106,9 @@ export class TransferCalls {
     const { hooks, partitions } = node.parts;
     hooks.onCommit.push((_, { name, ledgerIfAny }, cause) => {
       if (cause !== "commit" || ledgerIfAny === undefined || this.#random() >= struckShare) return;
+      const root = intentOf({ name, ledgerIfAny })?.root ?? name;
       this.#cluster.time.timers.after(this.#random() * 3 * this.#scenario.latencyMs, () =>
-        this.#faults!.depose(partitions.partitionOf(name)),
+        this.#faults!.depose(partitions.partitionOf(this.#pick([name, root]))),
       );
     });
   }
