@@ -26,6 +26,10 @@ const needs: readonly Need[] = [
   [(s) => s.backupCount > 0, /^backups-|^restore/],
   [(s) => s.taskCount > 0, /steps/],
   [(s) => s.transactionBurstCount > 0, /transaction/],
+  [
+    (s) => s.transferBurstCount > 0 && s.upgradeAfterMs === undefined && s.faults[0] === "ambush",
+    /^decisions-|^intents-|^read-locks-/,
+  ],
   [(s) => s.flowBurstCount > 0, /batch/],
   [(s) => s.motionCallCount > 0, /events|^relays-|^leases-|^searches-skip/],
   [(s) => s.leaseCallCount > 0, /^expir/],
