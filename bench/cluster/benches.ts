@@ -5,6 +5,7 @@
 import type { ClusterBench } from "../lib/cluster-bench.ts";
 import { closed, open } from "../lib/load.ts";
 import { roundSize } from "../lib/transfers.ts";
+import { transfersBench } from "./bank/bench.ts";
 import { bucketBench } from "./bucket/bench.ts";
 import { cartsBench } from "./carts/bench.ts";
 import { coldKeysBench } from "./cold-keys/bench.ts";
@@ -19,6 +20,7 @@ import { realworldBench } from "./realworld/bench.ts";
 import { storedKeysBench } from "./stored-keys/bench.ts";
 import { tablesBench } from "./tables-bench.ts";
 import { taskListBench, taskStepsName } from "./task-benches.ts";
+import { tpccBench } from "./tpcc/bench.ts";
 import type { Work } from "../lib/parts.ts";
 
 const one = closed(1);
@@ -425,9 +427,11 @@ export const clusterBenches: readonly ClusterBench[] = [
       atLeast: 0.5,
     })),
   },
+  transfersBench,
+  tpccBench,
   {
-    name: "transfers",
-    title: "Transfers among 100,000 accounts, 3 nodes",
+    name: "transfers-in-memory",
+    title: "Transfers among 100,000 accounts, by one tag and by sends, 3 nodes",
     subjects: ["latticework-bank-by-transact", "latticework-bank-by-send", "redis-bank"],
     references: ["redis-bank"],
     loads: ["uniform", "zipf"].map((operation) => closed(256, { operation, callCount: roundSize })),

@@ -12,6 +12,7 @@ export interface FleetOptions {
   /** Where its processes write profiles, if anywhere. */
   readonly profileFolder: string | undefined;
   readonly functionsFile: string | undefined;
+  readonly smoke?: boolean;
   /** Keeps a single server and its client from being pinned to a core each. */
   readonly sharesCores?: boolean;
   /** How long a run may take beyond its timing. @default a minute, or five for counted calls */
@@ -66,6 +67,10 @@ export class Fleet {
 
   async sample(): Promise<readonly unknown[]> {
     return (await this.#caller.ask({ type: "sample" }, "sample", runSlackMs)).answers;
+  }
+
+  async audit(): Promise<void> {
+    await this.#caller.ask({ type: "audit" }, "done", runSlackMs);
   }
 
   async prepare(load: Load): Promise<void> {

@@ -9,6 +9,8 @@ export interface HostArguments {
   readonly addresses: readonly string[];
   /** The file of functions that is measured, if the subject is a user's own. */
   readonly functionsFile?: string | undefined;
+  /** Whether a subject that loads data should load little. */
+  readonly smoke?: boolean;
 }
 
 export type HostRequest =
@@ -28,6 +30,8 @@ export type HostRequest =
   | { readonly type: "finish" }
   /** Asks a client to verify what its last run has left. */
   | { readonly type: "check" }
+  /** Asks a client to verify all data, after its last run. */
+  | { readonly type: "audit" }
   | { readonly type: "end" };
 
 export type HostReport =

@@ -25,7 +25,7 @@ export class HostProcess {
   #address = "";
 
   private constructor(script: string, options: HostProcessOptions) {
-    const { core, profileFolder, role, subject, addresses, functionsFile } = options;
+    const { core, profileFolder, role, subject, addresses, functionsFile, smoke = false } = options;
     const node = [
       process.execPath,
       "--enable-source-maps",
@@ -37,7 +37,7 @@ export class HostProcess {
             `--cpu-prof-name=${profileName(options)}`,
           ]),
       script,
-      JSON.stringify({ role, subject, addresses, functionsFile } satisfies HostArguments),
+      JSON.stringify({ role, subject, addresses, functionsFile, smoke } satisfies HostArguments),
     ];
     const command = core === undefined ? node : ["taskset", "-c", String(core), ...node];
     this.#name = `${subject} ${role}`;

@@ -20,8 +20,9 @@ const {
   subject: name,
   addresses,
   functionsFile,
+  smoke,
 } = JSON.parse(process.argv[2] ?? "") as HostArguments;
-const subject = await loadSubject(name, functionsFile);
+const subject = await loadSubject(name, functionsFile, smoke);
 let caller: Caller | undefined;
 /** The caller of the last run's operation. */
 let lastUsed: Caller | undefined;
@@ -65,6 +66,9 @@ async function answer(request: HostRequest): Promise<HostReport> {
       return { type: "done" };
     case "check":
       await lastUsed?.check?.();
+      return { type: "done" };
+    case "audit":
+      await connected().audit?.();
       return { type: "done" };
     case "sample":
       return { type: "sample", answers: (await connected().sample?.()) ?? [] };

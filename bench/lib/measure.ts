@@ -119,6 +119,13 @@ export async function measure(bench: ClusterBench, options: MeasureOptions): Pro
       const tookS = process.uptime() - begunS;
       if (process.uptime() + tookS > deadlineS) break;
     }
+    for (const subject of new Set([...cells].map((cell) => cell.subject))) {
+      try {
+        await fleets.get(subject)!.audit();
+      } catch (error) {
+        failures.push(`${subject} failed its audit (${String(error)})`);
+      }
+    }
     return { cells: [...cells], failures };
   } finally {
     for (const fleet of fleets.values()) await fleet.end();

@@ -32,6 +32,8 @@ export interface Caller {
   prepare?(): Promise<void>;
   /** Called after a closed load, outside its time. Rejects if the calls have left a wrong state. */
   check?(): Promise<void>;
+  /** Like `check`, but called only once, after the last measurement. */
+  audit?(): Promise<void>;
   /** Counts the messages that have reached their receiver. If given, its growth is the rate. */
   readonly arrived?: () => Promise<number>;
   /** What the calls on a key have counted up to; where it exists, lost calls are counted. */

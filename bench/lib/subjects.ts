@@ -16,12 +16,20 @@ const busy = async (work: "calls" | "pages") => (await import("../cluster/busy.t
 const sites = () => import("../cluster/realworld/sites.ts");
 const orders = () => import("../cluster/realworld/orders.ts");
 const carts = () => import("../cluster/carts/on-latticework.ts");
+const bank = (nodeCount: number) => async (_file: string, smoke: boolean) =>
+  (await import("../cluster/bank/on-latticework.ts")).onLatticework(nodeCount, smoke);
+const bankOnPostgres = (standbyCount: number) => async (_file: string, smoke: boolean) =>
+  (await import("../cluster/bank/on-postgres.ts")).onPostgres(standbyCount, smoke);
+const tpcc = (nodeCount: number) => async (_file: string, smoke: boolean) =>
+  (await import("../cluster/tpcc/on-latticework.ts")).onLatticework(nodeCount, smoke);
+const tpccOnPostgres = (standbyCount: number) => async (_file: string, smoke: boolean) =>
+  (await import("../cluster/tpcc/on-postgres.ts")).onPostgres(standbyCount, smoke);
 const restate = () => import("../peers/restate.ts");
 const redis = () => import("../peers/redis.ts");
 
 type Row = readonly [
   serverCount: number,
-  load: (file: string) => Promise<Subject>,
+  load: (file: string, smoke: boolean) => Promise<Subject>,
   version?: Version,
 ];
 
@@ -50,6 +58,14 @@ const subjects = {
   "latticework-replicated-stream": [3, async () => (await stream()).streaming(3)],
   "latticework-bank-by-transact": [3, async () => (await transfers()).bank("transact")],
   "latticework-bank-by-send": [3, async () => (await transfers()).bank("send")],
+  "bank-on-one": [1, bank(1)],
+  "bank-on-three": [3, bank(3)],
+  "bank-postgres": [1, bankOnPostgres(0)],
+  "bank-postgres-standbys": [1, bankOnPostgres(2)],
+  "tpcc-on-one": [1, tpcc(1)],
+  "tpcc-on-three": [3, tpcc(3)],
+  "tpcc-postgres": [1, tpccOnPostgres(0)],
+  "tpcc-postgres-standbys": [1, tpccOnPostgres(2)],
   "flights-on-one": [1, () => flights(1)],
   "flights-on-three": [3, () => flights(3)],
   // These nodes are replaced before each pass.
@@ -135,6 +151,10 @@ export function versionOf(name: SubjectName): Version | undefined {
 }
 
 /** @param functionsFile of a user, for the subject that measures one */
-export function loadSubject(name: SubjectName, functionsFile = ""): Promise<Subject> {
-  return subjects[name][1](functionsFile);
+export function loadSubject(
+  name: SubjectName,
+  functionsFile = "",
+  smoke = false,
+): Promise<Subject> {
+  return subjects[name][1](functionsFile, smoke);
 }

@@ -62,12 +62,9 @@ async function each<T>(items: readonly T[], work: (item: T) => Promise<unknown>)
   await Promise.all(Array.from({ length: concurrency }, worker));
 }
 
-function zipfDraw(exponent: number): () => number {
+export function zipfDraw(exponent: number, count = accountCount): () => number {
   let sum = 0;
-  const upTo = Float64Array.from(
-    { length: accountCount },
-    (_, at) => (sum += (at + 1) ** -exponent),
-  );
+  const upTo = Float64Array.from({ length: count }, (_, at) => (sum += (at + 1) ** -exponent));
   return () => {
     const drawn = Math.random() * sum;
     // Nearly all draws end at the first few.

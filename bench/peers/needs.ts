@@ -29,6 +29,10 @@ const needs: Partial<Record<SubjectName, readonly Need[]>> = {
   "restate-stepping": restate,
   "durable-objects": ["workerd", "undici"],
   "realworld-postgres": ["postgresql"],
+  "bank-postgres": ["postgresql"],
+  "bank-postgres-standbys": ["postgresql"],
+  "tpcc-postgres": ["postgresql"],
+  "tpcc-postgres-standbys": ["postgresql"],
   moleculer: ["moleculer"],
 };
 

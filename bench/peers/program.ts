@@ -13,7 +13,7 @@ const tickUs = 10_000;
 
 let pid = 0;
 
-/** Starts the one program of this process. If either of them ends, so does the other. */
+/** Starts a program. If either it or this process ends, so does the other. */
 export function startProgram(command: string, args: string[], options: SpawnOptions): void {
   // Standard output belongs to the report.
   const child = spawn(command, args, { ...options, stdio: ["ignore", 2, 2] });
@@ -25,7 +25,7 @@ export function startProgram(command: string, args: string[], options: SpawnOpti
   });
 }
 
-/** Returns the processor time of the program so far, or 0 on systems other than Linux. */
+/** Returns the processor time of the latest program so far, or 0 on systems other than Linux. */
 export async function programTimeUs(): Promise<number> {
   const file = `/proc/${pid}/stat`;
   if (!existsSync(file)) return 0;

@@ -76,6 +76,14 @@ test("carts, stored keys and an idle node are measured in their smoke size", () 
   assert.match(stdout, /% of a core .* (met|missed)$/m);
 });
 
+for (const name of ["transfers", "tpcc"]) {
+  test(`${name} runs in its smoke size, and its data passes the audit`, () => {
+    const { status, stdout, stderr } = bench(name, ...smallest, "--ms", "20");
+    assert.equal(status, 0, stderr);
+    assert.match(stdout, /-on-three +.*c = /);
+  });
+}
+
 test("live lists are measured in their smoke size", () => {
   const { stdout } = bench("live-lists", ...smallest);
   assert.match(stdout, /query, .* until a write shows .* (met|missed)$/m);

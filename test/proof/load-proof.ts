@@ -11,6 +11,7 @@ const modules: Record<ProofName, () => Promise<{ readonly proof: Proof }>> = {
   repair: () => import("./consistency/repair.ts"),
   sessions: () => import("./consistency/sessions.ts"),
   "split-merge": () => import("./consistency/split-merge.ts"),
+  tpcc: () => import("./consistency/tpcc.ts"),
   deploy: () => import("./failover/deploy.ts"),
   flights: () => import("./failover/flights.ts"),
   "join-and-failover": () => import("./failover/join-and-failover.ts"),

@@ -140,6 +140,9 @@ export const promises = {
     "every page works by keyboard in Chromium, light, dark and 360 px wide, against processes under load of " +
     "which one is killed: ≤ 70 KB compressed, nothing from other hosts, no errors, no fault that axe finds; " +
     "who may not see a state sees nothing of it",
+  tpcc:
+    "a mix derived from TPC-C on three durable nodes, through kills and a pause: its twelve consistency conditions " +
+    "hold, each answered remote payment is in the next read, and no two simultaneous ones print the same balance",
   totals:
     "sums over 100,000 keys, asked and watched, equal a plain count after kills and a healed split",
 } as const satisfies Readonly<Record<string, string>>;

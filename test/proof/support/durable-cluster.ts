@@ -72,6 +72,12 @@ export class DurableCluster {
     await this.atRest();
   }
 
+  /** Starts a killed node from its folder. Unlike `restart`, this also ends while calls go on. */
+  async revive(index: number): Promise<void> {
+    await this.#cluster.restart(index);
+    await this.balanced();
+  }
+
   balanced(): Promise<void> {
     return this.#cluster.balanced();
   }

@@ -1,0 +1,28 @@
+/** The servers of a bench of transactions: nodes that answer once a majority of the disks has a change. */
+import { setTimeout as pause } from "node:timers/promises";
+import type { Functions } from "latticework";
+import { startNode } from "latticework/node";
+import { ownFolder } from "../lib/own-folder.ts";
+import type { Subject } from "../lib/subject.ts";
+import { settled } from "./latticework.ts";
+
+/** Decisions are removed soon after the answer, and that belongs to the cost of a transaction. */
+const cleanUpMs = 150;
+
+export function durableNodes(functions: Functions, nodeCount: number): Omit<Subject, "connect"> {
+  return {
+    async serve(join) {
+      const node = await startNode({
+        functions,
+        join,
+        dataDir: ownFolder(),
+        acks: "durable",
+        listen: { port: 0 },
+        logger: "error",
+      });
+      if (nodeCount > 1 && join.length === nodeCount - 1) await settled(node, nodeCount);
+      return node.address;
+    },
+    finish: () => pause(cleanUpMs),
+  };
+}
