@@ -2,7 +2,7 @@
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
-import { nothing } from "../../runtime/turns/turn-failures.ts";
+import { nothing, withoutStack } from "../../runtime/turns/turn-failures.ts";
 
 export function notLed(name: EntityName): LatticeError {
   const why = "is moving to another node, is being restored, or has no majority of its owners";
@@ -11,7 +11,7 @@ export function notLed(name: EntityName): LatticeError {
 
 export function locksLost(): LatticeError {
   const why = "the transaction has lost a lock, because a node has failed or a key has moved";
-  return new LatticeError("unavailable", `${why}; ${nothing}, try again`);
+  return withoutStack(() => new LatticeError("unavailable", `${why}; ${nothing}, try again`));
 }
 
 export function servesSplit(functionName: string): LatticeError {

@@ -170,7 +170,8 @@ export function withoutStack(build: () => LatticeError): LatticeError {
 
 export function mustNotWait(turn: Turn): LatticeError {
   const why = "it would have to wait behind an older chain of calls";
-  return turnError(turn, "aborted", `${why}; ${nothing}, try again with the same age`);
+  const what = `${why}; ${nothing}, try again with the same age`;
+  return withoutStack(() => turnError(turn, "aborted", what));
 }
 
 export function expired(turn: Turn): LatticeError {
