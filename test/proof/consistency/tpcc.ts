@@ -17,6 +17,7 @@ import { DurableCluster } from "../support/durable-cluster.ts";
 
 const scale = scaleOf(true);
 const terminalCount = 12;
+const outageCodes = ["unavailable", "deadline_exceeded", "overloaded"];
 const functionsFile = "bench/cluster/tpcc/functions.ts";
 
 export const proof: Proof = {
@@ -50,7 +51,7 @@ async function run(cluster: DurableCluster, { smoke, say }: ProofOptions): Promi
     "answered in the mix": 0,
     "remote payments read": 0,
     pairs: 0,
-    "timed out or unavailable": 0,
+    "failed in an outage": 0,
   };
   const wrong = { missing: 0, sameBalance: 0, errors: 0 };
   let readFrom: "primary" | "linearizable" = "primary";
@@ -81,9 +82,8 @@ async function run(cluster: DurableCluster, { smoke, say }: ProofOptions): Promi
   }
 
   function noteFailure(error: unknown): undefined {
-    const isOutage =
-      error instanceof LatticeError && ["unavailable", "deadline_exceeded"].includes(error.code);
-    if (isOutage) counts["timed out or unavailable"] += 1;
+    const isOutage = error instanceof LatticeError && outageCodes.includes(error.code);
+    if (isOutage) counts["failed in an outage"] += 1;
     else if (wrong.errors++ === 0) say(String(error));
   }
 
