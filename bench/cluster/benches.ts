@@ -5,7 +5,7 @@
 import type { ClusterBench } from "../lib/cluster-bench.ts";
 import { closed, open } from "../lib/load.ts";
 import { roundSize } from "../lib/transfers.ts";
-import { transfersBench } from "./bank/bench.ts";
+import { bankBench } from "./bank/bench.ts";
 import { bucketBench } from "./bucket/bench.ts";
 import { cartsBench } from "./carts/bench.ts";
 import { coldKeysBench } from "./cold-keys/bench.ts";
@@ -427,10 +427,10 @@ export const clusterBenches: readonly ClusterBench[] = [
       atLeast: 0.5,
     })),
   },
-  transfersBench,
+  bankBench,
   tpccBench,
   {
-    name: "transfers-in-memory",
+    name: "transfers",
     title: "Transfers among 100,000 accounts, by one tag and by sends, 3 nodes",
     subjects: ["latticework-bank-by-transact", "latticework-bank-by-send", "redis-bank"],
     references: ["redis-bank"],

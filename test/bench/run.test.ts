@@ -76,7 +76,7 @@ test("carts, stored keys and an idle node are measured in their smoke size", () 
   assert.match(stdout, /% of a core .* (met|missed)$/m);
 });
 
-for (const name of ["transfers", "tpcc"]) {
+for (const name of ["bank", "tpcc"]) {
   test(`${name} runs in its smoke size, and its data passes the audit`, () => {
     const { status, stdout, stderr } = bench(name, ...smallest, "--ms", "20");
     assert.equal(status, 0, stderr);

@@ -3,7 +3,7 @@ import { atPlaces, everyPlace, type ClusterBench, type Target } from "../../lib/
 import { closed } from "../../lib/load.ts";
 import type { Operation } from "./customers.ts";
 
-const name = "transfers";
+const name = "bank";
 const concurrency = 64;
 const loadOf = (operation: Operation) =>
   closed(concurrency, { operation, countsEveryCall: true, timeFactor: 2 });
@@ -38,7 +38,7 @@ const targets: Target[] = [
   ),
 ];
 
-export const transfersBench: ClusterBench = {
+export const bankBench: ClusterBench = {
   name,
   title:
     "Transactions between two of 100,000 accounts, on 1 and 3 nodes and on PostgreSQL, all durable",
