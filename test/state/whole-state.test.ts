@@ -91,9 +91,9 @@ test("an envelope arrives whole over the wire, and its sends are confirmed like 
         draft.adoptEnvelope(envelope);
         const commit = draft.finish();
         if (commit !== undefined) copy.apply(onTheWire(commit));
-        const { entries, failed, feed, records } = wholeEnvelopeOf(copy);
+        const { entries, failed, apart, records } = wholeEnvelopeOf(copy);
         assert.deepEqual(
-          [entries, failed, feed],
+          [entries, failed, apart],
           [envelope.entries, envelope.failed, envelope.apart],
         );
         assert.equal(records.length, envelope.records.length);

@@ -13,7 +13,7 @@ const thing = defineFunction({
   whenSplit: "refuse",
   state: {
     counts: crdt.map(crdt.counter()),
-    rows: crdt.table<number, string>(),
+    rows: crdt.table<string, number>(),
     text: crdt.text(),
   },
   events: { noted: event<string>() },
