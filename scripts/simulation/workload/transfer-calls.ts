@@ -56,7 +56,7 @@ export class TransferCalls {
   start({ client }: SimulatedClient, faults: Faults): void {
     this.#faults = faults;
     const { transferBurstCount, durationMs } = this.#scenario;
-    if (transferBurstCount > 0) this.#client = client as unknown as Caller;
+    if (transferBurstCount > 0) this.#client = client;
     for (let i = 0; i < transferBurstCount; i++)
       this.#cluster.time.timers.after(this.#random() * durationMs, () => this.burst());
   }

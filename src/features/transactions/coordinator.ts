@@ -47,7 +47,7 @@ export class Coordinator implements Transactor, Coordination {
 
   admits(turn: Turn, open: OpenEntity): boolean {
     if (turn.isCalledPart) return true;
-    const { isQuery, isTransaction = false } = turn.operation;
+    const { isQuery, isTransaction } = turn.operation;
     if (open.heldBy !== undefined || open.degraded) return admitsWithoutLead(turn, open);
     if (isQuery && !isTransaction) return this.#admitsQuery(turn, open);
     if (!isQuery && !this.#admitsHandler(turn, open)) return false;

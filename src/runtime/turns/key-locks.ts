@@ -24,6 +24,8 @@ interface Queues {
   release(queue: EntityQueue, functionName: string): void;
 }
 
+const noLocks = { held: [], wanted: [] };
+
 export class KeyLocks {
   readonly #queues: Queues;
 
@@ -68,9 +70,13 @@ export class KeyLocks {
     if (queue.locks === undefined && queue.running?.part === undefined) return;
     for (let lock = this.#grant(queue); lock !== undefined; lock = this.#grant(queue))
       lock.granted();
-    const wanted = queue.locks?.wanted ?? [];
-    if (wanted.length === 0 && queue.oldestNested === undefined) return;
-    const holders = queue.locks?.held.flatMap(({ owner }) => owner ?? []) ?? [];
+    const { held, wanted } = queue.locks ?? noLocks;
+    if (wanted.length > 0 || queue.oldestNested !== undefined)
+      this.#endConflicts(queue, held, wanted);
+  }
+
+  #endConflicts(queue: EntityQueue, held: readonly Lock[], wanted: readonly Lock[]): void {
+    const holders = held.flatMap(({ owner }) => owner ?? []);
     const refused = holders.flatMap(({ rank }) => queue.takeYounger(rank));
     const dying = this.#dying(queue, holders, wanted);
     if (queue.running?.part?.isRoot === true) holders.push(queue.running.part);

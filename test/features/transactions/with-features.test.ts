@@ -33,7 +33,7 @@ const user = defineFunction({
       balance.add(before);
     }),
     wrapped: (ctx) => transaction((_: unknown) => 1)(ctx),
-    inline: async () => void (await Promise.resolve(transaction(() => 1))),
+    inline: async () => typeof (await Promise.resolve(transaction(() => 1))),
     reread: transaction((ctx): Promise<string[]> => ctx.queryMany(user, [ctx.key], "text")),
     plan: (ctx) => ctx.schedule("refund", { inMs: 0 }),
     refund: transaction((ctx) => ctx.get(wallet, "b").plainly({ key: "b", ends: "refusing" })),

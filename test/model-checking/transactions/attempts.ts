@@ -1,7 +1,20 @@
 /** The steps of an attempt, by the rules of `src/features/transactions/README.md`. */
 import type { Switches } from "../exploration/model.ts";
-import { append, callOf, confirm, newest, termOf, tipOf, transactionOf } from "./world.ts";
-import type { Attempt, Key, Primary, Program, Run, World } from "./world.ts";
+import {
+  append,
+  callOf,
+  confirm,
+  newest,
+  termOf,
+  tipOf,
+  transactionOf,
+  type Attempt,
+  type Key,
+  type Primary,
+  type Program,
+  type Run,
+  type World,
+} from "./world.ts";
 
 interface Place {
   readonly world: World;

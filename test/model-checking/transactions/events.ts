@@ -2,8 +2,17 @@
 import type { Event } from "../exploration/machine.ts";
 import type { Switches } from "../exploration/model.ts";
 import { goOn, isDelivered, isRunning, retry } from "./attempts.ts";
-import { append, callOf, confirm, newest, takeOver, termOf } from "./world.ts";
-import { tipOf, transactionOf, type World } from "./world.ts";
+import {
+  append,
+  callOf,
+  confirm,
+  newest,
+  takeOver,
+  termOf,
+  tipOf,
+  transactionOf,
+  type World,
+} from "./world.ts";
 
 /** `variant` is 0 or 1. For a message, 1 means that it reaches a deposed primary. */
 type Step = (world: World, broken: Switches, at: number, variant: number) => boolean;

@@ -41,6 +41,7 @@ const exportsOf: Readonly<Record<string, readonly string[]>> = {
     "internal",
     "on",
     "pipe",
+    "transaction",
   ],
   "latticework/node": ["jwtAuth", "startNode", "tokenAuth"],
   "latticework/client": ["LatticeError", "connect"],
