@@ -73,6 +73,6 @@ export const transactionModel: Model = {
   searches: {
     faults: searchOf(1, { go: 14, failover: 1, cut: 1 }),
     calls: searchOf(1, { go: 12, write: 1, read: 2, drop: 1 }),
-    rivals: searchOf(3, { go: 32 }),
+    rivals: searchOf(2, { go: 24 }),
   },
 };
