@@ -3,6 +3,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction, event, on, transaction } from "../../../src/entry/main.ts";
 import type { ImageEntry } from "../../../src/features/backup/state-entry.ts";
+import { doctorOf } from "../../../src/gateway/views/doctor.ts";
+import { overviewOf } from "../../../src/gateway/views/overview.ts";
+import { anybody } from "../../../src/runtime/clients/access.ts";
 import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { collect } from "../../support/collect.ts";
 import { openBank, prod } from "../bucket/bank.ts";
@@ -140,11 +143,13 @@ test("a key waits for a root that is down, however long, and says so", async () 
   await run(stall([node("c")], "decided", () => get("wallet", from).atomically(payment(from, to))));
   cluster.crash("c");
   assert.notEqual(await run(outcomeOf(get("wallet", to).balance())), "ok");
-  assert.ok(
-    node("a")
-      .status()
-      .stuckTransactions!.problem.includes(`wallet/${to} is locked until wallet/${from}`),
-  );
+  const { findings } = await run(doctorOf(node("b"), anybody));
+  const { troubles } = await run(overviewOf(node("b"), anybody));
+  for (const remarks of [findings, troubles]) {
+    const stuck = remarks.find(({ what }) => what.startsWith("on a, transactions are stuck"))!;
+    assert.match(stuck.what, new RegExp(`wallet/${to} is locked until wallet/${from}`));
+    assert.match(stuck.advice!, /bring back the nodes/);
+  }
   await start(["c"], { join: ids });
   assert.equal(await run(get("wallet", to).balance()), 1);
   assert.equal(node("a").status().stuckTransactions, undefined);
