@@ -12,7 +12,7 @@ import { pathToFileURL } from "node:url";
 import { repositoryRoot } from "./checks/source-files.ts";
 import { judgeRun, type RunJudgement, type TestOutcome } from "./testing/judge-run.ts";
 import { listTestFiles } from "./testing/list-test-files.ts";
-import { planProcesses } from "./testing/plan-processes.ts";
+import { planProcesses, solitary } from "./testing/plan-processes.ts";
 import { slowestFirst, timesName, type FileTime } from "./testing/processor-time.ts";
 import { ProgressWatch } from "./testing/progress-watch.ts";
 import { notesVariable } from "./testing/run-test-files.ts";
@@ -77,16 +77,16 @@ function inputProblem(): string | undefined {
 /** Returns the exit code. */
 async function runAll(): Promise<number> {
   const folder = mkdtempSync(path.join(tmpdir(), "latticework-test-"));
-  const record = path.join(folder, "record.jsonl");
-  const entries = await writeEntries(folder, planProcesses(files));
+  const plan = planProcesses(files);
+  const entries = await writeEntries(folder, plan);
+  const last = entries.filter((_, at) => solitary.includes(plan[at]![0]!));
   console.log(`running ${files.length} test files in ${entries.length} processes`);
   const startedAt = performance.now();
   try {
-    const { hung, failure } = await runNode(entries, record, folder);
+    const { hung, failure, outcomes } = await runInTurns(entries, last, folder);
     const totalMs = performance.now() - startedAt;
     // Node's runner does not write the end of its record when it is ended.
     const due = hung.length === 0 ? files : [];
-    const outcomes = readRecord<TestOutcome>(record);
     const judgement = judgeRun(outcomes, totalMs, { files: due, required, budgetMs });
     const unended = unendedFiles(entries).map((file) => `no end came of ${file}`);
     const silent = hung.map(
@@ -111,6 +111,23 @@ interface NodeEnd {
   readonly failure: string | undefined;
 }
 
+/** Runs the processes side by side, and then, unless one has failed, those of `last` one by one. */
+async function runInTurns(
+  entries: readonly Entry[],
+  last: readonly Entry[],
+  folder: string,
+): Promise<NodeEnd & { readonly outcomes: readonly TestOutcome[] }> {
+  const turns = [entries.filter((entry) => !last.includes(entry)), ...last.map((entry) => [entry])];
+  const outcomes: TestOutcome[] = [];
+  for (const [at, turn] of turns.filter(({ length }) => length > 0).entries()) {
+    const record = path.join(folder, `record-${at}.jsonl`);
+    const end = await runNode(turn, record, folder);
+    outcomes.push(...readRecord<TestOutcome>(record));
+    if (end.failure !== undefined || end.hung.length > 0) return { ...end, outcomes };
+  }
+  return { hung: [], failure: undefined, outcomes };
+}
+
 function runNode(entries: readonly Entry[], record: string, notes: string): Promise<NodeEnd> {
   const reporter = pathToFileURL(path.join(import.meta.dirname, "testing/record-reporter.mjs"));
   const isQuick = tier === "quick" && files.every((file) => tiersOf(file).includes(tier));
@@ -125,7 +142,7 @@ function runNode(entries: readonly Entry[], record: string, notes: string): Prom
   const { NODE_TEST_CONTEXT: _context, ...others } = process.env;
   // Whatever tests and their programs leave there goes with the run, also when they are killed.
   const temporary = path.join(notes, "t");
-  mkdirSync(temporary);
+  mkdirSync(temporary, { recursive: true });
   const env = {
     ...others,
     TMPDIR: temporary,

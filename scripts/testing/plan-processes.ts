@@ -20,6 +20,12 @@ const unshared = [
   "test/state/document.test.ts",
 ];
 
+/**
+ * Tests that run while no other does. They drive an application that keeps the default timeouts,
+ * which a busy machine can exceed.
+ */
+export const solitary = ["test/package/tracker.test.ts"];
+
 /** Tests in these folders run for long. They start early, so that two cores finish together. */
 const longest = ["test/simulation/", "test/processes/", "test/proof/", "test/package/"];
 

@@ -8,10 +8,13 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
 import { parseEnv } from "node:util";
 import type { Page } from "playwright-core";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
+import { copiesMade } from "../../src/cli/dev/copies-made.ts";
+import type { NodeStatus } from "../../src/node/status.ts";
 import { Looks } from "../proof/interfaces/console/looks.ts";
 import { visitPage } from "../support/open-page.ts";
 import { requires } from "../support/requires.ts";
@@ -24,6 +27,7 @@ test("two users work in the tracker while a node is killed", requires("chromium"
   const cwd = await createTracker(project);
   await using dev = runDev(cwd);
   const url = await dev.printed(/Local: +(\S+)/);
+  await dev.untilCopied();
   await using open = await visitPage(url);
   const ann = open.page;
   const bob = await ann.context().browser()!.newPage();
@@ -68,6 +72,7 @@ test("two users work in the tracker while a node is killed", requires("chromium"
   const placeBefore = await place();
 
   // The team's primary is frozen first, so that it dies with calls under way.
+  await dev.untilCopied();
   const victim = await dev.primaryOf(team);
   await submit(ann, { "New issue": "Before the crash" });
   await bob.getByText("#23 ·").waitFor();
@@ -84,7 +89,9 @@ test("two users work in the tracker while a node is killed", requires("chromium"
   for (const page of [ann, bob]) {
     for (const text of ["#25 ·", "13 comments", "Still there?", "<b>all</b>"])
       await page.getByText(text).waitFor();
-    assert.deepEqual(await page.evaluate("changes.splice(0).sort()"), [
+    const changes = await page.evaluate<string[]>("changes.splice(0)");
+    const isOwn = (change: string) => /^(Still|Task 12)/.test(change) === (page === bob);
+    assert.deepEqual(withoutLapses(changes, isOwn).sort(), [
       "After the crash: absent → open",
       "Before the crash: absent → open",
       "During the crash: absent → open",
@@ -98,6 +105,11 @@ test("two users work in the tracker while a node is killed", requires("chromium"
   await ann.evaluate("scrollTo(0, 0)");
   await looks.judge(ann, "comments");
   await ann.getByText("Close").click();
+  await ann.getByLabel("Search").pressSequentially("CRASH, dur");
+  await ann.getByText("After the crash").waitFor({ state: "detached" });
+  assert.deepEqual(await ann.locator(".issues p").allTextContents(), ["During the crash"]);
+  await ann.getByLabel("Search").clear();
+  await ann.getByText("Task 21.").waitFor();
   await ann.getByRole("button", { name: "Done" }).click();
   await ann.getByText("Task 21.").waitFor({ state: "detached" });
   assert.deepEqual(await ann.locator(".issues p").allTextContents(), ["Task 12."]);
@@ -138,6 +150,18 @@ const recordChanges = `{
   }).observe(document.body, { subtree: true, childList: true, attributes: true, characterData: true });
 }`;
 
+/**
+ * A guess gives way after a second if its call may have had an effect. So in a slow takeover, a
+ * user's own change may disappear once before it stays. This removes those two steps.
+ */
+function withoutLapses(changes: string[], isOwn: (change: string) => boolean): string[] {
+  const rows = [...new Set(changes.map((change) => change.split(": ")[0]!))];
+  return rows.flatMap((row) => {
+    const steps = changes.filter((change) => change.startsWith(`${row}: `));
+    return isOwn(row) && steps.length === 3 && steps[0] === steps[2] ? steps.slice(2) : steps;
+  });
+}
+
 async function submit(page: Page, fields: Record<string, string>): Promise<void> {
   for (const [label, text] of Object.entries(fields)) await page.getByLabel(label).fill(text);
   await page.keyboard.press("Enter");
@@ -169,8 +193,24 @@ function runDev(cwd: string) {
     await until(`dev prints ${pattern.source}`, patienceMs, () => isOver || pattern.test(output));
     return pattern.exec(output)?.[1] ?? assert.fail(output);
   }
-  async function request(route: string, token: string, input?: object): Promise<Response> {
-    const response = await fetch(`http://${await printed(/ws:\/\/(\S+) +pid/)}/${route}`, {
+  const addresses = () => [...new Set(output.match(/(?<=ws:\/\/)\S+(?= +pid)/g))];
+  async function ask<T>(route: string, address?: string): Promise<T> {
+    const secrets = parseEnv(readFileSync(path.join(cwd, ".env"), "utf8"));
+    const response = await request(
+      `admin/${route}`,
+      secrets["OPERATOR_TOKEN"]!,
+      undefined,
+      address,
+    );
+    return (await response.json()) as T;
+  }
+  async function request(
+    route: string,
+    token: string,
+    input?: object,
+    address = addresses()[0]!,
+  ): Promise<Response> {
+    const response = await fetch(`http://${address}/${route}`, {
       headers: { authorization: `Bearer ${token}`, "content-type": "application/json" },
       ...(input && { method: "POST", body: JSON.stringify(input) }),
     });
@@ -179,11 +219,17 @@ function runDev(cwd: string) {
   return {
     printed,
     request,
+    /** Waits until a node can be killed safely. `dev` waits for that too, but not for long. */
+    async untilCopied(): Promise<void> {
+      const statuses = async () => {
+        await pause(500); // a status lists every partition, so frequent ones slow the copying down
+        return Promise.all(addresses().map((address) => ask<NodeStatus>("status", address)));
+      };
+      assert.equal(await copiesMade({ statuses, isOwn: () => true }, patienceMs), "whole");
+    },
     /** Returns the process id of a key's primary. */
     async primaryOf(name: string): Promise<number> {
-      const secrets = parseEnv(readFileSync(path.join(cwd, ".env"), "utf8"));
-      const response = await request(`admin/where/${name}`, secrets["OPERATOR_TOKEN"]!);
-      const { primary } = (await response.json()) as { primary: string };
+      const { primary } = await ask<{ primary: string }>(`where/${name}`);
       return Number(await printed(new RegExp(`${primary} +pid (\\d+)`)));
     },
     async pressCtrlC(): Promise<void> {
