@@ -80,7 +80,6 @@ export interface Client<F> extends Searcher<F>, AsyncDisposable {
    * const note = defineFunction({
    *   state: { body: crdt.text() },
    *   documents: { read: true, write: true },
-   *   handlers: {},
    * });
    * const client = await connect<{ note: typeof note }>({ nodes: ["ws://127.0.0.1:7400"] });
    * const todo = await client.open("note", "todo");

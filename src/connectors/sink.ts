@@ -187,7 +187,6 @@ const rules = {
  * const order = defineFunction({
  *   state: {},
  *   events: { paid: event<number>() },
- *   handlers: {},
  * });
  * const payments = defineSink({
  *   to: redisStream({ url: "redis://127.0.0.1:6379", stream: "payments" }),

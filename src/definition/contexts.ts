@@ -45,7 +45,6 @@ export interface QueryContext<S> extends FunctionSearcher, ContextHolders {
    *
    * const product = defineFunction({
    *   state: { price: crdt.register(0) },
-   *   handlers: {},
    *   queries: { price: (ctx) => ctx.state.price.value },
    * });
    * const shop = defineFunction({
@@ -56,7 +55,8 @@ export interface QueryContext<S> extends FunctionSearcher, ContextHolders {
   readonly get: <F extends AnyFunction>(target: F, key: string) => AskHandle<F>;
   /**
    * Refuses the call by throwing: the caller gets the code, message and data, and no change of the
-   * handler takes effect.
+   * handler takes effect. TypeScript narrows types after it only if `ctx` has a type annotation.
+   * Elsewhere, write `return ctx.fail(…)` or `value ?? ctx.fail(…)`.
    * @example
    * ```ts
    * import { crdt, defineFunction } from "latticework";
@@ -151,7 +151,6 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
    * const stock = defineFunction({
    *   state: { left: crdt.counter() },
    *   whenSplit: "refuse",
-   *   handlers: {},
    * });
    * const order = defineFunction({
    *   state: { placed: crdt.flag() },

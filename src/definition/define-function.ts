@@ -35,8 +35,10 @@ import type {
   Stateless,
 } from "./function-definition.ts";
 import {
+  checkDefaults,
   checkFunctionOptions,
   checkStatelessOptions,
+  withDefaults,
   type FunctionOptions,
   type StatefulOption,
 } from "./function-options.ts";
@@ -121,13 +123,18 @@ export type Connections = Partial<Published<Readonly<Record<string, EventType>>,
   readonly follows?: readonly Subscription[];
   readonly documents?: DocumentSettings | undefined;
   readonly tasks?: Tasks;
+  /** Whether the function has state, but has not chosen `whenSplit`. */
+  readonly servesByDefault?: boolean;
 };
 
-export type FunctionParts<S, H, Q, I = Nothing, E = Nothing> = FunctionOptions & {
+export type FunctionParts<S, H, Q, I = Nothing, E = Nothing> = OtherParts<S, H, Q, I, E> & {
+  readonly handlers: H;
+};
+
+/** The argument of `defineFunction` for a function with state, apart from its handlers `H`. */
+export type OtherParts<S, H, Q, I = Nothing, E = Nothing> = FunctionOptions & {
   /** The fields of the state, by name; there may be none. */
   readonly state: S;
-  /** Operations that can change the state. They run one at a time per key. */
-  readonly handlers: H;
   /** Operations that only read the state. */
   readonly queries?: (Q & Queries<S>) | undefined;
   /**
@@ -147,7 +154,7 @@ export type FunctionParts<S, H, Q, I = Nothing, E = Nothing> = FunctionOptions &
   readonly index?: (I & Index<NoInfer<S>, Indexable>) | undefined;
   /** The events of other functions that this function subscribes to: a list of `on(…)`. */
   readonly follows?:
-    readonly NoInfer<unknown extends H ? Subscription : SubscriptionOf<H>>[] | undefined;
+    readonly NoInfer<[keyof H] extends [never] ? Subscription : SubscriptionOf<H>>[] | undefined;
   /**
    * Lets clients open the state's texts, lists and documents with `client.open` or `y-websocket`.
    */
@@ -159,7 +166,6 @@ export type FunctionParts<S, H, Q, I = Nothing, E = Nothing> = FunctionOptions &
 /** The argument of `defineFunction` for a stateless function. */
 export type StatelessParts<H, Q> = Omit<FunctionOptions, StatefulOption> & {
   readonly state?: undefined;
-  /** Operations with side effects. If a caller repeats a call, it runs twice. */
   readonly handlers: H;
   /** Operations that can safely be repeated. */
   readonly queries?: (Q & StatelessQueries) | undefined;
@@ -181,10 +187,14 @@ export const operationsMax = 256;
  * ```
  */
 export function defineFunction<
-  // While `H` is being inferred, `ctx` gets its type from this default.
-  H extends StatelessHandlers = StatelessHandlers,
+  H extends StatelessHandlers = Nothing,
   Q extends StatelessQueries = Nothing,
->(parts: StatelessParts<H, Q>): Definition<Stateless, NoInfer<H>, NoInfer<Q>>;
+>(
+  parts: Omit<StatelessParts<H, Q>, "handlers"> & {
+    /** Operations with side effects. If a caller repeats a call, it runs twice. */
+    readonly handlers?: H & StatelessHandlers;
+  },
+): Definition<Stateless, NoInfer<H>, NoInfer<Q>>;
 /**
  * Defines a function with events or tasks. This is a separate overload so that the plain one keeps
  * the order of its type parameters. The handlers' type `H` has no constraint, because a constraint
@@ -194,7 +204,7 @@ export function defineFunction<
 export function defineFunction<
   const S extends Shape,
   E extends EventSchemas = Nothing,
-  H = unknown,
+  H = Nothing,
   Q extends Queries<S> = Nothing,
   I extends Index<S, Indexable> = Nothing,
   N extends string = never,
@@ -202,7 +212,7 @@ export function defineFunction<
   HandlerName extends string = string,
   QueryName extends string = never,
 >(
-  parts: FunctionParts<S, H, Q, I, E> & {
+  parts: OtherParts<S, H, Q, I, E> & {
     /**
      * The events that handlers may `ctx.emit`, by name. Each is a synchronous Standard Schema or
      * `event<Data>()`.
@@ -215,7 +225,8 @@ export function defineFunction<
     readonly tasks?: T &
       Record<N, unknown> &
       NoInfer<Tasks<E, TaskContext<E, HandlerName | QueryName>>>;
-    readonly handlers: Handlers<S, KnownEvents<E>, KnownTasks<N, T>> & Named<HandlerName>;
+    /** Operations that can change the state. They run one at a time per key. */
+    readonly handlers?: H & Handlers<S, KnownEvents<E>, KnownTasks<N, T>> & Named<HandlerName>;
     // eslint-disable-next-line @typescript-eslint/no-generated-empty-object-type -- empty only without queries
     readonly queries?: Named<QueryName> | undefined;
   } & ({ readonly events: unknown } | { readonly tasks: unknown }),
@@ -236,16 +247,19 @@ export function defineFunction<
  */
 export function defineFunction<
   const S extends Shape,
-  H extends Handlers<S> = Handlers<S>,
+  H extends Handlers<S> = Nothing,
   Q extends Queries<S> = Nothing,
   I extends Index<S, Indexable> = Nothing,
 >(
-  parts: FunctionParts<S, H, Q, I>,
+  parts: OtherParts<S, H, Q, I> & {
+    /** Operations that can change the state. They run one at a time per key. */
+    readonly handlers?: H & Handlers<S>;
+  },
 ): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> & PublishedBy<NoInfer<S>, Nothing, NoInfer<I>>;
 export function defineFunction(
   parts: FunctionOptions & {
     readonly state?: unknown;
-    readonly handlers: object;
+    readonly handlers?: object;
     queries?: object;
     readonly onExpire?: unknown;
     readonly migrate?: unknown;
@@ -261,7 +275,7 @@ export function defineFunction(
     throw invalid("the definition must be an object like { state: { … }, handlers: { … } }");
   }
   const settings = checkFunctionOptions(parts);
-  const { onExpire } = parts;
+  const { onExpire, handlers = {} } = parts;
   if (onExpire !== undefined && typeof onExpire !== "function") {
     throw invalid("onExpire must be a function, like a handler without input");
   }
@@ -270,10 +284,10 @@ export function defineFunction(
   const state = parts.state ?? {};
   const queries: object = parts.queries ?? {};
   checkShape(state);
-  checkOperations("handler", parts.handlers);
+  checkOperations("handler", handlers);
   checkOperations("query", queries);
   for (const name of Object.keys(queries)) {
-    if (!Object.hasOwn(parts.handlers, name)) continue;
+    if (!Object.hasOwn(handlers, name)) continue;
     throw invalid(`${quote(name)} is both a handler and a query: give one of them another name`);
   }
   const migrate = checkMigrate(parts.migrate, { version: settings.version, isStateless });
@@ -281,18 +295,48 @@ export function defineFunction(
     "~latticework": "function" as const,
     isStateless,
     state: Object.freeze({ ...state }),
-    handlers: Object.freeze({ ...parts.handlers }),
+    handlers: Object.freeze({ ...handlers }),
     queries: Object.freeze({ ...queries }),
     onExpire,
     migrate,
     index: checkIndex(parts.index),
-    events: checkEvents(parts, (): AnyFunction => definition as AnyFunction),
-    follows: checkFollows(parts.handlers, parts.follows),
+    events: checkEvents({ ...parts, handlers }, (): AnyFunction => definition as AnyFunction),
+    follows: checkFollows(handlers, parts.follows),
     documents: checkDocuments(state as Shape, parts),
     tasks: checkTasks(parts.tasks),
     settings: Object.freeze(settings),
+    servesByDefault: !isStateless && parts.whenSplit === undefined,
   };
   return Object.freeze(definition);
+}
+
+/**
+ * Returns a `defineFunction` that has other defaults for its options. A function can still set its
+ * own, and one without state ignores those that are about state.
+ * @throws LatticeError `invalid_argument` for an unknown or invalid option
+ * @example
+ * ```ts
+ * import { crdt, defineFunction } from "latticework";
+ *
+ * const define = defineFunction.with({ whenSplit: "refuse" });
+ * const seat = define({ state: { taken: crdt.flag() } });
+ * const likes = define({ whenSplit: "serve", state: { count: crdt.counter() } });
+ * ```
+ */
+defineFunction.with = (defaults: FunctionOptions): typeof defineFunction =>
+  definerWith(defaults, {});
+
+function definerWith(given: FunctionOptions, earlier: FunctionOptions): typeof defineFunction {
+  checkDefaults(given);
+  const defaults = withDefaults(given, earlier, true);
+  const define = (parts: unknown): unknown => {
+    const all = isPlainObject(parts)
+      ? withDefaults(parts, defaults, parts["state"] !== undefined)
+      : parts;
+    return defineFunction(all as never);
+  };
+  define.with = (more: FunctionOptions) => definerWith(more, defaults);
+  return define as typeof defineFunction;
 }
 
 function checkOperations(what: "handler" | "query", operations: unknown): void {

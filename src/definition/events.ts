@@ -170,7 +170,6 @@ export function event<D = undefined>(): StandardSchema<D> {
  * const order = defineFunction({
  *   state: {},
  *   events: { paid: event<number>() },
- *   handlers: {},
  * });
  * const revenue = defineFunction({
  *   state: { total: crdt.counter() },

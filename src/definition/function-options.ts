@@ -116,12 +116,11 @@ export const whenSplitRule = {
   accepts: (value: unknown): value is WhenSplit => value === "serve" || value === "refuse",
 };
 
-const rules = {
-  // The parts of the definition, in the same object.
+/** The parts of a definition, which share one object with its options. */
+const parts = {
   state: undefined,
   handlers: undefined,
   queries: undefined,
-
   onExpire: undefined,
   migrate: undefined,
   index: undefined,
@@ -130,6 +129,9 @@ const rules = {
   documents: undefined,
   onEdit: undefined,
   tasks: undefined,
+};
+
+const rules = {
   acks: acksRule,
   strictAcks: { ...boolean, default: false },
   whenSplit: { ...whenSplitRule, default: "serve" },
@@ -192,9 +194,37 @@ export function checkFunctionOptions(options: FunctionOptions): FunctionSettings
     const what = `${early} is not available in this version of latticework: leave it out`;
     throw invalid("defineFunction", what);
   }
-  const checked = checkOptions("defineFunction", options, rules, "{ state, handlers }");
+  const checked = checkOptions(
+    "defineFunction",
+    options,
+    { ...parts, ...rules },
+    "{ state, handlers }",
+  );
   const { watchReads, ...others } = checked;
   return watchReads === undefined ? others : checked;
+}
+
+/**
+ * Validates the argument of `defineFunction.with`.
+ * @throws LatticeError `invalid_argument`
+ */
+export function checkDefaults(defaults: FunctionOptions): void {
+  checkOptions("defineFunction.with", defaults, rules, '{ whenSplit: "refuse" }');
+}
+
+/** Fills in the options that `given` lacks. Those about state are filled in only if `hasState`. */
+export function withDefaults<T extends FunctionOptions>(
+  given: T,
+  defaults: FunctionOptions,
+  hasState: boolean,
+): T {
+  const names = (Object.keys(defaults) as (keyof FunctionOptions)[]).filter(
+    (name) => hasState || !(ofState as readonly string[]).includes(name),
+  );
+  return {
+    ...given,
+    ...Object.fromEntries(names.map((name) => [name, given[name] ?? defaults[name]])),
+  };
 }
 
 /**

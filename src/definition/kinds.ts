@@ -24,6 +24,7 @@ export const kindNames = [
   "set",
   "map",
   "value-map",
+  "record",
   "table",
   "text",
   "list",
@@ -64,6 +65,21 @@ export interface RegisterView<T> {
 /** A single replicated value. The last write wins, ordered by hybrid time and then by writer. */
 export interface Register<T> extends RegisterView<T> {
   set(value: T): void;
+}
+
+export interface RecordView<T> {
+  /** A copy of all fields. Those that have never been written have their initial values. */
+  readonly value: T;
+  /** Returns a copy of one field. */
+  get<K extends keyof T & string>(field: K): T[K];
+}
+/** An object whose fields merge one by one: in each field, the last write wins. */
+export interface RecordOf<T> extends RecordView<T> {
+  /**
+   * Replaces the given fields. Those that are left out or `undefined` stay as they are.
+   * @throws LatticeError `invalid_argument` for a field that the initial value lacks
+   */
+  update(changes: { readonly [K in keyof T]?: T[K] | undefined }): void;
 }
 
 export interface FlagView {
@@ -172,6 +188,7 @@ export type ExtremeKind = Kind<Extreme, ExtremeView, number | undefined>;
 export type RegisterKind<T> = Kind<Register<T>, RegisterView<T>, T> & {
   readonly default: T;
 };
+export type RecordKind<T> = Kind<RecordOf<T>, RecordView<T>, T> & { readonly default: T };
 export type FlagKind = Kind<Flag, FlagView, boolean> & {
   readonly wins: "enable" | "disable";
 };
@@ -196,17 +213,25 @@ export type DocumentKind<T> = Kind<Document<T>, DocumentView<T>, Partial<T>> & {
   readonly kind: "document";
 };
 
+/** The descriptors that `crdt` has made. Users' own data may look the same, such as `{ kind: "text" }`. */
+export const declaredKinds = new WeakSet<object>();
+
+function declared<K extends { readonly kind: KindName }>(descriptor: K): K {
+  declaredKinds.add(descriptor);
+  return descriptor;
+}
+
 /** Declares a sum that starts at 0. All concurrent additions count. */
 function counter(): CounterKind {
-  return { kind: "counter" };
+  return declared({ kind: "counter" });
 }
 /** Declares a field that keeps the highest number observed. */
 function max(): ExtremeKind {
-  return { kind: "max" };
+  return declared({ kind: "max" });
 }
 /** Declares a field that keeps the lowest number observed. */
 function min(): ExtremeKind {
-  return { kind: "min" };
+  return declared({ kind: "min" });
 }
 // Declares a single value whose last write wins. A literal is widened to its base type, so pass a
 // union as a type argument: `crdt.register<"open" | "closed">("open")`.
@@ -215,15 +240,32 @@ function register(initial: number): RegisterKind<number>;
 function register(initial: boolean): RegisterKind<boolean>;
 function register<T>(initial: T): RegisterKind<T>;
 function register(initial: Value): RegisterKind<Value> {
-  return { kind: "register", default: initial };
+  return declared({ kind: "register", default: initial });
+}
+/**
+ * Declares an object whose fields are written and merged one by one.
+ * @param initial every field, with the value that it has until it is written; `null` if it has none
+ * @example
+ * ```ts
+ * import { crdt, defineFunction } from "latticework";
+ *
+ * const user = defineFunction({
+ *   state: { profile: crdt.record({ name: "", bio: "" }) },
+ *   handlers: { describe: (ctx, bio: string) => ctx.state.profile.update({ bio }) },
+ *   queries: { profile: (ctx) => ctx.state.profile.value },
+ * });
+ * ```
+ */
+function record<T extends object>(initial: T & NoInfer<Required<T>>): RecordKind<T> {
+  return declared({ kind: "record", default: initial });
 }
 /** Declares a boolean. `wins` decides between concurrent changes; by default enabling wins. */
 function flag(options: { readonly wins?: "enable" | "disable" | undefined } = {}): FlagKind {
-  return { kind: "flag", wins: options.wins ?? "enable" };
+  return declared({ kind: "flag", wins: options.wins ?? "enable" });
 }
 /** Declares a set. An element that is concurrently removed and added stays. */
 function set<T>(): SetKind<T> {
-  return { kind: "set" };
+  return declared({ kind: "set" });
 }
 /** Declares a map of plain values, in which the last write to each key wins. */
 function map<V>(): ValueMapKind<V>;
@@ -240,26 +282,26 @@ function map(of: { readonly kind: "table" }): {
 /** Declares a map whose entries have the kind `of`, as in `crdt.map(crdt.counter())`. */
 function map<L, V, P>(of: Kind<L, V, P>): MapKind<L, P>;
 function map(of?: Kind<unknown, unknown, unknown>): unknown {
-  return of === undefined ? { kind: "value-map" } : { kind: "map", of };
+  return declared(of === undefined ? { kind: "value-map" } : { kind: "map", of });
 }
 /**
  * Declares rows with values of type `V`, sorted by keys of type `K`. A table merges like a map, but
  * is read by ranges, and the tables of one key hold up to 64 MiB.
  */
 function table<V = Value, K extends RowKey = RowKey>(): TableKind<V, K> {
-  return { kind: "table" };
+  return declared({ kind: "table" });
 }
 /** Declares a text whose concurrent edits merge character by character. */
 function text(): TextKind {
-  return { kind: "text" };
+  return declared({ kind: "text" });
 }
 /** Declares an ordered list that keeps all concurrent insertions. */
 function list<T = Value>(): ListKind<T> {
-  return { kind: "list" };
+  return declared({ kind: "list" });
 }
 /** Declares a nested object in which concurrent changes to different places all stay. */
 function document<T extends object = Record<string, Value>>(): DocumentKind<T> {
-  return { kind: "document" };
+  return declared({ kind: "document" });
 }
 
 /** The kinds of replicated fields that the `state` of a function can declare. */
@@ -268,6 +310,7 @@ export const crdt = {
   max,
   min,
   register,
+  record,
   flag,
   set,
   map,

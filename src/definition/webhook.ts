@@ -156,7 +156,7 @@ export function defineWebhook<const C extends readonly WebhookCalls[]>(
   const checked = checkOptions(where, parts, rules, "{ verify, calls, handle }");
   const webhook: Webhook = { ...checked, calls: checkCalls(checked.calls) };
   const { deadlineMs, description } = parts;
-  return Object.freeze({ ...defineFunction({ handlers: {}, deadlineMs, description }), webhook });
+  return Object.freeze({ ...defineFunction({ deadlineMs, description }), webhook });
 }
 
 /**

@@ -21,6 +21,7 @@ import { quarantineFeature } from "../features/quarantine/feature.ts";
 import { rowsFeature } from "../features/rows/feature.ts";
 import { searchFeature } from "../features/search/feature.ts";
 import { slowCallsFeature } from "../features/slow-calls/feature.ts";
+import { splitRisksFeature } from "../features/split-risks/feature.ts";
 import { tasksFeature } from "../features/tasks/feature.ts";
 import { timersFeature } from "../features/timers/feature.ts";
 import { transactionsFeature } from "../features/transactions/feature.ts";
@@ -68,5 +69,6 @@ export const allFeatures: readonly Feature[] = [
   usageFeature,
   slowCallsFeature,
   conflictsFeature,
+  splitRisksFeature,
   idleFeature,
 ] satisfies Feature<CheckedHooks>[];

@@ -131,7 +131,7 @@ export async function beginNode(
       transport,
       compute: world.compute,
       features: world.features,
-      featureOptions: { ...world.featureOptions, bucket },
+      featureOptions: { ...world.featureOptions, bucket, onSplitRisk: settings.onSplitRisk },
       defects,
       listener,
       watches: new OwnWatches(() => world.connectToWatch(listener.address, access.ownToken)),

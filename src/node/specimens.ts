@@ -56,6 +56,7 @@ import { ElementsDraft, SetHandle, ValueMapHandle } from "../state/drafts/elemen
 import { EnvelopeDraft } from "../state/drafts/envelope-draft.ts";
 import { MapDraft, MapHandle } from "../state/drafts/map-draft.ts";
 import { OperationList } from "../state/drafts/operation-list.ts";
+import { RecordHandle } from "../state/drafts/record-handle.ts";
 import { Scope } from "../state/drafts/scope.ts";
 import { FieldDrafts, State } from "../state/drafts/state-shape.ts";
 import { TableDraft, TableHandle } from "../state/drafts/table-draft.ts";
@@ -120,6 +121,7 @@ const transient = [
   ElementsDraft,
   SetHandle,
   ValueMapHandle,
+  RecordHandle,
   EnvelopeDraft,
   MapDraft,
   MapHandle,

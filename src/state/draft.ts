@@ -243,6 +243,11 @@ export class Draft<S extends Shape = Shape> {
     return this.#live;
   }
 
+  /** Gives handlers a wrapper of `live` in its place. */
+  wrapLive(wrap: (live: Live<S>) => Live<S>): void {
+    this.#live = wrap(this.live);
+  }
+
   /** A read-only `ctx.state`. Writing to it throws `invalid_argument`. */
   get view(): View<S> {
     this.#view ??= this.#shape.stateOf(this.#open(), false) as unknown as View<S>;

@@ -47,7 +47,9 @@ function keyOf(kind: AnyKind, name: string): string {
 
 /** Whether a value is an empty collection or text, which is not stored. */
 function isNothing({ kind }: AnyKind, value: Value): boolean {
-  return (isSharedKind(kind) || ["set", "map", "value-map"].includes(kind)) && isEmpty(value);
+  return (
+    (isSharedKind(kind) || ["set", "map", "value-map", "record"].includes(kind)) && isEmpty(value)
+  );
 }
 
 function fromPlain(kind: AnyKind, value: Value, path: string): Value {
@@ -71,12 +73,16 @@ function fromPlain(kind: AnyKind, value: Value, path: string): Value {
       return record(value.map((item: Value) => [canonicalKey(item), checkValue(item, path)]));
     case "document":
     case "value-map":
+    case "record":
       return record(
-        entriesOf(value, path).map(([key, item]) => [key, checkValue(item, path, boundsIn(kind))]),
+        entriesOf(kind, value, path).map(([key, item]) => [
+          key,
+          checkValue(item, path, boundsIn(kind)),
+        ]),
       );
     case "map": {
       const { of } = kind as MapKind<unknown, unknown>;
-      const entries = entriesOf(value, path).map(
+      const entries = entriesOf(kind, value, path).map(
         ([key, item]) => [key, fromPlain(of, item, `${path}.${key}`)] as const,
       );
       return record(entries.filter(([, item]) => !isNothing(of, item)));
@@ -93,9 +99,9 @@ function boundsIn({ kind }: AnyKind): ValueBounds | undefined {
   return kind === "document" ? { depthMax: maxValueDepth, nodesMax: Infinity } : undefined;
 }
 
-function entriesOf(value: Value, path: string): (readonly [string, Value])[] {
+function entriesOf({ kind }: AnyKind, value: Value, path: string): (readonly [string, Value])[] {
   if (!isRecord(value) || value instanceof Uint8Array)
-    throw refusal(path, `a map is an object, got ${shown(value)}`);
+    throw refusal(path, `a ${kind === "record" ? kind : "map"} is an object, got ${shown(value)}`);
   const entries = Object.entries(value as Readonly<Record<string, Value>>);
   const long = entries.find(([key]) => utf8Length(key) > limits.keyBytesMax);
   if (long === undefined) return entries;

@@ -1,5 +1,5 @@
 /** Converts an entity's whole state to the plain values that watchers receive. */
-import type { Plain, Shape } from "../definition/kinds.ts";
+import type { MapKind, Plain, Shape } from "../definition/kinds.ts";
 import { isSharedKind, sharedTypes } from "../model/documents.ts";
 import type { Value } from "../model/value.ts";
 import { isPresent } from "./crdt/dict-node.ts";
@@ -7,6 +7,7 @@ import { isEmpty, plainOfRoot } from "./documents/values.ts";
 import type { Entity } from "./entity.ts";
 import { kindOf, sharedFieldKey } from "./crdt/field-tag.ts";
 import { plainOfNode, recordOf } from "./crdt/plain-node.ts";
+import type { AnyKind } from "./drafts/draft-node.ts";
 import { stateShape, type FieldShape } from "./drafts/state-shape.ts";
 
 /**
@@ -34,10 +35,17 @@ export function writtenOf(
   for (const field of fields) {
     const isShared = isSharedKind(field.kind.kind);
     if (!isShared && !isPresent(entity.contents.get(field.path[0]!))) continue;
-    const value = plainOfField(entity, field);
+    const value = plainOfField(entity, { ...field, kind: asStored(field.kind) });
     if (!isShared || !isEmpty(value!)) written.push([field.name, value]);
   }
   return recordOf(written) as Readonly<Record<string, Value>>;
+}
+
+/** Reads records as the maps that store them, so that unwritten fields keep following their initial values. */
+function asStored(kind: AnyKind): AnyKind {
+  if (kind.kind === "record") return { kind: "value-map" };
+  if (kind.kind !== "map") return kind;
+  return { ...kind, of: asStored((kind as MapKind<unknown, unknown>).of) } as AnyKind;
 }
 
 function storedFields({ contents, documents }: Entity): readonly FieldShape[] {

@@ -3,6 +3,11 @@ export interface FieldTypes {
   readonly fields: Readonly<Record<string, FieldType>>;
   /** The `json` fields that hold arrays. Nodes of 0.4.0 do not report them. */
   readonly arrays?: readonly string[];
+  /**
+   * The entries of `fields` that lie within a record, such as `profile.name`, with both parts of
+   * their names.
+   */
+  readonly paths?: Readonly<Record<string, readonly [record: string, field: string]>>;
   readonly migrates: boolean;
 }
 

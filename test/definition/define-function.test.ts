@@ -35,6 +35,21 @@ test("a definition is frozen data with its options filled in", () => {
   assert.deepEqual(Object.keys(definition.queries), ["sum"]);
 });
 
+test("defaults fill in what a function leaves out, as far as it can have them", () => {
+  const strict = defineFunction.with({ whenSplit: "refuse", acks: "all" }).with({ deadlineMs: 5 });
+  const optionsOf = ({ settings }: AnyFunction) => [
+    settings.whenSplit,
+    settings.acks,
+    settings.deadlineMs,
+  ];
+  assert.deepEqual(optionsOf(strict({ state: {}, whenSplit: undefined })), ["refuse", "all", 5]);
+  assert.deepEqual(optionsOf(strict({ state: {}, whenSplit: "serve" })), ["serve", "all", 5]);
+  assert.deepEqual(optionsOf(strict({ handlers })), ["serve", undefined, 5]);
+  assert.deepEqual(optionsOf(defineFunction({ state: {} })), ["serve", undefined, 30_000]);
+  for (const wrong of [{ whenSplit: "wait" }, { whensplit: "refuse" }, { state: {} }, undefined])
+    refuses(() => defineFunction.with(wrong as never), "invalid_argument", /^defineFunction\.with/);
+});
+
 test("only a definition that names no state is without one, and has no options about it", () => {
   const isStateless = (parts: object): boolean =>
     (define({ handlers, ...parts }) as { readonly isStateless: boolean }).isStateless;
@@ -253,6 +268,6 @@ test("what is no definition at all is refused", () => {
   for (const parts of [undefined, null, 1, "x", [], () => 1]) {
     refuses(() => define(parts), "invalid_argument");
   }
-  refuses(() => define({}), "invalid_argument", /handlers must be/);
+  refuses(() => define({ handlers: [] }), "invalid_argument", /handlers must be/);
   refuses(() => define({ handlers: { add: 1 } }), "invalid_argument", /add is not a function/);
 });

@@ -50,6 +50,7 @@ async function runNode({ words: [name = ""], options }: Invocation): Promise<Exi
     exposeErrors: true,
     logger: devLogger(log, source),
     watchdog: "always-exit",
+    onSplitRisk: (risk) => void tell({ type: "split-risk", risk }),
     onStall: (stall) => void tell({ type: "stall", stall }),
   });
   // With port 0, the actual port is known only now.

@@ -35,6 +35,8 @@ class Dev implements SupervisorEvents {
    * all: it may have failed partway, or a handler may import a file later.
    */
   readonly #sources = new Set<string>();
+  /** The functions whose risk in a split has been pointed out. */
+  readonly #warnedOf = new Set<string>();
   #reloads: Promise<void> = Promise.resolve();
   #signalCount = 0;
 
@@ -117,6 +119,12 @@ class Dev implements SupervisorEvents {
     }
     if (news.type === "stall") {
       this.#stalled(news.stall);
+      return;
+    }
+    if (news.type === "split-risk") {
+      const { function: name, message } = news.risk;
+      if (!this.#warnedOf.has(name)) this.#say("yellow", message.replaceAll("\n", "\n  "));
+      this.#warnedOf.add(name);
       return;
     }
     for (const file of news.files) this.#sources.add(file);

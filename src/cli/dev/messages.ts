@@ -1,5 +1,5 @@
 /** The IPC messages between `latticework dev` and its node processes. */
-import type { NodeStatus, Stall } from "latticework/node";
+import type { NodeStatus, SplitRisk, Stall } from "latticework/node";
 
 export type ToNode =
   { readonly type: "reload" | "status"; readonly id: number } | { readonly type: "leave" };
@@ -24,6 +24,7 @@ export type News =
   | { readonly type: "sources"; readonly files: readonly string[] }
   /** An import that the last reload could not find now exists. */
   | { readonly type: "found" }
+  | { readonly type: "split-risk"; readonly risk: SplitRisk }
   /** Reports that a call has started or stopped blocking the node. */
   | { readonly type: "stall"; readonly stall: Stall };
 

@@ -17,7 +17,11 @@ export interface Template {
 export const functionsFile = `/** Each key, such as cart/alice, has a state of its own, which lives beside this code. */
 import { crdt, defineFunction } from "latticework";
 
-export const cart = defineFunction({
+// If the network splits, only the side with most of a key's copies serves it.
+const define = defineFunction.with({ whenSplit: "refuse" });
+
+export const cart = define({
+  whenSplit: "serve", // additions merge, so both sides can take them
   state: { items: crdt.map(crdt.counter()) },
   handlers: {
     add(ctx, item = "tea") {

@@ -2,10 +2,11 @@
  * Validates the `state` of a function definition. The fields' CRDT descriptors are recognised by
  * structure, because they may come from another copy of this package.
  */
+import { isPlainObject } from "../../model/any-realm.ts";
 import { isSharedKind, type SharedKindName } from "../../model/documents.ts";
 import { LatticeError } from "../../model/error.ts";
 import { checkValue } from "../../model/value-check.ts";
-import { kindNames, type Shape } from "../kinds.ts";
+import { declaredKinds, kindNames, type Shape } from "../kinds.ts";
 import { didYouMean, quote } from "./known-names.ts";
 import { checkFieldName } from "./names.ts";
 
@@ -55,6 +56,7 @@ function checkParts(path: string, value: object, kind: string, depth: number): v
     readonly wins?: unknown;
   };
   if (kind === "register") checkValue(parts.default, `defineFunction: state.${path}: initial`);
+  if (kind === "record") checkRecord(path, parts.default);
   if (kind === "flag" && parts.wins !== "enable" && parts.wins !== "disable") {
     throw invalid(`state.${path}: wins must be "enable" or "disable"`);
   }
@@ -64,6 +66,23 @@ function checkParts(path: string, value: object, kind: string, depth: number): v
     throw invalid(`state.${path}: at most ${kindDepthMax} maps may be nested`);
   }
   checkKind(`${path}.of`, parts.of, depth + 1);
+}
+
+function checkRecord(path: string, initial: unknown): void {
+  if (!isPlainObject(initial) || Object.keys(initial).length === 0) {
+    const advice = 'as in crdt.record({ name: "" }); for names that vary, use crdt.map()';
+    throw invalid(`state.${path}: a record takes an object with all its fields, ${advice}`);
+  }
+  for (const [name, value] of Object.entries(initial)) {
+    checkFieldName(name, "field of a record");
+    if (value === undefined)
+      throw invalid(`state.${path}.${name} is undefined: give it an initial value, such as null`);
+    if (declaredKinds.has(value as object)) {
+      const advice = "declare a counter or another kind as a field of the state";
+      throw invalid(`state.${path}.${name}: a record holds plain values; ${advice}`);
+    }
+  }
+  checkValue(initial, `defineFunction: state.${path}: initial`);
 }
 
 export function notInMaps(kind: SharedKindName): string {

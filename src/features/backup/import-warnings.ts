@@ -2,8 +2,10 @@
  * Finds what is allowed in an imported entry, but probably not meant. A warning names no key or
  * value, so that those of many lines can be counted together.
  */
+import { didYouMean, quote } from "../../definition/checks/known-names.ts";
 import type { MapKind, RegisterKind } from "../../definition/kinds.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
+import { initialFields, type RecordFields } from "../../state/crdt/plain-node.ts";
 import type { AnyKind } from "../../state/drafts/draft-node.ts";
 import type { LazyEntry } from "./state-entry.ts";
 
@@ -34,8 +36,22 @@ function typeWarnings(kind: AnyKind, value: unknown, path: string): string[] {
     const { of } = kind as MapKind<unknown, unknown>;
     return Object.values(value as object).flatMap((item) => typeWarnings(of, item, `${path}.*`));
   }
+  if (kind.kind === "record") return fieldWarnings(initialFields(kind), value as object, path);
   if (kind.kind !== "register") return [];
-  const [given, initial] = [typeOf(value), typeOf((kind as RegisterKind<unknown>).default)];
+  return valueWarnings((kind as RegisterKind<unknown>).default, value, path);
+}
+
+/** An export has the fields of a record that other versions of the code declare, so those are kept. */
+function fieldWarnings(initial: RecordFields, given: object, path: string): string[] {
+  return Object.entries(given).flatMap(([name, value]) => {
+    if (Object.hasOwn(initial, name)) return valueWarnings(initial[name], value, `${path}.${name}`);
+    const field = quote(name) + didYouMean(name, Object.keys(initial));
+    return `${path} has no field ${field}: it is stored, but hidden until the record declares it`;
+  });
+}
+
+function valueWarnings(initialValue: unknown, value: unknown, path: string): string[] {
+  const [given, initial] = [typeOf(value), typeOf(initialValue)];
   if (given === initial || initial === "null") return [];
   return [
     `${path} is ${given}, but starts as ${initial}: handlers, ranges and sums may not expect that`,

@@ -14,7 +14,13 @@ import { isSharedKind } from "../../model/documents.ts";
 import type { Value } from "../../model/value.ts";
 import { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
-import { describedTag, fieldKey, sharedFieldKey, tagOf } from "../../state/crdt/field-tag.ts";
+import {
+  describedKind,
+  describedTag,
+  fieldKey,
+  sharedFieldKey,
+  tagOf,
+} from "../../state/crdt/field-tag.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { CodeSite } from "../../runtime/registry/user-code.ts";
 import { unsavedRefusal } from "../../runtime/turns/unsaved-changes.ts";
@@ -118,7 +124,7 @@ function checkKinds(entity: Entity, shape: Shape): void {
     const before = describedTag(other.slice(0, other.indexOf("/")));
     throw refused(
       name,
-      `a field has become ${describedTag(tag)}, but holds ${before}: kinds never change; declare the old ` +
+      `a field has become ${describedKind(kind)}, but holds ${before}: kinds never change; declare the old ` +
         "one again, and let migrate fill a new field with another name from it",
     );
   }

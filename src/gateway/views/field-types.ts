@@ -1,13 +1,28 @@
 /** Describes a function's fields, so that the command line can convert CSV for them. */
-import type { KindName, RegisterKind } from "../../definition/kinds.ts";
+import { crdt, type KindName, type RegisterKind } from "../../definition/kinds.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
+import { initialFields } from "../../state/crdt/plain-node.ts";
 import type { AnyKind } from "../../state/drafts/draft-node.ts";
 import type { FieldType, FieldTypes } from "../../views/field-types.ts";
 
 export function fieldTypesOf({ shape, code }: RegisteredFunction): FieldTypes {
-  const fields = Object.entries(shape).map(([name, kind]) => [name, typeOf(kind)] as const);
-  const arrays = Object.keys(shape).filter((name) => holdsArray(shape[name]!));
-  return { fields: Object.fromEntries(fields), arrays, migrates: code.migrates };
+  const kinds = new Map<string, AnyKind>(Object.entries(shape));
+  const paths = new Map<string, readonly [string, string]>();
+  for (const [record, kind] of Object.entries(shape)) {
+    if (kind.kind !== "record") continue;
+    for (const [field, initial] of Object.entries(initialFields(kind))) {
+      const name = `${record}.${field}`;
+      if (kinds.has(name)) continue;
+      kinds.set(name, crdt.register(initial));
+      paths.set(name, [record, field]);
+    }
+  }
+  return {
+    fields: Object.fromEntries([...kinds].map(([name, kind]) => [name, typeOf(kind)])),
+    arrays: [...kinds].filter(([, kind]) => holdsArray(kind)).map(([name]) => name),
+    ...(paths.size > 0 && { paths: Object.fromEntries(paths) }),
+    migrates: code.migrates,
+  };
 }
 
 function holdsArray(kind: AnyKind): boolean {

@@ -25,7 +25,7 @@ import type { Shape } from "../../definition/kinds.ts";
 import { didYouMean, quote } from "../../definition/checks/known-names.ts";
 import type { StandardSchema } from "../../definition/checks/standard-schema.ts";
 import type { Code } from "../../state/envelope/code-version.ts";
-import { describedTag, tagOf } from "../../state/crdt/field-tag.ts";
+import { describedKind, tagOf } from "../../state/crdt/field-tag.ts";
 import type { FunctionListing, FunctionOfNode } from "./function-listing.ts";
 import { isInternalName } from "./internal-name.ts";
 import { OtherFunctions } from "./other-functions.ts";
@@ -417,11 +417,10 @@ function checkKinds(name: string, present: Shape, wanted: Shape): void {
   for (const [field, kind] of Object.entries(wanted)) {
     const before = present[field];
     if (before === undefined) continue;
-    const [held, tag] = [tagOf(before, field), tagOf(kind, field)];
-    if (held === tag) continue;
+    if (tagOf(before, field) === tagOf(kind, field)) continue;
     throw new LatticeError(
       "failed_precondition",
-      `${name}.state.${field} has become ${describedTag(tag)}, but holds ${describedTag(held)}: give ` +
+      `${name}.state.${field} has become ${describedKind(kind)}, but holds ${describedKind(before)}: give ` +
         "the new field another name, or start the cluster anew",
       { function: name },
     );

@@ -62,6 +62,8 @@ const letters: Readonly<Record<KindName, string>> = {
   set: "s",
   map: "m",
   "value-map": "v",
+  // A record is stored as a map of the fields that have been written.
+  record: "v",
   table: "o",
   text: "t",
   list: "l",
@@ -96,6 +98,12 @@ export function describedTag(tag: string): string {
   const kinds = Object.entries(letters);
   const names = Array.from(tag, (letter) => kinds.find(([, own]) => own === letter)?.[0] ?? letter);
   return `a ${names.join(" of ")}`;
+}
+
+/** Describes a declared kind in the same way. Unlike its tag, it tells a record from a map. */
+export function describedKind(kind: Kind<unknown, unknown, unknown>): string {
+  if (kind.kind !== "map") return `a ${kind.kind}`;
+  return describedKind((kind as MapKind<unknown, unknown>).of).replace("a ", "a map of ");
 }
 
 /**

@@ -19,6 +19,8 @@ export function plainOfNode(kind: AnyKind, node: StateNode | undefined): Value |
       return setOf(cells(node).map(([key, cell]) => [key, showValue(winner(cell).value)]));
     case "value-map":
       return recordOf(cells(node).map(([key, cell]) => [key, showValue(winner(cell).value)]));
+    case "record":
+      return wholeRecord(kind, (name) => storedAt(node, name), showValue);
     case "table":
       return { size: asTable(node)?.size ?? 0 };
     case "map":
@@ -43,7 +45,7 @@ export function plainOfCell(kind: AnyKind, cell: CellEntry | undefined): Value |
 }
 
 /**
- * Caches a copy of each register's initial value, which all keys share. The original is the
+ * Caches a copy of the initial value of each register and record, which all keys share. The original is the
  * user's own object, and could be modified.
  */
 const initialValues = new WeakMap<AnyKind, Value>();
@@ -55,6 +57,36 @@ export function storedInRegister(kind: AnyKind, cell: CellEntry | undefined): Va
   if (typeof initial !== "object" || initial === null) return initial;
   if (!initialValues.has(kind)) initialValues.set(kind, storeValue(initial, "initial"));
   return initialValues.get(kind)!;
+}
+
+export type RecordFields = Readonly<Record<string, Value>>;
+
+/** The initial fields of a record. Copy them before passing them to user code. */
+export function initialFields(kind: AnyKind): RecordFields {
+  return storedInRegister(kind, undefined) as RecordFields;
+}
+
+/**
+ * Builds a record from its written fields and the initial values of the others. Stored fields that
+ * are not declared stay hidden.
+ * @param convert copies or freezes the value of a field
+ */
+export function wholeRecord(
+  kind: AnyKind,
+  storedIn: (name: string) => Value | undefined,
+  convert: (value: Value) => Value,
+): RecordFields {
+  const record = { ...initialFields(kind) };
+  for (const name of Object.keys(record)) {
+    const stored = storedIn(name);
+    record[name] = convert(stored === undefined ? record[name]! : stored);
+  }
+  return record;
+}
+
+function storedAt(node: StateNode | undefined, key: string): Value | undefined {
+  const cell = asCell(asDict(node)?.children.get(key));
+  return cell === undefined ? undefined : winner(cell).value;
 }
 
 /** The elements of a set, in an order that does not depend on how copies were merged. */

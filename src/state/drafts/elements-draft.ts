@@ -1,5 +1,5 @@
 /**
- * The draft of a set or value map: the elements that the current turn has written or removed,
+ * The draft of a set, value map or record: the elements that the current turn has written or removed,
  * layered over the committed ones.
  */
 import type { SetOf, ValueMap } from "../../definition/kinds.ts";
@@ -14,7 +14,8 @@ import type { DraftNode, Place } from "./draft-node.ts";
 import { guardHandles } from "./field-handle.ts";
 import type { RemoveOperation } from "../operation.ts";
 import type { OperationList } from "./operation-list.ts";
-import { recordOf, setOf } from "../crdt/plain-node.ts";
+import { recordOf, setOf, wholeRecord } from "../crdt/plain-node.ts";
+import { RecordHandle } from "./record-handle.ts";
 import { removalAt } from "./removal-draft.ts";
 import type { Seen } from "../crdt/seen.ts";
 import { showValue, storeValue, valueBytes } from "../crdt/stored-value.ts";
@@ -56,15 +57,15 @@ export class ElementsDraft implements DraftNode {
   }
 
   get(key: string): Value | undefined {
-    const stored = this.#stored(key);
+    const stored = this.stored(key);
     return stored === undefined ? undefined : showValue(stored);
   }
 
   /** A copy of the value under `key`, which is safe to pass to user code. */
-  copy(key: string, isWritable: boolean, stored = this.#stored(key)): Value | undefined {
+  copy(key: string, isWritable: boolean, stored = this.stored(key)): Value | undefined {
     if (typeof stored !== "object" || stored === null) return stored;
     if (!isWritable) return copyOf(stored);
-    return this.place.copies.ofStored(this.place, key, stored, () => this.#stored(key));
+    return this.place.copies.ofStored(this.place, key, stored, () => this.stored(key));
   }
 
   keys(): IterableIterator<string> {
@@ -72,7 +73,7 @@ export class ElementsDraft implements DraftNode {
   }
 
   values(isWritable: boolean): IterableIterator<Value> {
-    return this.#walk((key, node) => this.copy(key, isWritable, this.#stored(key, node)));
+    return this.#walk((key, node) => this.copy(key, isWritable, this.stored(key, node)));
   }
 
   entries(
@@ -147,17 +148,19 @@ export class ElementsDraft implements DraftNode {
   }
 
   plain(): Value {
-    if (this.place.kind.kind === "value-map") return recordOf(this.entries());
-    return setOf([...this.entries()]);
+    const { kind } = this.place;
+    if (kind.kind === "record") return wholeRecord(kind, (name) => this.stored(name), showValue);
+    return kind.kind === "set" ? setOf([...this.entries()]) : recordOf(this.entries());
   }
 
-  handle(isWritable: boolean): SetOf<Value> | ValueMap<Value> {
-    return this.place.kind.kind === "set"
-      ? new SetHandle(this, isWritable)
-      : new ValueMapHandle(this, isWritable);
+  handle(isWritable: boolean): SetOf<Value> | ValueMap<Value> | RecordHandle {
+    const { kind } = this.place.kind;
+    if (kind === "record") return new RecordHandle(this, isWritable);
+    return kind === "set" ? new SetHandle(this, isWritable) : new ValueMapHandle(this, isWritable);
   }
 
-  #stored(key: string, node?: StateNode): Value | undefined {
+  /** The value under `key`. Copy it before passing it to user code. */
+  stored(key: string, node?: StateNode): Value | undefined {
     const change = this.#changes?.get(key);
     if (change !== undefined) return change.value;
     const cell = asCell(node ?? this.#committed()?.get(key));

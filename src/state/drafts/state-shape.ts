@@ -124,6 +124,7 @@ function makeDraft(place: Place): DraftNode {
       return new MapDraft(place, makeDraft);
     case "set":
     case "value-map":
+    case "record":
       return new ElementsDraft(place);
     case "table":
       return new TableDraft(place);

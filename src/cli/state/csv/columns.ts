@@ -35,10 +35,38 @@ function matching(wanted: string, names: readonly string[]): readonly string[] {
   return exact.length > 0 ? exact : names.filter((name) => folded(name) === folded(wanted));
 }
 
-/** Finds the fields that a column may fill. `find --query --csv` calls the column of `x` `result.x`. */
-export function fieldsFor(column: string, fields: readonly string[]): readonly string[] {
-  const found = matching(column, fields);
-  return found.length > 0 ? found : matching(column.replace(/^result\./, ""), fields);
+/**
+ * Finds the fields that a column may fill. `find --query --csv` calls the column of `x` `result.x`.
+ * The field of a record also goes by its own name, unless the state has a field of that name.
+ */
+export function fieldsFor(
+  column: string,
+  fields: readonly string[],
+  paths: FieldTypes["paths"] = {},
+): readonly string[] {
+  const bare = column.replace(/^result\./, "");
+  const inner = matching(
+    bare,
+    Object.values(paths).map(([, field]) => field),
+  );
+  const inRecords = Object.keys(paths).filter((name) => inner.includes(paths[name]![1]));
+  return (
+    [matching(column, fields), matching(bare, fields)].find(({ length }) => length > 0) ?? inRecords
+  );
+}
+
+/** The fields that no column fills. Of a record that is partly filled, these are its other fields. */
+export function missingIn(
+  columns: readonly Column[],
+  { fields, paths = {} }: FieldTypes,
+): string[] {
+  const filled = columns.flatMap(({ field }) => field?.name ?? []);
+  const records = filled.flatMap((name) => paths[name]?.[0] ?? []);
+  return Object.keys(fields).filter((name) => {
+    const record = paths[name]?.[0];
+    if (filled.includes(name)) return false;
+    return record === undefined ? !records.includes(name) : records.includes(record);
+  });
 }
 
 export function keyNamesOf({ key }: ColumnFlags): readonly string[] {
@@ -48,13 +76,16 @@ export function keyNamesOf({ key }: ColumnFlags): readonly string[] {
 /** @throws UsageError unless there is one key column, and every other column has its own field */
 export function columnsOf(
   header: Header,
-  { fields, arrays }: FieldTypes,
+  { fields, arrays, paths = {} }: FieldTypes,
   flags: ColumnFlags,
 ): readonly Column[] {
   const key = keyIn(header, flags);
   const statements = new Map(flags.column?.map((statement) => parsed(statement, header)));
   const nullable = new Set(flags.nullable?.map((name) => columnFor("--nullable", name, header)));
-  const taken = new Set<string>();
+  const taken: string[] = [];
+  const overlap = (a: string, b: string): boolean =>
+    a === b || paths[a]?.[0] === b || paths[b]?.[0] === a;
+  const known = [...Object.keys(fields), ...Object.values(paths).map(([, field]) => field)];
   return header.names.map((name, at) => {
     const refusal = (problem: string): UsageError =>
       new UsageError(
@@ -63,16 +94,17 @@ export function columnsOf(
     const stated = statements.get(name);
     const column = { name, isKey: name === key, isNullable: nullable.has(name), stated };
     if (stated === "skip" || name === "") return column;
-    const [field, other] = fieldsFor(name, Object.keys(fields));
+    const [field, other] = fieldsFor(name, Object.keys(fields), paths);
     if (field === undefined) {
       if (column.isKey) return column;
-      throw refusal(`is not a field${didYouMean(name, Object.keys(fields))}`);
+      throw refusal(`is not a field${didYouMean(name, known)}`);
     }
     const type = fields[field]!;
     if (other !== undefined) throw refusal(`may be the field ${field} or ${other}`);
-    if (taken.has(field)) throw refusal(`is the second column for ${field}`);
+    if (taken.some((earlier) => overlap(earlier, field)))
+      throw refusal(`is the second column for ${field}`);
     if (type === "table") throw refusal("is a table, whose rows need JSON lines");
-    taken.add(field);
+    taken.push(field);
     const isArray = arrays?.includes(field) === true;
     return { ...column, field: { name: field, type: stated ?? (isArray ? "unknown[]" : type) } };
   });

@@ -6,7 +6,14 @@ import { UsageError } from "../../usage-error.ts";
 import type { Batch, ReadLine } from "../copy-in.ts";
 import { openText } from "../text-lines.ts";
 import { refusal, valueOf, type Notation } from "./cells.ts";
-import { columnsOf, fieldsFor, keyNamesOf, type Column, type ColumnFlags } from "./columns.ts";
+import {
+  columnsOf,
+  fieldsFor,
+  keyNamesOf,
+  missingIn,
+  type Column,
+  type ColumnFlags,
+} from "./columns.ts";
 import { DecimalMarks } from "./decimal-marks.ts";
 import { openRecords, type Cell, type CsvRecord, type Header } from "./records.ts";
 import { Spool } from "./spool.ts";
@@ -39,7 +46,7 @@ export async function openCsv(
   flags: CsvFlags,
   tell: (note: string) => void,
 ): Promise<CsvFile> {
-  const { fields } = types;
+  const { fields, paths } = types;
   const decimal = ([".", ","] as const).find((mark) => mark === flags.decimal);
   if (decimal !== flags.decimal) throw new UsageError("--decimal takes . or ,");
   if (![undefined, "keep", "remove"].includes(flags.apostrophes))
@@ -48,7 +55,7 @@ export async function openCsv(
   const expected = [...keyNamesOf(flags), ...Object.keys(fields)];
   const { header, batches } = await openRecords(
     file.chunks,
-    (name) => fieldsFor(name, expected).length > 0,
+    (name) => fieldsFor(name, expected, paths).length > 0,
   );
   checkDecoded(header.text, flags);
   const columns = columnsOf(header, types, flags);
@@ -65,16 +72,15 @@ export async function openCsv(
       decimal,
       ...marks?.notationOf(at),
     }));
-    const lines = records.map((one) => lineOf(one, { columns, notations, flags }, defaultedFields));
+    const lines = records.map((one) =>
+      lineOf(one, { columns, notations, flags, paths }, defaultedFields),
+    );
     return { lines, bytesRead };
   };
   const marks = new DecimalMarks(decimal === undefined ? columns : [], header);
-  const missingFields = Object.keys(fields).filter(
-    (name) => !columns.some(({ field }) => field?.name === name),
-  );
   return {
     header,
-    missingFields,
+    missingFields: missingIn(columns, types),
     defaultedFields,
     batches: converted(read(), marks, convert, tell),
   };
@@ -121,11 +127,12 @@ interface Layout {
   readonly columns: readonly Column[];
   readonly notations: readonly Notation[];
   readonly flags: CsvFlags;
+  readonly paths: FieldTypes["paths"];
 }
 
 function lineOf(
   { line, text, cells }: CsvRecord,
-  { columns, notations, flags }: Layout,
+  { columns, notations, flags, paths }: Layout,
   defaultedFields: Set<string>,
 ): ReadLine {
   const refused = (problem: string): ReadLine => ({ number: line, text, problem });
@@ -154,7 +161,22 @@ function lineOf(
   if (Object.values(entry.state).every((value) => value === undefined))
     return refused("this row has a key but no value, and a key without state does not exist");
   noteDefaulted(entry.state, columns, defaultedFields);
+  if (paths !== undefined) entry.state = nested(entry.state, paths);
   return { number: line, text: JSON.stringify(entry), original: text };
+}
+
+/** Moves the fields of records, such as `profile.name`, into their records. */
+function nested(
+  flat: Record<string, unknown>,
+  paths: NonNullable<FieldTypes["paths"]>,
+): Record<string, unknown> {
+  const state: Record<string, unknown> = {};
+  for (const [name, value] of Object.entries(flat)) {
+    const path = paths[name];
+    if (path === undefined) state[name] = value;
+    else ((state[path[0]] ??= {}) as Record<string, unknown>)[path[1]] = value;
+  }
+  return state;
 }
 
 function fillNulls(state: Record<string, unknown>, columns: readonly Column[]): void {
