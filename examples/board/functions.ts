@@ -17,7 +17,6 @@ const board = defineFunction({
       "Finish something first: three at a time."
     );
   },
-  handlers: {},
 });
 
 export const functions = { board };

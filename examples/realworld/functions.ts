@@ -2,16 +2,17 @@
 import { crdt, defineFunction, type HandlerContext, type QueryContext } from "latticework";
 import type { Account, Article, Comment, Edit, Favorites, Head, Stamp, Viewer } from "./model.ts";
 
+const define = defineFunction.with({ whenSplit: "refuse" });
+
 const blank: Account = { id: "", username: "", email: "", passwordHash: "", bio: "", image: "" };
 
-const user = defineFunction({
-  whenSplit: "refuse", // or a new bio on one side of a split would bring back the old password
-  state: { account: crdt.register(blank), follows: crdt.set<string>() },
+const user = define({
+  state: { account: crdt.record(blank), follows: crdt.set<string>() },
   handlers: {
     async save(ctx, change: Partial<Account>) {
       if (change.username) await ctx.claim("username", change.username);
       if (change.email) await ctx.claim("email", change.email);
-      ctx.state.account.set({ ...ctx.state.account.value, ...change, id: ctx.key });
+      ctx.state.account.update({ ...change, id: ctx.key });
       return ctx.state.account.value;
     },
     follow: ({ state }, id: string) => state.follows.add(id),
@@ -24,8 +25,10 @@ const user = defineFunction({
   },
 });
 
+const unstamped: Stamp = { author: "", createdAt: "", updatedAt: "" };
+const noHead: Head = { ...unstamped, slug: "", title: "", description: "", tagList: [] };
 const state = {
-  head: crdt.register<Head | null>(null),
+  head: crdt.record(noHead),
   body: crdt.register(""),
   fans: crdt.table<true, string>(),
   comments: crdt.table<Comment, number>(),
@@ -36,42 +39,42 @@ type Reading = QueryContext<typeof state>;
 
 /** Articles and favorites are listed by the same values, which no edit changes. */
 const index = {
-  createdAt: ({ head }: Pick<Reading["state"], "head">) => head.value?.createdAt,
-  author: ({ head }: Pick<Reading["state"], "head">) => head.value?.author,
-  tag: ({ head }: Pick<Reading["state"], "head">) => head.value?.tagList,
+  createdAt: ({ head }: { head: { value: Head } }) => head.value.createdAt,
+  author: ({ head }: { head: { value: Head } }) => head.value.author,
+  tag: ({ head }: { head: { value: Head } }) => head.value.tagList,
 };
 
 /** So many favorites fit into one transaction, and so many long comments into one result. */
 export const limit = 50;
 
 const published = <C extends Reading>(ctx: C): C["state"] =>
-  ctx.state.head.value ? ctx.state : ctx.fail("not_found", "no such article");
+  ctx.state.head.get("slug") ? ctx.state : ctx.fail("not_found", "no such article");
 const read = (ctx: Reading, me: Viewer) => ({ body: ctx.state.body.value, ...preview(ctx, me) });
 
-function preview({ state: { head, fans }, fail }: Reading, me: Viewer) {
-  const found = head.value ?? fail("not_found", "no such article");
-  return { favorited: me !== null && fans.has(me), favoritesCount: fans.size, ...found };
+function preview(ctx: Reading, me: Viewer) {
+  const { head, fans } = published(ctx);
+  return { favorited: me !== null && fans.has(me), favoritesCount: fans.size, ...head.value };
 }
 
-function owned<T extends Stamp>(ctx: Reading, it: T | null | undefined, me: string): T {
-  if (!it) return ctx.fail("not_found", "not found");
+function owned<T extends Stamp>(ctx: Reading, it: T | undefined, me: string): T {
+  if (!it?.author) ctx.fail("not_found", "not found");
   return it.author === me ? it : ctx.fail("permission_denied", "only the author may do that");
 }
 
 /** The key of an article is `{slug}`. The braces let it share transactions with its favorites. */
-const article = defineFunction({
-  whenSplit: "refuse",
+const article = define({
   state,
   index,
   handlers: {
     publish(ctx, { body, ...head }: Article) {
-      if (ctx.state.head.value) ctx.fail("already_exists", "the slug is taken");
-      ctx.state.head.set(head);
+      if (ctx.state.head.get("slug")) ctx.fail("already_exists", "the slug is taken");
+      ctx.state.head.update(head);
       ctx.state.body.set(body);
       return read(ctx, head.author);
     },
     edit(ctx, { me, body, ...change }: Edit & { me: string }) {
-      ctx.state.head.set({ ...owned(ctx, ctx.state.head.value, me), ...change });
+      owned(ctx, ctx.state.head.value, me);
+      ctx.state.head.update(change);
       if (body !== undefined) ctx.state.body.set(body);
     },
     /** Deletes some favorites, and with the last of them the article. Returns how many remain. */
@@ -93,24 +96,22 @@ const article = defineFunction({
   },
   queries: {
     // A list leaves out an article that has just been deleted.
-    preview: (ctx, me: Viewer) => ctx.state.head.value && preview(ctx, me),
+    preview: (ctx, me: Viewer) => (ctx.state.head.get("slug") ? preview(ctx, me) : null),
     read,
     comments: (ctx, gt: number) => published(ctx).comments.range({ gt, limit }),
   },
 });
 
 /** The key of a favorite is `{slug}/user`. It exists so that searches can find it. */
-const favorite = defineFunction({
-  whenSplit: "refuse",
-  state: { head: crdt.register<(Head & { fan: string }) | null>(null) },
-  index: { ...index, fan: ({ head }) => head.value?.fan },
-  handlers: {},
+const favorite = define({
+  state: { head: crdt.register({ fan: "", ...noHead }) },
+  index: { ...index, fan: ({ head }) => head.value.fan },
   queries: { preview: (ctx, me: Viewer) => ctx.get(article, ctx.key.split("/")[0]!).preview(me) },
 });
 
 function setFavorite(ctx: HandlerContext<typeof state>, { me, on }: Vote): Article & Favorites {
   const entry = ctx.transact(favorite, `${ctx.key}/${me}`);
-  if (on) entry.state.head.set({ fan: me, ...published(ctx).head.value! });
+  if (on) entry.state.head.set({ fan: me, ...published(ctx).head.value });
   else entry.delete();
   if (on) ctx.state.fans.set(me, true);
   else ctx.state.fans.delete(me);

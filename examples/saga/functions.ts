@@ -12,6 +12,8 @@
  */
 import { crdt, defineFunction, LatticeError } from "latticework";
 
+const define = defineFunction.with({ whenSplit: "refuse" });
+
 export interface Wanted {
   readonly sku: string;
   readonly quantity: number;
@@ -22,9 +24,8 @@ export interface Wanted {
 
 export type OrderStatus = "new" | "reserving" | "paid" | "declined";
 
-export const order = defineFunction({
+export const order = define({
   description: "One order, keyed by its number.",
-  whenSplit: "refuse",
   state: {
     status: crdt.register<OrderStatus>("new"),
     wanted: crdt.register<Wanted | null>(null),
@@ -64,9 +65,8 @@ export const order = defineFunction({
   },
 });
 
-export const stock = defineFunction({
+export const stock = define({
   description: "What there is of one article, keyed by its SKU.",
-  whenSplit: "refuse",
   state: {
     free: crdt.counter(),
     /** Order → quantity that is set aside for it. */
@@ -104,9 +104,8 @@ export const stock = defineFunction({
   },
 });
 
-export const account = defineFunction({
+export const account = define({
   description: "What a customer can pay, keyed by the customer.",
-  whenSplit: "refuse",
   state: { balance: crdt.counter() },
   handlers: {
     deposit(ctx, amount: number): void {

@@ -3,7 +3,6 @@ import { crdt, defineFunction } from "latticework";
 
 export const price = defineFunction({
   state: { each: crdt.register(3) },
-  handlers: {},
   queries: {
     of(ctx, count: number) {
       ctx.log.info("asked for the price", { count });

@@ -20,7 +20,6 @@ const wallet = defineFunction({
 });
 
 const bank = defineFunction({
-  handlers: {},
   queries: {
     balances: transaction((ctx, keys: string[]) => ctx.queryMany(wallet, keys, "balance")),
   },

@@ -16,7 +16,7 @@ export function useAddIssue(team: string, author: Profile) {
   return useCall((client, input: { title: string }) => inOrder(client, team).addIssue(input), {
     optimistic(guess, { title }) {
       if (title.trim() === "") return;
-      // Only the team can give the issue its number.
+      // Only the team can give the issue its number, and tell whether a search finds it.
       const added = {
         key: crypto.randomUUID(),
         number: 0,
@@ -26,7 +26,7 @@ export function useAddIssue(team: string, author: Profile) {
         commentCount: 0,
       };
       guess.updateAll("team", "issues", (page, { key, input }) =>
-        key === team && fits("open", input.status)
+        key === team && !input.search && fits("open", input.status)
           ? { ...page, items: [added, ...page.items] }
           : page,
       );

@@ -1,4 +1,4 @@
-/** A team's issues: live, filtered, and loaded a page at a time. */
+/** A team's issues: live, filtered, searched, and loaded a page at a time. */
 import { useState } from "react";
 import type { Status } from "../server/issue.ts";
 import { useAddIssue, useSetStatus } from "./changes.ts";
@@ -13,8 +13,9 @@ const statuses = Object.keys(labels) as Status[];
 export function IssueList({ team, me }: { team: string; me: Profile }) {
   const route = useRoute();
   const [filter, setFilter] = useState<Status>();
+  const [search, setSearch] = useState("");
   const issues = usePages(
-    (client, cursor) => client.get("team", team).watch("issues", { status: filter, cursor }),
+    (client, cursor) => client.get("team", team).watch("issues", { status: filter, search, cursor }),
     { keepPrevious: true },
   );
   const add = useAddIssue(team, me);
@@ -38,6 +39,7 @@ export function IssueList({ team, me }: { team: string; me: Profile }) {
             {status ? labels[status] : "All"}
           </button>
         ))}
+        <input type="search" aria-label="Search" placeholder="Search" maxLength={200} onChange={({ target }) => setSearch(target.value)} />
       </div>
       {setStatus.error && (
         <p className="toast" role="alert">

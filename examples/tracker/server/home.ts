@@ -1,10 +1,9 @@
 /** A user's name and teams. The key is the username, and each user is granted only their own. */
-import { defineFunction } from "latticework";
+import { define } from "./define.ts";
 import { team } from "./team.ts";
 import { user } from "./user.ts";
 
-export const home = defineFunction({
-  handlers: {},
+export const home = define({
   queries: {
     async overview(ctx) {
       const teams = [];

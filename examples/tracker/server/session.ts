@@ -1,8 +1,9 @@
 /** Signing up and signing in, which both return a token. Guests may call nothing else. */
 import { randomUUID, timingSafeEqual } from "node:crypto";
-import { defineFunction, handler } from "latticework";
+import { handler } from "latticework";
 import { z } from "zod";
 import { tokenFor } from "./auth.ts";
+import { define } from "./define.ts";
 import { refuse, text, username } from "./inputs.ts";
 import { user } from "./user.ts";
 
@@ -11,7 +12,7 @@ const password = z.string().min(10, "Passwords have at least 10 characters.").ma
 const credentials = z.object({ username, password });
 const newUser = credentials.extend({ name: text(60) });
 
-export const session = defineFunction({
+export const session = define({
   handlers: {
     signUp: handler(newUser, async (ctx, { username, name, password }) => {
       const salt = randomUUID();

@@ -5,8 +5,9 @@
  * A team's key is `{id}`, and those of its issues are `{id}1`, `{id}2` and so on. Keys with the same
  * part in braces are stored together, so `ctx.transact` can change them in one commit.
  */
-import { crdt, defineFunction, handler, type QueryContext } from "latticework";
+import { crdt, handler, type QueryContext } from "latticework";
 import { z } from "zod";
+import { define } from "./define.ts";
 import { refuse, text, username } from "./inputs.ts";
 import { issue, statuses } from "./issue.ts";
 import { user } from "./user.ts";
@@ -15,7 +16,7 @@ const membersMax = 200;
 const number = z.int().positive();
 const status = z.enum(statuses);
 const cursor = z.string().optional();
-const filter = z.object({ status: status.optional(), cursor });
+const filter = z.object({ status: status.optional(), search: z.string().default(""), cursor });
 
 const state = {
   name: crdt.register(""),
@@ -25,8 +26,7 @@ const state = {
 };
 type Context = QueryContext<typeof state>;
 
-export const team = defineFunction({
-  whenSplit: "refuse", // or a removed member could go on writing while the network is split
+export const team = define({
   watchReads: true, // watched queries also follow the issues and users that they read
   state,
   index: { name: ({ name }) => name.value, member: ({ members }) => [...members.values()] },
@@ -64,15 +64,12 @@ export const team = defineFunction({
       const me = checkMember(ctx);
       ctx.state.issueCount.add(1);
       const number = ctx.state.issueCount.value;
-      const added = ctx.transact(issue, issueKey(ctx, number)).state;
-      added.number.set(number);
-      added.title.set(title);
-      added.author.set(me);
+      ctx.transact(issue, issueKey(ctx, number)).state.head.update({ number, title, author: me });
     }),
 
     setStatus: handler(z.object({ number, status }), (ctx, { number, status }) => {
       checkMember(ctx);
-      ctx.transact(issue, issueKey(ctx, number)).state.status.set(status);
+      ctx.transact(issue, issueKey(ctx, number)).state.head.update({ status });
     }),
 
     addComment: handler(z.object({ number, text: text(2_000) }), (ctx, { number, text }) => {
@@ -91,9 +88,9 @@ export const team = defineFunction({
     },
 
     /** While watched, this runs again when the members, the matches or their authors change. */
-    issues: handler(filter, async (ctx, { status, cursor }) => {
+    issues: handler(filter, async (ctx, { status, search, cursor }) => {
       checkMember(ctx);
-      const where = status ? { status } : {};
+      const where = { title: { words: search }, ...(status && { status }) };
       const page = await ctx
         .find(issue, where, { prefix: ctx.key, order: "number", descending: true, limit: 20 })
         .page({ query: "summary", cursor });

@@ -1,6 +1,7 @@
 /** A user's account. The key is the username. */
-import { crdt, defineFunction, handler, internal } from "latticework";
+import { crdt, handler, internal } from "latticework";
 import { z } from "zod";
+import { define } from "./define.ts";
 import { text } from "./inputs.ts";
 
 type Password = { salt: string; hash: string };
@@ -8,8 +9,7 @@ type Password = { salt: string; hash: string };
 const attemptsMax = 10;
 const attemptWindowMs = 5 * 60_000;
 
-export const user = defineFunction({
-  whenSplit: "refuse", // or two people could take one username while the network is split
+export const user = define({
   state: {
     name: crdt.register(""),
     password: crdt.register<Password | null>(null),
