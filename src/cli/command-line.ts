@@ -77,7 +77,7 @@ function addVerb(program: Command, verb: Verb): void {
   const parent = parentOf(program, verb);
   const ownUsage = parent === program ? verb.usage : verb.usage.slice(parent.name().length + 1);
   const command = parent
-    .command(ownUsage, { hidden: verb.isInternal === true })
+    .command(ownUsage, { hidden: verb.isHidden === true })
     .summary(verb.summary)
     .description(`${verb.summary}.${verb.details === undefined ? "" : `\n\n${verb.details}`}`)
     .helpGroup(`${verb.group}:`)

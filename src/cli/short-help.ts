@@ -9,7 +9,7 @@ const textWidth = 68;
 /** Describes the common commands, and names all others. */
 export function shortHelp(verbs: readonly Verb[]): string {
   const wordOf = ({ usage }: Verb): string => usage.split(" ", 1)[0]!;
-  const others = verbs.filter((verb) => verb.isInternal !== true && !common.includes(wordOf(verb)));
+  const others = verbs.filter((verb) => verb.isHidden !== true && !common.includes(wordOf(verb)));
   const groups = [...new Set(others.map(({ group }) => group))].map((group) => {
     const words = new Set(others.filter((verb) => verb.group === group).map(wordOf));
     return row(group, [...words].join(", "));

@@ -20,8 +20,11 @@ export interface Verb {
   /** Examples for the help text: the arguments after `latticework`, and what they do. */
   readonly examples: readonly (readonly [command: string, does: string])[];
   readonly load: () => Promise<{ readonly run: RunVerb }>;
-  /** Hides the verb from the help, because only this program runs it, in child processes. */
-  readonly isInternal?: boolean;
+  /**
+   * Leaves the verb out of the lists of commands, because another has replaced it, or because only
+   * this program runs it. It still works, and has its own `--help`.
+   */
+  readonly isHidden?: boolean;
 }
 
 export type VerbGroup = "Get started" | "Use" | "Operate" | "Set up";

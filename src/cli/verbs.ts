@@ -86,7 +86,7 @@ export const verbs: readonly Verb[] = [
     usage: "dev-node <file>",
     group: "Get started",
     summary: "One node of dev",
-    isInternal: true,
+    isHidden: true,
     options: [
       { flags: "--port <port>", says: "port" },
       { flags: "--data-dir <folder>", says: "data folder of this node" },
@@ -346,7 +346,7 @@ export const verbs: readonly Verb[] = [
     usage: "scale-node <file> <flags>",
     group: "Operate",
     summary: "One node of start --scale",
-    isInternal: true,
+    isHidden: true,
     examples: [],
     load: () => import("./scale/scale-node.ts"),
   },
@@ -555,7 +555,8 @@ export const verbs: readonly Verb[] = [
   {
     usage: "refused [sender]",
     group: "Operate",
-    summary: "List only refused sends; see also `failed`",
+    summary: "List only refused sends; replaced by `failed`",
+    isHidden: true,
     details: "SENDER is a function name or function/key.",
     options: [
       anyNode,
@@ -570,7 +571,8 @@ export const verbs: readonly Verb[] = [
   {
     usage: "redeliver [sender] [id]",
     group: "Operate",
-    summary: "Retry a refused send; see also `failed --retry`",
+    summary: "Retry a refused send; replaced by `failed --retry`",
+    isHidden: true,
     details: "If the send is refused again, it returns to the list with a new id.",
     options: [anyNode, allRefused],
     examples: [
@@ -583,7 +585,8 @@ export const verbs: readonly Verb[] = [
   {
     usage: "discard [sender] [id]",
     group: "Operate",
-    summary: "Drop a refused or pending send permanently",
+    summary: "Drop a pending send permanently",
+    details: "It also drops sends that have failed, as `latticework failed --discard` does.",
     options: [
       anyNode,
       allRefused,
@@ -591,8 +594,7 @@ export const verbs: readonly Verb[] = [
       { flags: "--yes", says: "do not ask for confirmation" },
     ],
     examples: [
-      ["discard account/ann 1x9k-sg", "use the id from `refused` or `inspect`"],
-      ["discard account/ann --all --yes", "all refused sends from one key"],
+      ["discard account/ann 1x9k-sg", "use the id from `inspect`"],
       ["discard shop/main --to mail/bob", "the sends that wait for a stuck key"],
     ],
     load: async () => (await import("./operate/resolve-refused.ts")).verbFor("discard"),
@@ -621,7 +623,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "tasks [target]",
     group: "Operate",
-    summary: "List tasks, show one, or retry or discard failed ones",
+    summary: "List tasks, or show the steps of one",
     details:
       "TARGET is a function name or function/key. Tasks are listed oldest first. Exits with code 3 if part of the cluster did not answer, and with 1 if a task could not be retried.",
     options: [

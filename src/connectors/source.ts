@@ -146,7 +146,7 @@ const waitingMax = 64;
 let waitingCount = 0;
 
 const tooManyFailed =
-  "too many of its calls have failed, so it has stopped reading: fix the handler, then run `latticework redeliver --all`";
+  "too many of its calls have failed, so it has stopped reading: fix the handler, then run `latticework failed --kind event --retry --all`";
 
 const where = "defineSource";
 const required = { default: null, got: hidden };

@@ -13,7 +13,7 @@ test("without words it prints a help that fits on a screen, and names every comm
   assert.equal(how, 0);
   const lines = stdout.split("\n");
   assert.ok(lines.length <= 24 && lines.every(({ length }) => length <= 80), stdout);
-  for (const { usage } of verbs.filter(({ isInternal }) => isInternal !== true))
+  for (const { usage } of verbs.filter(({ isHidden }) => isHidden !== true))
     assert.match(stdout, new RegExp(` ${usage.split(" ")[0]!}(,|\n|  )`));
 });
 
@@ -21,14 +21,24 @@ test("help describes every command, or the one that it is given", async () => {
   assert.match((await runCli(["help", "state", "get"])).stdout, /^Usage: latticework state get/);
   const { how, stdout } = await runCli(["help"]);
   assert.equal(how, 0);
-  for (const verb of verbs) assert.equal(stdout.includes(verb.summary), verb.isInternal !== true);
+  for (const verb of verbs) assert.equal(stdout.includes(verb.summary), verb.isHidden !== true);
+});
+
+test("the commands that `failed` has replaced are not listed, but have their own help", async () => {
+  assert.doesNotMatch((await runCli(["--help"])).stdout, /refused|redeliver/);
+  assert.doesNotMatch((await runCli(["help"])).stdout, /^ {2}(refused|redeliver) /m);
+  for (const name of ["refused", "redeliver"]) {
+    const { how, stdout } = await runCli([name, "--help"]);
+    assert.equal(how, 0);
+    assert.match(stdout, new RegExp(`^Usage: latticework ${name} .*replaced by .failed`, "s"));
+  }
 });
 
 test("the help of a command has its examples, and every example is of its command", async () => {
   const { how, stdout } = await runCli(["call", "--help"]);
   assert.equal(how, 0);
   assert.match(stdout, /latticework call cart\/alice add tea/);
-  for (const verb of verbs.filter(({ isInternal }) => isInternal !== true)) {
+  for (const verb of verbs.filter(({ isHidden }) => isHidden !== true)) {
     assert.ok(verb.examples.length > 0);
     for (const [command] of verb.examples) assert.ok(command.startsWith(nameOf(verb)), command);
   }

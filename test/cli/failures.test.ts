@@ -26,7 +26,16 @@ async function refusedCountIs(count: number): Promise<void> {
 test("the doctor names the transfer, and each command leads to the next on the same cluster", async () => {
   const doctor = await cli("doctor");
   assert.match(doctor.stdout, /✖ 1 refused send: .* → account\/bob deposit was refused: closed/);
-  assert.ok(doctor.stdout.includes(`latticework refused --node ${node.address}`));
+  assert.ok(doctor.stdout.includes(`latticework failed --node ${node.address}`));
+  const status = await cli("status");
+  assert.ok(status.stderr.includes(`latticework failed --node ${node.address}`), status.stderr);
+  const { sender, id } = node.failedSends()[0]!;
+  const retry = String.raw`latticework failed 'account/ann'\''s $(key)' --id ${id} --retry`;
+  for (const { stderr } of [await cli("failed"), await cli("inspect", sender)])
+    assert.ok(stderr.includes(retry), stderr);
+});
+
+test("the older command `refused` still lists the transfer", async () => {
   const { stdout, stderr } = await cli("refused");
   assert.match(stdout, /account\/bob +deposit +300 +failed_precondition +closed\n/);
   assert.ok(stderr.includes(String.raw`latticework redeliver 'account/ann'\''s $(key)' `), stderr);

@@ -25,6 +25,6 @@ export const run: RunVerb = async (invocation, terminal) => {
   warnOf(taskRemarks(view.tasks, ["failed", "stuck"]), invocation, terminal);
   for (const note of uncountedNotes(view.tasksNotReported)) terminal.comment(note);
   const worst = invocation.words.length === 0 ? view.handlers[0] : undefined;
-  const next = worst === undefined ? ["refused"] : ["failures", worst.function];
+  const next = worst === undefined ? ["failed"] : ["failures", worst.function];
   terminal.next([...next, ...givenNode(invocation)]);
 };

@@ -53,6 +53,8 @@ export const run: RunVerb = async (invocation, terminal) => {
   const { migrationFailure } = view;
   if (migrationFailure)
     terminal.caveat({ migrationFailure }, migrationFailureText(migrationFailure));
-  const next = refused[0] ? ["redeliver", name, refused[0].id] : ["state", "get", name];
+  const next = refused[0]
+    ? ["failed", name, "--id", refused[0].id, "--retry"]
+    : ["state", "get", name];
   terminal.next([...next, ...givenNode(invocation)]);
 };

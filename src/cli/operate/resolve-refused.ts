@@ -35,7 +35,7 @@ export function verbFor(order: Order): { readonly run: RunVerb } {
     const { to } = invocation.options;
     if (typeof to === "string") return discardPending(invocation, terminal, to);
     const [sender = "", id] = invocation.words;
-    const list = ["refused", ...invocation.words.slice(0, 1), ...givenNode(invocation)];
+    const list = ["failed", ...invocation.words.slice(0, 1), ...givenNode(invocation)];
     const isAll = invocation.options["all"] === true;
     // An empty word, such as an unset shell variable, must not mean every sender.
     if (invocation.words[0] === "" || isAll === (id !== undefined)) {

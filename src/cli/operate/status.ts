@@ -43,9 +43,9 @@ export const run: RunVerb = async (invocation, terminal) => {
   const hasRefused = view.refusedSendCount > 0;
   if (hasRefused) {
     const refused = counted(view.refusedSendCount, "refused send");
-    terminal.comment(`${terminal.paint("yellow", "●")} ${refused} to redeliver or discard`);
+    terminal.comment(`${terminal.paint("yellow", "●")} ${refused} to retry or discard`);
   }
-  const whenHealthy = hasRefused ? "refused" : "top";
+  const whenHealthy = hasRefused ? "failed" : "top";
   terminal.next([view.healthy ? whenHealthy : "timeline", ...givenNode(invocation)]);
   return view.healthy ? exitCodes.ok : exitCodes.unhealthy;
 };
