@@ -27,7 +27,7 @@ const relationRequest: RequestName<Owner, Relation> = "(bucket-relation)";
 const stampRequest: RequestName<boolean, Stamp | null> = "(bucket-stamp)";
 const lastStampRequest: RequestName<Stamp, null> = "(bucket-last-stamp)";
 
-/** A node that takes longer to sync a stamp stays listed with its last one. */
+/** How long a node may take to sync a new stamp. After that, the head keeps its previous one. */
 const stampMs = 1_000;
 /** A folder remembers the stamps of this many earlier processes. */
 const stampsMax = 16;
@@ -42,7 +42,7 @@ export class Ownership {
   /** The nodes that this process has been linked with, and the stamp with which each began to leave. */
   readonly #met = new Map<NodeId, Stamp | undefined>();
   #stampCount = 0;
-  /** The stamps, as text, whose cluster has had its time to show that it still runs. */
+  /** The stamps, as JSON, for which `#awaitOriginal` has waited, so that it waits only once. */
   #awaited = "";
 
   readonly operations = {
@@ -128,7 +128,7 @@ export class Ownership {
   async #newStamps(listed: readonly Stamp[], isInstant: boolean): Promise<Stamp[]> {
     if (!this.#buckets.hasDisk) return [];
     const answers = await this.#askAll(stampRequest, isInstant, stampMs);
-    // The folder of an absent node is as good as any until the others go on without it.
+    // An absent node keeps its stamp, unless a cluster that stays up saves an instant without it.
     const goOn = isInstant && !areAllLeaving(this.#runtime.cluster.members);
     const kept = listed.filter(({ node }) => (answers.has(node) ? !answers.get(node) : !goOn));
     const last = kept.map((stamp) => this.#met.get(stamp.node) ?? stamp);
@@ -142,7 +142,8 @@ export class Ownership {
     const until = platform.clock.now() + stampMs;
     disk.note({ stamps: [...this.#past.stamps.slice(-stampsMax), stamp] });
     if (await disk.ownerSynced(() => platform.clock.now() < until)) return stamp;
-    // A failed disk lacks the instant's changes too, so it really is older until it recovers.
+    // The folder lacks the stamp, so listing it in the head marks the folder as older than the bucket.
+    // That is right only if the disk has failed, and so lacks the new instant's changes too.
     return isInstant && disk.failure !== undefined ? stamp : null;
   }
 

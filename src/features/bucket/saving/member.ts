@@ -31,8 +31,9 @@ const closePollMs = 50;
 /** A last attempt to save that has failed is repeated after this pause. */
 const closeRetryMs = 250;
 /**
- * A node waits at least this long for the last instant to begin. One with a data folder loses
- * nothing, so it waits no longer for a store that fails.
+ * How long a stopping node waits, at least, for the cluster's last save to begin. If the store is
+ * failing, a node that will restart from its data folder then gives up, since it loses nothing.
+ * This also limits the waits in `shutDown` and `#checkAfterStall`.
  */
 const patienceMs = 5_000;
 
@@ -114,7 +115,10 @@ export class Member {
     return this.#news.isStranded === true;
   }
 
-  /** Whether saving is known not to work. One failure is no proof of that, but it ends no alarm. */
+  /**
+   * Whether saving is known not to work. A failed save counts only if trouble has already been
+   * logged, so that a single failure raises no alarm.
+   */
   get #isBlocked(): boolean {
     if (this.#news.isAside === true || this.isStranded || this.#outsiders.problem !== "")
       return true;
@@ -239,7 +243,10 @@ export class Member {
       this.#runtime.fatal(new LatticeError("failed_precondition", news.problem));
   }
 
-  /** A node that has joined during an outage counts the lag from the newest instant. */
+  /**
+   * Counts the lag from the bucket's newest instant, if this node has never seen the bucket up to date.
+   * A node that joins while saving is blocked would otherwise count only from its own start.
+   */
   #backdate(): void {
     const { platform, clusterNow } = this.#runtime;
     const { currentAt, newestAt } = this.#news;

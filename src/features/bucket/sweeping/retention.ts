@@ -17,15 +17,21 @@ const defaultKeepMs = 7 * 86_400_000;
 
 /** Tests lower these, to reach them quickly. */
 export const rewriteLimits = {
-  /** No younger object is rewritten, so that a short `keepMs` does not upload all state all the time. */
+  /** The least age at which an object is rewritten, or a short `keepMs` would upload all state constantly. */
   ageMsMin: 3_600_000,
-  /** One instant may rewrite at least this much. */
+  /** The smallest budget of bytes that one instant gets for rewriting. */
   bytesMin: 64 * 1024 * 1024,
 };
-/** Rewriting all objects is spread over at most this share of the age at which they are due. */
+/**
+ * Sets the pace of rewriting. If all objects become due together, they are rewritten within this
+ * share of their age: objects that are due after four days take at most one more day.
+ */
 const spreadShare = 1 / 4;
 
-/** A node that was not told how long to keep instants never shortens the time that the head records. */
+/**
+ * How long instants are kept. Without the option `keepMs`, a longer time in the head overrides the
+ * default, so that forgetting the option deletes no history.
+ */
 export function keepMsOf(own: OwnBucket, head: Pick<Head, "keepMs">): number {
   return own.keepMs ?? Math.max(head.keepMs ?? 0, defaultKeepMs);
 }
