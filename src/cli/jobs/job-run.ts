@@ -45,11 +45,14 @@ interface RunOptions {
 interface Cursor {
   readonly partition: number;
   after: string;
-  /** `JobStep.since`, from the first attempt of a step until its answer. */
+  /**
+   * A cluster time before the first attempt of the current step. Retries send the same time, so that
+   * the node can refuse them once the keys may have forgotten that attempt.
+   */
   since?: number | undefined;
 }
 
-/** Has any node check a job. */
+/** Asks one of the nodes to check a job, and returns its plan. */
 export function planOf(cluster: Cluster, job: Job): Promise<JobPlan> {
   return patiently(cluster, () => cluster.next().send("job", JSON.stringify(job)));
 }
@@ -76,7 +79,7 @@ export class JobRun {
   readonly #counts = noCounts();
   readonly #progress: Progress;
   readonly #stop = new AbortController();
-  /** Limits the time since the first failure that no success has followed. */
+  /** Ends the job if steps keep failing for too long. A successful step resets it. */
   #patience: Patience | undefined;
   #failure: LatticeError | undefined;
   #since: number;
@@ -136,7 +139,7 @@ export class JobRun {
       const { operator } = cluster.sourceOf(cursor.partition);
       const result = await operator.send<StepResult>("job/step", body, plan.stepTimeoutMs);
       this.#patience = cursor.since = undefined;
-      // A resumed job may have tried any key at its very start.
+      // A resumed job keeps its original start time, because its first run may have tried any key.
       if (job.id === undefined) this.#since = result.at;
       if (result.next === null) this.#open.delete(cursor);
       else cursor.after = result.next;

@@ -22,9 +22,12 @@ import * as scalars from "./scalar-bytes.ts";
 /** Smaller fields are decoded at once, which is cheaper than keeping their bytes. Tests lower it. */
 export const lazyLimits = { fieldBytesMin: 256 };
 
-/** The values that have been encoded for one form of an image, which its other form reuses. */
+/**
+ * A cache of the encoded values of cells. `Entity.pack` writes an entity twice, to store it and to
+ * hash it, and with this cache encodes each value only once.
+ */
 export type EncodedValues = Map<CellEntry, Uint8Array>;
-/** Shorter strings, like numbers, are quicker to encode again than to look up. */
+/** The shortest string that is cached. Shorter ones are quicker to encode again than to look up. */
 const reusedLengthMin = 32;
 
 export interface NodeWriting {

@@ -27,7 +27,8 @@ export function conflictsOf(
   const decoded = StateCommit.decode(commit);
   const { incarnation, hybridTime, operations } = decoded;
   if (incarnation < entity.incarnation) return operations.some(addsState) ? [wholeKey] : [];
-  // A deletion does not say what it had seen, but it cannot have seen a later change.
+  // The commit deletes the key, and does not record which writes it had seen. So a conflict is
+  // reported only if the entity changed after the deletion, which then cannot have seen that change.
   if (incarnation > entity.incarnation)
     return !entity.isBlank && entity.hybridTime > hybridTime ? [wholeKey] : [];
   const base = migrated(entity, migrationIn(operations));
@@ -58,7 +59,8 @@ function collides(
   if (node === undefined) return operation.type === "write" && seen.length > 0;
   if (node.type !== "cell") return false;
   const removal = { writer, sequence, seen, floors: undefined };
-  // If the cell holds a seen entry beside the others, an earlier commit has caused the conflict.
+  // The operation replaces an entry that is still there. If the cell has rival entries too, that
+  // conflict came from an earlier commit, and is not counted again.
   if (entriesOf(node).some((entry) => isSeen(removal, entry.writer, entry.sequence))) return false;
   return operation.type === "remove" ? seen.length > 0 : competes(path, node, operation);
 }

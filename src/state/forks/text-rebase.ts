@@ -19,7 +19,10 @@ export class TextRebase {
   readonly #rebased: Entity;
   /** The Yjs client id of redone edits. */
   readonly #writer: WriterId;
-  /** Whether an edit was redone. Later updates may refer to the items that it had before. */
+  /**
+   * Whether any edit has been redone by content. That gives its Yjs items new ids, so all later
+   * updates, which may refer to the old ids, must be redone too.
+   */
   #hasRedone = false;
 
   constructor(original: Entity, rebased: Entity, writer: WriterId) {
@@ -70,7 +73,10 @@ export class TextRebase {
   }
 }
 
-/** Whether the entity's document has all that an update refers to. If so, it must be applied next. */
+/**
+ * Whether the entity's document has every item that an update refers to. The check applies the update
+ * to the parsed document, so if it fits, the entity must apply that update next.
+ */
 function fits(update: Uint8Array, entity: Entity): boolean {
   const yjs = requireYjs();
   const document = entity.documents.read() ?? new yjs.Doc();
