@@ -26,7 +26,7 @@ async function refusedCountIs(count: number): Promise<void> {
 test("the doctor names the transfer, and each command leads to the next on the same cluster", async () => {
   const doctor = await cli("doctor");
   assert.match(doctor.stdout, /✖ 1 refused send: .* → account\/bob deposit was refused: closed/);
-  assert.ok(doctor.stdout.includes(`latticework failed --node ${node.address}`));
+  assert.ok(doctor.stdout.includes(`latticework refused --node ${node.address}`));
   const status = await cli("status");
   assert.ok(status.stderr.includes(`latticework failed --node ${node.address}`), status.stderr);
   const { sender, id } = node.failedSends()[0]!;

@@ -92,7 +92,7 @@ test("each grant reveals its part of keys, messages, exceptions and inputs, and 
 
 test("the doctor names a refused send, and the cluster stays healthy", async () => {
   const finding = async (who: string) =>
-    (await view("doctor", "", who)).findings.find(({ command }) => command?.[0] === "failed");
+    (await view("doctor", "", who)).findings.find(({ command }) => command?.[0] === "refused");
   const { isGood, what } = (await finding("ops"))!;
   assert.equal(isGood, false);
   assert.equal(

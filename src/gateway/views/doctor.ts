@@ -107,8 +107,8 @@ function refusedSends(view: RefusedView): Finding {
   return {
     isGood: false,
     what: `${counted(count, "refused send")}${gap}${example ?? ""}`,
-    advice: "fix the cause and retry them, or discard them; to list them",
-    command: ["failed"],
+    advice: "fix the cause and redeliver them, or discard them; to list them",
+    command: ["refused"],
   };
 }
 

@@ -102,8 +102,8 @@ export async function lostSendsOf(node: LatticeNode): Promise<readonly Remark[]>
     {
       what: `${counted(count, "refused send")} dropped for lack of room`,
       advice:
-        "retry the remaining ones that you need; then, to discard the rest and acknowledge the loss",
-      command: ["failed", "--kind", "send,event,timer", "--discard", "--all"],
+        "redeliver the remaining ones that you need; then, to discard the rest and acknowledge the loss",
+      command: ["discard", "--all"],
     },
   ];
 }
