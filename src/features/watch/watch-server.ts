@@ -1,20 +1,13 @@
 /**
- * Serves watches: tracks subscriptions, reads watched state from the store, runs watched queries as
- * ordinary query turns, and updates each watcher once per tick. A client that reads too slowly
- * skips intermediate values.
+ * Serves watches: begins and ends subscriptions, and updates each watcher once per tick with values
+ * from `watched-state.ts` or `watched-queries.ts`. A client that reads too slowly skips intermediate
+ * values.
  */
 import { encodeValue } from "../../codec/value-bytes.ts";
 import { isSharedKind } from "../../model/documents.ts";
 import { limits } from "../../model/limits.ts";
-import type { Shape } from "../../definition/kinds.ts";
 import type { ConnectedClient } from "../../runtime/clients/connected-client.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import type { FailedMigrations } from "../migration/failed-migrations.ts";
-import { migrationFeature } from "../migration/feature.ts";
-import { plainBroughtUp } from "../migration/migration.ts";
-import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
-import { logThrown } from "../../runtime/turns/turn-failures.ts";
-import type { SubmittedTurn } from "../../runtime/turns/turn-request.ts";
 import { smallInputBytes, textIntervalMs } from "./subscriptions/limits.ts";
 import type { Selection } from "./subscriptions/selection.ts";
 import {
@@ -25,13 +18,9 @@ import {
 } from "./subscriptions/watchers.ts";
 import type { LinkId } from "./subscriptions/watcher.ts";
 import { LatticeError } from "../../model/error.ts";
-import { entityName, splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
-import { checkKey } from "../../model/names.ts";
-import { denial, isGranted, type Principal } from "../../model/principal.ts";
-import type { Value } from "../../model/value.ts";
+import { entityName, type EntityName, type PartitionId } from "../../model/ids.ts";
+import type { Principal } from "../../model/principal.ts";
 import type { Timer } from "../../platform/platform.ts";
-import { plainOf } from "../../state/plain.ts";
-import { Entity } from "../../state/entity.ts";
 import type {
   ChangeMessage,
   SnapshotMessage,
@@ -41,14 +30,13 @@ import type {
   WatchMessage,
 } from "../../wire/messages.ts";
 import { ofNodes } from "../../runtime/clients/access.ts";
-import { checkStateReader } from "../../runtime/clients/state-access.ts";
+import { checkWatch } from "./check-watch.ts";
 import { ForwardedWatches } from "./forwarded-watches.ts";
 import { Syncs } from "./syncs.ts";
-import { queryOutcome } from "./query-outcome.ts";
-import { unfollowed, type ReadTag } from "./tracking/requests.ts";
-import { TrackedQueries } from "./tracking/tracked-queries.ts";
+import type { TrackedQueries } from "./tracking/tracked-queries.ts";
 import { WatchedExpiry } from "./watched-expiry.ts";
-import { watcherMetadata } from "./watcher-metadata.ts";
+import { WatchedQueries, type QueryRunner } from "./watched-queries.ts";
+import { WatchedState } from "./watched-state.ts";
 
 /**
  * How many watch messages are sent before yielding. When a node dies, thousands of watches move to
@@ -57,12 +45,6 @@ import { watcherMetadata } from "./watcher-metadata.ts";
 const messagesAtOnce = 128;
 /** How many watch requests are processed before yielding to calls. */
 const arrivalsAtOnce = 64;
-
-/**
- * A function that computes a watched query's result directly, instead of going through the normal
- * execution of queries. Its reads carry the tag.
- */
-export type QueryRunner = (selection: Selection, tag: ReadTag) => Promise<QueryOutcome>;
 
 /** Returns the input with which a principal's watch runs. Watches with equal inputs are shared. */
 export type InputBinder = (input: Uint8Array, principal: Principal) => Uint8Array;
@@ -75,11 +57,8 @@ export class WatchServer {
   readonly #watchers: Watchers;
   readonly #forwarded: ForwardedWatches;
   readonly #syncs: Syncs;
-  readonly #failedMigrations: FailedMigrations;
-  readonly #expiry: WatchedExpiry;
-  readonly #runners = new Map<string, QueryRunner>();
   readonly #binders = new Map<string, InputBinder>();
-  readonly #queries = new Map<Selection, SubmittedTurn>();
+  readonly #queries: WatchedQueries;
   /** Queued requests to start or end watches, in order of arrival. */
   readonly #arrivals: (() => void)[] = [];
   #takenUpCount = 0;
@@ -89,32 +68,31 @@ export class WatchServer {
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
-    this.#failedMigrations = runtime.use(migrationFeature).failed;
     const { boot, platform, follow, defects } = runtime;
     const tag = `${boot.toString(36)}${platform.ids.unique().slice(0, 6)}`;
     this.#forwarded = new ForwardedWatches({ tag, follow, send: this.#send });
-    this.#expiry = new WatchedExpiry(runtime, (name) => this.changed(name));
+    const expiry = new WatchedExpiry(runtime, (name) => this.changed(name));
+    const state = new WatchedState(runtime, expiry);
     this.#watchers = new Watchers({
       tag,
       encode: encodeValue,
-      read: (name, field) => this.#read(name, field),
+      read: (name, field) => state.read(name, field),
       failed: (error) => defects.note(error),
       abandoned: (selection) => this.tracked.forget(selection),
     });
-    this.tracked = new TrackedQueries(runtime, {
+    this.#queries = new WatchedQueries(runtime, {
       tag,
-      run: (selection, readTag, done) => this.#runQuery(selection, readTag, done),
+      expiry,
+      watchers: this.#watchers,
       answered: (selection, outcome) => this.#answered(selection, outcome),
-      invalidate: (selection) => {
-        this.#watchers.invalidate(selection);
-        this.#flushSoon();
-      },
+      flushSoon: () => this.#flushSoon(),
     });
+    this.tracked = this.#queries.tracked;
     this.#syncs = new Syncs(runtime, {
       watchers: this.#watchers,
       forwarded: this.#forwarded,
       tracked: this.tracked,
-      readsOthers: (selection) => this.#readsOthers(selection),
+      readsOthers: (selection) => this.#queries.readsOthers(selection),
       flushSoon: () => this.#flushSoon(),
     });
   }
@@ -125,7 +103,7 @@ export class WatchServer {
    */
   addRunner(operation: string, run: QueryRunner, bind?: InputBinder): void {
     if (bind !== undefined) this.#binders.set(operation, bind);
-    this.#runners.set(operation, run);
+    this.#queries.runners.set(operation, run);
   }
 
   get count(): number {
@@ -181,11 +159,9 @@ export class WatchServer {
   };
 
   #begin(link: LinkId, message: WatchMessage, principal: Principal, isStaying: boolean): void {
-    const { id, key } = message;
+    const { id } = message;
     try {
-      checkKey(key);
-      this.#checkAccess(message, principal);
-      this.#checkTarget(message);
+      checkWatch(this.#runtime, message, principal);
       // A node that forwards a watch has checked its size, and may then have added long grants.
       if (principal !== ofNodes) this.#checkSize(link, message.input);
     } catch (error) {
@@ -296,29 +272,6 @@ export class WatchServer {
     return clients.hasRoom(link);
   };
 
-  #checkAccess(message: WatchMessage, principal: Principal): void {
-    const { registry, operations } = this.#runtime;
-    const { functionName, key, field, query } = message;
-    if (!query) checkStateReader(registry, message, principal);
-    else if (operations.isForClients(field)) {
-      operations.authorize({ ...message, operation: field }, principal);
-    } else if (!isGranted(principal, "watch", functionName, key)) {
-      throw denial(principal, "watch", functionName, key);
-    } else if (principal !== ofNodes) registry.checkForClients(functionName, field);
-  }
-
-  #checkTarget({ functionName, field, query }: WatchMessage): void {
-    const { registry, operations } = this.#runtime;
-    const { shape, isStateless } = registry.find(functionName);
-    if (query && !operations.isForClients(field)) this.#checkQuery(functionName, field);
-    else if (isStateless) {
-      throw new LatticeError("invalid_argument", `${functionName} has no state to watch`);
-    }
-    if (query || field === "" || Object.hasOwn(shape, field)) return;
-    const fields = Object.keys(shape).join(", ");
-    throw new LatticeError("not_found", `${functionName} has no field ${field}; it has ${fields}`);
-  }
-
   #checkSize(link: LinkId, { length }: Uint8Array): void {
     if (length <= smallInputBytes) return;
     const { clientPayloadBytesMax: one, watchInputsBytesMax: all } = limits;
@@ -330,11 +283,6 @@ export class WatchServer {
     throw new LatticeError("too_large", `${why}: end some, or store what they share in a key`);
   }
 
-  #checkQuery(functionName: string, name: string): void {
-    if (!this.#runtime.registry.operation(functionName, name).isQuery)
-      throw new LatticeError("invalid_argument", `${functionName}.${name} is not a query`);
-  }
-
   #minIntervalMs(functionName: string, message: WatchMessage): number {
     const { field, query, maxUpdatesPerSecond = 0 } = message;
     const wantedMs = maxUpdatesPerSecond === 0 ? 0 : Math.ceil(1_000 / maxUpdatesPerSecond);
@@ -343,38 +291,6 @@ export class WatchServer {
     const kinds = field === "" ? Object.values(shape) : [shape[field]];
     const hasText = kinds.some((kind) => isSharedKind(kind?.kind ?? ""));
     return Math.max(wantedMs, hasText ? textIntervalMs : 0);
-  }
-
-  #read(name: EntityName, field: string): { value: Value; degraded: boolean } {
-    const { registry, partitions, addresses } = this.#runtime;
-    const { functionName, partition } = addresses.ofName(name);
-    const registered = registry.find(functionName);
-    const { shape } = registered;
-    const { entity, degraded } = partitions.visible(partition, name);
-    const shown = this.#expiry.show(entity) ?? Entity.create(name);
-    const wanted: Shape = field === "" ? shape : { [field]: shape[field]! };
-    const plain =
-      this.#broughtUp(shown, registered) ?? (plainOf(shown, wanted) as Record<string, Value>);
-    return { value: field === "" ? plain : (plain[field] ?? null), degraded };
-  }
-
-  /**
-   * Returns an entity's state migrated to the current version, or `undefined` if watchers should
-   * see the state as stored. If `migrate` throws, the error is only reported here, whereas a call
-   * would fail.
-   */
-  #broughtUp(
-    entity: Entity,
-    registered: RegisteredFunction,
-  ): Readonly<Record<string, Value>> | undefined {
-    try {
-      return plainBroughtUp(entity, registered);
-    } catch (error) {
-      const { logger } = this.#runtime.platform;
-      logThrown(logger, `${entity.name} watch: migrate failed, so it shows older state`, error);
-      this.#failedMigrations.add(entity, error);
-      return undefined;
-    }
   }
 
   #flushSoon(): void {
@@ -409,53 +325,11 @@ export class WatchServer {
   }
 
   #performOne(effect: LiveEffect): void {
-    if (effect.type === "query") this.#startQuery(effect.selection);
-    else if (effect.type === "cancel") this.#queries.get(effect.selection)?.cancel();
+    if (effect.type === "query") this.#queries.start(effect.selection);
+    else if (effect.type === "cancel") this.#queries.cancel(effect.selection);
     else if (!this.#send(effect.link, effect.message)) {
       this.#watchers.needsResync(effect.link);
     }
-  }
-
-  #readsOthers({ target: { entity, field, query } }: Selection): boolean {
-    const registered = this.#runtime.registry.find(splitEntityName(entity).functionName);
-    const isTransaction = registered.operations.get(field)?.isTransaction === true;
-    return query && (this.#runners.has(field) || isTransaction || followsReads(registered));
-  }
-
-  #startQuery(selection: Selection): void {
-    // Only a tracked run learns whether a query that it calls is to blame for a timeout.
-    if (this.#readsOthers(selection) || selection.hasTimedOut) this.tracked.run(selection);
-    else this.#runQuery(selection, unfollowed, (outcome) => this.#answered(selection, outcome));
-  }
-
-  #runQuery(selection: Selection, tag: ReadTag, done: (outcome: QueryOutcome) => void): void {
-    const { entity, field, input, principal } = selection.target;
-    const run = this.#runners.get(field);
-    if (run !== undefined) {
-      void run(selection, tag).then((outcome) => this.#runtime.defects.run(() => done(outcome)));
-      return;
-    }
-    // A shared run is made for a real watcher, so that it is of use if it turns out to be personal.
-    const [first] = selection.watchers;
-    const runsAs = principal ?? first?.principal ?? "";
-    const metadata = watcherMetadata(runsAs, tag);
-    const address = this.#runtime.addresses.ofName(entity);
-    if (tag === unfollowed)
-      this.#expiry.show(this.#runtime.partitions.visible(address.partition, entity).entity);
-    const turn = this.#runtime.turns.submitOwn({
-      metadata,
-      address,
-      operation: field,
-      input,
-      degradedAllowed: true,
-      settle: (outcome) => {
-        this.#queries.delete(selection);
-        if (principal === undefined && metadata.isPersonal)
-          this.#watchers.divide(selection, runsAs, this.#now());
-        done(queryOutcome(outcome, metadata.isStuck));
-      },
-    });
-    if (selection.isRunning) this.#queries.set(selection, turn);
   }
 
   #answered(selection: Selection, outcome: QueryOutcome): void {
@@ -466,8 +340,4 @@ export class WatchServer {
   #now(): number {
     return this.#runtime.platform.clock.now();
   }
-}
-
-function followsReads({ isStateless, settings }: RegisteredFunction): boolean {
-  return isStateless || settings.watchReads === true;
 }
