@@ -483,7 +483,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   #withPlacers(image: CopyImage): CopyImage {
     if (this.coldJournal === undefined) return image;
     const entities = image.entities.map(
-      (entity) => this.#store.snapshot(entity.name)?.load() ?? entity,
+      (entity) => this.#store.reader.snapshot(entity.name)?.load() ?? entity,
     );
     return { ...image, entities };
   }

@@ -54,6 +54,11 @@ export class Entries<E> {
     for (const [name, entry] of this.byName) if (typeof entry === "number") yield [name, entry];
   }
 
+  slotOf(name: EntityName): Slot<E> | undefined {
+    const entry = this.byName.get(name);
+    return typeof entry === "number" ? undefined : entry;
+  }
+
   /** The top record of an entity, whether it is stored or awake. */
   recordOf(name: EntityName): number | undefined {
     const entry = this.byName.get(name);

@@ -10,20 +10,15 @@ import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import { ChangedImage } from "./changed-image.ts";
 import type { StoredEntity } from "./cold.ts";
 import type { Keys } from "./keys.ts";
+import type { RecordReader, Snapshot } from "./record-reader.ts";
 
 /** The estimated memory that a saved entity image takes in addition to its own bytes. */
 const imageOverheadBytes = 200;
 
-/** An entity's state at one moment. */
-export interface Snapshot<E extends ReplicatedEntity<E>> {
-  readonly image: StoredEntity["image"] | ChangedImage<E>;
-  /** The entity for the journal. This folds a changed image. */
-  load(): StoredEntity;
-}
-
 export interface FrozenCopyOptions<E extends ReplicatedEntity<E>> {
   readonly factory: EntityFactory<E>;
-  readonly slots: Keys<E> & { snapshot(name: EntityName): Snapshot<E> | undefined };
+  readonly slots: Keys<E>;
+  readonly reader: RecordReader<E>;
   /** Whether the copy has received no commit since it was frozen. */
   readonly isCurrent: () => boolean;
   /** Called with the estimated size of each entity image that the frozen copy saves. */
@@ -84,8 +79,8 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
   }
 
   #current(name: EntityName): StoredEntity | undefined {
-    const { slots } = this.#options;
-    const stored = slots.snapshot(name);
+    const { slots, reader } = this.#options;
+    const stored = reader.snapshot(name);
     if (stored !== undefined) return stored.load();
     const image = slots.image(name);
     return image && { name, image };
@@ -97,9 +92,9 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
    */
   preserve(name: EntityName): void {
     if (this.#images.has(name)) return;
-    const { slots } = this.#options;
+    const { slots, reader } = this.#options;
     // An entity may keep its place through the change, so it must learn of a new one.
-    const stored = slots.snapshot(name);
+    const stored = reader.snapshot(name);
     if (stored === undefined) this.set(name, slots.loadBriefly(name));
     else this.#save(name, stored);
   }

@@ -7,7 +7,6 @@
  * checked. This lets a follower start sooner, as it needs few entities at first.
  */
 import { assert } from "../../model/assert.ts";
-import type { Chunked } from "../../model/chunked.ts";
 import { byteCountOf, bytesOf } from "../../model/cold-image.ts";
 import type { EntitySummary } from "../../model/entity-summary.ts";
 import { hashText } from "../../model/hash-text.ts";
@@ -18,12 +17,12 @@ import type { CallMemory } from "../primary/call-memory.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import { limits } from "../timing.ts";
 import { AwakeSlots } from "./awake-slots.ts";
-import { ChangedImage, mayKeepChanges } from "./changed-image.ts";
-import { decodeImage, PlacedImage, type ColdPort, type Place, type StoredEntity } from "./cold.ts";
+import { mayKeepChanges } from "./changed-image.ts";
+import { PlacedImage, type ColdPort, type Place } from "./cold.ts";
 import { addModulo, digestPart, withoutModulo } from "./copy-digest.ts";
 import type { CopyMemory } from "./copy-memory.ts";
 import { Entries } from "./entries.ts";
-import { FrozenCopy, type FrozenCopyOptions, type Snapshot } from "./frozen-copy.ts";
+import { FrozenCopy, type FrozenCopyOptions } from "./frozen-copy.ts";
 import type { Catalog, Keys } from "./keys.ts";
 import {
   flags,
@@ -33,6 +32,7 @@ import {
   type PackedStore,
   type ReplayedCommit,
 } from "./packed-store.ts";
+import { RecordReader } from "./record-reader.ts";
 import { Slot, touchedAfter, type Touched } from "./slot.ts";
 import { WriteBack } from "./write-back.ts";
 
@@ -75,9 +75,10 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
   readonly #ports: StorePorts<E>;
   readonly #entries = new Entries<E>();
   readonly #byName = this.#entries.byName;
+  readonly reader: RecordReader<E>;
   readonly writeBack = new WriteBack(this.#entries, (name) => {
     this.#summarize(name);
-    return this.snapshot(name)!.load();
+    return this.reader.snapshot(name)!.load();
   });
   #tall: Set<EntityName> | undefined = undefined;
   /** No stored entity may be reaped up to this time. */
@@ -92,6 +93,7 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     this.#factory = factory;
     this.#calls = calls;
     this.#ports = ports;
+    this.reader = new RecordReader(this.#entries, factory, calls, ports);
   }
 
   get size(): number {
@@ -165,29 +167,11 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
 
   loadBriefly(name: EntityName): E | undefined {
     const entry = this.#byName.get(name);
-    return typeof entry === "number" ? this.#build(name, entry) : entry?.committed;
+    return typeof entry === "number" ? this.reader.load(name, entry) : entry?.committed;
   }
 
   loadStateBytes(name: EntityName): number {
     return (this.#knownSummary(name) ?? this.loadBriefly(name))?.stateBytes ?? 0;
-  }
-
-  /**
-   * The hash of the entity's committed state. It covers the live call records, which a summary's
-   * hash does not. A cold entity with such records is read once for each set of them.
-   */
-  #loadStateHash(name: EntityName): number | undefined {
-    const watermark = this.#calls.committed;
-    const entry = this.#byName.get(name);
-    if (typeof entry !== "number") return entry?.committed?.stateHash(watermark);
-    const known = this.#records.stateHash(entry, watermark);
-    if (known !== undefined) return known;
-    const entity = this.#build(name, entry);
-    const interim = { hash: entity.stateHash(watermark), until: entity.nextCallExpiry(watermark) };
-    const summary = this.isCold(name) ? this.#records.summary(entry) : undefined;
-    if (summary)
-      this.#entries.update(name, (records) => records.summarize(entry, summary, interim));
-    return interim.hash;
   }
 
   /**
@@ -198,7 +182,7 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     let sum = 0;
     for (const name of this.names()) {
       if (hashText(name) % limits.contentShares !== share) continue;
-      const hash = this.#loadStateHash(name);
+      const hash = this.reader.loadStateHash(name);
       if (hash !== undefined) sum = addModulo(sum, digestPart(name, hash));
     }
     return sum;
@@ -218,7 +202,13 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
       const others = this.#frozen?.filter((other) => other !== frozen) ?? [];
       this.#frozen = others.length === 0 ? undefined : others;
     };
-    const frozen = new FrozenCopy<E>({ ...options, factory: this.#factory, slots: this, released });
+    const frozen = new FrozenCopy<E>({
+      ...options,
+      factory: this.#factory,
+      slots: this,
+      reader: this.reader,
+      released,
+    });
     this.#frozen = [...(this.#frozen ?? []), frozen];
     return frozen;
   }
@@ -294,13 +284,7 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
   }
 
   image(name: EntityName): ImageEntity["image"] | undefined {
-    const entity = this.peek(name)?.committed;
-    const top = this.#entries.recordOf(name);
-    // Encoding an awake table could read its pages from the disk.
-    if (top === undefined || entity?.tableBytes === 0) return entity?.encodeChunked();
-    if (!this.#records.is(top, flags.commit)) return this.#imageAt(top);
-    const changed = this.#changedImage(name, top);
-    return changed.readsDisk ? changed : changed.read();
+    return this.reader.image(name);
   }
 
   /**
@@ -321,56 +305,6 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     return images;
   }
 
-  /** The entity's committed state as it is now, if it has a place in the log or can use one. */
-  snapshot(name: EntityName): Snapshot<E> | undefined {
-    const top = this.#entries.recordOf(name);
-    if (top === undefined) return undefined;
-    const version = this.#records.version(top);
-    const summary = this.#records.summary(top);
-    if (this.#records.height(top) === 0) {
-      if (summary === undefined) return undefined;
-      const image = this.#imageAt(top);
-      const placed = this.#placer(name, version);
-      return { image, load: () => ({ name, image, summary, placed }) };
-    }
-    const slot = this.peek(name);
-    if (slot?.committed?.mayBePacked === false) {
-      // An image without a summary gives no new place, so the old one must be given up.
-      this.#entries.dropRecord(slot);
-      return undefined;
-    }
-    const image = this.#changedImage(name, top);
-    const load = (): StoredEntity => {
-      const { bytes, summary: folded } = image.load().pack();
-      const placed = this.#placer(name, version, folded, image.readsDisk ? undefined : bytes);
-      return { name, image: bytes, summary: folded, placed };
-    };
-    return { image, load };
-  }
-
-  /**
-   * Returns the callback that gives one version of an entity its place.
-   * @param folded the summary of an image into which commits were folded
-   * @param bytes that image, which stays in memory if the one that it replaces is there
-   */
-  #placer(name: EntityName, version: number, folded?: EntitySummary, bytes?: Chunked) {
-    return (place: Place): void => {
-      this.#entries.update(name, (records, top) => {
-        const base = records.base(top);
-        assert(version <= records.version(top), "an entity's version never falls");
-        if (version < records.version(base)) return top;
-        if (version === records.version(base) && records.mayBeAt(base, place)) {
-          records.setPlace(base, place);
-          return top;
-        }
-        const kept = records.is(base, flags.cold) ? undefined : bytes;
-        const summary = folded ?? records.summary(base);
-        return records.rebase(top, { version, summary, place, bytes: kept });
-      });
-      if (this.#entries.totals.evictingBytes === 0) this.compact();
-    };
-  }
-
   /**
    * Stores an image in place of what the entity held, which must not include pending commits. Only
    * a replay may leave out the summary.
@@ -383,7 +317,7 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
       // An unread store computes its sum later, so nothing has to be decoded for it.
       const old = this.#isUnread
         ? undefined
-        : (this.#knownSummary(name) ?? this.#build(name, entry));
+        : (this.#knownSummary(name) ?? this.reader.load(name, entry));
       this.#withdraw(name, entry, old?.digest ?? 0);
       this.#records.free(entry);
     } else if (entry !== undefined) {
@@ -473,7 +407,7 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     if (records.height(top) > 0 || records.byteCount(top) > plainBytesMax) return undefined;
     const [commit] = records.commits(top);
     if (commit !== undefined) return this.#ports.packedDigest!({ entity: name, ...commit });
-    const entity = this.#build(name, top);
+    const entity = this.reader.load(name, top);
     return entity.isPlain ? entity.digest : undefined;
   }
 
@@ -564,35 +498,6 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     this.awake.delete(name, slot);
   }
 
-  #imageAt(offset: number): Chunked | PlacedImage {
-    return (
-      this.#records.bytes(offset) ?? new PlacedImage(this.#ports.cold!, this.#records.place(offset))
-    );
-  }
-
-  #changedImage(name: EntityName, top: number): ChangedImage<E> {
-    const records = this.#records;
-    const at = records.base(top);
-    const isImage = !records.is(at, flags.commit);
-    return new ChangedImage({
-      factory: this.#factory,
-      name,
-      base: isImage ? { name, image: this.#imageAt(at), summary: records.summary(at) } : undefined,
-      commits: records.commits(top),
-      watermark: this.#calls.committed,
-    });
-  }
-
-  #build(
-    name: EntityName,
-    top: number,
-    summary = this.#records.summary(top),
-    onGrowth?: () => void,
-  ): E {
-    if (this.#records.is(top, flags.commit)) return this.#changedImage(name, top).load(onGrowth);
-    return decodeImage(this.#factory, { name, image: this.#imageAt(top), summary }, onGrowth);
-  }
-
   #reweigh(name: EntityName): void {
     const slot = this.peek(name);
     if (slot === undefined) return;
@@ -605,7 +510,7 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     const records = this.#records;
     const summary = records.summary(top);
     // Reading comes first, so that a failure leaves the entity as it was.
-    const entity = this.#build(name, top, summary, () => this.#reweigh(name));
+    const entity = this.reader.load(name, top, summary, () => this.#reweigh(name));
     const { digest, retryBytes } = entity;
     assert(!summary || summary.digest === digest, "an entity wakes as it was stored");
     const { touchedIn, touchedAt } = records.touched(top);
