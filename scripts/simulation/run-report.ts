@@ -106,9 +106,9 @@ function mechanismTotals(
     if (node === undefined) continue;
     const { turns, calls, outbox, counts, partitions, clockWatch } = node.parts;
     const timers = node.parts.feature(timersFeature)!.driver.delivery;
-    add("dedupe hits", turns.dedupeHitCount);
-    add("asks that let go", turns.abortedCount);
-    add("degraded replies", turns.degradedReplyCount);
+    add("dedupe hits", turns.outcomes.dedupeHitCount);
+    add("asks that let go", turns.outcomes.abortedCount);
+    add("degraded replies", turns.outcomes.degradedReplyCount);
     add("retried calls", calls.retriedCount);
     add("forwards", calls.forwardCount);
     add("reads of several owners", calls.newestReads.count);

@@ -551,7 +551,9 @@ class Simulation {
   #history(workload: Workload, faults: Faults, observer: Observer): History {
     const wasDegraded =
       observer.majority.wasLost &&
-      this.#cluster.allLives.some(({ node }) => (node?.parts.turns.degradedReplyCount ?? 0) > 0);
+      this.#cluster.allLives.some(
+        ({ node }) => (node?.parts.turns.outcomes.degradedReplyCount ?? 0) > 0,
+      );
     return {
       calls: workload.calls,
       slateCalls: workload.slateCalls,

@@ -320,7 +320,7 @@ export class LatticeNode {
    * Returns the durations of calls, by function. Measuring starts with the first request for them.
    */
   latencies(): ReadonlyMap<string, Latency> {
-    const { latencies } = this.#parts.turns;
+    const { latencies } = this.#parts.turns.outcomes;
     latencies.isWanted = true;
     return latencies.read();
   }

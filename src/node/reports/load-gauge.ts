@@ -78,13 +78,13 @@ export class LoadGauge {
 
   #read(): Reading {
     const { turns, registry, settings, foundation } = this.#parts;
-    turns.latencies.isWanted = true;
+    turns.outcomes.latencies.isWanted = true;
     return {
       at: foundation.platform.clock.now(),
       functions: this.#withKeys
         ? usageOf(this.#parts, registry.names, keysRead)
         : turns.meter.metering.read(registry.names, 0, () => 0),
-      latencies: turns.latencies.read(),
+      latencies: turns.outcomes.latencies.read(),
       partitions: turns.meter.metering.callsByPartition(settings.partitionCount),
     };
   }

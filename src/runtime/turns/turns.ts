@@ -12,14 +12,10 @@
  * A call that is sent twice waits behind its first attempt and is then answered from the dedupe
  * table.
  */
-import type { Acks } from "../../model/acks.ts";
-import { noBytes } from "../../model/empty.ts";
 import { callId, type EntityName, type PartitionId } from "../../model/ids.ts";
-import { acksFor } from "../../model/call-metadata.ts";
-import { isCutShort, LatticeError, ofCall } from "../../model/error.ts";
+import { LatticeError, ofCall } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { memoryShares } from "../../model/memory-shares.ts";
-import { DeadlineWheel } from "../../platform/deadline-wheel.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import type { Trace } from "../../definition/contexts.ts";
 import type { Draft } from "../../state/draft.ts";
@@ -31,22 +27,21 @@ import { Backlog, heapBytesOf, type OwnShare } from "./backlog.ts";
 import { EntityQueue } from "./entity-queue.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import { FetchWaits } from "./fetch-waits.ts";
+import { OpenTurns } from "./open-turns.ts";
+import { OutcomeCounts } from "./outcome-counts.ts";
 import type { Confirmation, Store, TurnOutcome } from "./ports.ts";
 import { needsKey, type RegisteredOperation } from "../registry/registry.ts";
-import { isInternalName } from "../registry/internal-name.ts";
-import { internalOperation } from "../registry/internal-operation.ts";
-import { Latencies } from "../metering/latencies.ts";
 import { mayHaveRun, mayShed, Shedding } from "./shedding.ts";
 import { StatelessStore } from "./stateless-store.ts";
 import { Transactions } from "./transaction.ts";
 import { Turn, type TurnWatcher } from "./turn.ts";
 import * as failures from "./turn-failures.ts";
 import { failed, named } from "./turn-failures.ts";
+import { runsReplacedCode, TurnMaker } from "./turn-maker.ts";
 import { largeResultBytes, TurnMeter } from "../metering/turn-meter.ts";
 import {
   isPartOfCall,
   isUnattended,
-  isWatched,
   ownTurn,
   resultBytesOf,
   type OwnTurn,
@@ -66,30 +61,22 @@ const fullSliceMsMax = 250;
 export class Turns implements TurnWatcher, TurnEnds {
   readonly meter: TurnMeter;
   readonly locks: KeyLocks;
-  readonly latencies = new Latencies();
+  readonly outcomes: OutcomeCounts;
   /** Whether calls are refused as on a stopped node, unless they are part of work that has begun. */
   refusesCalls = false;
   /** Is offered every outcome. If it returns true, it must pass one to `request.settle` itself. */
   holdsAnswer: ((turn: Turn, outcome: TurnOutcome) => boolean) | undefined = undefined;
   readonly #services: TurnServices;
   readonly #hooks: HookLists;
-  readonly #wheel: DeadlineWheel;
+  readonly #maker: TurnMaker;
   readonly #runner: TurnRunner;
   readonly #statelessRunner: TurnRunner;
   /** Runs the turns that are called within transactions. It is made on first use. */
   #partRunner: TurnRunner | undefined = undefined;
   /** The queues of the entities that an asynchronous turn has locked. Other entities have none. */
   readonly #queues = new TransientMap<EntityName, EntityQueue>();
-  /**
-   * All unanswered turns that can be aborted: those that are queued, running asynchronously or
-   * waiting for replication.
-   */
-  readonly #open = new TransientMap<number, Turn>();
-  #openedCount = 0;
+  readonly #open: OpenTurns;
   #inFlightCount = 0;
-  #dedupeHitCount = 0;
-  #degradedReplyCount = 0;
-  #abortedCount = 0;
   /** Whether new turns must wait, because a turn is running synchronously or turns are paused. */
   #isBusy = false;
   #isStopped = false;
@@ -104,7 +91,8 @@ export class Turns implements TurnWatcher, TurnEnds {
     this.#services = services;
     this.#hooks = hooks;
     const { clock, timers } = services.platform;
-    this.#wheel = new DeadlineWheel(clock, timers);
+    this.#maker = new TurnMaker(services, hooks, this);
+    this.#open = new OpenTurns(services.platform, this.#shedding);
     const onOpened = (): void => {
       for (const beforeTurns of hooks.beforeTurns) beforeTurns();
     };
@@ -113,7 +101,7 @@ export class Turns implements TurnWatcher, TurnEnds {
       matchesOthers: true,
     });
     this.#fetchWaits = new FetchWaits(services.store, {
-      held: (turn) => this.#watchWaiting(turn, this.#now()),
+      held: (turn) => this.#open.watchWaiting(turn, this.#now()),
       released: (turns) => {
         for (const turn of turns) this.#backlog.add(turn);
         this.#takeUpIfFree();
@@ -134,14 +122,15 @@ export class Turns implements TurnWatcher, TurnEnds {
     this.#runner = this.#runnerOn(services.store);
     this.#statelessRunner = this.#runnerOn(new StatelessStore(services.store));
     this.meter = new TurnMeter(services, hooks);
+    this.outcomes = new OutcomeCounts(this.meter, clock);
   }
 
   #runnerOn(store: Store): TurnRunner {
     const services = store === this.#services.store ? this.#services : { ...this.#services, store };
     const transactions = new Transactions(services, this.#hooks, {
-      turnOf: (request, operation) => this.#turnOf(request, operation),
+      turnOf: (request, operation) => this.#maker.turnOf(request, operation),
       queueOf: (name) => this.#queues.get(name),
-      aborted: () => void (this.#abortedCount += 1),
+      aborted: () => void (this.outcomes.abortedCount += 1),
     });
     return new TurnRunner(services, this.#hooks, this, transactions);
   }
@@ -186,21 +175,6 @@ export class Turns implements TurnWatcher, TurnEnds {
     return this.#open.values();
   }
 
-  /** Retries that were answered with the result of their first run. */
-  get dedupeHitCount(): number {
-    return this.#dedupeHitCount;
-  }
-
-  /** The number of calls served without a majority of their partition's owners. */
-  get degradedReplyCount(): number {
-    return this.#degradedReplyCount;
-  }
-
-  /** The number of nested calls and transactions that were aborted to prevent a deadlock. */
-  get abortedCount(): number {
-    return this.#abortedCount;
-  }
-
   /** The number of turns that are queued for the entity `name` or running asynchronously on it. */
   queuedCount(name: EntityName): number {
     const queue = this.#queues.get(name);
@@ -230,9 +204,9 @@ export class Turns implements TurnWatcher, TurnEnds {
    * @param partOf makes the turn a part of a transaction
    */
   submit(request: TurnRequest, partOf?: (turn: Turn) => TransactionPart): SubmittedTurn {
-    const operation = this.#operationOf(request);
+    const operation = this.#maker.operationOf(request);
     if (operation instanceof LatticeError) return refuse(request, operation);
-    const turn = this.#turnOf(request, operation);
+    const turn = this.#maker.turnOf(request, operation);
     if (partOf !== undefined) turn.part = partOf(turn);
     const refusal = this.#admission(turn);
     if (refusal !== undefined) {
@@ -251,20 +225,6 @@ export class Turns implements TurnWatcher, TurnEnds {
     return this.submit(ownTurn({ arrivedAt: this.#now(), deadlineAt: Infinity, ...call }));
   }
 
-  #turnOf(request: TurnRequest, operation: RegisteredOperation): Turn {
-    const deadlineAt = deadlineOf(request, operation.function.settings.deadlineMs);
-    return new Turn(
-      request,
-      operation,
-      { deadlineAt, acks: this.#acksOf(request, operation) },
-      this,
-    );
-  }
-
-  #acksOf({ metadata }: TurnRequest, { function: { settings } }: RegisteredOperation): Acks {
-    return acksFor(metadata, settings.acks ?? this.#services.settings.acksDefault);
-  }
-
   #enlist(turn: Turn): void {
     this.#inFlightCount += 1;
     const { tracer } = this.#services.platform;
@@ -281,22 +241,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     change: (draft: Draft) => void,
     done: (outcome: TurnOutcome) => void,
   ): void {
-    const { registry, settings, platform } = this.#services;
-    const run = (draft: Draft): void => {
-      change(draft);
-    };
-    const operation = internalOperation(registry, address.functionName, run);
-    Object.assign(operation, { isUpkeep: true });
-    const request = ownTurn({
-      address,
-      operation: operation.name,
-      input: noBytes,
-      arrivedAt: platform.clock.now(),
-      deadlineAt: Infinity,
-      settle: done,
-    });
-    const bounds = { deadlineAt: Infinity, acks: settings.acksDefault };
-    const turn = new Turn(request, operation, bounds, this);
+    const turn = this.#maker.internalTurn(address, change, done);
     this.#inFlightCount += 1;
     if (this.#isStopped) this.settle(turn, failed(failures.stopped(turn)));
     else this.#arrive(turn);
@@ -341,7 +286,7 @@ export class Turns implements TurnWatcher, TurnEnds {
         this.settle(turn, failed(failures.unconfirmed(turn)));
       }
     }
-    this.#wheel.clear();
+    this.#open.cancelAllDeadlines();
   }
 
   confirmed(turn: Turn, confirmation: Confirmation): void {
@@ -379,7 +324,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     const now = this.#now();
     this.meter.pause(turn, now);
     turn.phase = "waiting";
-    this.#watch(turn, now);
+    this.#open.watch(turn, now);
     return () => {
       this.#backlog.addRest(turn, () => {
         if (turn.phase === "waiting") this.#begin(turn, undefined, this.#now());
@@ -411,7 +356,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     const now = this.#now();
     this.meter.pause(turn, now);
     turn.span?.waitsForCopies();
-    this.#watch(turn, now);
+    this.#open.watch(turn, now);
   }
 
   beganAsking(turn: Turn): void {
@@ -448,59 +393,19 @@ export class Turns implements TurnWatcher, TurnEnds {
     this.#queues.set(turn.name, queue);
     turn.waitForPrelude();
     queue.pushFirst(turn);
-    this.#watch(turn, now);
+    this.#open.watch(turn, now);
     const settle = (outcome: TurnOutcome): void => {
       if (outcome.type === "ok" || turn.phase !== "waiting") return;
       this.#cutOff(turn, failure(outcome));
     };
     const request = ownTurn({ ...call, address, arrivedAt: now, deadlineAt: Infinity, settle });
-    const first = this.#turnOf(request, turn.operation.function.operations.get(call.operation)!);
+    const first = this.#maker.turnOf(
+      request,
+      turn.operation.function.operations.get(call.operation)!,
+    );
     this.#enlist(first);
     this.#begin(first, queue, now);
     this.#release(queue, turn.request.address.functionName);
-  }
-
-  /** Looks up the code of a call, and returns the error for its caller if there is none. */
-  #operationOf(request: TurnRequest): RegisteredOperation | LatticeError {
-    const { address, operation } = request;
-    try {
-      const internal = isInternalName(operation)
-        ? this.#hooks.operations.get(operation)
-        : undefined;
-      if (internal?.runsOn === "turn") return internal.resolve(request);
-      return this.#services.registry.operation(address.functionName, operation);
-    } catch (error) {
-      if (!(error instanceof LatticeError)) throw error;
-      return request.metadata.outbox ? this.#refusing(request, error) : error;
-    }
-  }
-
-  /**
-   * Gives the current code to a turn that has waited across a deploy, so that the keys of its
-   * transaction get the same version as its own. Returns false if it has failed instead.
-   */
-  #takeCurrentCode(turn: Turn): boolean {
-    const { request, operation: old } = turn;
-    const next = this.#operationOf(request);
-    if (next instanceof LatticeError || !isAdmittedAlike(old, next)) {
-      // The retry passes all checks anew, and so a timer waits for its handler, for example.
-      this.settle(turn, failed(failures.redefined(turn)));
-      return false;
-    }
-    turn.operation = next;
-    turn.acks = this.#acksOf(request, next);
-    return true;
-  }
-
-  /**
-   * Stands in for the missing code of a sent call. As a turn, the call is recognized if it ran
-   * while the code was there, and otherwise leaves the record that lets its batch go on.
-   */
-  #refusing({ address, operation }: TurnRequest, error: LatticeError): RegisteredOperation {
-    const fail = (): never => {
-      throw error;
-    };
-    return internalOperation(this.#services.registry, address.functionName, fail, operation);
   }
 
   #admission(turn: Turn): LatticeError | undefined {
@@ -547,14 +452,9 @@ export class Turns implements TurnWatcher, TurnEnds {
       this.settle(turn, failed(refusal));
       return;
     }
-    this.#watchWaiting(turn, now);
+    this.#open.watchWaiting(turn, now);
     this.#backlog.add(turn);
     if (!this.#isBusy) this.#takeUp();
-  }
-
-  #watchWaiting(turn: Turn, now: number): void {
-    if (isUnattended(turn.request)) this.#noteOpen(turn);
-    else this.#watch(turn, now);
   }
 
   #backlogRefusal(turn: Turn, now: number): LatticeError | undefined {
@@ -651,7 +551,7 @@ export class Turns implements TurnWatcher, TurnEnds {
       return;
     }
     queue.push(turn);
-    this.#watch(turn, this.#now());
+    this.#open.watch(turn, this.#now());
     if (turn.isNested) this.locks.review(queue);
   }
 
@@ -682,7 +582,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   #letGo(turn: Turn): LatticeError {
-    this.#abortedCount += 1;
+    this.outcomes.abortedCount += 1;
     return failures.mustNotWait(turn);
   }
 
@@ -706,7 +606,11 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   /** Starts a turn; `queue` is that of its entity, if there is one. */
   #begin(turn: Turn, queue: EntityQueue | undefined, now: number): void {
-    if (runsReplacedCode(turn) && !this.#takeCurrentCode(turn)) return;
+    if (runsReplacedCode(turn) && !this.#maker.takeCurrentCode(turn)) {
+      // The retry passes all checks anew, and so a timer waits for its handler, for example.
+      this.settle(turn, failed(failures.redefined(turn)));
+      return;
+    }
     const { request, operation } = turn;
     if (isUnattended(request)) {
       turn.deadlineAt = Math.min(request.deadlineAt, now + operation.function.settings.deadlineMs);
@@ -721,7 +625,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     if (runner !== this.#statelessRunner)
       this.#services.moves?.began(request.address.partition, turn, operation);
     if (turn.isExclusive) this.#holdEntity(turn, queue);
-    this.#watch(turn, pausedAt);
+    this.#open.watch(turn, pausedAt);
     promise.then(
       (result) => {
         this.#enter(turn, () => {
@@ -757,21 +661,6 @@ export class Turns implements TurnWatcher, TurnEnds {
     this.locks.review(queue);
   }
 
-  #noteOpen(turn: Turn): void {
-    if (turn.openId > 0) return;
-    turn.openId = ++this.#openedCount;
-    this.#open.set(turn.openId, turn);
-  }
-
-  /** Registers an unfinished turn so that it can be aborted, and schedules its deadline. */
-  #watch(turn: Turn, now: number): void {
-    this.#noteOpen(turn);
-    if (turn.deadlineAt === Infinity) return;
-    this.#wheel.cancel(turn);
-    const endsAt = turn.phase === "waiting" ? this.#shedding.lastStartAt(turn) : turn.deadlineAt;
-    this.#wheel.add(turn, endsAt - now, now);
-  }
-
   /** Continues a turn whose promise settled, and then runs those that waited for its entity. */
   #enter(turn: Turn, goOn: () => void): void {
     if (turn.phase !== "running") return;
@@ -789,7 +678,7 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   #continue(turn: Turn, goOn: () => void): void {
     if (turn.phase !== "running") return;
-    this.#wheel.cancel(turn);
+    this.#open.cancelDeadline(turn);
     const now = this.#now();
     this.#asyncCostOf(turn).ended(now, this.#slice.open(now), this.meter.freeAt);
     this.meter.begin(turn, now);
@@ -849,74 +738,23 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   settle(turn: Turn, outcome: TurnOutcome): void {
-    const { isInternal } = turn.operation;
     const resultBytes = resultBytesOf(turn.request, outcome);
-    if (outcome.type === "ok") {
-      if (outcome.fromDedupe) this.#dedupeHitCount += 1;
-      if (outcome.degraded) this.#degradedReplyCount += 1;
-      if (!isInternal) this.meter.succeeded(turn, resultBytes);
-    } else if (outcome.type === "failed" && !isInternal) {
-      if (isSetback(turn, outcome.error)) this.meter.pause(turn, this.#now());
-      else this.meter.failed(turn, outcome.error);
-    }
-    this.#noteLatency(turn);
+    this.outcomes.note(turn, outcome, resultBytes);
     if (turn.hasRun && turn.queuedMs > 0) this.#shedding.noteEnded(turn, this.#now());
-    // A call that is offered degraded service will be repeated, and is counted then.
     this.#report(turn, outcome);
-    if (isInternal || resultBytes > largeResultBytes) this.meter.skip();
+    if (turn.operation.isInternal || resultBytes > largeResultBytes) this.meter.skip();
   }
 
   #report(turn: Turn, outcome: TurnOutcome): void {
     turn.phase = "settled";
     this.#inFlightCount -= 1;
-    if (turn.openId > 0) this.#open.delete(turn.openId);
-    this.#wheel.cancel(turn);
+    if (turn.openId > 0) this.#open.delete(turn);
     turn.span?.end(outcome);
     if (turn.part?.isRoot === true) turn.part.ended();
     if (turn.successor !== undefined) return;
     this.#hooks.onSettled.run(turn, outcome);
     if (this.holdsAnswer?.(turn, outcome) !== true) turn.request.settle(named(turn, outcome));
   }
-
-  #noteLatency({ operation, request }: Turn): void {
-    if (operation.isInternal || !this.latencies.isWanted) return;
-    this.latencies.note(operation.function.name, this.#now() - request.arrivedAt);
-  }
-}
-
-/**
- * Returns a turn's initial deadline. A call from an outbox or a trigger times out in the queue once
- * less than `deadlineMs` would remain for running it. Otherwise, behind a long queue, every attempt
- * would start too late to finish.
- */
-function deadlineOf(request: TurnRequest, deadlineMs: number): number {
-  const { arrivedAt, deadlineAt } = request;
-  const lastStartAt = deadlineAt - deadlineMs;
-  if (isUnattended(request) && lastStartAt > arrivedAt) return lastStartAt;
-  return Math.min(deadlineAt, arrivedAt + deadlineMs);
-}
-
-/** Whether a failure is the node's own affair: it runs a watched query or a transaction again, or no longer needs it. */
-function isSetback(turn: Turn, error: LatticeError): boolean {
-  if (turn.successor !== undefined || (turn.isCalledPart && error.code === "cancelled"))
-    return true;
-  if (!isWatched(turn.request) || !isCutShort(error)) return false;
-  return !turn.wasStuck || error.code !== "deadline_exceeded";
-}
-
-function runsReplacedCode({ operation }: Turn): boolean {
-  return operation.function.isReplaced && !operation.isInternal;
-}
-
-/** Whether the grants, the route and the queue that were chosen for one operation suit the other. */
-function isAdmittedAlike(one: RegisteredOperation, other: RegisteredOperation): boolean {
-  return (
-    one.isQuery === other.isQuery &&
-    one.isTransaction === other.isTransaction &&
-    one.isForClients === other.isForClients &&
-    one.permission === other.permission &&
-    one.function.isStateless === other.function.isStateless
-  );
 }
 
 function refuse(request: TurnRequest, error: LatticeError): SubmittedTurn {

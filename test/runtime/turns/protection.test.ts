@@ -64,7 +64,7 @@ test("a retry gets the result of the first run and changes nothing", () => {
   assert.equal(retry.end, "2");
   assert.equal(retry.outcome?.type === "ok" && retry.outcome.fromDedupe, true);
   assert.equal(s.call("box/a total").end, "7");
-  assert.equal(s.turns.dedupeHitCount, 1);
+  assert.equal(s.turns.outcomes.dedupeHitCount, 1);
 });
 
 test("a protected call that changed nothing is recorded too", () => {
@@ -274,7 +274,7 @@ test("without a majority, protected calls run only with the caller's consent", (
   assert.equal(agreed?.type === "ok" && agreed.degraded, true);
   assert.equal(s.call("box/a add", 1).end, "2");
   assert.equal(s.call("box/a total", undefined, from(2)).end, "2");
-  assert.equal(s.turns.degradedReplyCount, 3);
+  assert.equal(s.turns.outcomes.degradedReplyCount, 3);
 });
 
 test("without a majority, functions and calls that refuse do not run", () => {

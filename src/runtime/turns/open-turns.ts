@@ -1,0 +1,60 @@
+/**
+ * The unanswered turns that can be aborted, with their deadlines: those that are queued, running
+ * asynchronously or waiting for replication. A turn that ends synchronously never gets here.
+ */
+import { DeadlineWheel } from "../../platform/deadline-wheel.ts";
+import { TransientMap } from "../../platform/transient-map.ts";
+import type { Shedding } from "./shedding.ts";
+import { isUnattended } from "./turn-request.ts";
+import type { TurnServices } from "./turn-services.ts";
+import type { Turn } from "./turn.ts";
+
+export class OpenTurns {
+  readonly #open = new TransientMap<number, Turn>();
+  readonly #wheel: DeadlineWheel;
+  readonly #shedding: Shedding;
+  #openedCount = 0;
+
+  constructor({ clock, timers }: TurnServices["platform"], shedding: Shedding) {
+    this.#wheel = new DeadlineWheel(clock, timers);
+    this.#shedding = shedding;
+  }
+
+  values(): Turn[] {
+    return this.#open.values();
+  }
+
+  /** Registers an unfinished turn so that it can be aborted, and schedules its deadline. */
+  watch(turn: Turn, now: number): void {
+    this.#noteOpen(turn);
+    if (turn.deadlineAt === Infinity) return;
+    this.#wheel.cancel(turn);
+    const endsAt = turn.phase === "waiting" ? this.#shedding.lastStartAt(turn) : turn.deadlineAt;
+    this.#wheel.add(turn, endsAt - now, now);
+  }
+
+  /** Registers a turn that waits for the node rather than its key. There, an unattended one has no timeout. */
+  watchWaiting(turn: Turn, now: number): void {
+    if (isUnattended(turn.request)) this.#noteOpen(turn);
+    else this.watch(turn, now);
+  }
+
+  cancelDeadline(turn: Turn): void {
+    this.#wheel.cancel(turn);
+  }
+
+  cancelAllDeadlines(): void {
+    this.#wheel.clear();
+  }
+
+  delete(turn: Turn): void {
+    this.#open.delete(turn.openId);
+    this.#wheel.cancel(turn);
+  }
+
+  #noteOpen(turn: Turn): void {
+    if (turn.openId > 0) return;
+    turn.openId = ++this.#openedCount;
+    this.#open.set(turn.openId, turn);
+  }
+}
