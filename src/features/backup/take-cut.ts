@@ -45,14 +45,14 @@ export async function takeCut(runtime: Runtime): Promise<Cut> {
   const id = runtime.platform.ids.unique();
   const { nodes, roundTripMs } = await survey(runtime);
   const pauseMs = Math.min(pauseMsMax, pauseMsMin + pauseRoundTrips * roundTripMs);
-  const askAll = (request: CutRequest, timeoutMs: number): Promise<LedPartitions[]> =>
+  const demand = (request: CutRequest, timeoutMs: number): Promise<LedPartitions[]> =>
     Promise.all(
       nodes.map((node) => runtime.requests.ask(node, cutOperation, request, { timeoutMs })),
     );
   try {
-    holdersOf(runtime, await askAll({ step: "freeze", id, pauseMs }, pauseMs));
+    holdersOf(runtime, await demand({ step: "freeze", id, pauseMs }, pauseMs));
     const at = runtime.clusterNow();
-    const holders = holdersOf(runtime, await askAll({ step: "confirm", id }, confirmMs));
+    const holders = holdersOf(runtime, await demand({ step: "confirm", id }, confirmMs));
     const members = [...runtime.cluster.members.values()].filter(({ status }) => !isFinal(status));
     const absent = members.map((member) => member.id).filter((node) => !nodes.includes(node));
     return { id, at, holders, absent };
@@ -82,7 +82,7 @@ async function survey(
   const askedAt = clock.now();
   let roundTripMs = 0;
   const answers = await Promise.allSettled(
-    allNodes(runtime).map(async (node) => {
+    [runtime.self, ...runtime.requests.peers].map(async (node) => {
       const led = await runtime.requests.ask(
         node,
         cutOperation,
@@ -123,12 +123,5 @@ function holdersOf({ routes }: Runtime, all: readonly LedPartitions[]): readonly
  * a timeout.
  */
 function tellAll(runtime: Runtime, request: CutRequest): void {
-  for (const node of allNodes(runtime))
-    runtime.requests
-      .ask(node, cutOperation, request, { timeoutMs: surveyMs })
-      .catch(() => undefined);
-}
-
-function allNodes({ self, requests }: Runtime): readonly NodeId[] {
-  return [self, ...requests.peers];
+  void runtime.requests.askAll(cutOperation, request, { timeoutMs: surveyMs });
 }

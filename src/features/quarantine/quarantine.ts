@@ -329,11 +329,7 @@ export class Quarantine {
     if (news.stalls.length + news.ended.length === 0) return;
     const { requests } = this.#runtime;
     const input = encodeNews(news);
-    await Promise.allSettled(
-      nodes.map((node) =>
-        requests.ask(node, quarantineOperation, input, { timeoutMs: tellTimeoutMs }),
-      ),
-    );
+    await requests.askAll(quarantineOperation, input, { nodes, timeoutMs: tellTimeoutMs });
   }
 
   #announce(type: "quarantine.began" | "quarantine.ended", stall: StallRecord): void {

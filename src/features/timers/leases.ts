@@ -96,7 +96,7 @@ export class Leases {
     const answers = await this.#askPeers(away.map(([, lease]) => holderOf(lease)));
     const names = new Set<EntityName>();
     for (const [index, [name, lease]] of away.entries()) {
-      lease.missedCount = answers.some((found) => found[index]) ? 0 : lease.missedCount + 1;
+      lease.missedCount = answers.some((found) => found?.[index]) ? 0 : lease.missedCount + 1;
       if (hasLapsed(lease)) names.add(name);
     }
     for (const name of names) {
@@ -107,11 +107,10 @@ export class Leases {
     }
   }
 
-  #askPeers(input: readonly Holder[]): Promise<(readonly boolean[])[]> {
+  #askPeers(input: readonly Holder[]): Promise<(readonly boolean[] | undefined)[]> {
     const { requests } = this.#runtime;
-    const ask = (node: string): Promise<readonly boolean[]> =>
-      requests.ask(node, presentOperation, input, { timeoutMs: leaseRoundMs }).catch(() => []);
-    return Promise.all(requests.peers.map(ask));
+    const nodes = requests.peers;
+    return requests.askAll(presentOperation, input, { nodes, timeoutMs: leaseRoundMs });
   }
 }
 

@@ -69,6 +69,21 @@ export class NodeRequests {
     return answer as Promise<Answer>;
   }
 
+  /**
+   * Sends one request to several nodes at once, by default to this one and its `peers`. Resolves with
+   * their answers in that order, with `undefined` for each node that fails or does not answer.
+   */
+  askAll<Input, Answer>(
+    operation: RequestName<Input, Answer>,
+    input: NoInfer<Input>,
+    options: AskOptions & { readonly nodes?: readonly NodeId[] },
+  ): Promise<(Answer | undefined)[]> {
+    const { nodes = [this.#options.self, ...this.peers] } = options;
+    return Promise.all(
+      nodes.map((node) => this.ask(node, operation, input, options).catch(() => undefined)),
+    );
+  }
+
   /** Handles an incoming node-level request, and sends the answer to `origin`. */
   serve(call: CallMessage, origin: Origin): CallUnderWay {
     const { self: node, defects } = this.#options;

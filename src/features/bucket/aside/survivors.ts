@@ -75,11 +75,10 @@ export function copiesOf(
 
 /** Asks all nodes what they hold, which pauses no call. Those that do not answer are left out. */
 export async function survey(runtime: Runtime, since: CopiesQuery["since"] = []): Promise<Survey> {
-  const { self, requests } = runtime;
-  const ask = (node: NodeId) =>
-    requests.ask(node, copiesRequest, { since, cut: "" }, { timeoutMs: glanceMs }).catch(() => []);
-  const answers = await Promise.all([self, ...requests.peers].map(ask));
-  return judge(runtime, answers.flat(), ({ isBeyond }) => isBeyond);
+  const query = { since, cut: "" };
+  const answers = await runtime.requests.askAll(copiesRequest, query, { timeoutMs: glanceMs });
+  const given = answers.filter((answer) => answer !== undefined);
+  return judge(runtime, given, ({ isBeyond }) => isBeyond);
 }
 
 /** Whether the best copies lack no committed call, and nothing up to these positions. */

@@ -4,7 +4,7 @@
  * cluster down only if it comes back, so the request of a node that has died stops nothing.
  */
 import { LatticeError } from "../../../model/error.ts";
-import { bootOf, nodeOf, type NodeId, type ProcessId } from "../../../model/ids.ts";
+import { bootOf, nodeOf, type ProcessId } from "../../../model/ids.ts";
 import { pause } from "../../../platform/pause.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import { answering } from "../../../runtime/operations.ts";
@@ -118,11 +118,9 @@ export class Handover {
 
   /** Calls are served meanwhile, because the work may need them. */
   async #drainAll(): Promise<void> {
-    const { self, requests, scheduler } = this.#runtime;
-    const ask = (node: NodeId): Promise<boolean> =>
-      requests.ask(node, drainRequest, null, { timeoutMs: answerMs }).catch(() => false);
+    const { requests, scheduler } = this.#runtime;
     while (!this.#member.isShutDown) {
-      const answers = await Promise.all([self, ...requests.peers].map(ask));
+      const answers = await requests.askAll(drainRequest, null, { timeoutMs: answerMs });
       if (answers.every(Boolean)) {
         this.#coordinator.shutDown();
         return;

@@ -82,15 +82,17 @@ export class Ownership {
 
   /** Leaves a stamp with the other nodes, which may save the last instant after this one has gone. */
   async leaving(): Promise<void> {
-    const stamp = this.#runtime.format.current >= 11 ? await this.#stamp(false) : null;
-    if (stamp !== null) await this.#askAll(lastStampRequest, stamp, stampMs);
+    const { format, requests } = this.#runtime;
+    const stamp = format.current >= 11 ? await this.#stamp(false) : null;
+    if (stamp !== null) await requests.askAll(lastStampRequest, stamp, { timeoutMs: stampMs });
   }
 
   async #check(head: Head, owner: Owner): Promise<void> {
     checkSecret(this.#buckets, head);
     if (owner.stamps.length === 0) return;
     const { url } = this.#buckets.own!.archive;
-    const relations = [...(await this.#askAll(relationRequest, owner, answerMs)).values()];
+    const { requests } = this.#runtime;
+    const relations = await requests.askAll(relationRequest, owner, { timeoutMs: answerMs });
     const count = (wanted: Relation): number => relations.filter((one) => one === wanted).length;
     if (count("running") > 0) return;
     if (count("older") > owner.stamps.length / 2) throw new Superseded(url);
@@ -127,12 +129,15 @@ export class Ownership {
 
   async #newStamps(listed: readonly Stamp[], isInstant: boolean): Promise<Stamp[]> {
     if (!this.#buckets.hasDisk) return [];
-    const answers = await this.#askAll(stampRequest, isInstant, stampMs);
+    const { self, requests } = this.#runtime;
+    const nodes = [self, ...requests.peers];
+    const stamps = await requests.askAll(stampRequest, isInstant, { nodes, timeoutMs: stampMs });
+    const answers = new Map(nodes.map((node, index) => [node, stamps[index]]));
     // An absent node keeps its stamp, unless a cluster that stays up saves an instant without it.
     const goOn = isInstant && !areAllLeaving(this.#runtime.cluster.members);
     const kept = listed.filter(({ node }) => (answers.has(node) ? !answers.get(node) : !goOn));
     const last = kept.map((stamp) => this.#met.get(stamp.node) ?? stamp);
-    return [...last, ...[...answers.values()].flatMap((stamp) => stamp ?? [])];
+    return [...last, ...stamps.flatMap((stamp) => stamp ?? [])];
   }
 
   async #stamp(isInstant: boolean): Promise<Stamp | null> {
@@ -145,19 +150,5 @@ export class Ownership {
     // The folder lacks the stamp, so listing it in the head marks the folder as older than the bucket.
     // That is right only if the disk has failed, and so lacks the new instant's changes too.
     return isInstant && disk.failure !== undefined ? stamp : null;
-  }
-
-  /** The answers of all linked nodes, with `undefined` for those that give none. */
-  async #askAll<Input, Output>(
-    request: RequestName<Input, Output>,
-    input: Input,
-    timeoutMs: number,
-  ): Promise<Map<NodeId, Output | undefined>> {
-    const { self, requests } = this.#runtime;
-    const nodes = [self, ...requests.peers];
-    const answers = await Promise.all(
-      nodes.map((node) => requests.ask(node, request, input, { timeoutMs }).catch(() => undefined)),
-    );
-    return new Map(nodes.map((node, index) => [node, answers[index]]));
   }
 }

@@ -159,12 +159,14 @@ export class Coordinator {
     const { self, boot, requests, fence, cluster } = this.#runtime;
     if (this.isLeading) return true;
     if (fence.generation === undefined) return false;
-    const ask = (node: NodeId, timeoutMs: number): Promise<boolean> =>
-      requests.ask(node, outranksRequest, processId(self, boot), { timeoutMs }).catch(() => false);
+    const isOutranked = async (nodes: readonly NodeId[], timeoutMs: number): Promise<boolean> =>
+      (await requests.askAll(outranksRequest, processId(self, boot), { nodes, timeoutMs })).some(
+        Boolean,
+      );
     // All nodes of a stopping cluster get here often, and for most of them one answer settles it.
     const elder = requests.peers.find((node) => (cluster.members.get(node)?.boot ?? boot) < boot);
-    if (elder !== undefined && (await ask(elder, elderMs))) return false;
-    return !(await Promise.all(requests.peers.map((node) => ask(node, glanceMs)))).includes(true);
+    if (elder !== undefined && (await isOutranked([elder], elderMs))) return false;
+    return !(await isOutranked(requests.peers, glanceMs));
   }
 
   /** Saves all that has happened so far, if this node is in charge. Returns where, if it has. */
@@ -204,7 +206,7 @@ export class Coordinator {
   }
 
   #shutDownAll(): Promise<boolean> {
-    return this.#all(shutDownRequest, null, this.#runtime.requests.peers);
+    return this.#all(shutDownRequest, null);
   }
 
   /** Call this with the news from any coordinator. */
@@ -349,16 +351,9 @@ export class Coordinator {
   }
 
   /** Whether this node and all its peers answer a request with `true`. */
-  async #all<Input>(
-    request: RequestName<Input, boolean>,
-    input: Input,
-    peers = this.#runtime.requests.peers,
-  ): Promise<boolean> {
-    const { self, requests } = this.#runtime;
-    const answers = [self, ...peers].map((node) =>
-      requests.ask(node, request, input, { timeoutMs: answerMs }).catch(() => false),
-    );
-    return (await Promise.all(answers)).every(Boolean);
+  async #all<Input>(request: RequestName<Input, boolean>, input: Input): Promise<boolean> {
+    const answers = await this.#runtime.requests.askAll(request, input, { timeoutMs: answerMs });
+    return answers.every(Boolean);
   }
 
   /** Tells all nodes how things stand. This node comes last, because it may stop on hearing it. */
@@ -372,11 +367,9 @@ export class Coordinator {
       isStranded: this.#isStranded,
       end,
     };
-    const tell = (node: string): Promise<unknown> =>
-      requests.ask(node, newsRequest, news, { timeoutMs: answerMs }).catch(() => undefined);
-    const told = Promise.all(requests.peers.map(tell));
+    const told = requests.askAll(newsRequest, news, { nodes: requests.peers, timeoutMs: answerMs });
     if (end !== "") await told;
-    await tell(self);
+    await requests.askAll(newsRequest, news, { nodes: [self], timeoutMs: answerMs });
   }
 
   get #kept(): Pick<News, "generation" | "oldestAt" | "newestAt" | "bytes"> {

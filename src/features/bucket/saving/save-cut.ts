@@ -1,5 +1,5 @@
 /** Takes a cut, and has every node upload its part. */
-import type { NodeId, PartitionId } from "../../../model/ids.ts";
+import type { PartitionId } from "../../../model/ids.ts";
 import type { Timer } from "../../../platform/platform.ts";
 import { areSameStages } from "../../../runtime/cluster/format-stage.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
@@ -25,15 +25,13 @@ interface SaveOptions extends Pick<UploadOrder, "generation" | "isAside" | "asid
 
 /** Whether the cluster is known to be as it was at an instant. This pauses no call. */
 export async function isUnchangedSince(
-  { self, requests, format }: Runtime,
+  { requests, format }: Runtime,
   instant: Instant,
 ): Promise<boolean> {
   if (!areSameStages(stagesAt(instant), format.stages)) return false;
   const marks = instant.partitions.map(({ mark }) => mark);
-  const ask = (node: NodeId): Promise<number> =>
-    requests.ask(node, unchangedRequest, marks, { timeoutMs: answerMs }).catch(() => 0);
-  const counts = await Promise.all([self, ...requests.peers].map(ask));
-  return counts.reduce((sum, count) => sum + count) === marks.length;
+  const counts = await requests.askAll(unchangedRequest, marks, { timeoutMs: answerMs });
+  return counts.reduce<number>((sum, count) => sum + (count ?? 0), 0) === marks.length;
 }
 
 /**
