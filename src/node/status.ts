@@ -66,13 +66,20 @@ export interface NodeStatus {
   /** Present for an hour after this node has dropped events that a follower had not received. */
   readonly followers?: { readonly problem: string };
   /** Present while keys that this node leads have waited for seconds to finish a transaction. */
-  readonly stuckTransactions?: { readonly count: number; readonly problem: string };
+  readonly stuckTransactions?: {
+    readonly count: number;
+    readonly problem: string;
+    readonly advice: string;
+  };
   /** Present while tasks of the entities that this node leads are stuck. */
   readonly stuckTasks?: {
     readonly count: number;
     /** How many of them wait for missing code. */
     readonly withoutCode: number;
     readonly problem: string;
+    readonly advice?: string;
+    /** The words of the `latticework` command that the advice leads to. */
+    readonly command?: readonly string[];
   };
   /** The number of commits that were made without a majority and wait to be merged. */
   readonly forkedCommits: number;

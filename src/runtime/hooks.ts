@@ -168,7 +168,8 @@ interface Callbacks {
 
   /**
    * The feature's fields of `node.status()`, which must be cheap to compute. Numbers of the same name
-   * are added up. If a field is an object with a `problem` text, `doctor` reports that problem.
+   * are added up. If a field is an object with a `problem` text, `doctor` reports that problem,
+   * with the object's `advice` and `command` if it has them.
    */
   readonly status: () => object;
   /** The feature's fields of `node.status().counters`. */

@@ -68,7 +68,8 @@ export class TaskTroubles {
       ...waitingFor(lacking, `missing code (${named}): deploy it`),
       ...waitingFor(count - lacking, "a handler that keeps failing: fix it"),
     ].join("; ");
-    return { stuckTasks: { count, withoutCode: lacking, problem } };
+    const remedy = { advice: "to list them", command: ["tasks", "--status", "stuck"] };
+    return { stuckTasks: { count, withoutCode: lacking, problem, ...remedy } };
   }
 
   metrics(): FeatureMetric[] {

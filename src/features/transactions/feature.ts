@@ -43,7 +43,8 @@ export const transactionsFeature: Feature = (runtime) => {
         : "finishes transactions",
     status: () => {
       const { stuck } = sweeper;
-      return stuck === undefined ? {} : { stuckTransactions: stuck };
+      const advice = "bring back the nodes that are down; they then finish by themselves";
+      return stuck === undefined ? {} : { stuckTransactions: { ...stuck, advice } };
     },
   };
 };

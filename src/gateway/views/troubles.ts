@@ -116,20 +116,19 @@ function troublesOfNode(
   return [...awaited, ...others, ...otherProblemsOf(status)];
 }
 
+/** What a feature may put into its field of a node's status. Nodes of 0.4.0 state no advice. */
+type StatedProblem = { readonly problem?: unknown } & Partial<Pick<Remark, "advice" | "command">>;
+
 /**
  * Reports the `problem` texts in the status fields that features have added, skipping the fields
  * that have their own dedicated check.
  */
 function otherProblemsOf(status: NodeStatus): readonly Remark[] {
   return Object.entries(status).flatMap(([name, field]): Remark[] => {
-    const problem = (field as { readonly problem?: unknown } | null)?.problem;
+    const { problem, advice = "check its log", command } = (field ?? {}) as StatedProblem;
     if (typeof problem !== "string" || explainedFields.has(name)) return [];
-    const what = `on ${status.node}, ${printable(problem)}`;
-    if (name === "stuckTransactions")
-      return [
-        { what, advice: "bring back the nodes that are down; they then finish by themselves" },
-      ];
-    if (name !== "stuckTasks") return [{ what, advice: "check its log" }];
-    return [{ what, advice: "to list them", command: ["tasks", "--status", "stuck"] }];
+    return [
+      { what: `on ${status.node}, ${printable(problem)}`, advice, ...(command && { command }) },
+    ];
   });
 }
