@@ -539,6 +539,7 @@ export class Entity implements EntityParts {
     | "pending"
     | "count"
     | "loadsBy"
+    | "beforeTransaction"
     | "failed"
     | "failures"
     | "parked"

@@ -131,6 +131,8 @@ export class LockedKey implements Lock {
       if (commit !== undefined) (this.#shown ??= entity.clone()).apply(commit);
     }
     if (this.#shown === undefined) return open;
+    const { outboxIfAny } = this.#shown;
+    if (outboxIfAny !== undefined) outboxIfAny.beforeTransaction = entity.outbox;
     return { entity: this.#shown, writer, usedUp, degraded, watermark, copiesMax, leadership };
   }
 

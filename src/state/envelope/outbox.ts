@@ -28,7 +28,12 @@ export interface OutboxEntry extends TimedSend, SendRequest {}
 /** Names the group that a call is counted in, if any. The name must depend only on the call. */
 type GroupOf = (call: SendRequest) => string | undefined;
 
+/** The members of an outbox that tell how full it is. */
+export type OutboxFill = Pick<Outbox, "count" | "bytes" | "loadsBy">;
+
 export class Outbox {
+  /** In a transaction's private copy of a key, the outbox without that transaction's sends. */
+  beforeTransaction: OutboxFill | undefined = undefined;
   #pending = SendSet.empty;
   /** The totals that `loadsBy` has been asked for. A clone starts without them. */
   #loads: Map<GroupOf, Map<string, SendLoad>> | undefined = undefined;
@@ -252,10 +257,17 @@ export const relayRoom: SendLoad = { count: 16 * sendsMax, bytes: 10 * 1024 * 10
 
 /**
  * Checks that a turn's sends fit into the outbox.
+ * @param deliverable the part of `waiting` that can leave before a retry. The rest was sent by the
+ *   turn's own transaction, which would send it again.
  * @throws LatticeError `overloaded` if `sent` does not fit next to the waiting calls, `too_large`
  *   if it can never fit
  */
-export function checkOutboxRoom(sent: SendLoad, waiting: SendLoad, room = outboxRoom): void {
+export function checkOutboxRoom(
+  sent: SendLoad,
+  waiting: SendLoad,
+  deliverable: SendLoad,
+  room = outboxRoom,
+): void {
   if (sent.count > sendsPerCommitMax || sent.bytes > outboxBytesMax) {
     const most = `${sendsPerCommitMax} calls of ${outboxBytesMax} bytes together`;
     const problem = `one turn can send ${most}: send less, or the rest in a later turn`;
@@ -263,6 +275,13 @@ export function checkOutboxRoom(sent: SendLoad, waiting: SendLoad, room = outbox
   }
   const isTooMany = sent.count + waiting.count > room.count;
   if (!isTooMany && sent.bytes + waiting.bytes <= room.bytes) return;
+  const ownCount = sent.count + waiting.count - deliverable.count;
+  if (ownCount > room.count || sent.bytes + waiting.bytes - deliverable.bytes > room.bytes) {
+    const most = `${room.count} calls of ${room.bytes} bytes together`;
+    const advice = "split the transaction, or send from several keys";
+    const problem = `in one transaction, a key can send ${most}: ${advice}`;
+    throw new DataError("too_large", "ctx.send", problem);
+  }
   const limit = isTooMany ? `${room.count} calls` : `${room.bytes} bytes`;
   const message = `the outbox is full: it would exceed its limit of ${limit}; send less per turn, or wait until its targets can be reached`;
   throw new LatticeError("overloaded", message, { retryAfterMs: 1_000 });
