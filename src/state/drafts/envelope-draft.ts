@@ -20,6 +20,7 @@ import {
   sendBytes,
   sendsMax,
   sendsPerCommitMax,
+  type OutboxFill,
   type SendLoad,
 } from "../envelope/outbox.ts";
 import type { Losses, SendFailure } from "../envelope/parked-sends.ts";
@@ -78,8 +79,14 @@ export class EnvelopeDraft {
 
   send(request: SendRequest, room?: SendLoad): void {
     const bytes = this.#sendBytes + sendBytes(request);
-    const waiting = { count: this.#placesTaken(request), bytes: this.#scope.entity.outbox.bytes };
-    checkOutboxRoom({ count: this.#sends + 1, bytes }, waiting, room);
+    const { outbox } = this.#scope.entity;
+    const waiting = { count: this.#placesTaken(request), bytes: outbox.bytes };
+    const before = outbox.beforeTransaction;
+    const deliverable = before && {
+      count: this.#placesTaken(request, before),
+      bytes: before.bytes,
+    };
+    checkOutboxRoom({ count: this.#sends + 1, bytes }, waiting, deliverable ?? waiting, room);
     this.#add(sendOperation(this.#sends, request));
     this.#sends += 1;
     this.#sendBytes = bytes;
@@ -166,9 +173,8 @@ export class EnvelopeDraft {
    * How many of the `sendsMax` places that a turn could fill with calls like `request` are taken.
    * Events and other calls are counted separately, so that neither kind can block the other.
    */
-  #placesTaken(request: SendRequest): number {
-    const { outbox, feedIfAny } = this.#scope.entity;
-    if (feedIfAny === undefined) return outbox.count;
+  #placesTaken(request: SendRequest, outbox: OutboxFill = this.#scope.entity.outbox): number {
+    if (this.#scope.entity.feedIfAny === undefined) return outbox.count;
     const events = outbox.loadsBy(kindOf).get("event")?.count ?? 0;
     if (!carriesEvent(request)) return outbox.count - events;
     return Math.max(0, sendsMax - (eventCallsMax - events));
