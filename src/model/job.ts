@@ -76,6 +76,11 @@ export interface StepResult extends JobCounts {
   readonly at: number;
 }
 
+/** Whether a job deletes all keys of its function, which no node may then define. */
+export function deletesFunction({ action, prefix }: Pick<Job, "action" | "prefix">): boolean {
+  return action === "delete" && prefix === "";
+}
+
 export const examplesMax = 5;
 
 export function noCounts(): JobCounts {

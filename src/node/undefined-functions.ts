@@ -10,6 +10,9 @@ import { splitEntityName } from "../model/ids.ts";
 import type { NodeParts } from "./node-parts.ts";
 import type { UndefinedFunction } from "./status.ts";
 
+/** The names under which the cluster keeps its own keys. They have no definition. */
+export const builtInFunctions = [relayFunction, codeFunction, claimFunction, cursorFunction];
+
 /**
  * Lists the functions for which this node has state but no definition, sorted by name. It scans
  * every key that the node leads, which takes about 50 ms per million keys.
@@ -32,8 +35,7 @@ export function undefinedFunctionsOf({
         counts.set(functionName, (counts.get(functionName) ?? 0) + 1);
     }
   }
-  for (const name of [relayFunction, codeFunction, claimFunction, cursorFunction])
-    counts.delete(name);
+  for (const name of builtInFunctions) counts.delete(name);
   return [...counts]
     .map(([name, entities]) => ({ name, entities }))
     .sort((a, b) => (a.name < b.name ? -1 : 1));

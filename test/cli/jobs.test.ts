@@ -108,6 +108,29 @@ test("mistakes are refused, and change nothing", async (t) => {
   assert.deepEqual(new Set(await euros()), new Set([1]));
 });
 
+test("a job deletes all keys only of a removed function", async (t) => {
+  const { node, run, euros } = await start(t);
+  const post = async (page: string, input: object): Promise<string> => {
+    const url = `${node.address.replace("ws", "http")}/admin/${page}`;
+    const body = JSON.stringify(input);
+    const headers = { "content-type": "application/json" };
+    return (await fetch(url, { method: "POST", headers, body })).text();
+  };
+  const plan = (functionName: string) => post("job", { action: "delete", functionName });
+  assert.match(await plan("account"), /still defined/);
+  assert.match(await plan("latticework.claim"), /the cluster's own keys/);
+  await node.reload({ accounts: first } as never);
+  const other = node.get("accounts" as "account", "k1");
+  await other.add(1);
+  // The commands of earlier releases delete key by key.
+  assert.match(await post("import?delete", { function: "account", key: "k0" }), /"written": ?1/);
+  const output = await run("state delete account --yes --json");
+  assert.deepEqual(JSON.parse(output.replace("0: ", "")), { function: "account", deleted: 19 });
+  assert.equal(await other.euros(), 1);
+  await node.reload({ account: first });
+  assert.deepEqual(new Set(await euros()), new Set([0]));
+});
+
 test("a job needs the grant operate, and a handler also call for its prefix", async (t) => {
   const [user, operator] = ["u".repeat(32), "o".repeat(32)];
   const auth = tokenAuth([

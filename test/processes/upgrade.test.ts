@@ -125,6 +125,23 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     assert.equal((await site.whole(1)).format, 10);
   });
 
+  test("a removed function's keys are deleted on old nodes, with or without a new one", async (t) => {
+    const site = await Site.open(t, { hasDisks: false, partitionCount });
+    for (const [version, at] of [
+      ["old", 0],
+      ["new", 1],
+    ] as const) {
+      await site.add(version, at);
+      await site.deploy("old", 0, version);
+      const client = await site.connect("new");
+      await Promise.all(keys.map((key) => client.get("account", key).book({ result: 1 } as never)));
+      await site.succeed("old", 0, "deploy", "upgraded.ts");
+      const remove = ["state", "delete", "account", "--yes"];
+      assert.match(await site.succeed("new", 0, ...remove), /^40 keys of account deleted/);
+      assert.deepEqual((await site.whole(0)).undefinedFunctions, []);
+    }
+  });
+
   test("an empty new node at a member's address ends no old node, and may be the first to use format 9", async (t) => {
     const site = await Site.open(t, { hasDisks: false, partitionCount });
     await site.add("old", 0, 1);

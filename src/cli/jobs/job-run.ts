@@ -6,6 +6,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { LatticeError } from "latticework";
 import { noop } from "../../model/empty.ts";
 import {
+  deletesFunction,
   examplesMax,
   noCounts,
   type Job,
@@ -54,7 +55,7 @@ interface Cursor {
 
 /** Asks one of the nodes to check a job, and returns its plan. */
 export function planOf(cluster: Cluster, job: Job): Promise<JobPlan> {
-  return patiently(cluster, () => cluster.next().send("job", JSON.stringify(job)));
+  return patiently(cluster, () => cluster.nextOfNewest().send("job", JSON.stringify(job)));
 }
 
 /** Has the nodes note which keys exist. For a job that is resumed, they keep what they have noted. */
@@ -95,16 +96,28 @@ export class JobRun {
 
   /** Runs until all partitions are done, the rest cannot be done, or the user presses Ctrl-C. */
   async finish(): Promise<JobReport> {
-    const { signal } = this.#stop;
     const interrupt = (): void => this.#stop.abort(new Error("interrupted"));
     process.once("SIGINT", interrupt);
+    const report = await this.#run();
+    process.off("SIGINT", interrupt);
+    return report;
+  }
+
+  /** Runs until all partitions are done. @throws LatticeError that has stopped the job before that */
+  async finishOrThrow(): Promise<JobReport> {
+    const report = await this.#run();
+    this.#stop.signal.throwIfAborted();
+    return report;
+  }
+
+  async #run(): Promise<JobReport> {
+    const { signal } = this.#stop;
     await this.#round();
     while (this.#open.size > 0 && !signal.aborted) {
       this.#patience ??= new Patience(this.#options.cluster);
       await this.#patience.after(this.#failure).catch((error: unknown) => this.#stop.abort(error));
       await this.#round();
     }
-    process.off("SIGINT", interrupt);
     const missing = Array.from(this.#open, ({ partition }) => partition);
     const { job, terminal, plan } = this.#options;
     if (job.prefix !== "" && isDefined(plan) && this.#counts.keys + missing.length === 0)
@@ -136,7 +149,10 @@ export class JobRun {
       const beganAt = performance.now();
       cursor.since ??= this.#since;
       const body = JSON.stringify({ ...job, ...cursor, id: plan.id, limit });
-      const { operator } = cluster.sourceOf(cursor.partition);
+      // A node of 0.4.0 deletes a whole function only if a newer node passes the step on.
+      const operator = deletesFunction(job)
+        ? cluster.nextOfNewest()
+        : cluster.sourceOf(cursor.partition).operator;
       const result = await operator.send<StepResult>("job/step", body, plan.stepTimeoutMs);
       this.#patience = cursor.since = undefined;
       // A resumed job keeps its original start time, because its first run may have tried any key.

@@ -51,6 +51,11 @@ export class Cluster {
     return Math.max(...this.#reached.map(({ status }) => status.format ?? 0));
   }
 
+  /** The newest format that any reachable node knows. */
+  get newestFormat(): number {
+    return Math.max(...this.#reached.map(({ status }) => status.newestFormat ?? 0));
+  }
+
   /** Whether no node holds a key. */
   async isEmpty(): Promise<boolean> {
     if (this.#reached.some(({ status }) => status.entities > 0)) return false;
@@ -82,9 +87,8 @@ export class Cluster {
 
   /** Like `next`, but passes over nodes that are not upgraded yet. */
   nextOfNewest(): Operator {
-    const formatOf = ({ status }: ReachedNode): number => status.newestFormat ?? 0;
-    const format = Math.max(...this.#reached.map(formatOf));
-    const newest = this.#reached.filter((node) => formatOf(node) === format);
+    const format = this.newestFormat;
+    const newest = this.#reached.filter(({ status }) => (status.newestFormat ?? 0) === format);
     this.#turn += 1;
     return newest[this.#turn % newest.length]!.operator;
   }

@@ -3,6 +3,7 @@ import { noop } from "../../model/empty.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import {
+  deletesFunction,
   examplesMax,
   jobRememberedMs,
   noCounts,
@@ -87,9 +88,21 @@ async function* keysOf(runtime: Runtime, step: Step): AsyncGenerator<readonly [s
   let existed: ((name: EntityName) => boolean) | undefined;
   for await (const [key, entity] of walkKeys(runtime, step)) {
     if (step.isOneKey && key !== step.prefix) return;
+    // A rollback may bring the function back at any moment.
+    if (deletesFunction(step)) checkRemoved(runtime, step.functionName);
     // Most partitions of a small job have no key, and so need not read a list.
     if (isCalling(step)) existed ??= await startingKeys(runtime, step);
     if (existed?.(entity.name) !== false) yield [key, entity];
+  }
+}
+
+/** @throws LatticeError `failed_precondition` if any node defines the function */
+export function checkRemoved({ registry }: Pick<Runtime, "registry">, functionName: string): void {
+  if (registry.catalogue("all").some(({ name }) => name === functionName)) {
+    throw new LatticeError(
+      "failed_precondition",
+      `${functionName} is still defined: remove it from all nodes first, or delete its keys from a handler`,
+    );
   }
 }
 

@@ -5,6 +5,7 @@
  */
 import { isRecord } from "../../definition/checks/options.ts";
 import { adoptOperation, type AdoptInput } from "../../features/backup/adopt-operation.ts";
+import { checkRemoved } from "../../features/jobs/step.ts";
 import { LatticeError } from "../../model/error.ts";
 import { entityName } from "../../model/ids.ts";
 import { checkFunctionName, checkKey } from "../../model/names.ts";
@@ -29,12 +30,7 @@ export async function deleteKey(
   const { functionName, key } = targetOf(line);
   const { parts } = node;
   demandForKey(node, request, functionName);
-  if (parts.registry.catalogue("all").some(({ name }) => name === functionName)) {
-    throw new LatticeError(
-      "failed_precondition",
-      `${functionName} is still defined: remove it from all nodes first, or delete its keys from a handler`,
-    );
-  }
+  checkRemoved(parts, functionName);
   const state = { fields: {}, changedAt: 0 };
   const input: AdoptInput = {
     state,

@@ -10,15 +10,23 @@ import { boolean, checkOptions, integer, invalid } from "../../definition/checks
 import { applySchema } from "../../definition/handler.ts";
 import { jobsFeature } from "../../features/jobs/feature.ts";
 import type { AdmittedJob } from "../../features/jobs/job-turn.ts";
-import { stepOperation } from "../../features/jobs/step.ts";
+import { checkRemoved, stepOperation } from "../../features/jobs/step.ts";
 import { noBytes } from "../../model/empty.ts";
 import { LatticeError } from "../../model/error.ts";
-import type { Job, JobListing, JobPlan, JobStep, StepResult } from "../../model/job.ts";
+import {
+  deletesFunction,
+  type Job,
+  type JobListing,
+  type JobPlan,
+  type JobStep,
+  type StepResult,
+} from "../../model/job.ts";
 import { limits } from "../../model/limits.ts";
 import { checkFunctionName } from "../../model/names.ts";
 import { denial, isGrantedForPrefix } from "../../model/principal.ts";
 import type { Value } from "../../model/value.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
+import { builtInFunctions } from "../../node/undefined-functions.ts";
 import { idOf } from "../../runtime/context/call-id.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import { bodyText } from "../../transport/http-body.ts";
@@ -91,7 +99,7 @@ async function checkJob(
   checkFunctionName(functionName);
   demandForKey(node, request, functionName);
   if (action === "delete") {
-    if (prefix === "") throw invalid("job", "the prefix is empty, and would delete every key");
+    if (deletesFunction(job)) checkDeletable(node, functionName);
     return;
   }
   if (node.registry.find(functionName).isStateless)
@@ -102,6 +110,12 @@ async function checkJob(
   if (!isGrantedForPrefix(request.principal, permission, functionName, prefix))
     throw denial(request.principal, permission, functionName, `${prefix}*`);
   if (schema !== undefined) await applySchema(schema, input);
+}
+
+function checkDeletable(node: LatticeNode, functionName: string): void {
+  if (builtInFunctions.includes(functionName))
+    throw invalid("job", `${functionName} holds the cluster's own keys`);
+  checkRemoved(node.parts, functionName);
 }
 
 /** Appends a checksum, because a mistyped id would run the handler on every key again. */

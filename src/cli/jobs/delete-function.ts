@@ -3,11 +3,13 @@ import { LatticeError } from "latticework";
 import type { FunctionSummary } from "latticework/node";
 import { didYouMean, quote } from "../../definition/checks/known-names.ts";
 import { givenNode } from "../given-node.ts";
+import type { Terminal } from "../terminal.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
-import { Cluster } from "./cluster.ts";
-import { copyOut, keysOf } from "./copy-out.ts";
-import { LineWriter, type Line } from "./write-lines.ts";
+import { Cluster } from "../state/cluster.ts";
+import { keysOf } from "../state/copy-out.ts";
+import { deleteByExport } from "../state/delete-by-export.ts";
+import { JobRun, planOf } from "./job-run.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
   const [name = ""] = invocation.words;
@@ -22,22 +24,10 @@ export const run: RunVerb = async (invocation, terminal) => {
   if (invocation.options["yes"] !== true && !(await terminal.confirm(question))) {
     throw new UsageError(`${question} To confirm, add --yes`);
   }
-  const writer = new LineWriter({
-    cluster,
-    page: "import?delete=",
-    refused: ({ text }, problem) => {
-      const why = problem?.message ?? "it changed in the meantime";
-      throw new LatticeError("failed_precondition", `${text} was not deleted: ${why}`);
-    },
-  });
-  await copyOut({
-    cluster,
-    terminal,
-    wanted: { form: "images", functions: [name], partition: 0, after: "" },
-    write: (lines) => writer.write(keysIn(lines)),
-  });
-  await writer.end();
-  const deleted = writer.written + writer.same;
+  const deleted =
+    cluster.newestFormat >= 12
+      ? await deleteByJob(cluster, terminal, name, keyCount)
+      : await deleteByExport(cluster, terminal, name);
   terminal.result({ function: name, deleted }, () => `${keysOf(deleted)} of ${name} deleted`);
   terminal.next(["status", ...givenNode(invocation)]);
 };
@@ -62,11 +52,19 @@ async function keyCountOf(name: string, cluster: Cluster): Promise<number> {
   throw new LatticeError("not_found", `no removed function ${quote(name)} has keys${advice}`);
 }
 
-/** Strips exported lines down to their function and key, for a delete request. */
-function keysIn(lines: Buffer): readonly Line[] {
-  const texts = lines.toString().split("\n").slice(0, -1);
-  return texts.map((text, at) => {
-    const { function: functionName, key } = JSON.parse(text) as Readonly<Record<string, string>>;
-    return { number: at + 1, text: JSON.stringify({ function: functionName, key }) };
-  });
+/** Returns the number of deleted keys. If an answer was lost, it relies on the earlier `keyCount`. */
+async function deleteByJob(
+  cluster: Cluster,
+  terminal: Terminal,
+  functionName: string,
+  keyCount: number,
+): Promise<number> {
+  const job = { action: "delete", functionName, prefix: "", isDryRun: false } as const;
+  const plan = await planOf(cluster, job);
+  const options = { cluster, terminal, job, plan, rate: Number.MAX_SAFE_INTEGER };
+  const { changed, isExact, failures } = await new JobRun(options).finishOrThrow();
+  const [failure] = failures;
+  if (failure === undefined) return isExact ? changed : Math.max(changed, keyCount);
+  const target = JSON.stringify({ function: functionName, key: failure.key });
+  throw new LatticeError("failed_precondition", `${target} was not deleted: ${failure.error}`);
 }
