@@ -6,6 +6,7 @@ import type { View } from "./kinds.ts";
 import type { Omittable } from "./omittable.ts";
 import type { KeyResult, PageOptions, QueriesOf, QueryManyOptions, QueryName } from "./pages.ts";
 import type { Holders } from "./unique.ts";
+import type { Words } from "./words.ts";
 
 /** A value stored in an index; `null` means no value. Strings can have up to 1,024 characters. */
 export type IndexValue = string | number | boolean | null;
@@ -21,13 +22,15 @@ export type Index<S, V extends Indexable = IndexValue> = Readonly<
 /** An `index` for any shape of state. */
 export type AnyIndex = Readonly<Record<string, (state: never) => unknown>>;
 
-/** The indexed values of one key of the function `F`. */
+/** The indexed values of one key of the function `F`. Those made by `words` are `undefined`. */
 export type IndexedValues<F> = F extends { readonly index: infer I }
   ? {
       readonly [N in keyof I]: I[N] extends (state: never) => infer V
         ? V extends undefined
           ? null
-          : V
+          : V extends Words
+            ? undefined
+            : V
         : never;
     }
   : never;
@@ -47,18 +50,35 @@ export interface Range<V> {
 /** The values under which an indexed value `V` is found. An empty array counts as `null`. */
 type ElementOf<V> = V extends readonly (infer E)[] ? E | null : V;
 
-/** A condition on a value. An array meets it if one of its elements meets all its parts. */
+/** A condition on a value. An array meets it if one of its elements meets every part but `all`. */
 export interface Condition<V> extends Range<Extract<V, string | number>> {
   /** Matches any of these values. An empty list matches nothing. */
   readonly in?: readonly V[];
   /** Matches every other value, including `null`. */
   readonly ne?: V;
+  /** Matches an array that has each of these values, up to 256. An empty list matches everything. */
+  readonly all?: readonly V[];
 }
+
+/** The condition on an indexed value `V`, if that was made by `words`. */
+type WordsCondition<V> = V extends undefined
+  ? {
+      /**
+       * What a person has typed, up to 256 different words and 4,096 characters. All words must
+       * occur, and the last may be unfinished. A text without words matches everything.
+       */
+      readonly words: string;
+    }
+  : never;
 
 /** Conditions on indexed values `V`, all of which must hold. */
 export type Where<V> = {
   readonly [N in keyof V]?:
-    V[N] | ElementOf<V[N]> | Range<Extract<V[N], string | number>> | Condition<ElementOf<V[N]>>;
+    | V[N]
+    | ElementOf<V[N]>
+    | Range<Extract<V[N], string | number>>
+    | Condition<ElementOf<V[N]>>
+    | WordsCondition<V[N]>;
 };
 
 /** One result of `find`: a matching key and its indexed values. */

@@ -1,4 +1,6 @@
 /** The paths of a function's keys, searches, events and rows in the OpenAPI document. */
+import type { AnyIndex } from "../definition/search.ts";
+import { holdsWords } from "../definition/words.ts";
 import { eventNamesOf } from "../features/events/declared.ts";
 import { tableNamesOf } from "../features/rows/read-rows.ts";
 import type { RegisteredFunction } from "../runtime/registry/registry.ts";
@@ -12,8 +14,18 @@ const scalar = { type: ["string", "number", "boolean", "null"] };
 const end = { type: ["string", "number"] };
 const range = objectOf(
   {},
-  { gt: end, gte: end, lt: end, lte: end, prefix: text, in: listOf(scalar), ne: scalar },
+  {
+    gt: end,
+    gte: end,
+    lt: end,
+    lte: end,
+    prefix: text,
+    in: listOf(scalar),
+    ne: scalar,
+    all: listOf(scalar),
+  },
 );
+const byWords = objectOf({ words: { ...text, description: "What a person has typed" } });
 const prefix = { ...text, description: "Only keys that begin so" };
 const limit = { ...integer, minimum: 1, description: "At most so many; 100 by default" };
 const after = { ...text, description: "The `next` of the page before" };
@@ -66,7 +78,7 @@ export function searchPaths(registered: RegisteredFunction, problem: Json): Json
   };
   const paths: Record<string, Json> = { [`/fn/${name}`]: { get: keys } };
   const read = queries.length > 0 ? { query: { ...text, enum: queries }, input: {} } : undefined;
-  const searches = indexSearches(Object.keys(definition.index ?? {}), read);
+  const searches = indexSearches(definition.index ?? {}, read);
   if (read) searches.push(queryMany(read));
   for (const { id, summary, options, required = [], result } of searches) {
     const schema = { ...objectOf({}, options), required };
@@ -89,13 +101,15 @@ export function searchPaths(registered: RegisteredFunction, problem: Json): Json
 }
 
 /** @param read the options that choose a query, if the function has any */
-function indexSearches(names: readonly string[], read: Search["options"] = {}): Search[] {
+function indexSearches(index: AnyIndex, read: Search["options"] = {}): Search[] {
+  const names = Object.keys(index);
   if (names.length === 0) return [];
-  const each = (schema: Json): Json =>
-    objectOf({}, Object.fromEntries(names.map((one) => [one, schema])));
-  const indexed = { ...text, enum: names };
-  const where = each({ anyOf: [scalar, range] });
-  const values = each({ anyOf: [scalar, listOf(scalar)] });
+  const plain = names.filter((one) => !holdsWords(index[one]));
+  const each = (some: readonly string[], schemaOf: (name: string) => Json): Json =>
+    objectOf({}, Object.fromEntries(some.map((one) => [one, schemaOf(one)])));
+  const indexed = plain.length === 0 ? text : { ...text, enum: plain };
+  const where = each(names, (one) => (plain.includes(one) ? { anyOf: [scalar, range] } : byWords));
+  const values = each(plain, () => ({ anyOf: [scalar, listOf(scalar)] }));
   const unindexed = listOf(text);
   const ordered = { where, order: indexed, descending: flag, prefix };
   const match = objectOf({ key: text, values }, { unindexed });

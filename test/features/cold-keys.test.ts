@@ -181,6 +181,7 @@ describe("searches of cold keys", () => {
         },
         save: () => undefined,
       },
+      rowOf: () => undefined,
       store: () => undefined,
     };
     const before = readCount();

@@ -52,8 +52,10 @@ export function SearchPage({ choices, functions }: PageProps) {
               '{"amount": {"gte": 100}, "customer": {"in": ["ann", "bob"]}, "status": {"ne": "paid"}}'
             }
           </code>
-          . Name a query to see its result for each match; its input is JSON too. A list of keys,
-          such as <code>["a", "b"]</code>, takes the place of the search.
+          . An array also takes <code>{'{"all": ["a", "b"]}'}</code>, and indexed words take{" "}
+          <code>{'{"words": "red sho"}'}</code>. Name a query to see its result for each match; its
+          input is JSON too. A list of keys, such as <code>["a", "b"]</code>, takes the place of the
+          search.
         </p>
       </div>
       {name !== undefined && <Results name={name} choices={choices} />}

@@ -60,7 +60,7 @@ export const searchFeature = (runtime: Runtime) => {
       ...keyRing.operations,
     },
     // This runs for every function, because a deploy may remove an index while a page waits.
-    beforeHandler: (turn, entity) => skipUnlessMatching(turn, entity, runtime),
+    beforeHandler: (turn, entity) => skipUnlessMatching(turn, entity, runtime, indexes),
     pendingWork: (goal) => {
       if (goal === "sleep") return own.takeUse() ? "is searching" : undefined;
       const isBehind = goal !== "leave" && indexes.tracked.some(({ isBusy }) => isBusy);

@@ -105,6 +105,7 @@ export class FunctionIndex {
         partition,
         expiring: this.#expiring,
         excerpts: this.#excerpts,
+        rowOf: (key) => this.table.byKey.get(key, key),
         store: (key, computed) => this.#store(partition, key, computed),
       });
       this.#led.set(partition, index);

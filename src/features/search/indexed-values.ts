@@ -1,5 +1,7 @@
 /** Computes a key's indexed values by running its function's `index` on the committed state. */
+import { hash53 } from "../../codec/hash53.ts";
 import type { IndexValue, LeftOutKey } from "../../definition/search.ts";
+import { holdsWords } from "../../definition/words.ts";
 import { isSharedKind } from "../../model/documents.ts";
 import { limits } from "../../model/limits.ts";
 import { checkValue } from "../../model/value-check.ts";
@@ -8,13 +10,23 @@ import type { Excerpt } from "../../state/encoding/excerpt.ts";
 import type { Entity } from "../../state/entity.ts";
 import { migrate, migrationSite } from "../migration/migration.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
-import type { Cell, Row } from "./query/row.ts";
+import { isWordList, type Cell, type Row, type WordList } from "./query/row.ts";
+import { wordsOf } from "./query/words.ts";
 
 /** The largest magnitude of an indexed number, chosen so that sums cannot overflow. */
 const numberMax = 1e290;
+/** The substitute for a text that the index cannot hold. */
+const noWords: WordList = { words: [], digest: undefined };
+
+/** Looks up the row that the index has for the key so far. */
+type FormerRow = () => Row | undefined;
 
 export function indexNamesOf({ definition: { index = {} } }: RegisteredFunction): string[] {
   return Object.keys(index);
+}
+
+export function wordNamesOf({ definition: { index = {} } }: RegisteredFunction): string[] {
+  return Object.keys(index).filter((name) => holdsWords(index[name]));
 }
 
 /** A key's indexed values, or the reason why it has none. A key without state has neither. */
@@ -24,7 +36,11 @@ export interface Computed extends Partial<Omit<Row, "key">> {
 }
 
 /** Computes an entity's indexed values under the watchdog, and catches what users' code throws. */
-export function computeValues(entity: Entity, registered: RegisteredFunction): Computed {
+export function computeValues(
+  entity: Entity,
+  registered: RegisteredFunction,
+  former?: FormerRow,
+): Computed {
   if (entity.isReserved) return { reason: "import" };
   if (entity.stateBytes === 0) return {};
   const { shape, code, userCode } = registered;
@@ -33,7 +49,7 @@ export function computeValues(entity: Entity, registered: RegisteredFunction): C
   try {
     migrate(draft, entity, registered);
     site = { entity: entity.name, operation: "[index]" };
-    return userCode.run(site, () => valuesOf(draft, registered));
+    return userCode.run(site, () => valuesOf(draft, registered, former));
   } catch (error) {
     if (userCode.refusal(site) !== undefined) return { reason: "quarantine", error };
     return { reason: site.operation === "[index]" ? "index" : "migrate", error };
@@ -78,15 +94,19 @@ export function computeFromExcerpt(
 export function valuesOf(
   draft: Pick<Draft, "view">,
   { definition: { index = {} } }: RegisteredFunction,
+  former?: FormerRow,
   names: readonly string[] = Object.keys(index),
 ): Omit<Row, "key"> {
   const values = { ...blankOf(index) };
   const unindexed: string[] = [];
   for (const name of names) {
     const value = index[name]!(draft.view as never) ?? null;
-    const cell = cellOf(value);
+    const isText = holdsWords(index[name]);
+    const cell = isText ? wordListOf(value as unknown[], name, former) : cellOf(value);
     if (cell === undefined) unindexed.push(name);
-    values[name] = checkValue(cell ?? substituteFor(value), name) as Cell;
+    values[name] = isText
+      ? (cell ?? noWords)
+      : (checkValue(cell ?? substituteFor(value), name) as Cell);
   }
   return unindexed.length === 0 ? { values } : { values, unindexed };
 }
@@ -110,6 +130,23 @@ function cellOf(value: unknown): Cell | undefined {
   let textLength = 0;
   for (const element of elements) if (typeof element === "string") textLength += element.length;
   return textLength <= limits.indexArrayTextMax && elements.every(fits) ? elements : undefined;
+}
+
+/** Returns the words of some texts, or `undefined` if the index cannot hold them. */
+function wordListOf(
+  texts: readonly unknown[],
+  name: string,
+  former: FormerRow | undefined,
+): WordList | undefined {
+  // Imported data may have a number where the types promise a string, such as the title 1984.
+  if (!texts.every((text) => typeof text === "string" || Number.isFinite(text))) return undefined;
+  const text = texts.join(" ");
+  if (text.length > limits.indexArrayTextMax) return undefined;
+  const digest = hash53(text);
+  const known = former?.()?.values[name];
+  if (isWordList(known) && known.digest === digest) return known;
+  const words = wordsOf(text);
+  return words && { words, digest };
 }
 
 function substituteFor(value: unknown): IndexValue {

@@ -4,6 +4,7 @@ import { computeFromExcerpt, computeValues, type Computed } from "./indexed-valu
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { Replica } from "../../replication/replica.ts";
+import type { Row } from "./query/row.ts";
 import type { SortedList } from "./query/sorted-list.ts";
 import { readExcerpt } from "../../state/encoding/excerpt.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -16,6 +17,7 @@ interface IndexTarget {
   /** The list in which the partition keeps itself under the time at which its next key expires. */
   readonly expiring: SortedList<PartitionIndex>;
   readonly excerpts: Pick<Excerpts, "of" | "save">;
+  rowOf(key: string): Row | undefined;
   store(key: string, computed: Computed): void;
 }
 
@@ -144,8 +146,9 @@ export class PartitionIndex {
   }
 
   #index(entity: Entity, now: number): void {
+    const former = () => this.#target.rowOf(entity.name.slice(this.#start.length));
     if (entity.hasExpired(now)) this.#store(entity.name, {});
-    else this.#store(entity.name, computeValues(entity, this.#function), entity.expireAt);
+    else this.#store(entity.name, computeValues(entity, this.#function, former), entity.expireAt);
   }
 
   #store(name: EntityName, computed: Computed, expireAt = Infinity): void {

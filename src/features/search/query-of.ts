@@ -1,6 +1,6 @@
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { LatticeError } from "../../model/error.ts";
-import { indexNamesOf } from "./indexed-values.ts";
+import { indexNamesOf, wordNamesOf } from "./indexed-values.ts";
 import { parseQuery, type Query } from "./query/query.ts";
 
 /**
@@ -11,5 +11,5 @@ export function queryOf(registered: RegisteredFunction, input: unknown): Query {
   const { name, isStateless } = registered;
   if (isStateless)
     throw new LatticeError("invalid_argument", `${name} has no state, and so no keys`);
-  return parseQuery(input, name, indexNamesOf(registered));
+  return parseQuery(input, name, indexNamesOf(registered), wordNamesOf(registered));
 }

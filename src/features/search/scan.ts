@@ -1,4 +1,5 @@
 /** Runs one node's part of a search, with pauses in which calls are served. */
+import { holdsWords } from "../../definition/words.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
@@ -104,11 +105,7 @@ export class Scanner {
         types: [],
         ...(yield* this.#indexes.keys(functionName, query, partitions)),
       };
-    const names =
-      query.type === "find" && query.order !== undefined
-        ? [query.order, ...query.needs]
-        : query.needs;
-    const index = this.#indexWith(functionName, names);
+    const index = this.#indexFor(functionName, query);
     const { columns } = index.table;
     const reading = yield* index.read(this.#limited(query, partitions.length), partitions, tag);
     const types = expectedTypesOf(query).map((expected) =>
@@ -117,10 +114,17 @@ export class Scanner {
     return { version, types, ...reading };
   }
 
-  /** Returns a function's index, unless a deploy has taken values from it since the search began. */
-  #indexWith(functionName: string, names: readonly string[]): FunctionIndex {
+  /** Returns a function's index, unless a deploy has removed a needed value or changed its kind. */
+  #indexFor(functionName: string, query: FindQuery | TotalQuery): FunctionIndex {
+    const { needs, conditions } = query;
+    const names =
+      query.type === "find" && query.order !== undefined ? [query.order, ...needs] : needs;
     const index = this.#indexes.of(functionName);
-    if (index && names.every((name) => index.table.columns.has(name))) return index;
+    const fits = (name: string): boolean =>
+      index?.table.columns.has(name) === true &&
+      holdsWords(index.registered.definition.index?.[name]) ===
+        conditions.some((each) => each.name === name && each.term);
+    if (index && names.every(fits)) return index;
     throw new LatticeError("unavailable", `the index of ${functionName} has changed`);
   }
 

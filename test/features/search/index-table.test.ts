@@ -5,7 +5,7 @@ import type { IndexValue } from "../../../src/definition/search.ts";
 import type { Found } from "../../../src/features/search/query/answer.ts";
 import { IndexTable } from "../../../src/features/search/query/index-table.ts";
 import { parseQuery, type FindQuery } from "../../../src/features/search/query/query.ts";
-import type { Row } from "../../../src/features/search/query/row.ts";
+import { plainCell, type Row } from "../../../src/features/search/query/row.ts";
 import { SortedList } from "../../../src/features/search/query/sorted-list.ts";
 import type { Subtotal } from "../../../src/features/search/query/sums.ts";
 import { searchTable, type Scope } from "../../../src/features/search/query/table-search.ts";
@@ -48,7 +48,7 @@ function finish(steps: Generator<void, Found>, inPause?: () => void): Found {
 }
 
 function elements(row: Row, name: string): IndexValue[] {
-  const all = [row.values[name] ?? null].flat();
+  const all = [plainCell(row.values[name])].flat();
   return all.length === 0 ? [null] : all;
 }
 

@@ -23,6 +23,7 @@ import type { Turn } from "../../../runtime/turns/turn.ts";
 import { copyOf } from "../../../state/drafts/copies.ts";
 import type { Entity } from "../../../state/entity.ts";
 import { valuesOf } from "../indexed-values.ts";
+import type { Indexes } from "../indexes.ts";
 import { queryOf } from "../query-of.ts";
 import { matches, type Query } from "../query/query.ts";
 
@@ -193,24 +194,31 @@ export function checkQuery(
  * Skips the query of a page if its key has stopped matching since it was found. The conditions are
  * checked on the very state that the query would read, so no result contradicts them.
  */
-export function skipUnlessMatching(turn: Turn, entity: Entity, { expiryNow }: Runtime): void {
+export function skipUnlessMatching(
+  turn: Turn,
+  entity: Entity,
+  { expiryNow }: Runtime,
+  indexes: Indexes,
+): void {
   const { request } = turn;
   if (!(request instanceof KeyQuery) || request.origin === undefined) return;
   const hasExpired = entity.expireAt !== undefined && entity.hasExpired(expiryNow());
-  if (entity.stateBytes > 0 && !hasExpired && isMatching(turn, request.origin)) return;
+  if (entity.stateBytes > 0 && !hasExpired && isMatching(turn, request.origin, indexes)) return;
   request.outcome = { type: "gone" };
   turn.relayed = { from: turn.name, input: undefined };
 }
 
-function isMatching({ draft, operation, request }: Turn, { search, isCurrent }: Origin): boolean {
+function isMatching(
+  { draft, operation, request }: Turn,
+  { search, isCurrent }: Origin,
+  indexes: Indexes,
+): boolean {
   if (search.needs.length === 0) return true;
-  const { opened } = request.address;
+  const { opened, key } = request.address;
   if (opened?.isServed === true && opened.pending === 0 && isCurrent()) return true;
+  const former = () => indexes.of(operation.function.name)?.table.byKey.get(key, key);
   try {
-    return matches(search, {
-      key: request.address.key,
-      ...valuesOf(draft!, operation.function, search.needs),
-    });
+    return matches(search, { key, ...valuesOf(draft!, operation.function, former, search.needs) });
   } catch {
     // The index meets the same error, and reports the key as left out.
     return false;

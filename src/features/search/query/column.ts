@@ -2,7 +2,7 @@
 import type { IndexValue } from "../../../definition/search.ts";
 import type { ValueType } from "./expected-types.ts";
 import { compareTypes } from "./order.ts";
-import { elementsOf, isArray, type Cell, type Entry } from "./row.ts";
+import { elementsOf, isArray, isWordList, plainCell, type Cell, type Entry } from "./row.ts";
 import { SortedList } from "./sorted-list.ts";
 
 const sampleOf = { boolean: false, number: 0, string: "" };
@@ -19,6 +19,7 @@ export class Column {
   /** The rows that are in `list` under a substitute, because it cannot hold their true value. */
   readonly unindexed = new SortedList<Entry>();
   #arrayCount = 0;
+  #hasWords = false;
 
   constructor(name: string) {
     this.name = name;
@@ -26,6 +27,10 @@ export class Column {
 
   get hasArrays(): boolean {
     return this.#arrayCount > 0;
+  }
+
+  get hasWords(): boolean {
+    return this.#hasWords;
   }
 
   holds(type: ValueType): boolean {
@@ -39,7 +44,8 @@ export class Column {
     const difference = differenceOf(before, after);
     apply(this.list, entry, difference);
     if (entry.unindexed?.includes(this.name)) apply(this.unindexed, entry, difference);
-    this.#arrayCount += Number(isArray(after)) - Number(isArray(before));
+    this.#arrayCount += Number(isArray(plainCell(after))) - Number(isArray(plainCell(before)));
+    this.#hasWords ||= isWordList(after);
     return difference;
   }
 }
@@ -57,7 +63,7 @@ function isSame(a: Cell | undefined, b: Cell | undefined): boolean {
 function differenceOf(before: Cell | undefined, after: Cell | undefined): Difference {
   const removed = before === undefined ? [] : elementsOf(before);
   const added = after === undefined ? [] : elementsOf(after);
-  if (!isArray(before) || !isArray(after)) return { removed, added };
+  if (!isArray(plainCell(before)) || !isArray(plainCell(after))) return { removed, added };
   const old = new Set(removed);
   return { added: added.filter((value) => !old.delete(value)), removed: [...old] };
 }

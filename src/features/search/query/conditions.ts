@@ -1,13 +1,21 @@
 /** Parses the conditions of a search. */
-import { checkOptions, invalid, isRecord } from "../../../definition/checks/options.ts";
+import {
+  checkOptions,
+  invalid,
+  isRecord,
+  type Checked,
+} from "../../../definition/checks/options.ts";
 import type { IndexValue, Range } from "../../../definition/search.ts";
 import { shown } from "../../../model/shown.ts";
 import { expectedOfRange, expectedOfValue, type ExpectedType } from "./expected-types.ts";
-import { compareToPrefix, compareTypes, compareValues } from "./order.ts";
+import { bisect, compareToPrefix, compareTypes, compareValues } from "./order.ts";
+import { isWordList, someElement, type Row } from "./row.ts";
+import { termsOf, wordLimits, type Term } from "./words.ts";
 
 /** An interval of values: returns 0 within it, a negative number before it, a positive one after. */
 export type Interval = (value: IndexValue) => number;
 
+/** A demand on one element of a value. `all` and `words` make several for the same name. */
 export interface Condition {
   readonly name: string;
   readonly meets: (value: IndexValue) => boolean;
@@ -16,7 +24,11 @@ export interface Condition {
   /** The values that meet the condition, as intervals that do not overlap. */
   readonly intervals: readonly Interval[];
   readonly expected: readonly ExpectedType[];
+  /** The typed word that the condition stands for, if the value holds words. */
+  readonly term?: Term;
 }
+
+const { searchTermsMax, searchTextLengthMax } = wordLimits;
 
 export const text = {
   wanted: "a string",
@@ -33,7 +45,16 @@ const list = {
     Array.isArray(value) && value.every(isIndexValue),
 };
 const scalar = { wanted: "a string, a number, a boolean or null", accepts: isIndexValue };
-const rules = { gt: end, gte: end, lt: end, lte: end, prefix: text, in: list, ne: scalar };
+const rules = {
+  gt: end,
+  gte: end,
+  lt: end,
+  lte: end,
+  prefix: text,
+  in: list,
+  ne: scalar,
+  all: list,
+};
 
 export const everything: Interval = () => 0;
 
@@ -50,14 +71,59 @@ export function isIndexValue(value: unknown): value is IndexValue {
   return value === null || type === "string" || type === "boolean" || Number.isFinite(value);
 }
 
-export function conditionsOf(verb: string, where: unknown): readonly Condition[] {
+export function isMet({ name, meets, intervals, term }: Condition, { values }: Row): boolean {
+  const cell = values[name];
+  if (term === undefined) return someElement(cell, meets);
+  const words = isWordList(cell) ? cell.words : [];
+  return intervals.some((interval) =>
+    meets(words[bisect(words, (word) => interval(word) >= 0)] ?? null),
+  );
+}
+
+/** @param wordNames the names of the indexed values that hold words */
+export function conditionsOf(
+  verb: string,
+  where: unknown,
+  wordNames: readonly string[],
+): readonly Condition[] {
   if (!isRecord(where)) throw invalid(verb, `conditions must be an object, got ${shown(where)}`);
-  return Object.entries(where).map(([name, wanted]) => {
+  return Object.entries(where).flatMap(([name, wanted]) => {
+    if (wordNames.includes(name)) return wordConditions(verb, name, wanted);
     if (isIndexValue(wanted)) return oneOf(name, [wanted]);
-    if (isRecord(wanted)) return conditionOf(`${verb}: ${name}`, name, wanted);
+    if (isRecord(wanted)) return partsOf(`${verb}: ${name}`, name, wanted);
     const forms = "a value or a range like { gte: 1 }, or a list like { in: [1, 2] }";
     throw invalid(verb, `${name} must be ${forms}, got ${shown(wanted)}`);
   });
+}
+
+function wordConditions(verb: string, name: string, wanted: unknown): readonly Condition[] {
+  const { words, ...others } = isRecord(wanted) ? wanted : { words: undefined };
+  if (typeof words !== "string" || Object.keys(others).length > 0)
+    throw invalid(verb, `${name} holds words, so its condition must be { words: "some text" }`);
+  const terms = words.length > searchTextLengthMax ? undefined : termsOf(words);
+  if (terms === undefined || terms.length > searchTermsMax) {
+    const most = `${searchTermsMax} different words and ${searchTextLengthMax} characters`;
+    throw invalid(verb, `${name} can be searched for at most ${most}: shorten the text`);
+  }
+  return terms.map((term) => {
+    const intervals = term.map(({ text, isPrefix }) =>
+      isPrefix ? rangeOf(verb, { prefix: text }) : only(text),
+    );
+    const meets = (value: IndexValue): boolean => intervals.some((each) => each(value) === 0);
+    // Listed values would make the table keep a sorted view for each word that anyone types.
+    return { name, meets, values: undefined, intervals, expected: [], term };
+  });
+}
+
+function partsOf(where: string, name: string, wanted: object): readonly Condition[] {
+  if ("words" in wanted)
+    throw invalid(where, `to search by words, index it as ${name}: words((state) => …)`);
+  const { all, ...others } = checkOptions(where, wanted, rules, "{ gte }");
+  if (all === undefined) return [conditionOf(where, name, others)];
+  if (all.length > searchTermsMax)
+    throw invalid(where, `all takes at most ${searchTermsMax} values, got ${all.length}`);
+  const each = [...new Set(all)].map((value) => oneOf(name, [value]));
+  return Object.keys(wanted).length === 1 ? each : [...each, conditionOf(where, name, others)];
 }
 
 function oneOf(name: string, listed: readonly IndexValue[]): Condition {
@@ -71,8 +137,11 @@ function oneOf(name: string, listed: readonly IndexValue[]): Condition {
   return { name, meets: (value) => set.has(value), values, intervals: values.map(only), expected };
 }
 
-function conditionOf(where: string, name: string, wanted: object): Condition {
-  const { in: listed, ne, ...ends } = checkOptions(where, wanted, rules, "{ gte }");
+function conditionOf(
+  where: string,
+  name: string,
+  { in: listed, ne, ...ends }: Omit<Checked<typeof rules>, "all">,
+): Condition {
   const range = rangeOf(where, ends);
   const meets = (value: IndexValue): boolean => value !== ne && range(value) === 0;
   if (listed !== undefined) return oneOf(name, listed.filter(meets));

@@ -4,7 +4,7 @@
  */
 import type { PartitionId } from "../../../model/ids.ts";
 import { Column, type Difference } from "./column.ts";
-import { rowBytes, rowOf, weightOf, type Entry, type Row } from "./row.ts";
+import { isArray, plainCell, rowBytes, rowOf, type Entry, type Row } from "./row.ts";
 import { SortedList } from "./sorted-list.ts";
 import { stepRows } from "./view.ts";
 import { Views } from "./views.ts";
@@ -31,6 +31,11 @@ export class IndexTable {
   /** The table's estimated memory, without its views. */
   get rowBytes(): number {
     return this.#rowBytes;
+  }
+
+  get hasWords(): boolean {
+    for (const column of this.columns.values()) if (column.hasWords) return true;
+    return false;
   }
 
   hasRowsOf(partition: PartitionId): boolean {
@@ -61,11 +66,10 @@ export class IndexTable {
 
   /** Takes one step on an endless round through the rows, and removes those of lost partitions. */
   sweep(isLost: (partition: PartitionId) => boolean): void {
-    const names = [...this.columns.keys()];
     if (this.#sweptTo >= this.size) this.#sweptTo = 0;
     for (let work = 0; work < stepRows && this.#sweptTo < this.size; work++) {
       const entry = this.byKey.itemAt(this.#sweptTo);
-      if (isLost(entry.partition)) work += removalCost * weightOf(this.#remove(entry), names);
+      if (isLost(entry.partition)) work += removalCost * sizeOf(this.#remove(entry));
       else this.#sweptTo += 1;
     }
   }
@@ -103,4 +107,10 @@ export class IndexTable {
     this.views.count(entry, sign, undefined);
     this.views.trim();
   }
+}
+
+/** Counts a row, and each of its array elements and words. */
+function sizeOf({ values }: Row): number {
+  const lists = Object.values(values).map(plainCell).filter(isArray);
+  return lists.reduce((sum, { length }) => sum + length, 1);
 }

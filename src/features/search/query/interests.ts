@@ -9,6 +9,7 @@ import { isNumeral, unusableValue } from "./left-out.ts";
 import { matches, type FindQuery, type TotalQuery } from "./query.ts";
 import { elementsOf, type Row } from "./row.ts";
 import { intervalsMax } from "./sources.ts";
+import type { Spelling } from "./words.ts";
 
 /** What one node's answer to a search depends on. */
 export interface SearchInterest {
@@ -101,10 +102,13 @@ function descend<T>(fork: Fork<T>, name: Step["name"], row: Row, reached: Set<Br
 function pathOf({ conditions, where, prefix }: SearchInterest["query"]): readonly Step[] {
   const path: Step[] = [];
   if (prefix !== "") path.push({ name: undefined, id: prefix, intervals: [endsOf({ prefix })] });
-  for (const { name, values } of conditions) {
+  for (const { name, values, term } of conditions) {
+    // Each step goes through all elements of a row's value, so one for each name is enough.
+    if (path.some((step) => step.name === name)) continue;
     const given = (where as Record<string, Range<string | number>>)[name]!;
     const isListed = values !== undefined && values.length <= intervalsMax;
-    const intervals = isListed ? values.map(pointAt) : [endsOf(given)];
+    const intervals =
+      term?.map(endsOfSpelling) ?? (isListed ? values.map(pointAt) : [endsOf(given)]);
     const step = { name, id: JSON.stringify(given), intervals };
     if (values?.length === 1) path.unshift(step);
     else path.push(step);
@@ -114,6 +118,10 @@ function pathOf({ conditions, where, prefix }: SearchInterest["query"]): readonl
 
 function pointAt(value: IndexValue): Ends {
   return [value, value];
+}
+
+function endsOfSpelling({ text, isPrefix }: Spelling): Ends {
+  return isPrefix ? endsOf({ prefix: text }) : pointAt(text);
 }
 
 function endsOf({ gt, gte, lt, lte, prefix }: Range<string | number>): Ends {

@@ -1,7 +1,7 @@
 /** Tells which keys a search has to leave out although they may belong in its result. */
 import type { LeftOut, LeftOutKey } from "../../../definition/search.ts";
 import { compareTexts } from "./order.ts";
-import type { Condition } from "./conditions.ts";
+import { isMet, type Condition } from "./conditions.ts";
 import type { Query } from "./query.ts";
 import { someElement, type Row } from "./row.ts";
 
@@ -38,7 +38,7 @@ export function unusableValue(query: Query, row: Row): LeftOutKey | undefined {
   const { key, values, unindexed = [] } = row;
   if (!key.startsWith(query.prefix)) return undefined;
   const unmet = query.conditions.filter(
-    ({ name, meets }) => !unindexed.includes(name) && !someElement(values[name], meets),
+    (condition) => !unindexed.includes(condition.name) && !isMet(condition, row),
   );
   if (!unmet.every((condition) => isMetAsNumber(condition, row))) return undefined;
   const name = unindexed.find((each) => query.needs.includes(each));

@@ -8,10 +8,10 @@ import {
   isRecord,
 } from "../../../definition/checks/options.ts";
 import { shown } from "../../../model/shown.ts";
-import { conditionsOf, isIndexValue, text, type Condition } from "./conditions.ts";
+import { conditionsOf, isIndexValue, isMet, text, type Condition } from "./conditions.ts";
 import { expectedOfSum, type ExpectedType } from "./expected-types.ts";
 import { compareTexts, compareValues, type Compare } from "./order.ts";
-import { someElement, sortValue, type Row } from "./row.ts";
+import { sortValue, type Row } from "./row.ts";
 
 interface Filter {
   /** The conditions as they were given. */
@@ -73,9 +73,15 @@ const totalRules = { ...shared, where: undefined, by: text, sum: text, partial: 
  * Validates and parses a search.
  * @param input an untrusted `SearchInput`
  * @param names the names of the function's indexed values
+ * @param wordNames those of the names whose values hold words
  * @throws LatticeError `invalid_argument`
  */
-export function parseQuery(input: unknown, functionName: string, names: readonly string[]): Query {
+export function parseQuery(
+  input: unknown,
+  functionName: string,
+  names: readonly string[],
+  wordNames: readonly string[] = [],
+): Query {
   const { type, where, options } = isRecord(input) ? input : { type: undefined };
   if (type === "keys") {
     return {
@@ -88,10 +94,24 @@ export function parseQuery(input: unknown, functionName: string, names: readonly
   }
   if (type !== "find" && type !== "total") throw invalid("search", `there is no ${shown(type)}`);
   if (names.length === 0) throw invalid(type, `${functionName} has no index: declare one`);
-  const query = type === "find" ? findOf(where, options) : totalOf(where, options);
-  const used = query.type === "find" ? [query.order, ...query.needs] : query.needs;
+  const index = { functionName, names };
+  if (isRecord(where)) checkNames(type, Object.keys(where), index);
+  const conditions = conditionsOf(type, where, wordNames);
+  const query = (type === "find" ? findOf : totalOf)(where, conditions, options);
+  const used = query.type === "find" ? [query.order] : [query.by, query.sum];
+  checkNames(type, used, index);
+  const misused = wordNames.find((name) => used.includes(name));
+  if (misused === undefined) return query;
+  throw invalid(type, `${misused} holds words, which cannot be sorted, grouped or added up`);
+}
+
+function checkNames(
+  type: string,
+  used: readonly (string | undefined)[],
+  { functionName, names }: { readonly functionName: string; readonly names: readonly string[] },
+): void {
   const unknown = used.find((name) => name !== undefined && !names.includes(name));
-  if (unknown === undefined) return query;
+  if (unknown === undefined) return;
   const what = `the index of ${functionName} has no ${quote(unknown)}${didYouMean(unknown, names)}`;
   throw invalid(type, `${what}; it has ${names.join(", ")}`);
 }
@@ -103,9 +123,9 @@ export function expectedTypesOf(query: Query): readonly ExpectedType[] {
 }
 
 export function matches({ prefix, conditions, needs }: Filter, row: Row): boolean {
-  const { key, values, unindexed } = row;
+  const { key, unindexed } = row;
   if (unindexed?.some((name) => needs.includes(name))) return false;
-  for (const { name, meets } of conditions) if (!someElement(values[name], meets)) return false;
+  for (const condition of conditions) if (!isMet(condition, row)) return false;
   return key.startsWith(prefix);
 }
 
@@ -116,7 +136,7 @@ function rowOrder(name: string | undefined): Compare<Row> {
     compareValues(sortValue(a, name), sortValue(b, name)) || compareTexts(a.key, b.key);
 }
 
-function findOf(where: unknown, options: unknown): FindQuery {
+function findOf(where: unknown, conditions: readonly Condition[], options: unknown): FindQuery {
   const checked = checkOptions("find", options, findRules, "name, where, { limit }");
   const { after } = options as { readonly after?: unknown };
   if (after !== undefined && !isRow(after, checked.order)) {
@@ -124,8 +144,7 @@ function findOf(where: unknown, options: unknown): FindQuery {
   }
   const rising = rowOrder(checked.order);
   const compare: Compare<Row> = checked.descending ? (a, b) => rising(b, a) : rising;
-  const conditions = conditionsOf("find", where);
-  const needs = conditions.map(({ name }) => name);
+  const needs = [...new Set(conditions.map(({ name }) => name))];
   return { type: "find", where, conditions, needs, ...checked, compare, after };
 }
 
@@ -137,10 +156,9 @@ function isRow(value: unknown, order: string | undefined): value is Row {
   );
 }
 
-function totalOf(where: unknown, options: unknown): TotalQuery {
+function totalOf(where: unknown, conditions: readonly Condition[], options: unknown): TotalQuery {
   const checked = checkOptions("total", options, totalRules, "name, { by, sum }");
-  const conditions = conditionsOf("total", where);
   const used = [checked.by, checked.sum, ...conditions.map(({ name }) => name)];
-  const needs = used.filter((name) => name !== undefined);
+  const needs = [...new Set(used)].filter((name) => name !== undefined);
   return { type: "total", where, conditions, needs, ...checked };
 }

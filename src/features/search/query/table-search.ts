@@ -11,7 +11,7 @@ import type { IndexTable } from "./index-table.ts";
 import { examplesMax, unusableValue } from "./left-out.ts";
 import type { Page } from "./page.ts";
 import { matches, type FindQuery, type TotalQuery } from "./query.ts";
-import { rowOf, sortValue, weightOf, type Entry, type Row } from "./row.ts";
+import { rowOf, sortValue, weightOf, withoutWords, type Entry, type Row } from "./row.ts";
 import { intervalsMax, keysOf, sourcesOf, suspectsOf, type Source } from "./sources.ts";
 import { lengthOf, Merge, spanOf, type List, type Span } from "./spans.ts";
 import { Sorted, stepRows, Totals, type Content, type View, type ViewRules } from "./view.ts";
@@ -179,15 +179,24 @@ class Attempt {
     const jump = isExact && spans.length === 1 ? offset : 0;
     const merge = new Merge(spans, query, jump);
     const items: Row[] = [];
+    const workMax = limit + this.#walkMax(isExact);
+    const { hasWords } = this.#table;
     let [toSkip, work] = [offset - jump, 0];
     for (let last, entry = merge.next(); entry; last = entry, entry = merge.next()) {
       work += isExact ? 1 : weightOf(entry, needs);
-      if (work > walkRowsMax + limit) return "too far";
+      if (work > workMax) return "too far";
       if (entry === last || !(isExact || this.#accepts(entry)) || toSkip-- > 0) continue;
       if (items.length === limit) return { items, hasMore: true };
-      items.push(matchOf(entry, query));
+      items.push(matchOf(entry, query, hasWords));
     }
     return { items, hasMore: false };
+  }
+
+  /** A search by words gives up a walk that has cost as much as sorting the rarest word's rows. */
+  #walkMax(isExact: boolean): number {
+    const { name, size } = this.#sources[0]!;
+    const isWord = name !== undefined && this.#table.columns.get(name)!.hasWords;
+    return isWord && !isExact ? Math.min(size, walkRowsMax) : walkRowsMax;
   }
 
   #count(): number | undefined {
@@ -261,8 +270,8 @@ function isSelective(source: Source): boolean {
   return source.values !== undefined && !isWhole(source);
 }
 
-function matchOf(entry: Entry, { brief, order }: FindQuery): Row {
-  if (!brief) return rowOf(entry);
+function matchOf(entry: Entry, { brief, order }: FindQuery, hasWords: boolean): Row {
+  if (!brief) return hasWords ? withoutWords(entry) : rowOf(entry);
   return {
     key: entry.key,
     values: order === undefined ? {} : { [order]: sortValue(entry, order) },

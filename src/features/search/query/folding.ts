@@ -1,0 +1,49 @@
+/** Removes from a text the differences that a search by words ignores, such as case and accents. */
+import { ignored, punctuation, spaces, stable } from "./characters.ts";
+
+/** Runs are bounded, because normalizing takes quadratic time on a pile of accents. */
+const stableRun = new RegExp(`[${stable}]{1,256}`, "gu");
+const ignorable = new RegExp(`[${ignored}]`, "gu");
+const space = new RegExp(`[${spaces}]`, "gu");
+const sign = new RegExp(`[${punctuation}]`, "gu");
+/** Apostrophes that would count as letters or spaces, and symbols that would become whole words. */
+const disguisedSign = /[´ʹ-ʿ℠™\u3300-\u3357\ufdfa\ufdfb]/g;
+const fraction = /[¼-¾⅐-⅞]/g;
+const katakana = /[ァ-ヶ]/g;
+const katakanaToHiragana = -0x60;
+
+/** Letters that Unicode does not decompose, and the Korean vowels that take two keystrokes. */
+const respell = replacer(`
+  ß=ss æ=ae œ=oe þ=th ø=o ł=l đ=d ð=d ħ=h ŧ=t ı=i ς=σ ی=ي ى=ي ک=ك ٱ=ا
+  ㅘ=ㅗㅏ ㅙ=ㅗㅐ ㅚ=ㅗㅣ ㅝ=ㅜㅓ ㅞ=ㅜㅔ ㅟ=ㅜㅣ ㅢ=ㅡㅣ
+`);
+
+/**
+ * Spells the consonants that end a Korean syllable like those that begin one, because a keyboard
+ * shows 갓 on the way to 가수.
+ */
+export const asKeystrokes = replacer(`
+  ᆨ=ㄱ ᆩ=ㄲ ᆪ=ㄱㅅ ᆫ=ㄴ ᆬ=ㄴㅈ ᆭ=ㄴㅎ ᆮ=ㄷ ᆯ=ㄹ ᆰ=ㄹㄱ ᆱ=ㄹㅁ ᆲ=ㄹㅂ ᆳ=ㄹㅅ ᆴ=ㄹㅌ ᆵ=ㄹㅍ
+  ᆶ=ㄹㅎ ᆷ=ㅁ ᆸ=ㅂ ᆹ=ㅂㅅ ᆺ=ㅅ ᆻ=ㅆ ᆼ=ㅇ ᆽ=ㅈ ᆾ=ㅊ ᆿ=ㅋ ᇀ=ㅌ ᇁ=ㅍ ᇂ=ㅎ
+`);
+
+/** Returns a text in plain lowercase letters, with " " for any space and "-" for any punctuation. */
+export function fold(text: string): string {
+  const plain = text
+    .replace(space, " ")
+    .replace(disguisedSign, "-")
+    .replace(fraction, " $&")
+    .replace(stableRun, (run) => run.normalize("NFKD").toLowerCase())
+    .replace(ignorable, "")
+    .replace(sign, "-")
+    .replace(katakana, (kana) => String.fromCharCode(kana.charCodeAt(0) + katakanaToHiragana));
+  return respell(plain);
+}
+
+/** @param table entries of the form `letter=replacement`, separated by white space */
+function replacer(table: string): (text: string) => string {
+  const entries = table.normalize("NFKD").trim().split(/\s+/);
+  const replacements = new Map(entries.map((entry) => [entry.charAt(0), entry.slice(2)]));
+  const letters = new RegExp(`[${[...replacements.keys()].join("")}]`, "g");
+  return (text) => text.replace(letters, (letter) => replacements.get(letter)!);
+}
