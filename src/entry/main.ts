@@ -10,6 +10,7 @@ export { event, on } from "../definition/events.ts";
 export { handler } from "../definition/handler.ts";
 export { internal } from "../definition/internal.ts";
 export { transaction } from "../definition/transaction.ts";
+export { words } from "../definition/words.ts";
 export { crdt } from "../definition/kinds.ts";
 export { pipe } from "../definition/calling/pipe.ts";
 export { LatticeError } from "../model/error.ts";
@@ -153,6 +154,7 @@ export type {
   TotalOptions,
   Where,
 } from "../definition/search.ts";
+export type { Words } from "../definition/words.ts";
 export type { Omittable } from "../definition/omittable.ts";
 export type {
   KeyResult,

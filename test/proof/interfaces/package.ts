@@ -42,6 +42,7 @@ const exportsOf: Readonly<Record<string, readonly string[]>> = {
     "on",
     "pipe",
     "transaction",
+    "words",
   ],
   "latticework/node": ["jwtAuth", "startNode", "tokenAuth"],
   "latticework/client": ["LatticeError", "connect"],
