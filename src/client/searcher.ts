@@ -194,7 +194,7 @@ function checkDefined(type: string, where: Readonly<Record<string, unknown>>): v
     if (!isRecord(wanted)) continue;
     const parts = Object.keys(wanted);
     const blanks = parts.filter((part) => wanted[part] === undefined);
-    const blank = blanks.find((part) => part === "in" || part === "ne");
+    const blank = blanks.find((part) => /^(in|ne|all)$/.test(part));
     if (blank !== undefined) throw refusal(`${name}.${blank}`);
     if (blanks.length > 0 && blanks.length === parts.length) {
       const what = `${name}.${blanks[0]} is undefined, and leaves the condition empty`;
