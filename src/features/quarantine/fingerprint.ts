@@ -27,7 +27,7 @@ export function fingerprintOf(registry: Registry, { functionName, operation }: C
       .flatMap((name) => registry.find(name).definition.follows ?? [])
       .filter(({ event }) => event.source() === definition)
       .map(({ recipients }) => recipients);
-    const others = [...routes, ...Object.values(tasks), ...Object.values(index)];
+    const others = [...routes, ...Object.values(tasks), ...Object.values(index).map(unwrapped)];
     prints = {
       ofTurns: hashOf(settings.version, [...handlers, migrate]),
       ofSites: hashOf(settings.version, [...others, migrate, documents?.read, documents?.write]),
