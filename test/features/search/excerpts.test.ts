@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { searcherOf } from "../../../src/client/searcher.ts";
-import { crdt, defineFunction, type View } from "../../../src/entry/main.ts";
+import { crdt, defineFunction, words, type View } from "../../../src/entry/main.ts";
 import { VirtualFolder } from "../../../src/platform/virtual/virtual-folder.ts";
 import type { Buggify } from "../../../src/runtime/buggify.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
@@ -26,7 +26,10 @@ async function filled(ids = ["a"], buggify: Buggify = {}) {
       acks: "durable",
       version,
       migrate: ({ cents }) => cents.set(100),
-      index: { value: (state) => helpers.read(state) },
+      index: {
+        value: (state) => helpers.read(state),
+        tags: words(({ tags }) => [...tags.values()]),
+      },
       handlers: {
         fill({ state }) {
           state.cents.set(1);
@@ -64,9 +67,10 @@ async function filled(ids = ["a"], buggify: Buggify = {}) {
   await time.sleep(200_000);
   const readCount = () =>
     cluster.running().reduce((sum, { parts }) => sum + parts.foundation.disk!.coldReadCount, 0);
-  function total() {
+  function total(typed = "") {
     const searcher = searcherOf<typeof functions>(node().reader);
-    return time.settled(searcher.total("order", { sum: "value" }).then(({ sum }) => sum));
+    const where = { tags: { words: typed } };
+    return time.settled(searcher.total("order", { where, sum: "value" }).then(({ sum }) => sum));
   }
   async function restart(version = 2) {
     cluster.crash("a");
@@ -81,7 +85,7 @@ test("the first search after a start reads no cold key, and runs the new code", 
   const { helpers, total, readCount, restart } = await filled();
   helpers.read = ({ cents, tags }) => 2 * cents.value + tags.size;
   await restart();
-  assert.deepEqual([await total(), readCount()], [30, 0]);
+  assert.deepEqual([await total("NE"), await total("old"), readCount()], [30, 0, 0]);
 });
 
 test("an index that reaches beyond the excerpt gets the whole key", async () => {

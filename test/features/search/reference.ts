@@ -44,6 +44,7 @@ export function drawsOf(random: Random) {
       value(),
       { in: some(5, value) },
       { ne: value() },
+      { all: some(2, value), ...pick([{}, bound("ne", "gte")]) },
       bound("gt", "lte", name === "score" ? "gte" : "prefix"),
       { ...bound("gt", "gte"), ...bound("lt", "lte") },
       { ...bound("gte", "lt"), ne: value() },
@@ -84,7 +85,7 @@ export function matchesOf(rows: readonly Row[], { where, options }: Search): Row
     .filter(({ key }) => key.startsWith(prefix))
     .filter(({ values }) =>
       Object.entries(where).every(([name, condition]) =>
-        elementsOf(values[name as keyof Post]).some((value) => meets(value, condition)),
+        holds(elementsOf(values[name as keyof Post]), condition),
       ),
     )
     .sort((a, b) => compare(least(a), least(b)) || compare(a.key, b.key));
@@ -110,8 +111,14 @@ function elementsOf(value: Scalar | Scalar[]): Scalar[] {
   return elements.length > 0 ? elements : [null];
 }
 
-function meets(value: Scalar, condition: Condition): boolean {
-  if (condition === null || typeof condition !== "object") return value === condition;
+function holds(elements: readonly Scalar[], condition: Condition): boolean {
+  if (condition === null || typeof condition !== "object") return elements.includes(condition);
+  const { all = [], ...others } = condition;
+  const hasAll = [all].flat().every((value) => elements.includes(value));
+  return hasAll && elements.some((value) => meets(value, others));
+}
+
+function meets(value: Scalar, condition: Exclude<Condition, Scalar>): boolean {
   return Object.entries(condition).every(([operator, operand]) => {
     if (Array.isArray(operand)) return operand.includes(value);
     if (operator === "ne") return value !== operand;
