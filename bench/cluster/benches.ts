@@ -19,6 +19,7 @@ import { durableSteps, inMemory, onDisk } from "./peer-benches.ts";
 import { realworldBench } from "./realworld/bench.ts";
 import { storedKeysBench } from "./stored-keys/bench.ts";
 import { tablesBench } from "./tables-bench.ts";
+import { wordsBench } from "./words-bench.ts";
 import { taskListBench, taskStepsName } from "./task-benches.ts";
 import { tpccBench } from "./tpcc/bench.ts";
 import type { Work } from "../lib/parts.ts";
@@ -453,6 +454,7 @@ export const clusterBenches: readonly ClusterBench[] = [
   },
   taskListBench,
   tablesBench,
+  wordsBench,
   cartsBench,
   storedKeysBench,
   idleBench,

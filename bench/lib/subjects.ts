@@ -84,6 +84,7 @@ const subjects = {
   "three-busy": [3, () => busy("calls")],
   "one-paging": [1, () => busy("pages")],
   tables: [3, async () => (await import("../cluster/tables.ts")).tables],
+  words: [1, async () => (await import("../cluster/words.ts")).searchedByWords],
   tracker: [3, async () => (await import("../cluster/live-lists/tracker.ts")).tracker],
   realworld: [1, async () => (await sites()).onLatticework],
   "realworld-postgres": [1, async () => (await sites()).onPostgres],
