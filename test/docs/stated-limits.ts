@@ -13,6 +13,7 @@ import { idleRunsMax } from "../../src/features/tasks/runs.ts";
 import { firingsMax } from "../../src/features/timers/timer-delivery.ts";
 import { capacityInWindows, shares } from "../../src/runtime/scheduler/work-queue.ts";
 import { afterCommitMax } from "../../src/runtime/turns/turn.ts";
+import { wordLimits } from "../../src/features/search/query/words.ts";
 import { limits } from "../../src/model/limits.ts";
 import { maxValueDepth } from "../../src/model/value.ts";
 import { computeQueueMax } from "../../src/features/compute/thread-pool.ts";
@@ -86,7 +87,10 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "values in an index": count(limits.indexValuesMax),
   "a string in an index": `${count(limits.indexTextLengthMax)} characters`,
   "elements of an array in an index": count(limits.indexElementsMax),
-  "all strings of such an array": `${count(limits.indexArrayTextMax)} characters`,
+  "all strings of such an array, or of `words`": `${count(limits.indexArrayTextMax)} characters`,
+  "words in an indexed text": count(wordLimits.indexWordsMax),
+  "words or `all` values in a condition": count(wordLimits.searchTermsMax),
+  "text of a `words` condition": `${count(wordLimits.searchTextLengthMax)} characters`,
   "items in a page": count(limits.pageItemsMax),
   "groups in a total": count(limits.groupsMax),
   "reads that a watched query follows, per node": count(limits.watchedReadsMax),
