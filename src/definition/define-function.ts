@@ -271,7 +271,8 @@ export function defineFunction(
     readonly tasks?: unknown;
   },
 ): unknown {
-  if (!isPlainObject(parts)) {
+  const given: unknown = parts;
+  if (!isPlainObject(given)) {
     throw invalid("the definition must be an object like { state: { … }, handlers: { … } }");
   }
   const settings = checkFunctionOptions(parts);

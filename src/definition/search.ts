@@ -289,7 +289,6 @@ export interface Searcher<F, I extends boolean = false> extends ManyReader<F, I>
    * const order = defineFunction({
    *   state: { amount: crdt.register(0) },
    *   index: { amount: (state) => state.amount.value },
-   *   handlers: {},
    * });
    * const node = await startNode({ functions: { order } });
    * for await (const { key } of node.find("order", { amount: { gte: 100 } })) console.log(key);

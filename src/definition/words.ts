@@ -21,7 +21,6 @@ export type Words = readonly string[] & { readonly "~words": true };
  * const film = defineFunction({
  *   state: { title: crdt.register(""), plot: crdt.register("") },
  *   index: { text: words((state) => [state.title.value, state.plot.value]) },
- *   handlers: {},
  * });
  * const node = await startNode({ functions: { film } });
  * console.log(await node.find("film", { text: { words: "oceans elev" } }).page());

@@ -237,5 +237,3 @@ defineFunction({ state: { count: crdt.counter }, handlers: {} });
 defineFunction({ state: { notes: crdt.map(crdt.text()) }, handlers: {} });
 // @ts-expect-error nor a map of maps
 defineFunction({ state: { notes: crdt.map(crdt.map(crdt.text())) }, handlers: {} });
-// @ts-expect-error no handlers
-defineFunction({ state: {} });
