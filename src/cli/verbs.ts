@@ -831,7 +831,7 @@ export const verbs: readonly Verb[] = [
       { flags: "--null <text>", says: "CSV: the text that stands for a missing value" },
       {
         flags: "--nullable <column>",
-        says: "CSV: a missing value is null, not the register's initial value; repeatable",
+        says: "CSV: a missing value is null, not the field's initial value; repeatable",
         isList: true,
       },
       {

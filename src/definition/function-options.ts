@@ -212,14 +212,18 @@ export function checkDefaults(defaults: FunctionOptions): void {
   checkOptions("defineFunction.with", defaults, rules, '{ whenSplit: "refuse" }');
 }
 
+/** The options that only `undefined` turns off, so that it must override their defaults. */
+const lifetimes = ["ttlMs", "eventsKeptMs"];
+
 /** Fills in the options that `given` lacks. Those about state are filled in only if `hasState`. */
 export function withDefaults<T extends FunctionOptions>(
   given: T,
   defaults: FunctionOptions,
   hasState: boolean,
 ): T {
+  const skipped = hasState ? lifetimes.filter((name) => name in given) : ofState;
   const names = (Object.keys(defaults) as (keyof FunctionOptions)[]).filter(
-    (name) => hasState || !(ofState as readonly string[]).includes(name),
+    (name) => !skipped.some((one) => one === name),
   );
   return {
     ...given,

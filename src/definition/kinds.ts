@@ -69,7 +69,7 @@ export interface Register<T> extends RegisterView<T> {
 
 export interface RecordView<T> {
   /** A copy of all fields. Those that have never been written have their initial values. */
-  readonly value: T;
+  readonly value: Readonly<T>;
   /** Returns a copy of one field. */
   get<K extends keyof T & string>(field: K): T[K];
 }

@@ -141,7 +141,8 @@ export interface NodeOptions<F extends Functions = Functions, Exact extends Exac
   /**
    * Called once for each function that has not chosen `whenSplit`, when one of its handlers
    * overwrites a value that it has read, or refuses a call after reading one. It slows those
-   * handlers down, so use it only in development.
+   * handlers down, so use it only in development. What it throws is an unhandled rejection, which
+   * fails a test.
    */
   readonly onSplitRisk?: ((risk: SplitRisk) => void) | undefined;
   /** A level for the built-in logger (JSON lines on standard error), or your own. @default "info" */

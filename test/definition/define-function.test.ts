@@ -46,6 +46,9 @@ test("defaults fill in what a function leaves out, as far as it can have them", 
   assert.deepEqual(optionsOf(strict({ state: {}, whenSplit: "serve" })), ["serve", "all", 5]);
   assert.deepEqual(optionsOf(strict({ handlers })), ["serve", undefined, 5]);
   assert.deepEqual(optionsOf(defineFunction({ state: {} })), ["serve", undefined, 30_000]);
+  const brief = defineFunction.with({ ttlMs: 300 });
+  assert.equal(brief({ state: {} }).settings.ttlMs, 300);
+  assert.equal(brief({ state: {}, ttlMs: undefined }).settings.ttlMs, undefined);
   for (const wrong of [{ whenSplit: "wait" }, { whensplit: "refuse" }, { state: {} }, undefined])
     refuses(() => defineFunction.with(wrong as never), "invalid_argument", /^defineFunction\.with/);
 });

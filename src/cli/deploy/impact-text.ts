@@ -47,7 +47,8 @@ function sentenceOf(finding: Finding, impact: Impact, invocation: Invocation): s
       return `${name}.state.${detail} is removed, which hides data in ${some} until you define it again`;
     case "outdated": {
       const command = pasteable(["migrate", name, ...givenNode(invocation)]);
-      const first = invocation.options["check"] === true ? "First" : "Roll back, and first";
+      const undo = keyCount === 0 ? "Unless it had finished, roll" : "Roll";
+      const first = invocation.options["check"] === true ? "First" : `${undo} back, and first`;
       return `${name}: this code removes a field or migrate while ${some} still await the migration to version ${detail}. ${first} run ${command}`;
     }
     case "lowered":

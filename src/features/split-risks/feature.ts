@@ -65,7 +65,7 @@ function riskOf({ operation, answer }: Turn, uses: StateUses): SplitRisk | undef
     return risk(
       `overwrites state.${overwritten} after reading it`,
       "the merge loses one side's write",
-      "write only changes that merge, as crdt.counter, crdt.set and crdt.record can",
+      "write only changes that merge, such as adding to a counter or set, or updating only the changed fields of a crdt.record",
     );
   }
   if (lastRead === undefined || !isDeliberate(answer.error)) return undefined;

@@ -42,7 +42,8 @@ export class StateUses {
           const result: unknown = Reflect.apply(member, handle, given);
           const [first] = given;
           if (keyedReads.has(name)) this.#noteRead(below(path, first));
-          for (const written of overwrittenBy(kind, name, path, first)) this.#noteWrite(written);
+          for (const written of overwrittenBy(kind, name, path, first))
+            this.#noteWrite(written, kind);
           if (name !== "at") return result;
           const { of } = kind as MapKind<unknown, unknown>;
           return this.#observeHandle(result as object, of, below(path, first));
@@ -56,9 +57,10 @@ export class StateUses {
     this.lastRead = path[0];
   }
 
-  #noteWrite(path: Path): void {
+  #noteWrite(path: Path, { kind }: AnyKind): void {
     const wasRead = path.some((_, at) => this.#read.has(JSON.stringify(path.slice(0, at + 1))));
-    if (wasRead) this.overwritten ??= path[0];
+    if (wasRead)
+      this.overwritten ??= kind === "record" && path.length === 2 ? path.join(".") : path[0];
   }
 }
 

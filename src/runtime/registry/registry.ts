@@ -421,7 +421,7 @@ function checkKinds(name: string, present: Shape, wanted: Shape): void {
     throw new LatticeError(
       "failed_precondition",
       `${name}.state.${field} has become ${describedKind(kind)}, but holds ${describedKind(before)}: give ` +
-        "the new field another name, or start the cluster anew",
+        "the new field another name and fill it in migrate, or start the cluster anew",
       { function: name },
     );
   }

@@ -7,6 +7,7 @@
  * it.
  */
 import { LatticeError } from "../../model/error.ts";
+import type { Value } from "../../model/value.ts";
 import { cellBytes, mergeCells, removeFromCell, type CellEntry } from "./cell-entry.ts";
 import type { CausalVector } from "./causal-vector.ts";
 import {
@@ -35,6 +36,10 @@ interface EncodedChildren {
 export class DictNode {
   readonly type = "dict";
   readonly token: CopyOnWriteToken;
+  /** If the dict holds a record, this caches its fields as `kind` declares them, until a child changes. */
+  assembled:
+    { readonly kind: object; readonly fields: Readonly<Record<string, Value>> } | undefined =
+    undefined;
   #children: LayeredMap<StateNode> | EncodedChildren;
   /** How many children other than `#changingKey` are present. It is counted on first use. */
   #othersCount: number | undefined = undefined;
@@ -72,6 +77,7 @@ export class DictNode {
    */
   openAt(key: string, token: CopyOnWriteToken): DictNode {
     const dict = this.token === token ? this : new DictNode(token, this.children.fork());
+    dict.assembled = undefined;
     if (this.#othersCount === undefined) return dict;
     dict.#othersCount = this.presentCount - this.#countAt(key);
     dict.#changingKey = key;

@@ -4,7 +4,15 @@ import { setProperty, type Value } from "../../model/value.ts";
 import { compareKeys } from "./canonical-key.ts";
 import { winner, type CellEntry } from "./cell-entry.ts";
 import { counterValue } from "./counter-run.ts";
-import { asCell, asCounter, asDict, asTable, isPresent, type StateNode } from "./dict-node.ts";
+import {
+  asCell,
+  asCounter,
+  asDict,
+  asTable,
+  isPresent,
+  type DictNode,
+  type StateNode,
+} from "./dict-node.ts";
 import type { AnyKind } from "../drafts/draft-node.ts";
 import { showValue, storeValue } from "./stored-value.ts";
 
@@ -20,7 +28,7 @@ export function plainOfNode(kind: AnyKind, node: StateNode | undefined): Value |
     case "value-map":
       return recordOf(cells(node).map(([key, cell]) => [key, showValue(winner(cell).value)]));
     case "record":
-      return wholeRecord(kind, (name) => storedAt(node, name), showValue);
+      return showValue(storedInRecord(kind, asDict(node)));
     case "table":
       return { size: asTable(node)?.size ?? 0 };
     case "map":
@@ -67,26 +75,19 @@ export function initialFields(kind: AnyKind): RecordFields {
 }
 
 /**
- * Builds a record from its written fields and the initial values of the others. Stored fields that
- * are not declared stay hidden.
- * @param convert copies or freezes the value of a field
+ * A record's written fields, and the initial values of the others. Stored fields that are not
+ * declared stay hidden. Copy or freeze the result before passing it to user code.
  */
-export function wholeRecord(
-  kind: AnyKind,
-  storedIn: (name: string) => Value | undefined,
-  convert: (value: Value) => Value,
-): RecordFields {
-  const record = { ...initialFields(kind) };
-  for (const name of Object.keys(record)) {
-    const stored = storedIn(name);
-    record[name] = convert(stored === undefined ? record[name]! : stored);
+export function storedInRecord(kind: AnyKind, dict: DictNode | undefined): RecordFields {
+  if (dict === undefined) return initialFields(kind);
+  if (dict.assembled?.kind === kind) return dict.assembled.fields;
+  const fields = { ...initialFields(kind) };
+  for (const name of Object.keys(fields)) {
+    const cell = asCell(dict.children.get(name));
+    if (cell !== undefined) fields[name] = winner(cell).value;
   }
-  return record;
-}
-
-function storedAt(node: StateNode | undefined, key: string): Value | undefined {
-  const cell = asCell(asDict(node)?.children.get(key));
-  return cell === undefined ? undefined : winner(cell).value;
+  dict.assembled = { kind, fields };
+  return fields;
 }
 
 /** The elements of a set, in an order that does not depend on how copies were merged. */

@@ -14,7 +14,7 @@ import type { DraftNode, Place } from "./draft-node.ts";
 import { guardHandles } from "./field-handle.ts";
 import type { RemoveOperation } from "../operation.ts";
 import type { OperationList } from "./operation-list.ts";
-import { recordOf, setOf, wholeRecord } from "../crdt/plain-node.ts";
+import { recordOf, setOf, storedInRecord, type RecordFields } from "../crdt/plain-node.ts";
 import { RecordHandle } from "./record-handle.ts";
 import { removalAt } from "./removal-draft.ts";
 import type { Seen } from "../crdt/seen.ts";
@@ -57,15 +57,15 @@ export class ElementsDraft implements DraftNode {
   }
 
   get(key: string): Value | undefined {
-    const stored = this.stored(key);
+    const stored = this.#stored(key);
     return stored === undefined ? undefined : showValue(stored);
   }
 
   /** A copy of the value under `key`, which is safe to pass to user code. */
-  copy(key: string, isWritable: boolean, stored = this.stored(key)): Value | undefined {
+  copy(key: string, isWritable: boolean, stored = this.#stored(key)): Value | undefined {
     if (typeof stored !== "object" || stored === null) return stored;
     if (!isWritable) return copyOf(stored);
-    return this.place.copies.ofStored(this.place, key, stored, () => this.stored(key));
+    return this.place.copies.ofStored(this.place, key, stored, () => this.#stored(key));
   }
 
   keys(): IterableIterator<string> {
@@ -73,7 +73,7 @@ export class ElementsDraft implements DraftNode {
   }
 
   values(isWritable: boolean): IterableIterator<Value> {
-    return this.#walk((key, node) => this.copy(key, isWritable, this.stored(key, node)));
+    return this.#walk((key, node) => this.copy(key, isWritable, this.#stored(key, node)));
   }
 
   entries(
@@ -149,7 +149,7 @@ export class ElementsDraft implements DraftNode {
 
   plain(): Value {
     const { kind } = this.place;
-    if (kind.kind === "record") return wholeRecord(kind, (name) => this.stored(name), showValue);
+    if (kind.kind === "record") return showValue(this.fields());
     return kind.kind === "set" ? setOf([...this.entries()]) : recordOf(this.entries());
   }
 
@@ -159,8 +159,16 @@ export class ElementsDraft implements DraftNode {
     return kind === "set" ? new SetHandle(this, isWritable) : new ValueMapHandle(this, isWritable);
   }
 
-  /** The value under `key`. Copy it before passing it to user code. */
-  stored(key: string, node?: StateNode): Value | undefined {
+  /** All fields of a record, with this turn's changes. Copy them before passing them to user code. */
+  fields(): RecordFields {
+    const committed = storedInRecord(this.place.kind, asDict(this.place.committed()));
+    if (this.#changes === undefined) return committed;
+    const fields = { ...committed };
+    for (const [name, { value }] of this.#changes) fields[name] = value!;
+    return fields;
+  }
+
+  #stored(key: string, node?: StateNode): Value | undefined {
     const change = this.#changes?.get(key);
     if (change !== undefined) return change.value;
     const cell = asCell(node ?? this.#committed()?.get(key));

@@ -8,7 +8,7 @@ import type { RecordOf } from "../../definition/kinds.ts";
 import { isPlainObject } from "../../model/any-realm.ts";
 import { typeOf } from "../../model/shown.ts";
 import type { Value } from "../../model/value.ts";
-import { initialFields, wholeRecord, type RecordFields } from "../crdt/plain-node.ts";
+import { initialFields, type RecordFields } from "../crdt/plain-node.ts";
 import { storeValue } from "../crdt/stored-value.ts";
 import { copyOf } from "./copies.ts";
 import type { Place } from "./draft-node.ts";
@@ -17,7 +17,7 @@ import { guardHandles } from "./field-handle.ts";
 /** The draft of the map that holds a record's fields. */
 interface Entries {
   readonly place: Place;
-  stored(key: string): Value | undefined;
+  fields(): RecordFields;
   write(key: string, value: Value): void;
 }
 
@@ -33,12 +33,12 @@ export class RecordHandle implements RecordOf<RecordFields> {
   get value(): RecordFields {
     if (!this.#isWritable) return this.toJSON();
     const { place } = this.#draft;
-    const original = this.#whole((stored) => stored);
+    const original = this.#fields();
     // A write to one field does not save what the handler has changed in another.
     const isLost = (name: string): boolean =>
       copy[name] !== undefined &&
       !sameValue(original[name]!, copy[name]) &&
-      this.#field(name) === original[name];
+      sameValue(original[name]!, this.#draft.fields()[name]);
     const copy = place.copies.ofComposed(place, "", original, () =>
       Object.keys(original).some(isLost) ? original : undefined,
     ) as RecordFields;
@@ -47,46 +47,44 @@ export class RecordHandle implements RecordOf<RecordFields> {
 
   get(name: string): Value {
     const { place } = this.#draft;
-    place.scope.checkReadable();
-    this.#checkName(name);
-    const stored = this.#field(name);
+    const fields = this.#fields();
+    this.#checkName(name, fields);
+    const stored = fields[name]!;
     if (!this.#isWritable || typeof stored !== "object" || stored === null) return copyOf(stored);
-    return place.copies.ofComposed(place, name, stored, () => this.#field(name));
+    return place.copies.ofComposed(place, name, stored, () => this.#draft.fields()[name]);
   }
 
   update(changes: unknown): void {
     const { place } = this.#draft;
     place.scope.checkWritable(this.#isWritable);
-    if (!isPlainObject(changes))
+    const checked = changes === undefined ? undefined : storeValue(changes, place.label);
+    if (!isPlainObject(checked))
       throw place.refusal(`update takes an object of the fields to change, not ${typeOf(changes)}`);
-    const fields = Object.entries(storeValue(changes, place.label) as RecordFields);
-    for (const [name] of fields) this.#checkName(name);
+    const fields = Object.entries(checked as RecordFields);
+    for (const [name] of fields) this.#checkName(name, initialFields(place.kind));
     for (const [name, value] of fields) this.#draft.write(name, value);
   }
 
+  /** Plain JavaScript has no compiler to point out this mistake. */
+  set(): never {
+    throw this.#draft.place.refusal("a record has no set; use update({ field: value })");
+  }
+
   toJSON(): RecordFields {
-    return this.#whole(copyOf);
+    return copyOf(this.#fields()) as RecordFields;
   }
 
-  #whole(convert: (stored: Value) => Value): RecordFields {
-    const { scope, kind } = this.#draft.place;
-    scope.checkReadable();
-    return wholeRecord(kind, (name) => this.#draft.stored(name), convert);
+  #fields(): RecordFields {
+    this.#draft.place.scope.checkReadable();
+    return this.#draft.fields();
   }
 
-  /** A field's stored or initial value. Copy it before passing it to user code. */
-  #field(name: string): Value {
-    const stored = this.#draft.stored(name);
-    return stored === undefined ? initialFields(this.#draft.place.kind)[name]! : stored;
-  }
-
-  #checkName(name: unknown): void {
+  #checkName(name: unknown, known: RecordFields): void {
     const { place } = this.#draft;
     if (typeof name !== "string")
       throw place.refusal(`get takes a field's name, not ${typeOf(name)}; .value has all fields`);
-    const initial = initialFields(place.kind);
-    if (Object.hasOwn(initial, name)) return;
-    const field = quote(name) + didYouMean(name, Object.keys(initial));
+    if (Object.hasOwn(known, name)) return;
+    const field = quote(name) + didYouMean(name, Object.keys(known));
     throw place.refusal(`the record has no field ${field}; leave it out, or add it to crdt.record`);
   }
 }

@@ -105,6 +105,25 @@ test("deploys and rollbacks name only the functions and fields that hold data", 
   await stage.end();
 });
 
+test("a check names the removed fields of records that hold data", async () => {
+  const stage = await start();
+  const withRecords = (initial: { euros?: number; old?: number; unused?: number }) =>
+    defineFunction({
+      state: { one: crdt.record<object>(initial), many: crdt.map(crdt.record<object>(initial)) },
+      handlers: {
+        set: ({ state }, old: number) =>
+          (old < 10 ? state.one : state.many.at("a")).update({ euros: 1, old }),
+      },
+    });
+  await stage.deploy({ item: withRecords({ euros: 0, old: 0, unused: 0 }) });
+  await stage.fill();
+  assert.deepEqual(countsOf(await stage.check({ item: withRecords({ euros: 0 }) })), {
+    "item hidden-field one.old": 10,
+    "item hidden-field many.old": 20,
+  });
+  await stage.end();
+});
+
 test("a check finds keys that fail or grow too large and changes nothing, and a deploy warns of them", async () => {
   const stage = await start();
   await stage.settled(stage.item(1).describe());

@@ -88,6 +88,7 @@ const examples = [
   ["Straße", "STRASSE|STRAẞE|stras", "strase"],
   ["İstanbul ILIK", "istanbul ılık|ISTANBUL", "stanbul"],
   ["Οδυσσεύς", "ΟΔΥΣ|οδυσσευσ", "δυσ"],
+  ["Təsviri ґрунт ١٢٣ ۴۵", "tesviri гру|123 45", "124"],
   ["Søren Łódź Đặng Æon Œuvre", "soren lodz dang aeon oeuvre", "sren"],
   ["Ｔｏｋｙｏ　２０２０ ﬁlm 𝐁𝐨𝐥𝐝 co\u00adop", "tokyo 2020 film bold coop", "op"],
   ["Ёлка", "елка", "лка"],
@@ -121,7 +122,7 @@ test("every version of Node.js folds every character in the same way", () => {
     const block = Array.from({ length: 0x1000 }, (_, at) => String.fromCodePoint(from + at));
     hash.update(fold(block.join(" ")));
   }
-  assert.equal(hash.digest("hex").slice(0, 16), "8c0986e322b412bc");
+  assert.equal(hash.digest("hex").slice(0, 16), "498e9a29ce8ecf8a");
   // Unicode 15 gave the first of these a decomposition, and Unicode 16 the second a lower case.
   assert.equal(fold("\u{1e030}\ua7cb"), "\u{1e030}\ua7cb");
 });

@@ -73,7 +73,7 @@ export async function openCsv(
       ...marks?.notationOf(at),
     }));
     const lines = records.map((one) =>
-      lineOf(one, { columns, notations, flags, paths }, defaultedFields),
+      lineOf(one, { columns, notations, flags, types }, defaultedFields),
     );
     return { lines, bytesRead };
   };
@@ -127,12 +127,12 @@ interface Layout {
   readonly columns: readonly Column[];
   readonly notations: readonly Notation[];
   readonly flags: CsvFlags;
-  readonly paths: FieldTypes["paths"];
+  readonly types: FieldTypes;
 }
 
 function lineOf(
   { line, text, cells }: CsvRecord,
-  { columns, notations, flags, paths }: Layout,
+  { columns, notations, flags, types: { fields, paths } }: Layout,
   defaultedFields: Set<string>,
 ): ReadLine {
   const refused = (problem: string): ReadLine => ({ number: line, text, problem });
@@ -160,7 +160,7 @@ function lineOf(
   // An empty state would delete the key, or not create it.
   if (Object.values(entry.state).every((value) => value === undefined))
     return refused("this row has a key but no value, and a key without state does not exist");
-  noteDefaulted(entry.state, columns, defaultedFields);
+  noteDefaulted(entry.state, fields, defaultedFields);
   if (paths !== undefined) entry.state = nested(entry.state, paths);
   return { number: line, text: JSON.stringify(entry), original: text };
 }
@@ -187,13 +187,11 @@ function fillNulls(state: Record<string, unknown>, columns: readonly Column[]): 
 /** Adds the fields that the empty cells of a row leave at an initial value other than `null`. */
 function noteDefaulted(
   state: Record<string, unknown>,
-  columns: readonly Column[],
+  fields: FieldTypes["fields"],
   names: Set<string>,
 ): void {
-  for (const { field } of columns) {
-    if (field === undefined || field.type === "unknown") continue;
-    if (field.name in state && state[field.name] === undefined) names.add(field.name);
-  }
+  for (const [name, value] of Object.entries(state))
+    if (value === undefined && fields[name] !== "unknown") names.add(name);
 }
 
 /** Returns the cell itself unless it is escaped. Quotes are no clue, because spreadsheets drop them. */

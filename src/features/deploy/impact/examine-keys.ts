@@ -7,7 +7,7 @@ import type { RegisteredFunction } from "../../../runtime/registry/registry.ts";
 import { walkKeys } from "../../../runtime/scheduler/walk-keys.ts";
 import type { Entity } from "../../../state/entity.ts";
 import { versionOf } from "../../../state/envelope/code-version.ts";
-import { filledFieldsOf } from "../../../state/filled-fields.ts";
+import { filledFieldsOf, isFilled } from "../../../state/filled-fields.ts";
 import { Findings } from "./findings.ts";
 import { KeyTrial } from "./key-trial.ts";
 import type { Plan } from "./plan.ts";
@@ -90,7 +90,14 @@ async function* batchesOf(
 /** Notes what follows from a key's stored fields and version. */
 function noteStored(
   entity: Entity,
-  { isRemoved, removedFields, dueVersion = 0, loweredVersion = Infinity, isMigrateChanged }: Plan,
+  {
+    isRemoved,
+    removedFields,
+    inRecords = [],
+    dueVersion = 0,
+    loweredVersion = Infinity,
+    isMigrateChanged,
+  }: Plan,
   next: RegisteredFunction | undefined,
   findings: Findings,
 ): void {
@@ -98,6 +105,8 @@ function noteStored(
   const filled = removedFields.length > 0 ? filledFieldsOf(entity) : [];
   for (const field of removedFields)
     if (filled.includes(field)) findings.note("hidden-field", field);
+  for (const field of inRecords)
+    if (isFilled(entity, field)) findings.note("hidden-field", field.label);
   const version = versionOf(entity);
   if (version < dueVersion)
     findings.note("outdated", String(dueVersion), () => ({

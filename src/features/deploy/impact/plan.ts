@@ -1,6 +1,7 @@
 /** Compares two sets of definitions, and decides what to look for in the keys of each function. */
 import { isInternalName } from "../../../runtime/registry/internal-name.ts";
 import type { RegisteredFunction, Registry } from "../../../runtime/registry/registry.ts";
+import { removedRecordFields, type RecordField } from "../../../state/filled-fields.ts";
 import { isSameCode } from "./same-code.ts";
 
 /** What to look for in the keys of one function. */
@@ -8,6 +9,8 @@ export interface Plan {
   readonly functionName: string;
   readonly isRemoved: boolean;
   readonly removedFields: readonly string[];
+  /** Where to look for those of `removedFields` that lie within records. */
+  readonly inRecords?: readonly RecordField[];
   /** The version that keys should have reached before this deploy. */
   readonly dueVersion?: number | undefined;
   /** The new version, if it is below the running one. */
@@ -61,10 +64,13 @@ function hasNewMigrate(old: RegisteredFunction | undefined, next: RegisteredFunc
 
 function removalsOf(functionName: string, before: Definitions, after: Definitions): Plan {
   const shape = after.get(functionName)?.shape;
-  const removedFields = Object.keys(before.get(functionName)?.shape ?? {}).filter(
+  const old = before.get(functionName)?.shape ?? {};
+  const removedFields = Object.keys(old).filter(
     (field) => shape !== undefined && !Object.hasOwn(shape, field) && !isInternalName(field),
   );
-  return { functionName, isRemoved: shape === undefined, removedFields };
+  const inRecords = removedRecordFields(old, shape ?? {});
+  removedFields.push(...inRecords.map(({ label }) => label));
+  return { functionName, isRemoved: shape === undefined, removedFields, inRecords };
 }
 
 function hasWork({

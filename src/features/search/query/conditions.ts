@@ -91,7 +91,8 @@ export function conditionsOf(
     if (wordNames.includes(name)) return wordConditions(verb, name, wanted);
     if (isIndexValue(wanted)) return oneOf(name, [wanted]);
     if (isRecord(wanted)) return partsOf(`${verb}: ${name}`, name, wanted);
-    const forms = "a value or a range like { gte: 1 }, or a list like { in: [1, 2] }";
+    const forms =
+      "a value or a range like { gte: 1 }, or a list like { in: [1, 2] } or { all: [1, 2] }";
     throw invalid(verb, `${name} must be ${forms}, got ${shown(wanted)}`);
   });
 }

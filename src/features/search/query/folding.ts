@@ -9,12 +9,13 @@ const sign = new RegExp(`[${punctuation}]`, "gu");
 /** Apostrophes that would count as letters or spaces, and symbols that would become whole words. */
 const disguisedSign = /[´ʹ-ʿ℠™\u3300-\u3357\ufdfa\ufdfb]/g;
 const fraction = /[¼-¾⅐-⅞]/g;
+const arabicDigit = /[٠-٩۰-۹]/g;
 const katakana = /[ァ-ヶ]/g;
 const katakanaToHiragana = -0x60;
 
 /** Letters that Unicode does not decompose, and the Korean vowels that take two keystrokes. */
 const respell = replacer(`
-  ß=ss æ=ae œ=oe þ=th ø=o ł=l đ=d ð=d ħ=h ŧ=t ı=i ς=σ ی=ي ى=ي ک=ك ٱ=ا
+  ß=ss æ=ae œ=oe þ=th ø=o ł=l đ=d ð=d ħ=h ŧ=t ı=i ə=e ς=σ ґ=г ی=ي ى=ي ک=ك ٱ=ا
   ㅘ=ㅗㅏ ㅙ=ㅗㅐ ㅚ=ㅗㅣ ㅝ=ㅜㅓ ㅞ=ㅜㅔ ㅟ=ㅜㅣ ㅢ=ㅡㅣ
 `);
 
@@ -36,6 +37,7 @@ export function fold(text: string): string {
     .replace(stableRun, (run) => run.normalize("NFKD").toLowerCase())
     .replace(ignorable, "")
     .replace(sign, "-")
+    .replace(arabicDigit, (digit) => String(digit.charCodeAt(0) % 16))
     .replace(katakana, (kana) => String.fromCharCode(kana.charCodeAt(0) + katakanaToHiragana));
   return respell(plain);
 }
