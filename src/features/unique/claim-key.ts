@@ -90,11 +90,16 @@ function operationOf(
     },
     traits,
   );
+  // Claim keys have no definition that a deploy could change, so all calls share one operation.
+  let operation: ReturnType<typeof resolve> | undefined;
   return {
     runsOn: "turn",
     resolve: (call) => {
-      const operation = resolve(call);
-      return { ...operation, function: { ...operation.function, shape } };
+      if (operation?.function.name !== call.address.functionName) {
+        operation = resolve(call);
+        Object.assign(operation, { function: { ...operation.function, shape } });
+      }
+      return operation;
     },
   };
 }

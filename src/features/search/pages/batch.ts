@@ -3,7 +3,7 @@
  * promise for each key, but with schemas, `migrate`, expiry, quarantine and metering.
  */
 import { decodeValue } from "../../../codec/value-bytes.ts";
-import { plainMetadata } from "../../../model/call-metadata.ts";
+import { metadataOfCall, plainMetadata } from "../../../model/call-metadata.ts";
 import { LatticeError } from "../../../model/error.ts";
 import { limits } from "../../../model/limits.ts";
 import type { Value } from "../../../model/value.ts";
@@ -103,7 +103,8 @@ export class BatchRun implements QuerySeries {
     this.origin = origin;
     this.input = batch.input.length === 0 ? undefined : decodeValue(batch.input);
     const { principal, chain, trace, readTag } = batch.requester;
-    this.metadata = { ...plainMetadata, principal, chain, trace, readTag };
+    const plain = metadataOfCall(plainMetadata, plainMetadata, {}, true);
+    this.metadata = Object.assign(plain, { principal, chain, trace, readTag });
     this.deadlineAt = this.#arrivedAt + request.timeoutMs;
   }
 

@@ -18,6 +18,8 @@ import { Sorted, stepRows, Totals, type Content, type View, type ViewRules } fro
 
 /** Up to this many rows are sorted for each search, instead of being kept in order. */
 const fewRows = 32;
+/** The same for the rows of one value, such as an author, which need only one view. */
+const fewRowsOfValue = 4;
 /** How many rows a search may pass over on its way to a full page, before it builds a view. */
 const walkRowsMax = 16_384;
 
@@ -119,7 +121,8 @@ class Attempt {
       (source) => isWhole(source) || (source.isExact && (source === lead || source === bounds)),
     );
     if (lead === undefined && isExact) return this.#along([ordered!], bounds, true, false);
-    if (sources[0]!.size <= (isExact ? fewRows : stepRows / 2)) return this.#sortAll(order);
+    const few = lead?.values?.length === 1 ? fewRowsOfValue : fewRows;
+    if (sources[0]!.size <= (isExact ? few : stepRows / 2)) return this.#sortAll(order);
     return lead
       ? this.#alongValues(lead, order, bounds, isExact)
       : this.#along([ordered!], bounds, false, false);
