@@ -4,8 +4,9 @@
  * every inner function.
  */
 import { spawn, type ChildProcess } from "node:child_process";
+import { youngGenerationFlags } from "../../src/platform/node/heap-limit.ts";
 import type { HostArguments, HostReport, HostRequest } from "./host-messages.ts";
-import { versionOf } from "./subjects.ts";
+import { versionOf, type SubjectName } from "./subjects.ts";
 import { programOf } from "./versions.ts";
 
 /** Some servers load their data before they are ready. */
@@ -29,6 +30,7 @@ export class HostProcess {
     const node = [
       process.execPath,
       "--enable-source-maps",
+      ...(role === "server" ? serverFlagsOf(subject) : []),
       ...(profileFolder === undefined
         ? []
         : [
@@ -132,4 +134,12 @@ export class HostProcess {
 
 function profileName({ subject, role, addresses }: HostProcessOptions): string {
   return `${subject}-${role}-${addresses.length}.cpuprofile`;
+}
+
+/**
+ * The flags of Node.js for a subject's servers. The flights run as `npm start` runs them, which up to
+ * 0.4.0 set none.
+ */
+function serverFlagsOf(name: SubjectName): readonly string[] {
+  return /^(?:flights-on-(?:one|three)|tree-flights)/.test(name) ? youngGenerationFlags() : [];
 }
