@@ -22,7 +22,7 @@ async function started(t: TestContext) {
   await cluster.form(["a"], { functions: { user }, exposeErrors: true });
   const node = cluster.node("a");
   return {
-    run(code: typeof next) {
+    run: (code: typeof next) => {
       next = code;
       return cluster.settled(node.get<typeof user>("user", "ann").run());
     },

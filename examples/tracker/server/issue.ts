@@ -4,10 +4,11 @@ import { define } from "./define.ts";
 
 export const statuses = ["open", "started", "done"] as const;
 export type Status = (typeof statuses)[number];
+type Head = { number: number; title: string; author: string; status: Status };
 
 export const issue = define({
   state: {
-    head: crdt.record({ number: 0, title: "", author: "", status: "open" as Status }),
+    head: crdt.record<Head>({ number: 0, title: "", author: "", status: "open" }),
     comments: crdt.table<{ author: string; text: string; at: number }, number>(),
   },
   index: {

@@ -49,7 +49,7 @@ export class RecordHandle implements RecordOf<RecordFields> {
     const { place } = this.#draft;
     const fields = this.#fields();
     this.#checkName(name, fields);
-    const stored = fields[name]!;
+    const stored = fields[name] ?? null;
     if (!this.#isWritable || typeof stored !== "object" || stored === null) return copyOf(stored);
     return place.copies.ofComposed(place, name, stored, () => this.#draft.fields()[name]);
   }

@@ -161,14 +161,14 @@ function lineOf(
   if (Object.values(entry.state).every((value) => value === undefined))
     return refused("this row has a key but no value, and a key without state does not exist");
   noteDefaulted(entry.state, fields, defaultedFields);
-  if (paths !== undefined) entry.state = nested(entry.state, paths);
+  entry.state = nested(entry.state, paths);
   return { number: line, text: JSON.stringify(entry), original: text };
 }
 
 /** Moves the fields of records, such as `profile.name`, into their records. */
 function nested(
   flat: Record<string, unknown>,
-  paths: NonNullable<FieldTypes["paths"]>,
+  paths: FieldTypes["paths"] = {},
 ): Record<string, unknown> {
   const state: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(flat)) {

@@ -90,23 +90,13 @@ async function* batchesOf(
 /** Notes what follows from a key's stored fields and version. */
 function noteStored(
   entity: Entity,
-  {
-    isRemoved,
-    removedFields,
-    inRecords = [],
-    dueVersion = 0,
-    loweredVersion = Infinity,
-    isMigrateChanged,
-  }: Plan,
+  plan: Plan,
   next: RegisteredFunction | undefined,
   findings: Findings,
 ): void {
+  const { isRemoved, dueVersion = 0, loweredVersion = Infinity, isMigrateChanged } = plan;
   if (isRemoved) findings.note("hidden-function", "");
-  const filled = removedFields.length > 0 ? filledFieldsOf(entity) : [];
-  for (const field of removedFields)
-    if (filled.includes(field)) findings.note("hidden-field", field);
-  for (const field of inRecords)
-    if (isFilled(entity, field)) findings.note("hidden-field", field.label);
+  for (const field of hiddenFieldsOf(entity, plan)) findings.note("hidden-field", field);
   const version = versionOf(entity);
   if (version < dueVersion)
     findings.note("outdated", String(dueVersion), () => ({
@@ -115,4 +105,12 @@ function noteStored(
   if (version > loweredVersion) findings.note("lowered", String(loweredVersion));
   if (isMigrateChanged === true && version >= next!.code.version)
     findings.note("skipped", String(version));
+}
+
+/** The removed fields in which an entity holds data. */
+function hiddenFieldsOf(entity: Entity, { removedFields, inRecords = [] }: Plan): string[] {
+  if (removedFields.length === 0) return [];
+  const ofRecords = inRecords.filter((field) => isFilled(entity, field)).map(({ label }) => label);
+  const filled = [...filledFieldsOf(entity), ...ofRecords];
+  return removedFields.filter((field) => filled.includes(field));
 }
