@@ -15,7 +15,8 @@ export function IssueList({ team, me }: { team: string; me: Profile }) {
   const [filter, setFilter] = useState<Status>();
   const [search, setSearch] = useState("");
   const issues = usePages(
-    (client, cursor) => client.get("team", team).watch("issues", { status: filter, search, cursor }),
+    (client, cursor) =>
+      client.get("team", team).watch("issues", { status: filter, search, cursor }),
     { keepPrevious: true },
   );
   const add = useAddIssue(team, me);
@@ -39,7 +40,13 @@ export function IssueList({ team, me }: { team: string; me: Profile }) {
             {status ? labels[status] : "All"}
           </button>
         ))}
-        <input type="search" aria-label="Search" placeholder="Search" maxLength={200} onChange={({ target }) => setSearch(target.value)} />
+        <input
+          type="search"
+          aria-label="Search"
+          placeholder="Search"
+          maxLength={200}
+          onChange={({ target }) => setSearch(target.value)}
+        />
       </div>
       {setStatus.error && (
         <p className="toast" role="alert">
