@@ -105,7 +105,7 @@ test("two users work in the tracker while a node is killed", requires("chromium"
   await ann.evaluate("scrollTo(0, 0)");
   await looks.judge(ann, "comments");
   await ann.getByText("Close").click();
-  await ann.getByLabel("Search").pressSequentially("CRASH, dur");
+  await ann.getByLabel("Search").fill("CRASH, dur");
   await ann.getByText("After the crash").waitFor({ state: "detached" });
   assert.deepEqual(await ann.locator(".issues p").allTextContents(), ["During the crash"]);
   await ann.getByLabel("Search").clear();
