@@ -1,11 +1,12 @@
 /** Faults that the simulator found once, as the shortest stories that show them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { crdt, defineFunction } from "../../src/entry/main.ts";
+import { crdt, defineFunction, LatticeError } from "../../src/entry/main.ts";
 import { createTestCluster } from "../../src/entry/testing.ts";
 import { nodeOf } from "../../src/model/ids.ts";
 import { nextEra } from "../../src/model/term.ts";
 import { VirtualTime } from "../../src/platform/virtual/virtual-time.ts";
+import { NodeCall } from "../../src/runtime/calls/node-call.ts";
 import { Access, ofNodes } from "../../src/runtime/clients/access.ts";
 import { PeerBook } from "../../src/runtime/partitions/peer-book.ts";
 import { Copy } from "../../src/replication/copy/copy.ts";
@@ -229,4 +230,19 @@ test("a peer that forwards watches before it is linked is not taken for a guest"
   await assert.rejects(access.admit(credentials), { code: "unavailable" });
   access.trust("n2", token);
   assert.equal(await access.admit(credentials), ofNodes);
+});
+
+test("a read that loses its answer too late for a retry is no bug of the reader", async (t) => {
+  const reader = defineFunction({
+    queries: { sum: (ctx) => ctx.get(tally, "one").with({ timeoutMs: 500 }).sum() },
+  });
+  await using cluster = await createTestCluster({ functions: { tally, reader }, nodes: 1 });
+  // This is what a forwarding node answers when its link to the primary breaks.
+  const error = new LatticeError("indeterminate", "the link broke", { retryAfterMs: 600 });
+  const { mock } = t.mock.method(NodeCall.prototype, "attempt");
+  mock.mockImplementationOnce(function (this: NodeCall) {
+    this.settle({ type: "failed", error });
+  });
+  assert.equal(await cluster.client.get("reader", "any").sum(), 0);
+  assert.equal(mock.callCount(), 2);
 });
