@@ -36,7 +36,7 @@ function open() {
 }
 
 test("a transaction that overflows an outbox by itself is too large, and is not retried", async () => {
-  const cluster = await open();
+  await using cluster = await open();
   await assert.rejects(cluster.client.get("mailing", "m").run([sendsMax - 1, 1, 1]), {
     code: "too_large",
     message: /split the transaction/,
@@ -46,7 +46,7 @@ test("a transaction that overflows an outbox by itself is too large, and is not 
 });
 
 test("a transaction that fits once earlier sends have left is retried", async () => {
-  const cluster = await open();
+  await using cluster = await open();
   await cluster.client.get("sender", "s").stall();
   await cluster.client.get("mailing", "m").run([sendsMax - 1, 1]);
   await cluster.advance(1_000);
