@@ -196,7 +196,8 @@ export function defineFunction<
   },
 ): Definition<Stateless, NoInfer<H>, NoInfer<Q>>;
 /**
- * Defines a function with events or tasks. This is a separate overload so that the plain one keeps
+ * Defines a function with events or tasks, or without handlers.
+ * This is a separate overload so that the plain one keeps
  * the order of its type parameters. The handlers' type `H` has no constraint, because a constraint
  * would fix the type of `ctx` before the tasks' type `T` is inferred.
  * @throws LatticeError `invalid_argument` that names what cannot be used and why.
@@ -229,7 +230,9 @@ export function defineFunction<
     readonly handlers?: H & Handlers<S, KnownEvents<E>, KnownTasks<N, T>> & Named<HandlerName>;
     // eslint-disable-next-line @typescript-eslint/no-generated-empty-object-type -- empty only without queries
     readonly queries?: Named<QueryName> | undefined;
-  } & ({ readonly events: unknown } | { readonly tasks: unknown }),
+  } & (
+      { readonly events: unknown } | { readonly tasks: unknown } | { readonly handlers?: undefined }
+    ),
 ): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> & PublishedBy<NoInfer<S>, NoInfer<E>, NoInfer<I>>;
 /**
  * Defines a function: its state, the handlers that change it and the queries that read it.
@@ -253,7 +256,7 @@ export function defineFunction<
 >(
   parts: OtherParts<S, H, Q, I> & {
     /** Operations that can change the state. They run one at a time per key. */
-    readonly handlers?: H & Handlers<S>;
+    readonly handlers: H & Handlers<S>;
   },
 ): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> & PublishedBy<NoInfer<S>, Nothing, NoInfer<I>>;
 export function defineFunction(

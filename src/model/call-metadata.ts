@@ -121,6 +121,11 @@ export function metadataOfCall(
   };
 }
 
+/** Builds plain metadata with some changes. Unlike a spread copy, it has the shape that V8 knows. */
+export function plainMetadataWith(changes: Partial<CallMetadata>): CallMetadata {
+  return Object.assign(metadataOfCall(plainMetadata, plainMetadata, {}, true), changes);
+}
+
 /**
  * Builds the metadata of a call made with `ctx.get`.
  * @param asking the metadata of the call whose handler makes it

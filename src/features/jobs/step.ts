@@ -100,7 +100,7 @@ async function* keysOf(runtime: Runtime, step: Step): AsyncGenerator<readonly [s
 export function checkRemoved({ registry }: Pick<Runtime, "registry">, functionName: string): void {
   if (registry.catalogue("all").some(({ name }) => name === functionName)) {
     throw new LatticeError(
-      "failed_precondition",
+      "invalid_argument",
       `${functionName} is still defined: remove it from all nodes first, or delete its keys from a handler`,
     );
   }

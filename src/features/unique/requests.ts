@@ -1,6 +1,6 @@
 /** The calls to claim keys and to their candidates. All are safe to repeat, so none is recorded. */
 import { majority, stricterAcks } from "../../model/acks.ts";
-import { metadataOfCall, plainMetadata, type CallMetadata } from "../../model/call-metadata.ts";
+import { plainMetadataWith, type CallMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
@@ -44,14 +44,13 @@ export function request<N extends keyof Requests>(
   // A candidate's answer counts only if a majority then confirms its primary.
   const readFrom = operation === "(claim-read)" ? "primary" : "linearizable";
   const { functionName, key } = splitEntityName(target);
-  const plain = metadataOfCall(plainMetadata, plainMetadata, {}, true);
   const call = {
     functionName,
     key,
     operation,
     isQuery: true,
     input: values.encode(input as Value),
-    metadata: Object.assign(plain, metadata, { readFrom, whenSplit: "refuse" } as const),
+    metadata: plainMetadataWith({ ...metadata, readFrom, whenSplit: "refuse" }),
     timeoutMs: Math.max(1, remainingMs - Math.min(marginMs, remainingMs / 4)),
     numbers: { settled: 0 },
     isRetry: false,

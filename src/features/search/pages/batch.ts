@@ -3,7 +3,7 @@
  * promise for each key, but with schemas, `migrate`, expiry, quarantine and metering.
  */
 import { decodeValue } from "../../../codec/value-bytes.ts";
-import { metadataOfCall, plainMetadata } from "../../../model/call-metadata.ts";
+import { plainMetadataWith } from "../../../model/call-metadata.ts";
 import { LatticeError } from "../../../model/error.ts";
 import { limits } from "../../../model/limits.ts";
 import type { Value } from "../../../model/value.ts";
@@ -103,8 +103,7 @@ export class BatchRun implements QuerySeries {
     this.origin = origin;
     this.input = batch.input.length === 0 ? undefined : decodeValue(batch.input);
     const { principal, chain, trace, readTag } = batch.requester;
-    const plain = metadataOfCall(plainMetadata, plainMetadata, {}, true);
-    this.metadata = Object.assign(plain, { principal, chain, trace, readTag });
+    this.metadata = plainMetadataWith({ principal, chain, trace, readTag });
     this.deadlineAt = this.#arrivedAt + request.timeoutMs;
   }
 
