@@ -7,5 +7,13 @@
 export type {} from "./stores.ts";
 
 export { createHooks } from "../react/hooks.ts";
-export type { CallResult, Hooks, PagesResult, WatchOptions, WatchResult } from "../react/hooks.ts";
+export type {
+  CallResult,
+  ConnectionResult,
+  Hooks,
+  PagesResult,
+  WatchOptions,
+  WatchResult,
+} from "../react/hooks.ts";
+export type { ClientProviderProps } from "../react/provider.ts";
 export type { Guess } from "../stores/guess.ts";

@@ -9,14 +9,12 @@ import {
   useRef,
   useState,
   type ReactElement,
-  type ReactNode,
 } from "react";
 import type { Client } from "../client/client.ts";
 import type { ClientStatus } from "../client/presence.ts";
 import { LatticeError } from "../model/error.ts";
 import { callStore, callStoreOf, type CallState } from "../stores/call-store.ts";
-import { connectionStore, disconnected } from "../stores/connection-store.ts";
-import { FirstClient } from "../stores/first-client.ts";
+import { connectionStore } from "../stores/connection-store.ts";
 import type { Guess } from "../stores/guess.ts";
 import { loading } from "../stores/guessed-value.ts";
 import type { LivePage } from "../stores/page-items.ts";
@@ -33,6 +31,7 @@ import {
   type WatchStore,
 } from "../stores/watch-store.ts";
 import { checkReact, useInsertionEffect, useSyncExternalStore } from "./newer-hooks.ts";
+import { Provider, type ClientProviderProps, type Provided } from "./provider.ts";
 
 export interface WatchOptions<T> {
   /** Keeps the last value while the watch for a new input is `loading`. @default false */
@@ -62,13 +61,20 @@ export interface CallResult<A extends unknown[], R> extends CallState {
   readonly reset: () => void;
 }
 
+export interface ConnectionResult extends ClientStatus {
+  /**
+   * It is `connecting` on the server and until the first attempt ends, and `signed-out` while the
+   * nodes do not admit the page's user.
+   */
+  readonly status: "connecting" | "online" | "offline" | "signed-out";
+  /** Why the provider's `connect` has failed, while there is no client. */
+  readonly error?: Error & Partial<LatticeError>;
+}
+
 /** The hooks for the functions `F`. They throw `failed_precondition` outside their provider. */
 export interface Hooks<F> {
-  /** Gives the hooks their client: `undefined` on the server, and a new one for each user. */
-  readonly ClientProvider: (props: {
-    readonly client: Client<F> | undefined;
-    readonly children?: ReactNode;
-  }) => ReactElement;
+  /** Gives the hooks their client. Pass `connect`, or a `client` that you manage yourself. */
+  readonly ClientProvider: (props: ClientProviderProps<F>) => ReactElement;
   readonly useClient: () => Client<F> | undefined;
   /** Follows the watch that `source` returns. Components with equal watches share one. */
   readonly useWatch: <T>(
@@ -88,13 +94,7 @@ export interface Hooks<F> {
     send: (client: Client<F>, ...args: A) => PromiseLike<R>,
     options?: NoInfer<{ readonly optimistic?: (guess: Guess<F>, ...args: A) => void }>,
   ) => CallResult<A, R>;
-  readonly useConnection: () => ClientStatus;
-}
-
-/** What a provider gives to its hooks. */
-interface Provided<F> {
-  readonly client: Client<F> | undefined;
-  readonly first: FirstClient<F>;
+  readonly useConnection: () => ConnectionResult;
 }
 
 const noItems = Object.freeze([]);
@@ -114,21 +114,20 @@ export function createHooks<F>(): Hooks<F> {
   };
   const useClient = (): Client<F> | undefined => useProvided().client;
   return {
-    ClientProvider({ client: given, children }) {
-      const client = given ?? undefined;
-      const [first] = useState(() => new FirstClient(client));
-      const value = useMemo(() => ({ client, first }), [client, first]);
-      return createElement(context.Provider, { value }, createElement(Offer<F>, value), children);
-    },
+    ClientProvider: (props) => createElement(Provider<F>, { ...props, context }),
     useClient,
     useWatch<T>(source: WatchSource<F, T>, options?: WatchOptions<T>) {
       const client = useClient();
-      return useWatchState<T>(client, useStable(client, watchStore(client, source)), options);
+      return useWatchState<T, F>(
+        useProvided(),
+        useStable(client, watchStore(client, source)),
+        options,
+      );
     },
     usePages(source, options) {
       const client = useClient();
       const store = useStable(client, pagesStore(client, source));
-      const state = useWatchState(client, store, options);
+      const state = useWatchState(useProvided(), store, options);
       return {
         ...state,
         items: state.value?.items ?? noItems,
@@ -137,18 +136,22 @@ export function createHooks<F>(): Hooks<F> {
       };
     },
     useCall: (send, options) => useCallState(useProvided(), send, options?.optimistic),
-    useConnection() {
-      const client = useClient();
-      const store = useMemo(() => connectionStore(client), [client]);
-      return useSyncExternalStore(store.subscribe, store.get, () => disconnected);
-    },
+    useConnection: () => useConnectionState(useProvided()),
   };
 }
 
-/** Passes the first client to the waiting calls. As the first child, it precedes the effects of the others. */
-function Offer<F>({ client, first }: Provided<F>): null {
-  useEffect(() => first.offer(client), [client, first]);
-  return null;
+const connecting: ConnectionResult = { connected: false, status: "connecting" };
+
+function useConnectionState<F>({ client, error }: Provided<F>): ConnectionResult {
+  const store = useMemo(() => connectionStore(client), [client]);
+  const state = useSyncExternalStore(store.subscribe, store.get, () => undefined);
+  return useMemo(() => {
+    if (state === undefined || (client ?? error) === undefined) return connecting;
+    const refusal = error?.code === "unauthenticated" ? error.message : state.refusal;
+    const known = { ...state, ...(error && { error }) };
+    if (refusal !== undefined) return { ...known, refusal, status: "signed-out" };
+    return { ...known, status: state.connected ? "online" : "offline" };
+  }, [client, error, state]);
 }
 
 /**
@@ -162,11 +165,12 @@ function useStable<S extends WatchStore<unknown>>(client: unknown, store: S): S 
   return kept.store;
 }
 
-function useWatchState<T>(
-  client: Pick<Client<unknown>, "status"> | undefined,
+function useWatchState<T, F>(
+  { client, user, initials }: Provided<F>,
   store: WatchStore<PagesState<T>>,
-  { keepPrevious = false, initial }: WatchOptions<T> = {},
+  { keepPrevious = false, initial: given }: WatchOptions<T> = {},
 ): PagesState<T> & WatchResult<T> {
+  const initial = initials.for(user, given);
   let state = useSyncExternalStore(store.subscribe, store.get, () => loading as PagesState<T>);
   const shown = useRef<Shown<T>>(undefined);
   const last = shown.current;

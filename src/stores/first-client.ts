@@ -7,7 +7,9 @@ const waitMsMax = 30_000;
 
 export class FirstClient<F> {
   #client: Client<F> | undefined;
-  readonly #waiting = new Set<(client: Client<F>) => void>();
+  readonly #waiting = new Set<{ run(client: Client<F>): void; fail(error: Error): void }>();
+  /** Called when a call begins to wait. */
+  onWait: (() => void) | undefined;
 
   constructor(client: Client<F> | undefined) {
     this.#client = client;
@@ -22,9 +24,14 @@ export class FirstClient<F> {
   offer(client: Client<F> | undefined): void {
     if (client === undefined || this.#client !== undefined) return;
     // A call that is made meanwhile joins the end of the queue.
-    for (const call of this.#waiting) call(client);
+    for (const call of this.#waiting) call.run(client);
     this.#waiting.clear();
     this.#client = client;
+  }
+
+  /** Fails the calls that are waiting. */
+  refuse(error: Error): void {
+    for (const call of this.#waiting) call.fail(error);
   }
 
   /** Runs `call` as soon as there is a client. Rejects with `unavailable` if none comes in time. */
@@ -32,15 +39,22 @@ export class FirstClient<F> {
     if (this.#client !== undefined) return call(this.#client);
     return new Promise((resolve, reject) => {
       const timer = realTimers.after(waitMsMax, () => {
-        this.#waiting.delete(run);
         const why = `the provider has had no client for ${waitMsMax / 1_000} s; the call did not run`;
-        reject(new LatticeError("unavailable", why));
+        waiting.fail(new LatticeError("unavailable", why));
       });
-      const run = (client: Client<F>): void => {
-        timer.cancel();
-        resolve(call(client));
+      const waiting = {
+        run(client: Client<F>): void {
+          timer.cancel();
+          resolve(call(client));
+        },
+        fail: (error: Error): void => {
+          timer.cancel();
+          this.#waiting.delete(waiting);
+          reject(error);
+        },
       };
-      this.#waiting.add(run);
+      this.#waiting.add(waiting);
+      this.onWait?.();
     });
   };
 }

@@ -15,7 +15,7 @@ import type * as Kit from "./kit.ts";
 
 type Mode = "visible" | "hidden";
 
-const window = new Window();
+export const window = Object.assign(new Window(), { BroadcastChannel });
 const kits = new Map<number, typeof Kit>();
 
 /** React gets the browser's globals as arguments, because other tests share this process. */
@@ -87,7 +87,7 @@ export async function stage(t: TestContext, major = 19, auth?: Authenticate) {
     return kit.createElement(kit.StrictMode, null, provider);
   }
 
-  return { ...hooks, kit, cluster, client: cluster.client, mount, tree, logged };
+  return { ...hooks, kit, cluster, client: cluster.client, mount, tree, roots, logged };
 }
 
 export function container(html = "") {

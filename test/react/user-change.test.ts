@@ -100,7 +100,8 @@ test("the connection tells a refused login from an outage, until the login works
   await cluster.advance(5_000);
   assert.equal(view.now().connected, false);
   assert.ok(view.now().refusal);
+  assert.equal(view.now().status, "signed-out");
   token = "ann";
   await cluster.advance(60_000);
-  assert.deepEqual(view.now(), { connected: true, principal: "ann" });
+  assert.deepEqual(view.now(), { connected: true, principal: "ann", status: "online" });
 });

@@ -1,0 +1,174 @@
+/**
+ * Keeps a page connected as its user. It has one tool: it connects, and looks at whom the nodes
+ * admit. That makes the first client, retries, and checks whether somebody else has signed in,
+ * whether by a token or by a cookie that scripts cannot see.
+ */
+import type { Client } from "../client/client.ts";
+import { clientDialBackOff, equalJitterMs } from "../model/back-off.ts";
+import { LatticeError } from "../model/error.ts";
+import { connectionStore } from "./connection-store.ts";
+import { onPage, openTabs } from "./page-events.ts";
+import { realTimers } from "./scope.ts";
+import { report } from "./store.ts";
+
+type Failure = Error & Partial<LatticeError>;
+
+/** A page's client, or the reason why it has none. While it is first connecting, it has neither. */
+export interface Kept<F> {
+  readonly client?: Client<F> | undefined;
+  readonly error?: Failure | undefined;
+}
+
+export interface KeeperOptions<F> {
+  readonly connect: () => PromiseLike<Client<F>>;
+  /** The user for whom the page was rendered: an id, `null` for nobody, or `undefined` if unknown. */
+  readonly user: string | null | undefined;
+  readonly onUserChange: () => void;
+  readonly onChange: (kept: Kept<F>) => void;
+}
+
+/** A page that cannot connect as its user this often in a row is probably set up wrongly. */
+const reportedFailureCount = 5;
+
+export class ClientKeeper<F> {
+  readonly #options: KeeperOptions<F>;
+  readonly #stops: (() => void)[];
+  readonly #tabs: ReturnType<typeof openTabs>;
+  #client: Client<F> | undefined;
+  #stopFollowing: (() => void) | undefined;
+  /** The user whom the nodes admitted last, or `null` after a refusal. */
+  #seen: string | null | undefined;
+  #failureCount = 0;
+  #timer: { cancel(): void } | undefined;
+  #hasToldTabs = false;
+  #isChecking = false;
+  #isCheckDue = false;
+  #isClosed = false;
+
+  constructor(options: KeeperOptions<F>) {
+    this.#options = options;
+    // A visitor who is signed out may be admitted under any id.
+    this.#seen = options.user ?? undefined;
+    this.#tabs = openTabs((user) => {
+      if (user !== this.#seen) this.#check();
+    });
+    this.#stops = [
+      onPage("focus", this.#check),
+      onPage("online", this.hurry),
+      onPage("offline", () => {
+        if (this.#client || this.#seen === null) return;
+        options.onChange({ error: new LatticeError("unavailable", "the browser is offline") });
+      }),
+    ];
+    // Strict mode closes its first keeper at once, which then need not connect.
+    void Promise.resolve().then(this.hurry);
+  }
+
+  /** Connects now if there is no client, instead of waiting for the next retry. */
+  readonly hurry = (): void => {
+    if (this.#client === undefined && !this.#isChecking) this.#check();
+  };
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    this.#tabs?.close();
+    for (const stop of this.#stops) stop();
+    this.#keep({});
+  }
+
+  /** Makes an attempt. One that is under way may have read the former cookie, so another follows it. */
+  readonly #check = (): void => {
+    this.#isCheckDue = this.#isChecking;
+    if (this.#isChecking || this.#isClosed) return;
+    this.#isChecking = true;
+    this.#timer?.cancel();
+    void this.#connect()
+      .then(
+        (client) => (this.#isClosed ? void client?.close() : client && this.#admitted(client)),
+        (error: unknown) => this.#isClosed || this.#failed(error),
+      )
+      .finally(() => {
+        this.#isChecking = false;
+        if (this.#isCheckDue) this.#check();
+      });
+  };
+
+  /** Returns a new client, unless the present one is still that of the browser's user. */
+  async #connect(): Promise<Client<F> | undefined> {
+    const { connect, user } = this.#options;
+    const client = await connect();
+    if (!("status" in Object(client)))
+      throw new LatticeError("invalid_argument", "write connect={() => connect({ nodes })}");
+    if (this.#client === undefined) return client;
+    if (client === this.#client) return undefined;
+    const { principal } = client.status();
+    if (principal !== this.#seen && typeof user === "string" && principal) return client;
+    void client.close();
+    if (principal === this.#seen || principal === undefined) return undefined;
+    // Another user counts when seen twice, as some sites make up a guest's id for each connection.
+    const second = await connect();
+    return second.status().principal === principal ? second : void second.close();
+  }
+
+  #admitted(client: Client<F>): void {
+    const { user } = this.#options;
+    const { principal } = client.status();
+    if (typeof user === "string" && (principal ?? user) !== user) {
+      void client.close();
+      const message = `the page is for the user ${user}, but the nodes admit it as ${principal}`;
+      this.#lose(new LatticeError("unauthenticated", message));
+    } else {
+      this.#failureCount = 0;
+      this.#keep({ client });
+      this.#follow(client);
+    }
+    if (principal !== undefined) this.#see(principal);
+  }
+
+  /** Notices when the client itself meets another user or a refusal, as it renews its token. */
+  #follow(client: Client<F>): void {
+    const first = client.status().principal;
+    this.#stopFollowing = connectionStore(client).subscribe(({ principal = first, refusal }) => {
+      if (principal !== first) this.#keep({});
+      if (principal !== first || refusal !== undefined) this.#check();
+    });
+  }
+
+  #failed(thrown: unknown): void {
+    const error = (thrown instanceof Error ? thrown : new Error(String(thrown))) as Failure;
+    const isRefused = error.code === "unauthenticated";
+    // A client finds its own way back after an outage.
+    if (isRefused || this.#client === undefined) this.#lose(error);
+    if (isRefused) this.#see(null);
+  }
+
+  #lose(error: Failure): void {
+    const { user } = this.#options;
+    const isRefused = error.code === "unauthenticated";
+    this.#keep({ error });
+    // A visitor is refused until they sign in, which the page or another tab then tells.
+    if (isRefused && user === null) return;
+    const delayMs = equalJitterMs(clientDialBackOff, this.#failureCount++, Math.random);
+    this.#timer = realTimers.after(delayMs, this.#check);
+    const isReported = isRefused
+      ? user !== undefined && this.#failureCount === reportedFailureCount
+      : error.retryable !== true && this.#failureCount === 1;
+    if (isReported) report("the provider's connect", error);
+  }
+
+  #see(user: string | null): void {
+    const isChange = this.#seen !== undefined && user !== this.#seen;
+    if (isChange || !this.#hasToldTabs) this.#tabs?.postMessage(user);
+    this.#hasToldTabs = true;
+    this.#seen = user;
+    if (isChange) this.#options.onUserChange();
+  }
+
+  #keep(kept: Kept<F>): void {
+    this.#stopFollowing?.();
+    void this.#client?.close();
+    this.#client = kept.client;
+    this.#options.onChange(kept);
+  }
+}
