@@ -19,6 +19,7 @@ export function failureError(call: PendingCall, failure: FailureMessage): Lattic
     call: failure.call === "" ? callId : failure.call,
     indeterminate,
     node: failure.node,
+    reason: failure.reason ?? failure.message,
     ...(failure.retryAfterMs > 0 ? { retryAfterMs: failure.retryAfterMs } : {}),
     ...(failure.data.length > 0 ? { data: decodeValue(failure.data) } : {}),
   };
@@ -29,7 +30,7 @@ export function failureError(call: PendingCall, failure: FailureMessage): Lattic
       : failure.message;
   // Most messages of nodes already name the call, but not those from before they have read it.
   const named = text.startsWith(`${title(call)}: `) ? text : `${title(call)}: ${text}`;
-  return new LatticeError(errorCodeOf(failure.code), named, details);
+  return new LatticeError(errorCodeOf(failure.code, call.isQuery), named, details);
 }
 
 /** Returns advice to append if a node of 0.3.0 refuses a search, whose form it may not know. */

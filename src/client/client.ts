@@ -30,7 +30,6 @@ import type { Transport } from "../transport/transport.ts";
 import {
   principalProtocol,
   type Message,
-  type RefusedMessage,
   type TableMessage,
   type WelcomeMessage,
 } from "../wire/messages.ts";
@@ -49,7 +48,7 @@ import {
   type ConnectOptions,
   type ConnectSettings,
 } from "./connect-options.ts";
-import type { NodeLink } from "./node-link.ts";
+import type { NodeLink, Refusal } from "./node-link.ts";
 import { NodeLinks, type NodeLinksEvents } from "./node-links.ts";
 import { searcherOf } from "./searcher.ts";
 import { storeControls, type StoreControls } from "./store-controls.ts";
@@ -203,7 +202,7 @@ export class Connection implements NodeLinksEvents {
   #openTimer: Timer | undefined;
   /** The expected cluster name: from the settings, or else from the first node that answered. */
   #cluster: string;
-  /** Whether any node has refused this client, which proves that a node is reachable. */
+  /** Whether a login has failed, which proves that a node is reachable. */
   #wasRefused = false;
   #closing: Promise<void> | undefined;
   readonly #endLooks: (() => void) | undefined;
@@ -437,7 +436,7 @@ export class Connection implements NodeLinksEvents {
     this.#caller.drained(link);
   }
 
-  ended(link: NodeLink, refused: RefusedMessage | undefined): void {
+  ended(link: NodeLink, refused: Refusal | undefined): void {
     if (refused !== undefined) this.#refused(link, refused);
     if (this.#opening !== undefined) this.#giveUpIfHopeless();
     this.#watches.linkEnded(link);
@@ -446,11 +445,12 @@ export class Connection implements NodeLinksEvents {
     if (isAwaited && !this.links.isConnected) this.links.hurry();
   }
 
-  #refused(link: NodeLink, { code, message }: RefusedMessage): void {
+  #refused(link: NodeLink, { code, message, error }: Refusal): void {
     this.#wasRefused = true;
     if (code === "cluster_mismatch" || code === "protocol_mismatch") {
       this.#misfits.set(link.address, message);
     } else if (code === "unauthenticated") {
+      if (error) this.#openFailed(error);
       this.#denied(message);
     } else if (code === "leaving" && this.#opening?.isOwnNode === true) {
       this.#openFailed(new LatticeError("unavailable", message));

@@ -2,6 +2,7 @@
 import { checkClusterName } from "../model/names.ts";
 import { SessionPositions } from "../routing/session-positions.ts";
 import { boolean, checkOptions, invalid, milliseconds } from "../definition/checks/options.ts";
+import type { Credentials } from "./credentials.ts";
 import type { OfflineOptions } from "./offline/offline-options.ts";
 
 export interface ConnectOptions {
@@ -50,9 +51,10 @@ export interface ConnectOptions {
   readonly awaitWatches?: boolean | undefined;
   /**
    * The token that authenticates this client, or a function that returns one. The function is
-   * called before every connection and before its token expires. Browsers also send their cookies.
+   * called before every connection and before its token expires. `null` means signed out: no token
+   * is sent, and the nodes decide whether to admit a guest. Browsers also send their cookies.
    */
-  readonly auth?: string | (() => string | Promise<string>) | undefined;
+  readonly auth?: string | null | (() => string | null | Promise<string | null>) | undefined;
   /**
    * A token from `client.token()` that continues its session: this client never sees older state
    * than that one did.
@@ -79,9 +81,6 @@ export interface ConnectSettings {
   readonly hasFixedToken: boolean;
 }
 
-/** A function that returns the client's authentication token. */
-export type Credentials = () => string | Promise<string>;
-
 const maxJoinAddresses = 64;
 const rules = {
   nodes: undefined,
@@ -98,8 +97,8 @@ const rules = {
   awaitWatches: boolean,
   auth: {
     wanted: "a string that is not empty, or a function that returns one",
-    accepts: (value: unknown): value is string | Credentials =>
-      typeof value === "function" || (typeof value === "string" && value !== ""),
+    accepts: (value: unknown): value is string | Credentials | null =>
+      value === null || typeof value === "function" || (typeof value === "string" && value !== ""),
     // Only the type is shown, because the value may be a secret.
     got: (value: unknown) => typeof value,
   },
@@ -122,7 +121,7 @@ export function checkConnectOptions(options: ConnectOptions): ConnectSettings {
     protection,
     direct: direct ?? !nodes.some(hasPath),
     session: positionsOf(session, options.token),
-    auth: typeof auth === "string" ? () => auth : auth,
+    auth: typeof auth === "string" ? () => auth : (auth ?? undefined),
     hasFixedToken: typeof auth === "string",
   };
 }

@@ -8,6 +8,7 @@
  * ```
  */
 import { utf8Length } from "../codec/utf8.ts";
+import type { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
 import type { NodeId } from "../model/ids.ts";
 import type { Platform, Timer } from "../platform/platform.ts";
@@ -27,7 +28,7 @@ import {
   type RefusedMessage,
   type WelcomeMessage,
 } from "../wire/messages.ts";
-import type { Credentials } from "./connect-options.ts";
+import { tokenOf, type Credentials } from "./credentials.ts";
 import { Pulse } from "./pulse.ts";
 
 /** The time limit for connecting to a node and receiving its welcome. */
@@ -42,6 +43,9 @@ const bytesBetweenChecks = 64 * 1024;
 const smallestSplit = 32;
 /** The overhead of a credentials message beyond the token: its type and two length fields. */
 const credentialsEnvelopeBytes = 5;
+
+/** Why a link was not admitted. `error` is what the client's own `auth` has failed with. */
+export type Refusal = Pick<RefusedMessage, "code" | "message"> & { readonly error?: LatticeError };
 
 export interface LinkOwner {
   /** The caller id that the client puts on its calls. */
@@ -65,7 +69,7 @@ export interface LinkOwner {
   changed(link: NodeLink): void;
   /** Called when a link that was full can take calls again. */
   drained(link: NodeLink): void;
-  ended(link: NodeLink, refused: RefusedMessage | undefined): void;
+  ended(link: NodeLink, refused: Refusal | undefined): void;
 }
 
 type State = "idle" | "opening" | "ready" | "resting" | "closed";
@@ -85,7 +89,7 @@ export class NodeLink {
   #isLeaving = false;
   #isBlocked = false;
   #uncheckedBytes = 0;
-  #refused: RefusedMessage | undefined;
+  #refused: Refusal | undefined;
   /** The token that `auth` last gave for this link. */
   token: string | undefined;
   /** The link's latest connection problem, for error messages; "" for none. */
@@ -320,29 +324,41 @@ export class NodeLink {
   #hello(): void {
     const { auth, cluster, direct, caller } = this.#owner;
     const features = [callerFeature + caller, ...(direct ? [] : [stayingFeature])];
-    const hello = { type: "hello", protocolMin, protocolMax, channel: "data", cluster } as const;
-    if (auth === undefined) this.#channel?.send({ ...hello, features });
-    else this.#identify(auth, { ...hello, features: [credentialsFeature, ...features] });
+    const hello = {
+      type: "hello",
+      protocolMin,
+      protocolMax,
+      channel: "data",
+      cluster,
+      features,
+    } as const;
+    if (auth === undefined) this.#channel?.send(hello);
+    else this.#identify(auth, hello);
   }
 
   /** Obtains a token from `auth` and sends it to the node, preceded by `hello` if given. */
   #identify(auth: Credentials, hello?: HelloMessage): void {
     const channel = this.#channel;
-    Promise.resolve()
-      .then(auth)
+    tokenOf(auth)
       .then((token) => {
         if (channel === undefined || channel !== this.#channel) return;
         this.token = token;
-        if (hello !== undefined) channel.send(hello);
+        // A connection keeps its user for life, so a sign-out ends it.
+        if (token === undefined) return hello ? channel.send(hello) : channel.terminate();
+        if (hello) channel.send({ ...hello, features: [credentialsFeature, ...hello.features] });
         const bytes = utf8Length(token);
         const takenBytes = hello === undefined ? 0 : channel.bufferedBytes;
         const bytesMax = limits.helloFrameBytesMax - takenBytes - credentialsEnvelopeBytes;
         if (bytes <= bytesMax) channel.send({ type: "credentials", token });
         else this.#refuseToken(bytes, bytesMax);
       })
-      .catch((error: unknown) => {
-        this.problem = `the option auth failed: ${String(error)}`;
-        channel?.terminate();
+      .catch((thrown: unknown) => {
+        if (channel !== this.#channel) return;
+        const error = Object(thrown) as LatticeError;
+        const message = `the option auth failed: ${String(thrown)}`;
+        // Anything else that `auth` throws, such as a failed `fetch`, may pass.
+        const code = error.code === "invalid_argument" ? "unauthenticated" : "not_ready";
+        this.#refuse({ code, message, error });
       });
   }
 
@@ -351,10 +367,15 @@ export class NodeLink {
    * outage.
    */
   #refuseToken(bytes: number, bytesMax: number): void {
-    this.problem =
+    const message =
       `the token is too long: it has ${bytes} bytes, and ${bytesMax} fit; ` +
       "leave claims such as groups out of it, or use a cookie";
-    this.#refused = { type: "refused", code: "unauthenticated", message: this.problem };
+    this.#refuse({ code: "unauthenticated", message });
+  }
+
+  #refuse(refusal: Refusal): void {
+    this.#refused = refusal;
+    this.problem = refusal.message;
     this.#channel?.terminate();
   }
 

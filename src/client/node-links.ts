@@ -8,9 +8,9 @@ import type { Platform } from "../platform/platform.ts";
 import type { RoutingTable } from "../routing/routing-table.ts";
 import { chooseReader, chooseTarget, standings } from "../routing/target.ts";
 import type { Transport } from "../transport/transport.ts";
-import type { Message, RefusedMessage, WelcomeMessage } from "../wire/messages.ts";
-import type { Credentials } from "./connect-options.ts";
-import { NodeLink, type LinkOwner } from "./node-link.ts";
+import type { Message, WelcomeMessage } from "../wire/messages.ts";
+import type { Credentials } from "./credentials.ts";
+import { NodeLink, type LinkOwner, type Refusal } from "./node-link.ts";
 
 /** The maximum number of links per client. Calls to further nodes are forwarded. */
 const maxLinks = 128;
@@ -36,7 +36,7 @@ export interface NodeLinksEvents {
   /** Called when the available routes have changed, so that waiting calls can be routed again. */
   routesChanged(): void;
   drained(link: NodeLink): void;
-  ended(link: NodeLink, refused: RefusedMessage | undefined): void;
+  ended(link: NodeLink, refused: Refusal | undefined): void;
 }
 
 export class NodeLinks implements LinkOwner {
@@ -224,7 +224,7 @@ export class NodeLinks implements LinkOwner {
     this.#options.events.routesChanged();
   }
 
-  ended(link: NodeLink, refused: RefusedMessage | undefined): void {
+  ended(link: NodeLink, refused: Refusal | undefined): void {
     if (this.#isClosed) {
       this.#settleClose();
       return;

@@ -344,7 +344,8 @@ function checkQuery(entry: CatalogueEntry, query: unknown): void {
 
 function refusal(target: WatchTarget, end: WatchEndMessage, link: NodeLink): LatticeError {
   const { functionName, key, field } = target;
-  const details = { function: functionName, key, data: end.data && decodeValue(end.data) };
+  const { reason = end.message } = end;
+  const details = { function: functionName, key, reason, data: end.data && decodeValue(end.data) };
   const what = `${functionName}/${key} ${field === "" ? "watch" : `watch of ${field}`}`;
   if (field === broadcastsOperation && link.protocol < 9) {
     const message = `${what}: ${link.node} runs a release without broadcasts; upgrade it`;

@@ -16,6 +16,7 @@ import type { Sender } from "./calling/sender.ts";
 import type { TaskView } from "./task-view.ts";
 import type { PresenceOptions, ScheduleOptions, TimerView } from "./timers.ts";
 import type { Claiming, ContextHolders } from "./unique.ts";
+import type { refusalCodes } from "../model/error.ts";
 
 export interface QueryContext<S> extends FunctionSearcher, ContextHolders {
   /** The key of this instance of the function. */
@@ -378,15 +379,6 @@ export type Caller = (
  * the system.
  */
 export type RefusalCode = (typeof refusalCodes)[number];
-
-export const refusalCodes = [
-  "invalid_argument",
-  "not_found",
-  "already_exists",
-  "failed_precondition",
-  "unauthenticated",
-  "permission_denied",
-] as const;
 
 /**
  * The span of one handler or query run, as a W3C trace context

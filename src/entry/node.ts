@@ -38,7 +38,7 @@ export type {} from "./main.ts";
 export { jwtAuth, tokenAuth };
 export type { JwtClaims, JwtOptions } from "../gateway/auth/jwt-auth.ts";
 export type { KnownToken } from "../gateway/auth/token-auth.ts";
-export type { Authenticate, Credentials } from "../runtime/clients/access.ts";
+export type { Authenticate, AuthOption, Credentials } from "../runtime/clients/access.ts";
 export type { HttpHeaders } from "../transport/http.ts";
 export type { CertificateSource } from "../transport/node/certificate.ts";
 export type { ExactKeys, Grant, Permission, Principal } from "../model/principal.ts";

@@ -202,6 +202,7 @@ const components = {
         status: { type: "integer" },
         title: { type: "string" },
         detail: { type: "string" },
+        reason: { type: "string", description: "The text of a refusal, as the handler wrote it" },
         code: { type: "string", enum: errorCodes },
         indeterminate: { type: "boolean", description: "The call may have taken effect" },
         retryable: { type: "boolean" },

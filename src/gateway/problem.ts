@@ -68,6 +68,7 @@ export function problemOf(thrown: unknown): Readonly<Record<string, unknown>> {
   return {
     title: code.replaceAll("_", " "),
     detail: message,
+    reason: error.reason,
     code,
     indeterminate,
     retryable,

@@ -24,7 +24,19 @@ export const errorCodes = [
 
 export type ErrorCode = (typeof errorCodes)[number];
 
+/** The codes with which handlers and queries can refuse a call. */
+export const refusalCodes = [
+  "invalid_argument",
+  "not_found",
+  "already_exists",
+  "failed_precondition",
+  "unauthenticated",
+  "permission_denied",
+] as const;
+
 export interface ErrorDetails {
+  /** The text of a refusal without the name of its call. @default the message */
+  readonly reason?: string | undefined;
   /** Whether the call may have taken effect despite the error. */
   readonly indeterminate?: boolean | undefined;
   /** Milliseconds to wait before a retry. */
@@ -53,6 +65,9 @@ const retryableCodes: ReadonlySet<ErrorCode> = new Set([
   "not_owner",
 ]);
 
+/** Marks the errors of every copy of this package. A bundler may give each route its own copy. */
+const brand = Symbol.for("latticework.error");
+
 let observer: ((error: LatticeError) => void) | undefined;
 
 /**
@@ -72,6 +87,11 @@ export function observeErrors(observe: (error: LatticeError) => void): () => voi
 export class LatticeError extends Error {
   override readonly name = "LatticeError";
   readonly code: ErrorCode;
+  /**
+   * Why the call was refused: exactly the text that a handler passed to `ctx.fail`, or Latticework's
+   * own if it refused the call itself. Errors with codes that `ctx.fail` cannot use have none.
+   */
+  declare readonly reason?: string;
   /** Sending the same call again may succeed. */
   readonly retryable: boolean;
   /** Whether the call's outcome is unknown, so that it may have taken effect despite the error. */
@@ -99,6 +119,17 @@ export class LatticeError extends Error {
       details.cause === undefined ? undefined : { cause: details.cause },
     );
     this.code = code;
+    if (refusalCodes.some((refusal) => refusal === code)) {
+      const value = details.reason ?? message;
+      // Logs would otherwise print the same text twice.
+      const enumerable = value !== message;
+      Object.defineProperty(this, "reason", {
+        value,
+        enumerable,
+        writable: true,
+        configurable: true,
+      });
+    }
     this.retryable = retryableCodes.has(code);
     this.indeterminate = indeterminate;
     this.retryAfterMs = details.retryAfterMs;
@@ -111,6 +142,18 @@ export class LatticeError extends Error {
     if (Array.isArray(issues) && issues.every(isIssue))
       this.issues = issues.map((issue) => ({ ...issue, path: issue.path ?? [] }));
     observer?.(this);
+  }
+
+  static {
+    Object.defineProperty(this.prototype, brand, {});
+    Object.defineProperty(this, Symbol.hasInstance, {
+      // Subclasses inherit this method, and keep the usual check.
+      value(this: unknown, value: unknown): boolean {
+        return this === LatticeError
+          ? brand in Object(value)
+          : Function.prototype[Symbol.hasInstance].call(this, value);
+      },
+    });
   }
 }
 
@@ -152,10 +195,16 @@ export function ofCall(error: LatticeError, call: string): LatticeError {
 
 /** Returns a copy of the error with some details changed. */
 export function withDetails(error: LatticeError, changes: ErrorDetails): LatticeError {
-  const { code, message, indeterminate, retryAfterMs, node, key, call, data, cause } = error;
+  const { code, message, reason, indeterminate, retryAfterMs, node, key, call, data, cause } =
+    error;
   const details = { indeterminate, retryAfterMs, node, function: error.function, key, call };
-  const changed = new LatticeError(code, message, { ...details, data, cause, ...changes });
+  const changed = new LatticeError(code, message, { ...details, reason, data, cause, ...changes });
   if (error.stack !== undefined)
     changed.stack = error.stack.replace(message, () => changed.message);
   return changed;
+}
+
+/** Returns the `reason` to send along with an error's message, unless they are equal. */
+export function distinctReason({ message, reason = message }: LatticeError): { reason?: string } {
+  return reason === message ? {} : { reason };
 }

@@ -13,7 +13,7 @@ import {
   isRecord,
 } from "../definition/checks/options.ts";
 import type { ExactKeys } from "../model/principal.ts";
-import type { Authenticate } from "../runtime/clients/access.ts";
+import type { Authenticate, AuthOption } from "../runtime/clients/access.ts";
 import type { SplitRisk } from "../features/split-risks/split-risk.ts";
 import type { Buggify } from "../runtime/buggify.ts";
 import { watchdogModes, type Stall, type WatchdogMode } from "../features/quarantine/stall.ts";
@@ -55,7 +55,7 @@ export interface NodeOptions<F extends Functions = Functions, Exact extends Exac
    * refuses it. `tokenAuth` and `jwtAuth` cover the common cases.
    * @default every client may do everything
    */
-  readonly auth?: Authenticate<Exact> | undefined;
+  readonly auth?: AuthOption<Exact> | undefined;
   /**
    * The number of nodes that must be alive before a cluster is created. A node is ready once that
    * many are alive and have created their partition replicas.

@@ -238,8 +238,11 @@ export function isIndeterminate(call: CallProgress, saysSo: boolean): boolean {
 }
 
 /** Maps the code of a failed attempt to the error code that users see. */
-export function errorCodeOf(code: AttemptEnd["code"]): ErrorCode {
+export function errorCodeOf(code: AttemptEnd["code"], isQuery = false): ErrorCode {
   switch (code) {
+    case "indeterminate":
+      // A query whose answer was lost has changed nothing, so it can simply be repeated.
+      return isQuery ? "unavailable" : code;
     case "not_sent":
     case "link_lost":
     case "degraded_offered":

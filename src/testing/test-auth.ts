@@ -2,7 +2,7 @@
 import type { ExactKeys } from "../model/principal.ts";
 import { clearTimeout, setTimeout } from "../platform/node/unfaked.ts";
 import type { VirtualTime } from "../platform/virtual/virtual-time.ts";
-import { ofTests, patienceMs, type Authenticate } from "../runtime/clients/access.ts";
+import { ofTests, patienceMs, type AuthOption } from "../runtime/clients/access.ts";
 
 /** The token of the test cluster's own client, which has every grant and no name. */
 export const testToken = "(the test cluster's own client)";
@@ -11,9 +11,9 @@ const sliceMs = 500;
 
 /** Wraps the `auth` of simulated nodes. It admits the test cluster's own client without asking. */
 export function testAuth(
-  auth: Authenticate<ExactKeys>,
+  auth: AuthOption<ExactKeys>,
   time: () => VirtualTime,
-): Authenticate<ExactKeys> {
+): AuthOption<ExactKeys> {
   return (credentials) =>
     credentials.token === testToken ? ofTests : awaitOutside(time(), auth(credentials));
 }

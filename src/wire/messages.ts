@@ -333,6 +333,8 @@ export interface FailureMessage {
   readonly primary: NodeId;
   /** The id of the call in log lines, or "" if it has none. */
   readonly call: string;
+  /** The `reason` of a refusal, if it differs from the message. */
+  readonly reason?: string;
   /** Encoded `data` of `ctx.fail`; empty when there is none. */
   readonly data: Uint8Array;
 }
@@ -533,6 +535,8 @@ export interface WatchEndMessage {
   readonly code: ErrorCode;
   readonly message: string;
   readonly primary: NodeId;
+  /** The `reason` of a refusal, if it differs from the message. */
+  readonly reason?: string;
   /** The encoded `data` of the error with which a watched query has failed. */
   readonly data?: Uint8Array;
 }

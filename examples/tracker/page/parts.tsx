@@ -18,7 +18,8 @@ export function messageOf(error: Error): string {
   if (error.code === "permission_denied") return "You are not a member of this team.";
   if (error.code === "not_found") return "This does not exist.";
   if (error.indeterminate) return "The server did not answer. Your change may have been saved.";
-  return error.retryable ? "The server cannot be reached. Try again." : error.message;
+  if (error.retryable) return "The server cannot be reached. Try again.";
+  return error.reason ?? error.message;
 }
 
 /** Stands in for a watch that has no value, because it is loading or has failed. */

@@ -8,7 +8,7 @@ import { pause } from "../../platform/pause.ts";
 import type { RoutingTable } from "../../routing/routing-table.ts";
 import type { Transport } from "../../transport/transport.ts";
 import type { TableMessage } from "../../wire/messages.ts";
-import type { Credentials } from "../connect-options.ts";
+import type { Credentials } from "../credentials.ts";
 import type { LiveDocument } from "../documents/live-document.ts";
 import type { CopyStore } from "../documents/local-copy.ts";
 import type { DocumentHost } from "../documents/open-document.ts";
@@ -147,7 +147,7 @@ export class Offline {
     const end = new AbortController();
     const late = pause(platform.timers, startMs, end.signal).then(() => undefined);
     try {
-      return await Promise.race([links.auth?.(), late]);
+      return (await Promise.race([links.auth?.(), late])) ?? undefined;
     } catch {
       return undefined;
     } finally {

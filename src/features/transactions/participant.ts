@@ -1,6 +1,5 @@
 /** One call within a transaction, on the node that runs it: it locks its key, and then takes a turn. */
-import { refusalCodes } from "../../definition/contexts.ts";
-import { LatticeError } from "../../model/error.ts";
+import { LatticeError, refusalCodes } from "../../model/error.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { Ask, TurnOutcome } from "../../runtime/turns/ports.ts";

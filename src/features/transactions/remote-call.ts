@@ -123,8 +123,8 @@ function requestOf(tuple: RequestTuple, call: CallMessage): PartRequest {
 }
 
 function tupleOfError(error: LatticeError): Value {
-  const { code, message, key, call, data, retryAfterMs } = error;
-  const details = { function: error.function, key, call, data, retryAfterMs };
+  const { code, message, reason, key, call, data, retryAfterMs } = error;
+  const details = { function: error.function, reason, key, call, data, retryAfterMs };
   return checkValue([code, message, details] satisfies ErrorTuple, "error");
 }
 

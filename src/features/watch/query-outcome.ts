@@ -1,6 +1,6 @@
 /** Converts the end of a watched query's run into what happens to its watches. */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
-import type { LatticeError } from "../../model/error.ts";
+import { distinctReason, type LatticeError } from "../../model/error.ts";
 import type { Value } from "../../model/value.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import type { QueryOutcome, WatchFailure } from "./subscriptions/watchers.ts";
@@ -18,6 +18,12 @@ export function failedOutcome(error: LatticeError, isStuck = false): QueryOutcom
   return error.retryable ? { type: "later" } : { type: "failed", ...watchFailureOf(error) };
 }
 
-export function watchFailureOf({ code, message, data }: LatticeError): WatchFailure {
-  return { code, message, ...(data !== undefined && { data: encodeValue(data as Value) }) };
+export function watchFailureOf(error: LatticeError): WatchFailure {
+  const { code, message, data } = error;
+  return {
+    code,
+    message,
+    ...distinctReason(error),
+    ...(data !== undefined && { data: encodeValue(data as Value) }),
+  };
 }

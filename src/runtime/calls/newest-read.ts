@@ -15,10 +15,9 @@
 import { sameBytes } from "../../codec/same-bytes.ts";
 import { noBytes, noop } from "../../model/empty.ts";
 import { majority, type OwnReadFrom } from "../../model/acks.ts";
-import { LatticeError } from "../../model/error.ts";
+import { LatticeError, refusalCodes } from "../../model/error.ts";
 import { nodeOf, type NodeId, type PartitionId } from "../../model/ids.ts";
 import { isNewerPosition, isSamePosition, type LogPosition } from "../../model/log-position.ts";
-import { refusalCodes } from "../../definition/contexts.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
 import type { Clock, Timer, Timers } from "../../platform/platform.ts";
 import type { ReplicationEffect } from "../../replication/effect.ts";

@@ -387,6 +387,7 @@ export class NodeCall
       new LatticeError(failure.code, failure.message, {
         indeterminate: failure.indeterminate,
         node: failure.node,
+        reason: failure.reason,
         function: this.functionName,
         key: this.key,
         call: failure.call === "" ? undefined : failure.call,
@@ -442,11 +443,12 @@ export class NodeCall
 
   #finalError(end: AttemptFailure, error: LatticeError | undefined): LatticeError {
     const indeterminate = isIndeterminate(this.attemptsSoFar(), end.indeterminate);
-    if (error?.indeterminate === indeterminate) return error;
-    if (error !== undefined) return withDetails(error, { indeterminate });
+    const code = errorCodeOf(end.code, this.isQuery);
+    if (error?.code === code)
+      return error.indeterminate === indeterminate ? error : withDetails(error, { indeterminate });
     return new LatticeError(
-      errorCodeOf(end.code),
-      `${this.#name}: no owner can serve it (${this.#lastFailure})`,
+      code,
+      error?.message ?? `${this.#name}: no owner can serve it (${this.#lastFailure})`,
       { indeterminate, function: this.functionName, key: this.key },
     );
   }

@@ -7,7 +7,7 @@ import type { CallMetadata } from "../../model/call-metadata.ts";
 import type { NodeId } from "../../model/ids.ts";
 import type { LogPosition } from "../../model/log-position.ts";
 import type { Principal } from "../../model/principal.ts";
-import type { LatticeError } from "../../model/error.ts";
+import { distinctReason, type LatticeError } from "../../model/error.ts";
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { Value } from "../../model/value.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
@@ -200,5 +200,6 @@ export function failureOf(
     primary,
     call: error.call ?? "",
     data: error.data === undefined ? noBytes : encodeValue(error.data as Value),
+    ...distinctReason(error),
   };
 }

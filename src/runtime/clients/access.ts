@@ -38,6 +38,11 @@ export type Authenticate<Exact extends ExactKeys = never> = (
   credentials: Credentials,
 ) => Principal<Exact> | undefined | Promise<Principal<Exact> | undefined>;
 
+/** An `auth` function as options take it: `null` means signed out, like `undefined`. */
+export type AuthOption<Exact extends ExactKeys = never> = (
+  credentials: Credentials,
+) => Principal<Exact> | null | undefined | Promise<Principal<Exact> | null | undefined>;
+
 /** The principal of every client when authentication is off. It has all permissions. */
 export const anybody: Principal = { id: "", grants: [{ may: permissions }] };
 
@@ -98,7 +103,7 @@ export class Access {
     checkNotOfNode(credentials);
     try {
       const principal = await this.#ask(this.#authenticate, credentials);
-      if (principal === undefined) throw refusal(credentials);
+      if (principal === undefined || principal === null) throw refusal(credentials);
       if (principal !== ofTests) checkPrincipal(principal);
       this.#warnOfMissingGrants(principal);
       if ((principal.expiresAt ?? Infinity) > this.#platform.clock.wallNow()) return principal;
@@ -107,7 +112,10 @@ export class Access {
       if (error instanceof LatticeError && error.code === "unauthenticated") throw error;
       if (isPassing(error)) throw this.#tryAgain(error);
       this.#platform.logger.error("the function `auth` failed", { error });
-      throw new LatticeError("unauthenticated", "who you are could not be found out");
+      throw new LatticeError(
+        "unauthenticated",
+        "who you are could not be found out: the node's `auth` function failed, and its log says why",
+      );
     }
   }
 
@@ -136,7 +144,7 @@ export class Access {
     return new LatticeError("unavailable", "your credentials cannot be checked now: try again");
   }
 
-  #ask(authenticate: Authenticate, credentials: Credentials): ReturnType<Authenticate> {
+  #ask(authenticate: AuthOption, credentials: Credentials): ReturnType<AuthOption> {
     const answer = Promise.resolve(authenticate(credentials));
     return new Promise((resolve, reject) => {
       let timer: Timer | undefined;
@@ -190,6 +198,8 @@ function refusal({ token }: Credentials): LatticeError {
   const advice = "pass what identifies you: connect({ auth }), or the header Authorization";
   return new LatticeError(
     "unauthenticated",
-    token === undefined ? `this cluster has to know who you are: ${advice}` : "unknown credentials",
+    token === undefined
+      ? `this cluster has to know who you are: ${advice}; without a token, you are signed out`
+      : "unknown credentials",
   );
 }

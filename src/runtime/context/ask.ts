@@ -93,15 +93,7 @@ export function orDoom<T>(turn: Turn, prepare: () => T): T {
  * Prepares the error of a nested call for the handler that made the call. An `aborted` error serves
  * to break a deadlock, so it also rolls back the handler's changes, even if the handler catches it.
  */
-export function passOnFailure(turn: Turn, failure: LatticeError): LatticeError {
-  // A query whose answer was lost has changed nothing, so the call can simply be retried.
-  const isLostRead = failure.code === "indeterminate" && !failure.indeterminate;
-  const error = isLostRead
-    ? new LatticeError("unavailable", failure.message, {
-        function: failure.function,
-        key: failure.key,
-      })
-    : failure;
+export function passOnFailure(turn: Turn, error: LatticeError): LatticeError {
   turn.noteFailedRead(error);
   const canCommit = !turn.isStateless && !turn.operation.isQuery;
   if (error.code === "aborted" && canCommit) turn.rollBack(error);

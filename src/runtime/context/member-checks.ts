@@ -3,8 +3,8 @@
  * of a handler) also returns it, so that checks can be nested.
  */
 import { losesArguments, tooManyArguments } from "../../definition/calling/one-input.ts";
-import { refusalCodes, type RefusalCode } from "../../definition/contexts.ts";
-import { LatticeError } from "../../model/error.ts";
+import { type RefusalCode } from "../../definition/contexts.ts";
+import { LatticeError, refusalCodes } from "../../model/error.ts";
 import type { Turn } from "../turns/turn.ts";
 
 /**

@@ -2,10 +2,9 @@
  * Counts the failed calls of each handler and query, and keeps the latest messages. Refusals and
  * errors are kept apart, so that a flood of ordinary refusals never hides a rare bug.
  */
-import { refusalCodes } from "../../definition/contexts.ts";
 import { isError } from "../../model/any-realm.ts";
 import { DataError } from "../../model/data-error.ts";
-import type { ErrorCode, LatticeError } from "../../model/error.ts";
+import { refusalCodes, type ErrorCode, type LatticeError } from "../../model/error.ts";
 import { shortened } from "../../model/shown.ts";
 import type { Clock } from "../../platform/platform.ts";
 import { readableText } from "../../platform/readable-fields.ts";

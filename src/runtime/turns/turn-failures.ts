@@ -2,13 +2,13 @@
  * The errors of turns. Each states the entity and operation, what happened, whether anything took
  * effect, and what to do.
  */
-import { refusalCodes } from "../../definition/contexts.ts";
 import { isError } from "../../model/any-realm.ts";
 import { DataError } from "../../model/data-error.ts";
 import {
   afterEffects,
   LatticeError,
   ofCall,
+  refusalCodes,
   type ErrorCode,
   type ErrorDetails,
 } from "../../model/error.ts";
@@ -49,7 +49,9 @@ export function turnError(
 ): LatticeError {
   const { functionName, key } = turn.request.address;
   const prefix = `${turn.label}: `;
-  return new LatticeError(code, what.startsWith(prefix) ? what : prefix + what, {
+  const reason = what.startsWith(prefix) ? what.slice(prefix.length) : what;
+  return new LatticeError(code, prefix + reason, {
+    reason,
     function: functionName,
     key,
     call: turn.callId,

@@ -18,6 +18,7 @@ import {
   list,
   milliseconds,
   oneOf,
+  optional,
   prose,
   since,
   struct,
@@ -319,6 +320,8 @@ const failureCode: Field<FailureCode> = oneOf<FailureCode>([
   "late",
 ]);
 
+const failureReason = since(12, optional(prose), undefined);
+
 export function writeFailure(to: Outgoing, failure: FailureMessage): void {
   to.bytes.varint(failure.id);
   // To an older end, send a failure that makes it retry.
@@ -330,6 +333,7 @@ export function writeFailure(to: Outgoing, failure: FailureMessage): void {
   to.names.write(to.bytes, failure.primary);
   prose.write(to, failure.call);
   prose.write(to, failure.message);
+  failureReason.write(to, failure.reason);
   to.bytes.raw(failure.data);
 }
 
@@ -343,6 +347,7 @@ export function readFailure(from: Incoming): FailureMessage {
   const primary = from.names.read(bytes);
   const call = prose.read(from);
   const message = prose.read(from);
+  const reason = failureReason.read(from);
   return {
     type: "failure",
     id,
@@ -354,5 +359,6 @@ export function readFailure(from: Incoming): FailureMessage {
     primary,
     call,
     data: bytes.remaining === 0 ? emptyBytes : bytes.raw(bytes.remaining),
+    ...(reason !== undefined && { reason }),
   };
 }

@@ -129,4 +129,5 @@ export const watchEndFields: FieldsOf<Omit<WatchEndMessage, "type">> = {
   message: prose,
   primary: name,
   data: { absent: since(11, optional(view), undefined) },
+  reason: { absent: since(12, optional(prose), undefined) },
 };

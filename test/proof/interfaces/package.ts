@@ -111,7 +111,7 @@ async function judgeWithoutCondition(project: Project, say: ProofOptions["say"])
   return { figures: bundleFigures(await bundlePage(project)), counts: {}, records: [] };
 }
 
-function bundleFigures({ missing, bundle }: Bundled): readonly Figure[] {
+function bundleFigures({ missing, bundle, clientBytes = 0 }: Bundled): readonly Figure[] {
   const inputs = bundle?.inputs ?? [];
   const strangers = inputs.filter((input) => barred.test(input)).length;
   const names = bundle?.entryCode.match(barredNames)?.length ?? 0;
@@ -121,7 +121,7 @@ function bundleFigures({ missing, bundle }: Bundled): readonly Figure[] {
   return [
     none("modules that browsers lack", missing + strangers + names),
     exactly("clients for browsers in the bundle", own.length, 1),
-    atMost("entry chunk, compressed", bundle?.gzipBytes ?? 0, targets.package.gzipBytesMax, "B"),
+    atMost("entry chunk, compressed", clientBytes, targets.package.gzipBytesMax, "B"),
   ];
 }
 
@@ -170,6 +170,8 @@ interface Bundled {
   /** Modules that are not inside. */
   readonly missing: number;
   readonly bundle?: ClientBundle;
+  /** The compressed size of the whole client, without the code of a page. */
+  readonly clientBytes?: number;
 }
 
 /** The page of the browser tests, bundled in the user's project. */
@@ -180,7 +182,12 @@ async function bundlePage(project: Project): Promise<Bundled> {
   try {
     const entry = path.join(folder, "page.ts");
     const bundle = await bundleClient({ entry, outdir: path.join(folder, "out") });
-    return { missing: bundle.externals.length, bundle };
+    const alone = project.write("alone", { "client.ts": 'export * from "latticework/client";' });
+    const client = await bundleClient({
+      entry: path.join(alone, "client.ts"),
+      outdir: path.join(alone, "out"),
+    });
+    return { missing: bundle.externals.length, bundle, clientBytes: client.gzipBytes };
   } catch (error) {
     const { errors } = error as Partial<BuildFailure>;
     if (errors === undefined) throw error;

@@ -181,6 +181,6 @@ function errorOf(
 ): LatticeError {
   const named = message.startsWith(name) ? message : `${name}: ${message}`;
   const build = (): LatticeError =>
-    new LatticeError(code, named, { function: functionName, key, data });
+    new LatticeError(code, named, { function: functionName, key, data, reason: message });
   return code === "overloaded" ? withoutStack(build) : build();
 }

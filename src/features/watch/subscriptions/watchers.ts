@@ -74,7 +74,7 @@ export type QueryOutcome =
   /** The query failed with a final error, which ends its watches. */
   | ({ readonly type: "failed" } & WatchFailure);
 
-export type WatchFailure = Pick<WatchEndMessage, "code" | "message" | "data">;
+export type WatchFailure = Pick<WatchEndMessage, "code" | "message" | "reason" | "data">;
 
 /** The reason that a client is given when its watch ends. */
 export interface WatchEnd extends WatchFailure {
