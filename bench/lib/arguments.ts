@@ -45,7 +45,7 @@ Measures the product beside reference programs in one interleaved run. Without a
   --markdown         prints the figures as Markdown
   --install          installs the other systems that Latticework is compared with; what is missing is
                      left out
-  --publish          measures for up to 15 minutes, and rewrites the figures of README.md and
+  --publish          measures for about half an hour, and rewrites the figures of README.md and
                      docs/performance.md; with --smoke, writes copies to .cache/smoke instead
   --functions FILE   measures your own functions instead: every handler and query of the file that can
                      be called without an input, on 10,000 keys at random, with 1 and 64 calls at once

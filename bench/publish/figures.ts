@@ -70,6 +70,39 @@ const site: Pair = ["realworld", "realworld-postgres"];
 const cartsByClient: Pair = ["carts", "carts-in-redis"];
 const cartsByHttp: Pair = ["carts-by-http", "carts-in-redis"];
 
+const flights: Pair = ["flights-on-three", "flights-on-redis"];
+const bankOnOne: Pair = ["bank-on-one", "bank-postgres"];
+const bankOnThree: Pair = ["bank-on-three", "bank-postgres-standbys"];
+const tpccOnThree: Pair = ["tpcc-on-three", "tpcc-postgres-standbys"];
+
+/** A row that compares two systems. Its load is named by an operation, or by a number of callers. */
+type Work = readonly [work: string, peer: string, Pair, load?: string | number];
+
+const works: Record<string, readonly Work[]> = {
+  headline: [
+    ["a blogging site's mix of requests, one node", "Node.js and PostgreSQL", site, "mix"],
+    ["the same site: favoriting an article", "Node.js and PostgreSQL", site, "favorite"],
+    ["adding to a cart, one node", "Node.js and Redis", cartsByClient, "add to a map of 20"],
+    ["durable transfers, one node", "PostgreSQL", bankOnOne, "uniform"],
+    ["a mix derived from TPC-C, three nodes", "PostgreSQL, two standbys", tpccOnThree],
+    ["the flights of `npm start`, three nodes", "Redis, two replicas", flights],
+    ["counters, one node", "Redis", ["latticework", "redis"], many],
+  ],
+  flights: [
+    ["three warm nodes", "Redis", flights],
+    ["three new nodes", "Redis", ["flights-on-three-new", "flights-on-redis"]],
+    ["one warm node", "Redis", ["flights-on-one", "flights-on-redis"]],
+  ],
+  transactions: [
+    ["uniform transfers, one node", "one server", bankOnOne, "uniform"],
+    ["Zipf transfers, one node", "one server", bankOnOne, "zipf"],
+    ["the mix, one node", "one server", ["tpcc-on-one", "tpcc-postgres"]],
+    ["uniform transfers, three nodes", "two standbys", bankOnThree, "uniform"],
+    ["Zipf transfers, three nodes", "two standbys", bankOnThree, "zipf"],
+    ["the mix, three nodes", "two standbys", tpccOnThree],
+  ],
+};
+
 /** Replaces what stands between each `<!-- figures: NAME -->` and the next `<!-- end -->`. */
 export function withFigures(page: string, report: Report): string {
   return page.replace(
@@ -84,9 +117,8 @@ function figures(name: string, report: Report): string {
   const rows = report.clusters
     .flatMap((cluster) => cluster.rows)
     .filter(({ measurements }) => measurements.every(({ callsPerS }) => callsPerS > 0));
-  if (name === "headline") return ratioTable(rows, (ratios) => `${twoDigits(median(ratios))} ×`);
-  if (name === "ratios") return ratioTable(rows, (ratios) => withRange(median(ratios), ratios));
-  if (name === "real-work") return realWorkTable(rows);
+  if (works[name] !== undefined) return workTable(rows, works[name]);
+  if (name === "ratios") return ratioTable(rows);
   if (name === "application") return applicationTable(rows);
   if (name === "carts") return cartTable(rows);
   if (name === "flow") return flowTable(rows);
@@ -106,38 +138,31 @@ function figures(name: string, report: Report): string {
   });
 }
 
-function ratioTable(rows: Rows, show: (ratios: number[]) => string): string {
+function ratioTable(rows: Rows): string {
   return table({
     head: ["compared with", "both with", "one caller", `${many} callers`],
     rows: comparisons.map(([peer, setup, ...subjects]) => {
       const cells = [one, many].map((callers) => {
         const [ours, theirs] = subjects.map((name) => rowOf(rows, name, callers)?.measurements);
         if (ours === undefined || theirs === undefined) return missing;
-        return show(ours.map(({ callsPerS }, index) => callsPerS / theirs[index]!.callsPerS));
+        const ratios = ours.map(({ callsPerS }, index) => callsPerS / theirs[index]!.callsPerS);
+        return withRange(median(ratios), ratios);
       });
       return [peer, setup, ...cells];
     }),
   });
 }
 
-function realWorkTable(rows: Rows): string {
-  const [postgres, redis, add] = [
-    "Node.js and PostgreSQL",
-    "Node.js and Redis",
-    "add to a map of 20",
-  ];
+function workTable(rows: Rows, listed: readonly Work[]): string {
   return table({
-    head: ["work", "compared with", "per processor second"],
-    rows: [
-      ["a blogging site: a mix of requests", postgres, efficiency(rows, site, "mix")],
-      ["the same site: an author's articles", postgres, efficiency(rows, site, "by author")],
-      [
-        "add to a cart of 20 lines, through the client",
-        redis,
-        efficiency(rows, cartsByClient, add),
-      ],
-      ["the same over HTTP", redis, efficiency(rows, cartsByHttp, add)],
-    ],
+    head: ["work", "Latticework", "compared with", "its rate", "per processor second"],
+    rows: listed.map(([work, peer, pair, load]) => [
+      work,
+      rateAt(rows, pair[0], load),
+      peer,
+      rateAt(rows, pair[1], load),
+      efficiency(rows, pair, load),
+    ]),
   });
 }
 
@@ -167,23 +192,16 @@ function cartTable(rows: Rows): string {
 }
 
 /** Our calls per second of the servers' processor time, divided by theirs. */
-function efficiency(rows: Rows, pair: Pair, operation: string): string {
-  const [ours, theirs] = pair.map((subject) => rowAt(rows, subject, operation)?.measurements);
+function efficiency(rows: Rows, pair: Pair, load: Work[3]): string {
+  const [ours, theirs] = pair.map((subject) => rowOf(rows, subject, load)?.measurements);
   if (ours === undefined || theirs === undefined) return missing;
   const ratios = ours.map((own, index) => theirs[index]!.serverUsPerCall / own.serverUsPerCall);
   return withRange(median(ratios), ratios);
 }
 
-function rateAt(rows: Rows, subject: SubjectName, operation: string): string {
-  const row = rowAt(rows, subject, operation);
+function rateAt(rows: Rows, subject: SubjectName, load: Work[3]): string {
+  const row = rowOf(rows, subject, load);
   return row === undefined ? missing : rate(row);
-}
-
-function rowAt(rows: Rows, name: SubjectName, operation: string): ClusterRow | undefined {
-  return rows.find(
-    ({ subject, load }) =>
-      subject === name && load.type === "closed" && load.operation === operation,
-  );
 }
 
 function flowTable(rows: Rows): string {
@@ -213,10 +231,12 @@ function describeRun(report: Report): string {
   return [`Measured on ${origin(report)}.`, ...remarks].join("\n\n");
 }
 
-function rowOf(rows: Rows, name: string, callers: number): ClusterRow | undefined {
+function rowOf(rows: Rows, name: string, wanted: Work[3]): ClusterRow | undefined {
   return rows.find(
     ({ subject, load }) =>
-      subject === name && load.type === "closed" && load.concurrency === callers,
+      subject === name &&
+      load.type === "closed" &&
+      [load.concurrency, load.operation].includes(wanted),
   );
 }
 

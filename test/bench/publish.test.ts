@@ -38,7 +38,7 @@ test("the published run measures no work twice", () => {
 test("one run fills every table, also where Latticework loses", () => {
   const filled = withFigures(text, reportWith({ moleculer: 400 }));
   assert.doesNotMatch(filled, /not measured|not judged|\bNaN\b/i);
-  assert.match(filled, /^\| Moleculer .*\| 0\.25 × +\| 0\.25 × +\|$/m);
+  assert.match(filled, /^\| Moleculer .*(\| 0\.25 × \(0\.25 to 0\.25\) +){2}\|$/m);
 });
 
 test("a subject without figures is named, and keeps none from an earlier run", () => {
