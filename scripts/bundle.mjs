@@ -12,7 +12,9 @@ import { build } from "esbuild";
 const src = path.resolve(import.meta.dirname, "../src");
 const outdir = path.resolve(process.argv[2] ?? path.join(src, "../dist"));
 
-const browserEntries = ["main", "client-browser", "react", "stores"].map((name) => `entry/${name}`);
+const browserEntries = ["main", "client-browser", "http", "react", "stores"].map(
+  (name) => `entry/${name}`,
+);
 const nodeEntries = ["node", "client", "connectors", "testing"].map((name) => `entry/${name}`);
 /** The command's entry point stays too, so that old versions of Node.js can parse it. */
 const command = { entry: "entry/cli", loads: ["cli/command-line", "cli/verbs"] };

@@ -43,6 +43,7 @@ const knownNeeds = [
   "redis-server",
   "systemd",
   "weed",
+  "workerd",
 ];
 
 const args = process.argv.slice(2);

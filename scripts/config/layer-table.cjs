@@ -165,6 +165,12 @@ exports.layers = {
     imports: ["state/documents", "state/yjs"],
     libraries: ["yjs", "y-protocols"],
   },
+  /** It must load wherever there is `fetch`, so it does without a platform. */
+  "client/http": {
+    imports: [],
+    globals: ["fetch", ...timeAndChance],
+    libraries: ["@noble/hashes"],
+  },
   "client/offline": { imports: ["client/documents"], globals: ["globalThis"], libraries: ["idb"] },
   stores: {
     imports: ["model", "platform", "definition", "client"],
@@ -194,6 +200,7 @@ exports.layers = {
       "views",
       "node",
       "client/documents/document-link",
+      "client/call-preparation",
     ],
     globals: ["Buffer"],
     builtins: ["*"],
@@ -232,6 +239,7 @@ exports.layers = {
       "entry/node",
       "entry/client",
       "entry/connectors",
+      "entry/http",
       "entry/testing",
     ],
     globals: ["process", "Buffer", "fetch", ...timeAndChance],
@@ -254,6 +262,7 @@ exports.layers = {
       "node",
       "client",
       "client/documents",
+      "client/http",
       "client/offline",
       "stores",
       "react",

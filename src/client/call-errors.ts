@@ -9,8 +9,23 @@ import { errorCodeOf, isIndeterminate, type AttemptEnd } from "../routing/retry-
 import type { FailureMessage } from "../wire/messages.ts";
 import type { PendingCall } from "./pending-call.ts";
 
+/** What errors tell about a call, whether it went over a link or over HTTP. */
+export type FailedCall = Pick<
+  PendingCall,
+  | "request"
+  | "functionName"
+  | "key"
+  | "operation"
+  | "entityName"
+  | "callId"
+  | "isQuery"
+  | "wasSent"
+  | "totalMs"
+  | "attemptsSoFar"
+>;
+
 /** Builds the error for a call that a node refused and that will not be retried. */
-export function failureError(call: PendingCall, failure: FailureMessage): LatticeError {
+export function failureError(call: FailedCall, failure: FailureMessage): LatticeError {
   const indeterminate = isIndeterminate(call.attemptsSoFar(), failure.indeterminate);
   const { functionName, key, callId } = call;
   const details: ErrorDetails = {
@@ -42,7 +57,7 @@ export function searchAdvice(operation: string, code: string, protocol: number):
 
 /** Builds the error for a call that reached no node, or whose link was lost. */
 export function linkError(
-  call: PendingCall,
+  call: FailedCall,
   code: AttemptEnd["code"],
   problem: string,
 ): LatticeError {
@@ -56,12 +71,12 @@ export function linkError(
 }
 
 /** Builds the error for a call that spent all its time waiting for room on its link. */
-export function crowdedError(call: PendingCall, node: string): LatticeError {
+export function crowdedError(call: FailedCall, node: string): LatticeError {
   const why = `it cannot begin in time, because other calls to ${node} are ahead of it`;
   return new LatticeError("overloaded", `${title(call)}: ${why}; it was not sent`, names(call));
 }
 
-export function deadlineError(call: PendingCall, node: string, problem: string): LatticeError {
+export function deadlineError(call: FailedCall, node: string, problem: string): LatticeError {
   const asked = node === "" ? "no node could be reached" : `no reply from ${node}`;
   const because = problem === "" ? "" : ` (last: ${problem})`;
   // A call's timeout cannot exceed its function's deadline.
@@ -79,7 +94,7 @@ export function deadlineError(call: PendingCall, node: string, problem: string):
  * Builds the error for a cancelled call.
  * @param why the reason, such as "its signal was aborted"
  */
-export function cancelledError(call: PendingCall, why: string, cause: unknown): LatticeError {
+export function cancelledError(call: FailedCall, why: string, cause: unknown): LatticeError {
   return new LatticeError("cancelled", `${title(call)}: ${why}`, {
     ...names(call),
     indeterminate: !call.isQuery && call.wasSent,
@@ -88,10 +103,10 @@ export function cancelledError(call: PendingCall, why: string, cause: unknown): 
 }
 
 /** Returns the call's label for error messages, such as `cart/alice add`. */
-function title(call: PendingCall): string {
+function title(call: FailedCall): string {
   return `${call.entityName} ${call.operation}`;
 }
 
-function names(call: PendingCall): ErrorDetails {
+function names(call: FailedCall): ErrorDetails {
   return { function: call.functionName, key: call.key, call: call.callId };
 }

@@ -20,7 +20,10 @@ const noInput = new Uint8Array(0);
  * Looks up a function in the routing table.
  * @throws LatticeError `not_found` for an unknown function, listing those that exist
  */
-export function catalogueEntry(table: RoutingTable, functionName: string): CatalogueEntry {
+export function catalogueEntry(
+  table: Pick<RoutingTable, "functions">,
+  functionName: string,
+): CatalogueEntry {
   const entry = table.functions.get(functionName);
   if (entry !== undefined) return entry;
   const known = [...table.functions.keys()].sort();
@@ -58,7 +61,11 @@ export function isQuery(entry: CatalogueEntry, operation: string): boolean {
  * Validates and encodes a call's input.
  * @throws LatticeError `invalid_argument` if it is not a value, `too_large` above the payload limit
  */
-export function encodeInput(entry: CatalogueEntry, operation: string, input: unknown): Uint8Array {
+export function encodeInput(
+  entry: Pick<CatalogueEntry, "name">,
+  operation: string,
+  input: unknown,
+): Uint8Array {
   if (input === undefined) return noInput;
   const bytes = encodeValue(checkInput(input));
   if (bytes.length <= limits.clientPayloadBytesMax) return bytes;

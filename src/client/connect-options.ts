@@ -133,25 +133,25 @@ function positionsOf(session: boolean | undefined, token: string | undefined) {
   return new SessionPositions(token === "" ? "empty" : token);
 }
 
-function checkNodes(nodes: unknown): readonly string[] {
+export function checkNodes(nodes: unknown, where = "connect"): readonly string[] {
   if (!Array.isArray(nodes) || nodes.length === 0) {
-    throw invalid("connect", 'nodes must be a list of addresses, such as ["ws://127.0.0.1:7400"]');
+    throw invalid(where, 'nodes must be a list of addresses, such as ["ws://127.0.0.1:7400"]');
   }
   if (nodes.length > maxJoinAddresses) {
-    throw invalid("connect", `nodes has at most ${maxJoinAddresses} addresses; a few are enough`);
+    throw invalid(where, `nodes has at most ${maxJoinAddresses} addresses; a few are enough`);
   }
-  return [...new Set(nodes.map(checkAddress))];
+  return [...new Set(nodes.map((address) => checkAddress(address, where)))];
 }
 
 function hasPath(address: string): boolean {
   return address.indexOf("/", "wss://".length) > 0;
 }
 
-function checkAddress(address: unknown): string {
+function checkAddress(address: unknown, where: string): string {
   if (typeof address === "string" && /^(ws|http)s?:\/\/[^\s/?#]+(\/[^\s?#]*)?$/.test(address)) {
     // A path stays as it is: a proxy may serve /grid/ and not /grid.
     return address.replace(/^http(s?):/, "ws$1:").replace(/(\/\/[^/]+)\/$/, "$1");
   }
   const shown = typeof address === "string" ? `'${address.slice(0, 128)}'` : typeof address;
-  throw invalid("connect", `${shown} is not the address of a node; write ws://host:port`);
+  throw invalid(where, `${shown} is not the address of a node; write ws://host:port`);
 }

@@ -360,3 +360,18 @@ export interface SearchPage<T> {
   /** The keys that are left out of the whole search, not only of this page. */
   readonly leftOut?: LeftOut;
 }
+
+/** The searches of `latticework/http`, which cannot be watched. */
+export interface HttpSearcher<F> extends Pick<Searcher<F>, "keys" | "queryMany" | "holderOf"> {
+  /** Finds keys by their indexed values. Loop over the matches, or await a `page()` of them. */
+  find<N extends keyof F & string>(
+    name: N,
+    where: Where<IndexedValues<F[N]>>,
+    options?: FindOptions<IndexedValues<F[N]>>,
+  ): FunctionMatches<IndexedValues<F[N]>, Pick<QueriesOf<F[N]>, QueryName<QueriesOf<F[N]>, false>>>;
+  /** Counts keys, and sums or groups their indexed values. */
+  total<N extends keyof F & string, By extends keyof IndexedValues<F[N]> = never>(
+    name: N,
+    options?: TotalOptions<IndexedValues<F[N]>, By>,
+  ): Omit<PendingTotal<GroupValue<IndexedValues<F[N]>[By]>>, "watch">;
+}

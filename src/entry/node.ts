@@ -296,6 +296,7 @@ async function ownModules(): Promise<Readonly<Record<string, unknown>>> {
     latticework: await import("./main.ts"),
     "latticework/client": await import("./client.ts"),
     "latticework/connectors": await import("./connectors.ts"),
+    "latticework/http": await import("./http.ts"),
     "latticework/node": { jwtAuth, tokenAuth, startNode },
   };
 }

@@ -45,6 +45,7 @@ const jsonTexts: Readonly<Record<string, Json>> = {
   where: { ...text, description: "The conditions as JSON text" },
   keys: { ...text, description: "The array of keys as JSON text" },
   input: { ...text, description: "The query's input as JSON text" },
+  value: { ...text, description: "The unique value as JSON text" },
 };
 
 /** A search at `/fn/{function}:{id}`. */
@@ -56,6 +57,14 @@ interface Search {
   readonly required?: readonly string[];
   readonly result: Json;
 }
+
+const holderOf: Search = {
+  id: "holderOf",
+  summary: "The key that holds a unique value, or null",
+  options: { name: text, value: { type: ["string", "number"] }, prefix },
+  required: ["name", "value"],
+  result: objectOf({ key: { type: ["string", "null"] } }),
+};
 
 export function searchPaths(registered: RegisteredFunction, problem: Json): Json {
   const {
@@ -80,6 +89,7 @@ export function searchPaths(registered: RegisteredFunction, problem: Json): Json
   const read = queries.length > 0 ? { query: { ...text, enum: queries }, input: {} } : undefined;
   const searches = indexSearches(definition.index ?? {}, read);
   if (read) searches.push(queryMany(read));
+  searches.push(holderOf);
   for (const { id, summary, options, required = [], result } of searches) {
     const schema = { ...objectOf({}, options), required };
     const texts = Object.entries(options).map(

@@ -6,15 +6,17 @@
  *   GET /fn/{function}:page?where=&order=&descending=&prefix=&limit=&offset=&cursor=&count=&query=&input=
  *   GET /fn/{function}:total?where=&by=&sum=&partial=&prefix=
  *   GET /fn/{function}:queryMany?keys=&query=&input=
+ *   GET /fn/{function}:holderOf?name=&value=&prefix=
  *
  * All but the first also take their parameters as a JSON body, by `POST`.
  */
 import { mergeCallOptions, noCallOptions } from "../definition/calling/call-options.ts";
+import { checkKnownNames } from "../definition/checks/known-names.ts";
 import { invalid, isRecord } from "../definition/checks/options.ts";
 import type { IndexValue, Match, Page, SearchPage } from "../definition/search.ts";
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
-import { searchOperation } from "../model/readings.ts";
+import { holderOperation, searchOperation } from "../model/readings.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import { bodyText } from "../transport/http-body.ts";
 import { acceptsEvents, type HttpAnswer } from "../transport/http.ts";
@@ -38,6 +40,7 @@ const readers: Readonly<Record<string, (text: string) => unknown>> = {
   where: inputOf,
   input: inputOf,
   keys: inputOf,
+  value: inputOf,
   offset: numberOr,
   count: flagOf,
   limit: numberOr,
@@ -69,10 +72,10 @@ export async function answerSearch(
   request: AdmittedRequest,
 ): Promise<HttpAnswer> {
   const [functionName = "", type = "keys", ...rest] = request.path[0]!.split(":");
-  if (!Object.hasOwn(answers, type) || rest.length > 0) {
+  if (!(Object.hasOwn(answers, type) || type === "holderOf") || rest.length > 0) {
     throw new LatticeError(
       "not_found",
-      "after a function there can be :page, :queryMany, :find or :total",
+      "after a function there can be :holderOf, :page, :queryMany, :find or :total",
     );
   }
   checkMethod(request, "GET", ...(type === "keys" ? [] : ["POST"]));
@@ -82,6 +85,12 @@ export async function answerSearch(
   const { timeoutMs } = mergeCallOptions(noCallOptions, callOptionsOf(request.http.headers) ?? {});
   const { principal } = request;
   const asking = { functionName, principal, timeoutMs: timeoutMs ?? limits.deadlineMsDefault };
+  if (type === "holderOf") {
+    checkKnownNames(type, "parameter", Object.keys(parameters), ["name", "value", "prefix"]);
+    const input = { prefix: "", ...given };
+    const key = await node.parts.requests.ask(node.identity.id, holderOperation, input, asking);
+    return jsonAnswer({ key });
+  }
   const search: Search = (options, read) =>
     node.parts.requests.ask(
       node.identity.id,

@@ -58,3 +58,9 @@ export function splitEntityName(name: EntityName): { functionName: string; key: 
   const slash = name.indexOf("/");
   return { functionName: name.slice(0, slash), key: name.slice(slash + 1) };
 }
+
+/**
+ * The suffix of the caller id that a node uses on behalf of callers without an id, such as HTTP
+ * requests.
+ */
+export const unconnectedSuffix = ".http";

@@ -248,9 +248,10 @@ test("the OpenAPI document has them", async () => {
     Object.keys(document.paths).filter((path) => /:|events$/.test(path)),
     [
       ...["/fn/order/{key}/events", "/fn/order:find", "/fn/order:total"],
-      ...["/fn/order:page", "/fn/order:queryMany"],
+      ...["/fn/order:page", "/fn/order:queryMany", "/fn/order:holderOf"],
       ...["/fn/secret:find", "/fn/secret:total", "/fn/secret:page", "/fn/secret:queryMany"],
-      ...["/fn/diary/{key}/events", "/fn/diary:queryMany"],
+      "/fn/secret:holderOf",
+      ...["/fn/diary/{key}/events", "/fn/diary:queryMany", "/fn/diary:holderOf"],
     ],
   );
   assert.doesNotMatch(JSON.stringify(document), /margin/);

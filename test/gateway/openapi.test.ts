@@ -70,6 +70,7 @@ test("a validator accepts the document, which has the schemas that libraries tel
     "/fn/echo/{key}/say",
     "/fn/shop",
     ...["", "/buy", "/by", "/on", "/plant", "/price"].map((end) => `/fn/shop/{key}${end}`),
+    "/fn/shop:holderOf",
     "/fn/shop:queryMany",
   ]);
   assert.deepEqual((inputOf(document, "buy") as { required: unknown }).required, ["sku"]);

@@ -28,7 +28,8 @@ export type Need =
   | "tmpfs"
   | "user"
   | "weed"
-  | "wget";
+  | "wget"
+  | "workerd";
 
 /** Options for `test`: empty when all needs are met, else `skip` with the reason. */
 export function requires(...needs: readonly Need[]): { skip?: string } {
@@ -68,6 +69,7 @@ const checks: Readonly<Record<Need, () => string | undefined>> = {
   user: () => (process.getuid?.() === 0 ? "this is root, who may do everything" : undefined),
   weed: () => spawnSync("weed", ["version"]).error?.message,
   wget: () => spawnSync("wget", ["--version"]).error?.message,
+  workerd: () => spawnSync("workerd", ["--version"]).error?.message,
   // The second is of iproute2, which makes the network inside.
   netns: () =>
     problemOf(spawnSync("unshare", ["--net", "true"], { encoding: "utf8" })) ??

@@ -151,6 +151,24 @@ export interface HandleMembers<F, D, I> {
   with(options: CallOptions): Handle<F, boolean, I>;
 }
 
+/** A handle of `latticework/http`: a `Handle` without watches, events and broadcasts. */
+export type HttpHandle<F, D = false> =
+  F extends FunctionDefinition<infer _S, infer H, infer Q>
+    ? HandleCalls<H, D, false> & HandleCalls<Q, D, false> & HttpHandleMembers<F, D>
+    : never;
+
+/** What every `HttpHandle` has besides its function's operations. */
+export interface HttpHandleMembers<F, D> {
+  /**
+   * Returns a handle for the same function and key that adds these options to its calls.
+   * @throws LatticeError `invalid_argument` for an unknown option or an invalid value
+   */
+  with(options: CallOptions & { readonly reply: "full" }): HttpHandle<F, true>;
+  with(options: CallOptions & { readonly reply: "value" }): HttpHandle<F>;
+  with(options: CallOptions & { readonly reply?: undefined }): HttpHandle<F, D>;
+  with(options: CallOptions): HttpHandle<F, boolean>;
+}
+
 /** The client or node that performs the calls and watches of handles. */
 export interface HandleCallee {
   /**

@@ -11,9 +11,9 @@ import {
 import { noBytes } from "../../model/empty.ts";
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
+import { unconnectedSuffix } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
-import { unconnectedSuffix } from "../../runtime/calls/node-call-request.ts";
 import { active, checkEnd, writing } from "../../runtime/context/member-checks.ts";
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import { callDigest } from "../../state/envelope/outcome.ts";

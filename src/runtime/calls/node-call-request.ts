@@ -80,9 +80,3 @@ export type NodeCallEnd =
        */
       readonly lateAt?: number | undefined;
     };
-
-/**
- * The suffix of the caller id that a node uses on behalf of callers without an id, such as HTTP
- * requests.
- */
-export const unconnectedSuffix = ".http";

@@ -27,7 +27,12 @@ import { noBytes, noop } from "../../model/empty.ts";
 import type { WhenSplit } from "../../model/acks.ts";
 import { metadataOfCall, type CallName } from "../../model/call-metadata.ts";
 import { LatticeError, withDetails } from "../../model/error.ts";
-import { splitEntityName, type EntityName, type NodeId } from "../../model/ids.ts";
+import {
+  splitEntityName,
+  unconnectedSuffix,
+  type EntityName,
+  type NodeId,
+} from "../../model/ids.ts";
 import { checkFunctionName, checkKey } from "../../model/names.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
@@ -45,14 +50,13 @@ import type { Addresses } from "./addresses.ts";
 import type { Attempt, Attempts } from "./attempts.ts";
 import type { CallServer, Serving } from "./call-server.ts";
 import { NodeCall, type NodeCallOwner } from "./node-call.ts";
-import {
-  unconnectedSuffix,
-  type CallSession,
-  type NodeCallEnd,
-  type NodeCallRequest,
-  type NodeCallSuccess,
-  type Numbers,
-  type StageName,
+import type {
+  CallSession,
+  NodeCallEnd,
+  NodeCallRequest,
+  NodeCallSuccess,
+  Numbers,
+  StageName,
 } from "./node-call-request.ts";
 import type { CallUnderWay } from "./served-call.ts";
 

@@ -16,8 +16,11 @@ import {
   credentialsFeature,
   principalProtocol,
   stayingFeature,
+  type CallMessage,
+  type FailureMessage,
   type HelloMessage,
   type Message,
+  type ReplyMessage,
   type TableMessage,
   type WelcomeMessage,
 } from "../../wire/messages.ts";
@@ -25,6 +28,7 @@ import type { HookLists } from "../hooks.ts";
 import { anybody, type Access } from "./access.ts";
 import { ClientLogin } from "./client-login.ts";
 import type { CallServer } from "../calls/call-server.ts";
+import { failureOf } from "../calls/served-call.ts";
 import type { Routes } from "../cluster/routes.ts";
 import { ConnectionCalls } from "./connection-calls.ts";
 import type { ConnectedClient } from "./connected-client.ts";
@@ -61,6 +65,8 @@ export class ClientSessions {
   readonly #byCaller = new Map<string, readonly Session[]>();
   /** The full routing table as last sent, with its cached encoding. */
   #whole: { readonly table: TableMessage; readonly encoded: EncodedTable } | undefined;
+  /** For each unanswered call of `serveOne`, a function that ends it. */
+  readonly #singles = new Set<() => void>();
   #lastLink = 0;
   #tableTimer: Timer | undefined;
   #isLeaving = false;
@@ -75,7 +81,7 @@ export class ClientSessions {
   }
 
   get callsInFlight(): number {
-    let count = 0;
+    let count = this.#singles.size;
     for (const { inFlight } of this.#sessions.values()) count += inFlight.count;
     return count;
   }
@@ -95,6 +101,41 @@ export class ClientSessions {
       session.hasAnswered = false;
       session.channel.send({ type: "echo", reply: false });
       return true;
+    });
+  }
+
+  /** @throws LatticeError `unavailable` if clients should turn to another node */
+  checkAccepting(): void {
+    const isLeaving = this.#isLeaving || this.#isClosed;
+    if (!isLeaving && this.#options.isOpen()) return;
+    const why = isLeaving ? "is leaving" : "has just started";
+    throw new LatticeError("unavailable", `${this.#options.self} ${why}`);
+  }
+
+  /** Serves one call of a client that has no connection. Its caller name is not checked. */
+  serveOne(call: CallMessage, principal: Principal): Promise<ReplyMessage | FailureMessage> {
+    const { self, calls: server } = this.#options;
+    return new Promise((resolve) => {
+      const send = (answer: Message): undefined => {
+        this.#singles.delete(end);
+        resolve(answer as ReplyMessage | FailureMessage);
+      };
+      const end = (): void => {
+        const error = new LatticeError("unavailable", `${self} has left`, { indeterminate: true });
+        send(failureOf(call.id, error, self));
+        inFlight.close();
+      };
+      const inFlight = new ConnectionCalls({
+        node: "",
+        self,
+        server,
+        send,
+        hasRoom: () => true,
+        caller: call.metadata.caller,
+      });
+      inFlight.principal = principal;
+      this.#singles.add(end);
+      inFlight.serve(call);
     });
   }
 
@@ -263,6 +304,7 @@ export class ClientSessions {
   close(): void {
     this.#isClosed = true;
     this.#tableTimer?.cancel();
+    for (const end of this.#singles) end();
     for (const session of [...this.#sessions.values()]) {
       if (!this.#isLeaving) session.channel.send({ type: "goodbye", reason: "leaving" });
       session.channel.close(closeCodes.goingAway, "leaving");

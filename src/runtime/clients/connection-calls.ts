@@ -6,7 +6,7 @@
  */
 import { noBytes } from "../../model/empty.ts";
 import { LatticeError } from "../../model/error.ts";
-import type { NodeId } from "../../model/ids.ts";
+import { unconnectedSuffix, type NodeId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { noSlot } from "../../codec/key-table.ts";
 import { isInternalName } from "../registry/internal-name.ts";
@@ -57,7 +57,7 @@ export class ConnectionCalls implements Origin {
   #answeredBytes = 0;
   readonly #bound: number;
   /** The last caller name that passed `checkClientCall`, which need not be checked again. */
-  #trustedCaller = "";
+  #trustedCaller: string;
   /**
    * A cached upper limit on the deadline of a client's call, in cluster time. The true limit
    * advances with the clock, so it is recomputed when a call exceeds the cached one.
@@ -73,7 +73,10 @@ export class ConnectionCalls implements Origin {
     readonly send: (message: Answer) => LatticeError | undefined;
     /** Whether the connection can accept more answers. If not, `drained` is called once it can. */
     readonly hasRoom: () => boolean;
+    /** A caller name that this node has made for the client. */
+    readonly caller?: string;
   }) {
+    this.#trustedCaller = options.caller ?? "";
     this.node = options.node;
     this.#self = options.self;
     this.#server = options.server;
@@ -296,5 +299,9 @@ function checkClientCall(call: CallMessage, trusted: string): void {
 }
 
 function isNodeMade(caller: string): boolean {
-  return nodeMadeFirst.has(caller.slice(0, 1)) || nodeMadeInside.test(caller);
+  return (
+    nodeMadeFirst.has(caller.slice(0, 1)) ||
+    nodeMadeInside.test(caller) ||
+    caller.endsWith(unconnectedSuffix)
+  );
 }

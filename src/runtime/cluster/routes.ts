@@ -38,6 +38,7 @@ export class Routes {
   readonly partitionCount: number;
   readonly #leads: (Lead | undefined)[];
   #catalogue: readonly CatalogueEntry[];
+  #functions: ReadonlyMap<string, CatalogueEntry> | undefined;
   readonly #members: () => readonly RouteMember[];
   /** The partitions whose routes have changed since the last update was sent to clients. */
   readonly #changed = new Set<PartitionId>();
@@ -85,12 +86,18 @@ export class Routes {
     return true;
   }
 
+  /** The functions that clients are told of, by name. */
+  get functions(): ReadonlyMap<string, CatalogueEntry> {
+    return (this.#functions ??= new Map(this.#catalogue.map((entry) => [entry.name, entry])));
+  }
+
   /**
    * Replaces the list of functions. Returns whether it changed, so that clients need a new table.
    */
   functionsChanged(catalogue: readonly CatalogueEntry[]): boolean {
     if (JSON.stringify(catalogue) === JSON.stringify(this.#catalogue)) return false;
     this.#catalogue = catalogue;
+    this.#functions = undefined;
     this.#everythingChanged();
     return true;
   }

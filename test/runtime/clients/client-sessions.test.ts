@@ -17,6 +17,7 @@ void test("what only nodes may say of a call is refused from clients", async () 
   const refused: [CallChanges, string, RegExp][] = [
     [{ outbox: true, caller: "@x:ledger/k", number: 1 }, "invalid_argument", /outbox/],
     [{ readTag: "1@a" }, "invalid_argument", /reserved for nodes/],
+    [{ caller: "lane.http", number: 1 }, "invalid_argument", /reserved for nodes/],
     [{ chain: ["ledger/other"] }, "invalid_argument", /chain/],
     [{ caller: "@1a:ledger/other", number: 3 }, "invalid_argument", /caller "@1a/],
     [{ caller: "client\tledger/other", number: 3 }, "invalid_argument", /caller "client\\t/],

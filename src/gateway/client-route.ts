@@ -1,0 +1,143 @@
+/**
+ * The route of `latticework/http` (`wire/http-call.ts`). An attempt takes the same way as one that
+ * arrives over a WebSocket, so it has the same permissions, results and errors.
+ */
+import { catalogueEntry, entryFor, isQuery } from "../client/call-preparation.ts";
+import { decodeValue, encodeValue } from "../codec/value-bytes.ts";
+import {
+  checkStatelessCall,
+  mergeCallOptions,
+  noCallOptions,
+  type CallOptions,
+} from "../definition/calling/call-options.ts";
+import {
+  boolean,
+  integer,
+  invalid,
+  isRecord,
+  milliseconds,
+  type OptionRule,
+} from "../definition/checks/options.ts";
+import { metadataOfCall, plainMetadata, type CallName } from "../model/call-metadata.ts";
+import { limits } from "../model/limits.ts";
+import { checkKey } from "../model/names.ts";
+import { checkValue } from "../model/value-check.ts";
+import type { LatticeNode } from "../node/lattice-node.ts";
+import { sha256 } from "../platform/node/sha256.ts";
+import type { HttpAnswer } from "../transport/http.ts";
+import {
+  callerOfHash,
+  httpCallType,
+  type CallTerms,
+  type HttpAttempt,
+  type HttpOutcome,
+} from "../wire/http-call.ts";
+import type { CallMessage, CatalogueEntry } from "../wire/messages.ts";
+import type { AdmittedRequest } from "./authorization.ts";
+import type { HangUps } from "./hang-ups.ts";
+import { checkMethod } from "./router.ts";
+
+/** The largest input, and room for the rest of an attempt. */
+const bodyBytesMax = limits.clientPayloadBytesMax + 8 * 1024;
+const headers = { "content-type": httpCallType, "cache-control": "no-store" };
+
+export async function answerClient(
+  node: LatticeNode,
+  request: AdmittedRequest,
+  hangUps: HangUps,
+): Promise<HttpAnswer> {
+  checkMethod(request, "POST");
+  const { http, principal } = request;
+  const attempt = attemptOf(await http.readBody(bodyBytesMax));
+  const { functionName, operation } = attempt;
+  const { calls, clients, routes } = node.parts;
+  clients.checkAccepting();
+  checkKey(attempt.key);
+  const entry = entryFor(catalogueEntry(routes, functionName), operation);
+  const terms = termsOf(entry, operation);
+  const options = mergeCallOptions(noCallOptions, attempt.options);
+  if (entry.stateless) checkStatelessCall(functionName, options);
+  const isAgreed = attempt.kind === terms.kind && attempt.deadlineMs === terms.deadlineMs;
+  const serve = () => clients.serveOne(callOf(attempt, options, principal.id), principal);
+  const outcome: HttpOutcome = {
+    answer: isAgreed
+      ? await hangUps.limit(calls, { http, path: [functionName] }, serve)
+      : undefined,
+    terms,
+    whenSplit: entry.whenSplit,
+    time: calls.knowsTime ? calls.endAfter(0) : 0,
+    principal: principal.id,
+  };
+  return { status: 200, headers, body: encodeValue(checkValue(outcome, "answer")) };
+}
+
+function termsOf(entry: CatalogueEntry, operation: string): CallTerms {
+  const ofHandler = entry.stateless ? "stateless" : "protected";
+  return { kind: isQuery(entry, operation) ? "query" : ofHandler, deadlineMs: entry.deadlineMs };
+}
+
+function callOf(attempt: HttpAttempt, options: CallOptions, principal: string): CallMessage {
+  const { functionName, key, operation, input, ageTime, ageId } = attempt;
+  const name = nameOf(attempt, options);
+  const behalf = { principal, inSession: false };
+  const metadata = metadataOfCall(name, behalf, options, attempt.kind === "query");
+  return {
+    type: "call",
+    id: 0,
+    partition: 0,
+    tableId: 0,
+    hop: 1,
+    functionName,
+    key,
+    operation,
+    metadata: ageTime === 0 ? metadata : { ...metadata, ageTime, ageId },
+    timeoutMs: attempt.timeoutMs,
+    received: name.number,
+    settled: name.number,
+    retry: attempt.retry,
+    degradedAllowed: attempt.degradedAllowed,
+    piped: false,
+    seen: undefined,
+    input,
+  };
+}
+
+function nameOf({ kind, secret, number, endsAt }: HttpAttempt, options: CallOptions): CallName {
+  if (kind !== "protected") return plainMetadata;
+  const { idempotencyKey } = options;
+  if (idempotencyKey !== undefined) return { secret: idempotencyKey, number: 0, path: "", endsAt };
+  if (secret === "" || number === 0) throw invalid("the call", "it needs a secret and a number");
+  return { caller: callerOfHash(sha256(secret)), number, path: "", endsAt };
+}
+
+const text: OptionRule = { wanted: "a string", accepts: (value) => typeof value === "string" };
+const id: OptionRule = {
+  wanted: "at most 64 characters of base64",
+  accepts: (value) => typeof value === "string" && /^[\w+/]{0,64}$/.test(value),
+};
+const whole = integer(0, Number.MAX_SAFE_INTEGER);
+const rules = Object.entries<OptionRule>({
+  kind: text,
+  deadlineMs: milliseconds(limits.deadlineMsMax),
+  functionName: text,
+  key: text,
+  operation: text,
+  input: { wanted: "bytes", accepts: (value) => ArrayBuffer.isView(value) },
+  options: { wanted: "an object", accepts: isRecord },
+  timeoutMs: integer(1, limits.deadlineMsMax),
+  secret: id,
+  number: whole,
+  endsAt: whole,
+  ageTime: whole,
+  ageId: id,
+  retry: boolean,
+  degradedAllowed: boolean,
+} satisfies Record<keyof HttpAttempt, OptionRule>);
+
+/** Decodes and validates an attempt. Unknown fields are ignored, so that later clients can add some. */
+function attemptOf(body: Uint8Array): HttpAttempt {
+  const attempt = Object(decodeValue(body)) as Record<string, unknown>;
+  for (const [name, { accepts, wanted }] of rules)
+    if (!accepts(attempt[name])) throw invalid("the call", `${name} must be ${wanted}`);
+  return attempt as unknown as HttpAttempt;
+}
