@@ -39,7 +39,7 @@ test("handlers and transactions count once through lost answers, with one token"
   assert.deepEqual(await node.queryMany("counter", ["a", "b", "c"], "count"), [2, 2, 1]);
 });
 
-test("an interrupted handler is indeterminate under the node's id, and a query never", async () => {
+test("an interrupted handler is indeterminate, and a query never", async () => {
   await using node = await startShop();
   const stop = new AbortController();
   let isHanging = false;

@@ -78,7 +78,7 @@ async function outcomeOf(step: Step, client: HttpClient<Shop>): Promise<object> 
   } catch (error) {
     assert.ok(error instanceof LatticeError, String(error));
     const message = error.message.replace(error.call ?? "no id", "");
-    return Object.assign({}, error, { message, call: typeof error.call });
+    return Object.assign({}, error, { message, reason: error.reason, call: typeof error.call });
   }
 }
 
