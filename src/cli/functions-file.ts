@@ -11,6 +11,7 @@ import { createJiti, type Jiti } from "jiti";
 import * as latticework from "latticework";
 import * as client from "latticework/client";
 import * as connectors from "latticework/connectors";
+import * as http from "latticework/http";
 import * as node from "latticework/node";
 import { programOf, type NodeProgram } from "./node-program.ts";
 import { UsageError } from "./usage-error.ts";
@@ -58,6 +59,7 @@ export class FunctionsFile {
         latticework,
         "latticework/client": client,
         "latticework/connectors": connectors,
+        "latticework/http": http,
         "latticework/node": node,
         [importerModule]: (from: Jiti) => (id: unknown) => this.#import(from, String(id)),
       },
