@@ -105,7 +105,7 @@ function callOf(attempt: HttpAttempt, options: CallOptions, principal: string): 
 function nameOf({ kind, secret, number, endsAt }: HttpAttempt, options: CallOptions): CallName {
   if (kind !== "protected") return plainMetadata;
   const { idempotencyKey } = options;
-  if (idempotencyKey !== undefined) return { secret: idempotencyKey, number: 0, path: "", endsAt };
+  if (idempotencyKey !== undefined) return { caller: idempotencyKey, number: 0, path: "", endsAt };
   if (secret === "" || number === 0) throw invalid("the call", "it needs a secret and a number");
   return { caller: callerOfHash(sha256(secret)), number, path: "", endsAt };
 }

@@ -49,7 +49,7 @@ export class KnownCluster {
   readonly nodes: readonly string[];
   readonly time = new ClusterTime({ now: () => performance.now(), wallNow: () => Date.now() });
   readonly budget = new RetryBudget();
-  readonly policy = new RetryPolicy(() => Math.random(), this.budget);
+  readonly policy = new RetryPolicy(random, this.budget);
   readonly #terms = new Map<string, CallTerms>();
   readonly #failedAt = new Map<string, number>();
   readonly #answeredAt = new Map<string, number>();
@@ -112,6 +112,10 @@ export class KnownCluster {
 /** Returns the id under which nodes log a lane's current call. */
 export function callIdOf({ secret, number }: Lane): string {
   return callId(callerOfHash(bytesToHex(sha256(utf8ToBytes(secret)))), number);
+}
+
+function random(): number {
+  return crypto.getRandomValues(new Uint32Array(1))[0]! / 2 ** 32;
 }
 
 export function randomId(): string {

@@ -30,6 +30,8 @@ test("handlers and transactions count once through lost answers, with one token"
   await client.get("till", "t").addAll(["a", "b"]);
   assert.deepEqual([faults, userCount], [[], 2]);
   faults = ["drop"];
+  assert.equal(await client.get("counter", "d").with({ idempotencyKey: "k" }).add(1), 1);
+  faults = ["drop"];
   await assert.rejects(client.get("till", "b").add(1), { indeterminate: true });
   faults = ["drop", 401];
   await assert.rejects(client.get("counter", "c").add(1), {

@@ -47,6 +47,7 @@ const steps: Step[] = [
           .with({ idempotencyKey: "鍵".repeat(256) })
           .add(by),
   ),
+  (client) => a(client).with({ idempotencyKey: "another" }).add(1),
   (client) => client.get("countr" as "counter", "a").count(),
   (client) => a(client).with({ reply: "full", acks: "all" }).add(2),
   (client) => a(client).with({ readFrom: "linearizable", traceparent: null }).count(),
@@ -93,7 +94,7 @@ for (const user of ["ann", "bob"]) {
       const actual = await outcomeOf(step, client);
       assert.deepEqual({ ...actual, step: String(step) }, { ...expected, step: String(step) });
     }
-    assert.equal(await a(client).count(), user === "ann" ? 3 : 0);
+    assert.equal(await a(client).count(), user === "ann" ? 4 : 0);
   });
 }
 
