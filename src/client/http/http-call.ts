@@ -149,17 +149,20 @@ export class HttpCall implements FailedCall {
   async #retrying(sender: Sender): Promise<ReplyMessage> {
     const cluster = this.#cluster;
     let node = cluster.choose(this.#tried);
+    let told: Failure | undefined;
     while (true) {
       this.#tried.add(node);
       const end = await this.#attempt(sender, node);
       if (!("error" in end)) return end;
+      // What a node has said explains more than that another one is down.
+      if (end.code !== "not_sent") told = end;
       const giveUpAt = this.#wasReached ? Infinity : this.#startedAt + unreachableMs;
       const decision = cluster.policy.decide(this.#progress, {
         ...end,
         othersLeft: this.#tried.size < cluster.nodes.length,
         remainingMs: Math.min(this.#remainingMs, giveUpAt - performance.now()),
       });
-      if (decision.type === "settle") throw end.error();
+      if (decision.type === "settle") throw (told ?? end).error();
       if (decision.type === "wait") {
         this.#tried.clear();
         await pause(timers, decision.delayMs, this.#stop.signal);

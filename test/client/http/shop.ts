@@ -10,7 +10,13 @@ import { functions } from "./functions.ts";
 export type Shop = typeof functions;
 
 export function startShop(options: Partial<NodeOptions<Shop>> = {}) {
-  return startNode({ functions, listen: { port: 0 }, partitions: 16, logger: "silent", ...options });
+  return startNode({
+    functions,
+    listen: { port: 0 },
+    partitions: 16,
+    logger: "silent",
+    ...options,
+  });
 }
 
 /** What becomes of a node's answer. A number is the status of a proxy's own page. */
