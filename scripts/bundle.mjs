@@ -44,8 +44,9 @@ const ofBrowsers = await build({
 });
 const kept = new Set([...Object.keys(ofBrowsers.metafile.inputs), `${command.entry}.ts`]);
 
-/** @param toRoot the way from each file of the output to `outdir` */
-async function bundle(names, toRoot) {
+/** @param chunks the folder for shared code, which lies as deep in `outdir` as each of `names` */
+async function bundle(names, chunks) {
+  const toRoot = "../".repeat(chunks.split("/").length);
   const leaveKept = ({ path: id, resolveDir }) => {
     const source = path.relative(src, path.resolve(resolveDir, id)).replaceAll(path.sep, "/");
     return kept.has(source) ? { path: toRoot + builtName(source), external: true } : undefined;
@@ -53,9 +54,9 @@ async function bundle(names, toRoot) {
   const { metafile } = await build({
     ...options,
     entryPoints: sourcesOf(names),
-    splitting: toRoot === "../",
+    splitting: true,
     // `src/platform/own-folder.ts` recognizes these names.
-    chunkNames: "chunks/latticework-[name]-[hash]",
+    chunkNames: `${chunks}/latticework-[name]-[hash]`,
     sourcemap: true,
     sourcesContent: false,
     plugins: [{ name: "kept", setup: (plugin) => plugin.onResolve({ filter: /^\./ }, leaveKept) }],
@@ -64,8 +65,8 @@ async function bundle(names, toRoot) {
 }
 
 const wanted = new Set([
-  ...(await bundle([...nodeEntries, ...command.loads], "../")),
-  ...(await bundle(workers, "../../")),
+  ...(await bundle([...nodeEntries, ...command.loads], "chunks")),
+  ...(await bundle(workers, "chunks/threads")),
   ...[...kept].map((source) => path.join(outdir, builtName(source))),
 ]);
 

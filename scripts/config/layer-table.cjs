@@ -64,7 +64,7 @@ exports.layers = {
     globals: ["process", "Buffer"],
     // `net` for a socket in a folder, which is no port.
     builtins: ["*", "timers", "timers/promises", "perf_hooks", "crypto", "process", "net"],
-    libraries: ["@opentelemetry/api", "pino"],
+    libraries: ["@opentelemetry/api", "get-tsconfig", "jiti", "pino"],
   },
   "platform/browser": { imports: [] },
   "platform/virtual": { imports: ["platform/node"] },
@@ -231,7 +231,9 @@ exports.layers = {
       "platform",
       "platform/node/exit-guard",
       "platform/node/heap-limit",
+      "platform/node/import-project",
       "platform/node/processors",
+      "platform/node/project-loader",
       "codec",
       "definition",
       "views",
@@ -245,7 +247,7 @@ exports.layers = {
     globals: ["process", "Buffer", "fetch", ...timeAndChance],
     // `net` only to pick free ports for the nodes of `dev`.
     builtins: ["*", "crypto", "net", "timers/promises"],
-    libraries: ["commander", "csv-parse", "esbuild", "jiti"],
+    libraries: ["commander", "csv-parse", "esbuild"],
   },
   /** Runs in browsers, and knows a node only by HTTP. */
   console: {

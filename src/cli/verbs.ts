@@ -59,7 +59,7 @@ export const verbs: readonly Verb[] = [
     group: "Get started",
     summary: "Run your functions on several nodes and reload them when you save",
     details:
-      "FILE is a TypeScript or JavaScript module that exports `functions`, or each function by name. When you save FILE, a file it imports, or .env, the functions reload and keep their state. A node that crashes is restarted. Ctrl-C stops all nodes.",
+      "FILE is a TypeScript or JavaScript module that exports `functions`, or each function by name. When you save FILE, a file it imports, .env or .env.local, the functions reload and keep their state. A node that crashes is restarted. Ctrl-C stops all nodes.",
     options: settings([
       { flags: "--nodes <count>", says: "number of nodes", default: "3" },
       {

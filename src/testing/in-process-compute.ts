@@ -3,7 +3,8 @@
  * one after the other, while virtual time stands still. So a run takes no virtual time and is
  * repeatable, but a function that never ends is not aborted.
  */
-import { resultOf, runModule } from "../features/compute/run-module.ts";
+import { resultOf } from "../features/compute/module-end.ts";
+import { runModule } from "../features/compute/run-module.ts";
 import type { Compute, ComputeRun } from "../platform/compute.ts";
 import type { VirtualTime } from "../platform/virtual/virtual-time.ts";
 

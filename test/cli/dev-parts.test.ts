@@ -15,7 +15,7 @@ import { devLogger } from "../../src/cli/dev/dev-logger.ts";
 import { logText } from "../../src/cli/dev/log-text.ts";
 import { readableFields } from "../../src/platform/readable-fields.ts";
 
-test(".env is read in every encoding, and never overrides the environment", (t) => {
+test(".env is read in every encoding, and yields to .env.local and the environment", (t) => {
   const folder = mkdtempSync(path.join(tmpdir(), "latticework-env-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const environment = { OWN: "shell" };
@@ -24,12 +24,15 @@ test(".env is read in every encoding, and never overrides the environment", (t) 
   for (const each of [text, `\uFEFF${text}`]) {
     const wide = Buffer.from(each, "utf16le");
     for (const bytes of [Buffer.from(each), wide, Buffer.from(wide).swap16()]) {
-      writeFileSync(file.path, bytes);
+      writeFileSync(file.paths[0]!, bytes);
       file.load();
       assert.deepEqual(environment, { OWN: "shell", KEY: "süß #1", LAST: "2" });
     }
   }
-  rmSync(file.path);
+  writeFileSync(path.join(folder, ".env.local"), "OWN=local\nKEY=local");
+  file.load();
+  assert.deepEqual(environment, { OWN: "shell", KEY: "local", LAST: "2" });
+  for (const each of file.paths) rmSync(each);
   file.load();
   assert.deepEqual(environment, { OWN: "shell" });
 });

@@ -8,6 +8,7 @@ import { createRequire } from "node:module";
 import path from "node:path";
 import type * as Esbuild from "esbuild";
 import { limits } from "../../model/limits.ts";
+import { importAdvice } from "../../platform/node/project-loader.ts";
 import { UsageError } from "../usage-error.ts";
 import {
   bindFileUses,
@@ -19,6 +20,7 @@ import {
 } from "./file-uses.ts";
 import { hostModules } from "./host-modules.ts";
 import { prelude } from "./prelude.ts";
+import { projectImports } from "./project-imports.ts";
 
 const buildOptions = {
   bundle: true,
@@ -58,10 +60,14 @@ export async function bundleOf(
   if (!existsSync(file)) throw new UsageError(`there is no file ${file}`);
   const refusal = (problems: readonly string[]): UsageError =>
     new UsageError([`${file} cannot be bundled:`, ...new Set(problems)].join("\n  "));
-  const { outputFiles, metafile } = await build(file, external).catch((error: unknown) => {
-    const { errors } = error as Partial<Esbuild.BuildFailure>;
-    throw errors === undefined ? error : refusal(errors.map(problemOf));
-  });
+  const { outputFiles, metafile, warnings } = await build(file, external).catch(
+    (error: unknown) => {
+      const { errors } = error as Partial<Esbuild.BuildFailure>;
+      throw errors === undefined ? error : refusal(errors.map(problemOf));
+    },
+  );
+  const ofImports = warnings.filter(({ pluginName }) => pluginName === projectImports.name);
+  for (const text of new Set(ofImports.map((warning) => warning.text))) warn?.(text);
   const textOf = (end: string): string => outputFiles.find((each) => each.path.endsWith(end))!.text;
   const { code, uses } = bindFileUses(withOptionalExtensions(textOf(".js")), metafile);
   // Such code often never runs on a node, so it gets only a warning.
@@ -84,7 +90,7 @@ async function build(file: string, external: readonly string[], mayAwait = true)
     esbuild.build({
       ...buildOptions,
       stdin,
-      plugins: [hostModules(external, mayAwait), ...plugins],
+      plugins: [hostModules(external, mayAwait), projectImports, ...plugins],
     });
   try {
     const built = await buildWith();
@@ -113,7 +119,8 @@ function problemOf({ id, text, location }: Esbuild.Message): string {
   const { file, line } = location;
   if (id === "empty-import-meta") return `${file}:${line}: ${cannotUse("import.meta", file)}`;
   if (text.includes('".node"')) return `${file}:${line}: ${cannotUse("a native addon", file)}`;
-  return `${file}:${line}: ${text}${packageOf(file) === undefined ? "" : `: ${cureFor(file)}`}`;
+  if (packageOf(file) !== undefined) return `${file}:${line}: ${text}: ${cureFor(file)}`;
+  return `${file}:${line}: ${text}${text.startsWith("Could not resolve") ? `: ${importAdvice}` : ""}`;
 }
 
 function cannotUse(what: string, file: string): string {

@@ -129,7 +129,7 @@ class Loader {
   }
 
   #tellSources(): Promise<void> {
-    return tell({ type: "sources", files: [this.#environment.path, ...this.#file.sources] });
+    return tell({ type: "sources", files: [...this.#environment.paths, ...this.#file.sources] });
   }
 }
 

@@ -1,39 +1,40 @@
-/** Reads a `.env` file into `process.env`, and can read it again after it changes. */
+/** Reads `.env` and `.env.local` into `process.env`, and can read them again after a change. */
 import { parseEnv } from "node:util";
 import { readTextFile } from "../text-file.ts";
 import { UsageError } from "../usage-error.ts";
 
 export class EnvFile {
-  readonly path: string;
+  /** The file and its local companion, whose values win. */
+  readonly paths: readonly string[];
   readonly #environment: NodeJS.ProcessEnv;
-  /** The names of the environment variables that were set from the `.env` file. */
+  /** The names of the environment variables that were set from the files. */
   #names: readonly string[] = [];
 
   constructor(path: string, environment = process.env) {
-    this.path = path;
+    this.paths = [path, `${path}.local`];
     this.#environment = environment;
   }
 
   /**
-   * Reads the file into the environment. Variables that were set elsewhere keep their values.
-   * @throws UsageError if the file cannot be read
+   * Reads the files into the environment. Variables that were set elsewhere keep their values.
+   * @throws UsageError if a file cannot be read
    */
   load(): void {
-    const variables = Object.entries(parseEnv(this.#text()));
+    const variables = this.paths.flatMap((path) => Object.entries(parseEnv(this.#text(path))));
     for (const name of this.#names) Reflect.deleteProperty(this.#environment, name);
     const added = variables.filter(([name]) => this.#environment[name] === undefined);
     for (const [name, value] of added) this.#environment[name] = value;
     this.#names = added.map(([name]) => name);
   }
 
-  #text(): string {
+  #text(path: string): string {
     try {
-      return readTextFile(this.path);
+      return readTextFile(path);
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
       // A folder of this name is usually Python's.
       if (code === "ENOENT" || code === "EISDIR") return "";
-      throw new UsageError(`${this.path} cannot be read: ${message}`);
+      throw new UsageError(`${path} cannot be read: ${message}`);
     }
   }
 }

@@ -4,6 +4,7 @@ import path from "node:path";
 import { pathToFileURL } from "node:url";
 import { LatticeError, type Functions } from "latticework";
 import { startNode, type Node } from "latticework/node";
+import { importProject } from "../../platform/node/import-project.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { programOf, type NodeProgram } from "../node-program.ts";
 import { UsageError } from "../usage-error.ts";
@@ -44,24 +45,10 @@ export async function runNode(
   }
 }
 
-/**
- * Imports the user's module with Node's own loader, so that nothing is transpiled in production.
- */
 async function importProgram(file: string): Promise<NodeProgram> {
   const url = pathToFileURL(path.resolve(file)).href;
-  let exported: Readonly<Record<string, unknown>>;
-  try {
-    exported = (await import(url)) as typeof exported;
-  } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException;
-    if (code !== "ERR_UNKNOWN_FILE_EXTENSION") {
-      throw new UsageError(`${file} cannot be loaded: ${message}`);
-    }
-    throw new UsageError(
-      `start runs JavaScript, and this version of Node cannot load ${file}: compile it (npx tsc), ` +
-        "or use dev",
-      ["dev", file],
-    );
-  }
+  const exported = await importProject(url).catch((error: unknown) => {
+    throw new UsageError(`${file} cannot be loaded: ${(error as Error).message}`);
+  });
   return programOf(file, exported);
 }

@@ -1,12 +1,14 @@
 /**
  * Runs the default export of a module. Threads of the pool load this file, and simulated nodes call
- * it directly. It reports the end of a run as plain data, which can be sent between threads.
+ * it directly.
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { isError } from "../../model/any-realm.ts";
 import { LatticeError, type ErrorCode } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
+import { importProject } from "../../platform/node/import-project.ts";
+import type { ModuleEnd } from "./module-end.ts";
 
 export interface ModuleRun {
   /** The `file:` URL of the module to run. */
@@ -14,22 +16,6 @@ export interface ModuleRun {
   /** The encoded argument, or no bytes for `undefined`. */
   readonly input: Uint8Array;
 }
-
-export type ModuleEnd =
-  /** The function returned. `value` is the encoded result, or empty for `undefined`. */
-  | { readonly type: "ok"; readonly value: Uint8Array }
-  /**
-   * The module cannot be loaded or has no default function, or the result is too large or cannot be
-   * encoded.
-   */
-  | { readonly type: "refused"; readonly code: ErrorCode; readonly message: string }
-  /** The module's function threw an error. */
-  | {
-      readonly type: "threw";
-      readonly name: string;
-      readonly message: string;
-      readonly stack: string;
-    };
 
 /**
  * Runs a module's default export. Failures are part of the result, so the promise never rejects.
@@ -50,7 +36,7 @@ type Default = (input: unknown) => unknown;
 
 async function load(module: string): Promise<Default | ModuleEnd> {
   try {
-    const { default: run } = (await import(module)) as { readonly default?: unknown };
+    const { default: run } = await importProject(module);
     if (typeof run === "function") return run as Default;
   } catch (error) {
     return refused("invalid_argument", `${module} cannot be loaded: ${messageOf(error)}`);
@@ -85,21 +71,4 @@ function threw(error: unknown): ModuleEnd {
 
 function messageOf(error: unknown): string {
   return isError(error) ? error.message : String(error);
-}
-
-/**
- * Returns the encoded result of a computation.
- * @throws LatticeError if it was refused, or a copy of the `Error` that the function threw
- */
-export function resultOf(end: ModuleEnd): Uint8Array {
-  switch (end.type) {
-    case "ok":
-      return end.value;
-    case "refused":
-      throw new LatticeError(end.code, `ctx.compute: ${end.message}`);
-    case "threw": {
-      const { name, message, stack } = end;
-      throw Object.assign(new Error(message), { name, stack });
-    }
-  }
 }

@@ -12,7 +12,8 @@ import { LatticeError } from "../../model/error.ts";
 import type { Compute, ComputeRun } from "../../platform/compute.ts";
 import type { Logger } from "../../platform/platform.ts";
 import { processorCount } from "../../platform/node/processors.ts";
-import { resultOf, type ModuleEnd, type ModuleRun, runModule } from "./run-module.ts";
+import { resultOf, type ModuleEnd } from "./module-end.ts";
+import type { ModuleRun } from "./run-module.ts";
 import { ownFolder, runsSources } from "../../platform/own-folder.ts";
 
 /** The maximum number of computations that may wait for a thread. */
@@ -102,7 +103,7 @@ export class ThreadPool implements Compute {
     const { Piscina } = await import("piscina");
     const pool: Pool = new Piscina<ModuleRun, ModuleEnd>({
       filename,
-      name: runModule.name,
+      name: "runModule",
       // In this repository the sources run as TypeScript, and threads need their own loader for
       // that.
       ...(filename.endsWith(".ts") ? { execArgv: ["--import", "tsx"] } : {}),
