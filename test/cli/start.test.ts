@@ -9,7 +9,6 @@ import { after, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import type { KnownToken } from "latticework/node";
 import { bundle } from "../../scripts/programs/bundle.ts";
-import { functionsFile } from "../../src/cli/init/template.ts";
 import { requires } from "../support/requires.ts";
 import { CliProcess, program, runCli } from "./cli-process.ts";
 
@@ -86,17 +85,14 @@ test("a node that its cluster has forgotten ends with an error", async () => {
   await first.ended;
 });
 
-test("TypeScript that this Node cannot load is refused with the ways out", async (t) => {
-  const { typescript } = process.features as { readonly typescript?: unknown };
-  if (typescript) {
-    t.skip("this Node loads TypeScript");
-    return;
-  }
+test("a node runs TypeScript that Node.js cannot load", async () => {
+  await moduleWith("shared.mjs", "");
   const file = path.join(folder, "functions.ts");
-  writeFileSync(file, functionsFile);
-  const { how, stderr } = await runCli(["start", file]);
-  assert.equal(how, 2);
-  assert.match(stderr, /compile it \(npx tsc\), or use dev\nNext: npx latticework dev/);
+  writeFileSync(file, 'export * from "./shared";');
+  const node = new CliProcess(["start", file, "--port", "0"]);
+  await node.said(/cluster "default"/);
+  node.signal("SIGTERM");
+  assert.equal((await node.ended).how, 0);
 });
 
 test("a minted token opens a cluster that wants to know its clients", async () => {
