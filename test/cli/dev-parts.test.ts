@@ -71,13 +71,18 @@ test("the wait for copies ends with what is missing, even if a node never answer
     primaries: [{ partition: 0 }],
     underReplicated: [],
   } as unknown as NodeStatus;
-  const ending = (last: NodeStatus): Promise<string> => {
-    const answers = [[last], []];
+  const ending = (...looks: NodeStatus[]): Promise<string> => {
+    const answers = [...looks.map((look) => [look]), []];
     return copiesMade({ isOwn, statuses: () => Promise.resolve(answers.shift()!) });
   };
   assert.equal(await ending(status), "whole");
   assert.equal(await ending({ ...status, underReplicated: [0] }), "lacking");
   assert.equal(await ending({ ...status, primaries: [] }), "unled");
+  // A partition that is being handed over is not lost.
+  assert.equal(
+    await ending({ ...status, underReplicated: [0] }, { ...status, primaries: [] }),
+    "lacking",
+  );
   const statuses = (): Promise<never> => new Promise(() => undefined);
   assert.equal(await copiesMade({ isOwn, statuses }, 1), "lacking");
 });

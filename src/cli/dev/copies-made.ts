@@ -12,7 +12,10 @@ import type { NodeStatus } from "latticework/node";
 export const copiesWaitMsMax = 15_000;
 const lookMs = 50;
 
-/** Whether all partitions have all their copies. `unled` means that some have no primary. */
+/**
+ * Whether all partitions have all their copies. `unled` means that some had no primary throughout
+ * the wait. One look cannot tell, because a partition has none while it is handed to a new node.
+ */
 export type Copies = "whole" | "lacking" | "unled";
 
 export interface WatchedNodes {
@@ -27,24 +30,34 @@ export async function copiesMade(nodes: WatchedNodes, waitMs = copiesWaitMsMax):
   const ending = new AbortController();
   const timeUp = pause(waitMs, undefined, { signal: ending.signal }).catch(() => undefined);
   let copies: Copies = "lacking";
+  const everLed = new Set<number>();
   while (copies !== "whole") {
     // A node that is stuck in a handler never answers.
     const statuses = await Promise.race([timeUp, pause(lookMs).then(() => nodes.statuses())]);
     if (statuses === undefined || statuses.length === 0) break;
-    copies = copiesOf(statuses, nodes);
+    copies = copiesOf(statuses, nodes, everLed);
   }
   ending.abort();
   return copies;
 }
 
-function copiesOf(all: readonly (NodeStatus | undefined)[], nodes: WatchedNodes): Copies {
+/** @param everLed collects the partitions that have been seen with a primary */
+function copiesOf(
+  all: readonly (NodeStatus | undefined)[],
+  nodes: WatchedNodes,
+  everLed: Set<number>,
+): Copies {
   if (!all.every((status) => status !== undefined)) return "lacking";
   const led = new Set(all.flatMap(({ primaries }) => primaries.map(({ partition }) => partition)));
+  for (const partition of led) everLed.add(partition);
   // Nodes that others have started lead partitions too, and cannot be asked here.
   const hasOthers = all.some(({ members }) =>
     members.some(({ address, status }) => status === "alive" && !nodes.isOwn(address)),
   );
-  if (!hasOthers && all.some(({ partitionCount }) => led.size < partitionCount)) return "unled";
+  const { partitionCount } = all[0]!;
+  if (!hasOthers && led.size < partitionCount) {
+    return everLed.size < partitionCount ? "unled" : "lacking";
+  }
   const isWhole = all.every(({ node, members, copies, underReplicated }) => {
     const own = members.filter(({ address, status }) => status === "alive" && nodes.isOwn(address));
     const hasShare = copies > 0 || own.some(({ id, resting }) => id === node && resting);
