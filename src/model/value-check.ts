@@ -59,7 +59,7 @@ export function checkOptionalValue(value: unknown, path: string): Value | undefi
 /**
  * Marks `ctx.state` and its fields, so that using one in place of its value gives a helpful error.
  */
-export const liveState = Symbol("live state");
+export const liveState = Symbol.for("latticework.liveState");
 
 /**
  * The state of a traversal that validates a value. `keys` and `containers` lead from the root to

@@ -261,12 +261,13 @@ export interface HandleStage extends HandleState {
  * A sentinel input, used by `pipe`. When a handle's method receives it, the method returns a
  * description of its call instead of making the call.
  */
-const asStage = {};
+const asStage = Symbol.for("latticework.asStage");
 /**
  * Marks the methods of handles. Only marked functions may be called with the sentinel input
- * `asStage`, since any other function would run normally.
+ * `asStage`, since any other function would run normally. Both symbols are registered, because
+ * `pipe` and the handle may come from different copies of this package.
  */
-const isMethod = Symbol("method of a handle");
+const isMethod = Symbol.for("latticework.isMethod");
 
 type Method = LazyMethod & { [isMethod]?: true };
 

@@ -5,7 +5,6 @@
  */
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
-import { noCallOptions } from "./call-options.ts";
 import { refuseArguments, stageOf, type HandleCall, type HandleStage } from "./handle.ts";
 import { losesArguments } from "./one-input.ts";
 
@@ -62,7 +61,7 @@ export function pipe<F extends Stage, S extends readonly [Stage, ...Stage[]]>(
   const { source, functionName, key, operation, options } = head;
   if (options.reply === "full") throw invalid('it has no `reply: "full"`');
   for (const stage of stages) {
-    if (stage.options !== noCallOptions) throw invalid("options belong to the first stage");
+    if (Object.keys(stage.options).length > 0) throw invalid("options belong to the first stage");
   }
   const then = stages.map((stage) => [stage.functionName, stage.key, stage.operation]);
   const laterStages = stages.map((stage) => stage.functionName);
