@@ -5,7 +5,8 @@
  * The modules that browsers load stay as they are, because users' bundlers drop and split whole files
  * best. The bundles import them, so each class exists once.
  */
-import { existsSync, readdirSync, rmSync } from "node:fs";
+import { copyFileSync, existsSync, readdirSync, rmSync } from "node:fs";
+import { createRequire } from "node:module";
 import path from "node:path";
 import { build } from "esbuild";
 
@@ -44,6 +45,30 @@ const ofBrowsers = await build({
 });
 const kept = new Set([...Object.keys(ofBrowsers.metafile.inputs), `${command.entry}.ts`]);
 
+const wsFolder = path.dirname(createRequire(import.meta.url).resolve("ws"));
+/**
+ * Includes `ws` without its search for optional addons. Under Next.js, webpack replaces a missing
+ * addon by an empty module, which `ws` then calls. The search also reads the environment, for which
+ * Deno asks permission.
+ */
+const includeWs = {
+  name: "ws",
+  setup(plugin) {
+    plugin.initialOptions.define = {
+      "process.env.WS_NO_BUFFER_UTIL": "true",
+      "process.env.WS_NO_UTF_8_VALIDATE": "true",
+    };
+    plugin.onResolve({ filter: /^ws$/ }, () => ({ path: path.join(wsFolder, "wrapper.mjs") }));
+    // An ES module has no `require`, so the modules of Node.js are imported.
+    plugin.onResolve({ filter: /^[^.]/ }, ({ path: id, kind }) =>
+      kind === "require-call" ? { path: id.replace("node:", ""), namespace: "builtin" } : undefined,
+    );
+    plugin.onLoad({ filter: /./, namespace: "builtin" }, ({ path: id }) => ({
+      contents: `import all from "node:${id}"; module.exports = all;`,
+    }));
+  },
+};
+
 /** @param chunks the folder for shared code, which lies as deep in `outdir` as each of `names` */
 async function bundle(names, chunks) {
   const toRoot = "../".repeat(chunks.split("/").length);
@@ -59,7 +84,10 @@ async function bundle(names, chunks) {
     chunkNames: `${chunks}/latticework-[name]-[hash]`,
     sourcemap: true,
     sourcesContent: false,
-    plugins: [{ name: "kept", setup: (plugin) => plugin.onResolve({ filter: /^\./ }, leaveKept) }],
+    plugins: [
+      includeWs,
+      { name: "kept", setup: (plugin) => plugin.onResolve({ filter: /^\./ }, leaveKept) },
+    ],
   });
   return Object.keys(metafile.outputs).map((file) => path.resolve(src, file));
 }
@@ -69,6 +97,7 @@ const wanted = new Set([
   ...(await bundle(workers, "chunks/threads")),
   ...[...kept].map((source) => path.join(outdir, builtName(source))),
 ]);
+copyFileSync(path.join(wsFolder, "LICENSE"), path.join(outdir, "chunks/ws.LICENSE"));
 
 for (const name of readdirSync(outdir, { recursive: true })) {
   const file = path.join(outdir, name);

@@ -5,8 +5,7 @@
  */
 import { connectWith, type Client } from "../client/client.ts";
 import type { ConnectOptions } from "../client/connect-options.ts";
-import { asyncDisposable } from "../platform/async-disposable.ts";
-import { nodePlatform } from "../platform/node/node-platform.ts";
+import { clientPlatform } from "../platform/node/client-platform.ts";
 import { programTracer } from "../platform/node/program-tracer.ts";
 import { WebSocketTransport } from "../transport/node/websocket-transport.ts";
 
@@ -48,15 +47,7 @@ export { LatticeError } from "../model/error.ts";
  * ```
  */
 export async function connect<F>(options: ConnectOptions): Promise<Client<F>> {
-  const platform = nodePlatform({ logLevel: "warn", tracer: await programTracer() });
+  const platform = clientPlatform(await programTracer());
   const transport = new WebSocketTransport(platform.timers);
-  const client = await connectWith<F>(options, { platform, transport }).catch((error: unknown) => {
-    platform.close();
-    throw error;
-  });
-  const close = async (): Promise<void> => {
-    await client.close();
-    platform.close();
-  };
-  return asyncDisposable({ ...client, close }, close);
+  return connectWith<F>(options, { platform, transport });
 }

@@ -10,6 +10,7 @@ import {
   checkPartition,
   isText,
   missing,
+  nonEmpty,
   nameByKey,
   nameFor,
   preload,
@@ -97,9 +98,15 @@ export function jetStream(
   };
 }
 
-function load() {
-  const modules = Promise.all([import("@nats-io/jetstream"), import("@nats-io/transport-node")]);
-  return modules.catch(missing(where, packages));
+async function load() {
+  try {
+    return [
+      nonEmpty(await import("@nats-io/jetstream")),
+      nonEmpty(await import("@nats-io/transport-node")),
+    ] as const;
+  } catch (cause) {
+    throw missing(where, packages, cause);
+  }
 }
 
 async function open({ servers, stream, allowGaps = false, domain, connection }: JetStreamOptions) {

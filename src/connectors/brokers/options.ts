@@ -43,14 +43,18 @@ export function checkPartition(where: string, option: string, name: unknown, key
 }
 
 /**
- * Returns a rejection handler for the `import()` of an optional dependency, which says what to
- * install.
+ * Explains why the `import()` of an optional dependency failed. Such an import must stand in a
+ * `try` block, or bundlers insist on finding the package.
  */
-export function missing(where: string, packages: string): (cause: unknown) => never {
-  return (cause) => {
-    if ((cause as NodeJS.ErrnoException).code !== "ERR_MODULE_NOT_FOUND") throw cause;
-    throw invalid(where, `the nodes need its client: npm install ${packages}`);
-  };
+export function missing(where: string, packages: string, cause: unknown): unknown {
+  if (!String((cause as NodeJS.ErrnoException).code).endsWith("MODULE_NOT_FOUND")) return cause;
+  return invalid(where, `the nodes need its client: npm install ${packages}`);
+}
+
+/** Refuses the empty module that webpack, under Next.js, puts in place of a missing dependency. */
+export function nonEmpty<M extends object>(library: M): M {
+  if (Object.keys(library).some((name) => name !== "default")) return library;
+  throw Object.assign(new Error("the module is empty"), { code: "MODULE_NOT_FOUND" });
 }
 
 /**

@@ -1,8 +1,8 @@
 /** Connections to one Redis server, or to the nodes of a Redis Cluster. */
-import { createRequire } from "node:module";
+import { Module } from "node:module";
 import { invalid } from "../../definition/checks/options.ts";
 import { Connections } from "./connections.ts";
-import { missing, preload } from "./options.ts";
+import { missing, nonEmpty, preload } from "./options.ts";
 
 /** A client that returns bulk strings as buffers. */
 export type Client = Awaited<ReturnType<typeof open>>;
@@ -19,7 +19,14 @@ const where = "redisStream";
 const clientMajorMin = 6;
 const redirectsMax = 3;
 const homesMax = 65_536;
-const load = () => import("@redis/client").catch(missing(where, "@redis/client"));
+
+async function load() {
+  try {
+    return nonEmpty(await import("@redis/client"));
+  } catch (cause) {
+    throw missing(where, "@redis/client", cause);
+  }
+}
 
 export class RedisConnections {
   readonly #url: string;
@@ -89,8 +96,9 @@ async function open(url: string, tls: TlsOptions) {
 /** The version of the installed client, or "" where it cannot be read, as in a bundled node. */
 function clientVersion(): string {
   try {
-    return (createRequire(import.meta.url)("@redis/client/package.json") as { version: string })
-      .version;
+    // Bundlers would follow a `createRequire` that is imported by name, and miss the package.
+    const installed = Module.createRequire(import.meta.url);
+    return (installed("@redis/client/package.json") as { version: string }).version;
   } catch {
     return "";
   }

@@ -12,6 +12,7 @@ import { LatticeError } from "../../model/error.ts";
 import type { Compute, ComputeRun } from "../../platform/compute.ts";
 import type { Logger } from "../../platform/platform.ts";
 import { processorCount } from "../../platform/node/processors.ts";
+import { requireFrom } from "../../platform/node/require-from.ts";
 import { resultOf, type ModuleEnd } from "./module-end.ts";
 import type { ModuleRun } from "./run-module.ts";
 import { ownFolder, runsSources } from "../../platform/own-folder.ts";
@@ -47,7 +48,7 @@ export class ThreadPool implements Compute {
     await this.#room(signal);
     try {
       signal.throwIfAborted();
-      this.#pool ??= this.#open(runModuleFile());
+      this.#pool ??= this.#open(threadParts());
       const pool = await this.#pool;
       onBegin?.();
       return resultOf(await pool.run({ module, input: input.slice() }, { signal }));
@@ -98,10 +99,8 @@ export class ThreadPool implements Compute {
     next();
   }
 
-  /** Creates the pool. Piscina is imported here, so nodes that never compute do not load it. */
-  async #open(filename: string): Promise<Pool> {
-    const { Piscina } = await import("piscina");
-    const pool: Pool = new Piscina<ModuleRun, ModuleEnd>({
+  async #open({ filename, library }: ThreadParts): Promise<Pool> {
+    const pool: Pool = new library.Piscina<ModuleRun, ModuleEnd>({
       filename,
       name: "runModule",
       // In this repository the sources run as TypeScript, and threads need their own loader for
@@ -124,15 +123,29 @@ export class ThreadPool implements Compute {
 
 type Pool = Piscina<ModuleRun, ModuleEnd>;
 
+interface ThreadParts {
+  /** The URL of `run-module`, the file that worker threads load. */
+  readonly filename: string;
+  readonly library: { readonly Piscina: typeof Piscina };
+}
+
 /**
- * Returns the URL of `run-module`, the file that worker threads load.
- * @throws LatticeError `failed_precondition` if this package is bundled, so that the file is
- *   missing
+ * Finds what threads need in the installed package. Piscina is loaded from there, because a bundled
+ * copy cannot find its own files, and only now, because many nodes never compute.
+ * @throws LatticeError `failed_precondition` if there is only a bundle
  */
-function runModuleFile(): string {
-  if (ownFolder !== undefined) {
-    const file = new URL(`features/compute/run-module.${runsSources ? "ts" : "js"}`, ownFolder);
-    if (existsSync(file)) return file.href;
+function threadParts(): ThreadParts {
+  const name = `features/compute/run-module.${runsSources ? "ts" : "js"}`;
+  const file = ownFolder === undefined ? undefined : new URL(name, ownFolder);
+  try {
+    if (file !== undefined && existsSync(file)) {
+      return {
+        filename: file.href,
+        library: requireFrom(file.href)("piscina") as ThreadParts["library"],
+      };
+    }
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "MODULE_NOT_FOUND") throw error;
   }
   throw new LatticeError(
     "failed_precondition",

@@ -2,7 +2,6 @@
  * Loads a bundle of deployed code, built by `cli/deploy/bundle.ts`, into this process. A bundle is
  * the body of an async function rather than a module, because Node.js never frees a module.
  */
-import { createRequire } from "node:module";
 import path from "node:path";
 import { format } from "node:util";
 import { compileFunction, runInNewContext } from "node:vm";
@@ -15,6 +14,7 @@ import { loadedYjs, loadYjs } from "../../state/yjs.ts";
 import { codeFunction } from "./code-store.ts";
 import type { Bundle } from "./releases.ts";
 import { deployedFrameOf, mapStackTraces, traceNameOf, type LazyMap } from "./stack-traces.ts";
+import { requireFrom } from "../../platform/node/require-from.ts";
 
 /** This package's entry-point modules, keyed by import specifier. */
 export type OwnModules = Readonly<Record<string, unknown>>;
@@ -47,7 +47,7 @@ export async function loadBundle(
   const text = new TextDecoder().decode(source);
   // Two copies of Yjs do not recognize each other's types.
   if (text.includes('latticeworkHost.require("yjs")')) await loadYjs();
-  const installed = createRequire(path.resolve("package.json"));
+  const installed = requireFrom(path.resolve("package.json"));
   const host: Host = {
     require: (name): unknown => (name === "yjs" ? loadedYjs() : modules[name]) ?? installed(name),
     sourceMap: mapStackTraces(bundle, text),

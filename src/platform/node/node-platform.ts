@@ -1,15 +1,10 @@
-/** The real platform of a Node.js process, for nodes and for clients in Node. */
-import { randomBytes } from "node:crypto";
+/** The real platform of a node: that of a client, and what measures the process. */
 import type { Logger, LogLevel, NodePlatform, Tracer } from "../platform.ts";
-import { randomFrom } from "../seeded-random.ts";
 import { traceIdsFrom } from "../trace-ids.ts";
-import { SteadyLogger } from "../steady-logger.ts";
-import { uniqueIds } from "../unique-ids.ts";
+import { clientPlatform, randomFromSystem } from "./client-platform.ts";
 import { ownOldSpaceMax } from "./heap-limit.ts";
-import { nodeClock } from "./node-clock.ts";
 import { NodeLoopDelay } from "./node-loop-delay.ts";
 import { nodeMemory } from "./node-memory.ts";
-import { nodeTimers } from "./node-timers.ts";
 import { pinoLogger } from "./pino-logger.ts";
 
 export interface NodePlatformOptions {
@@ -28,14 +23,10 @@ export interface RealPlatform extends NodePlatform {
 export function nodePlatform(options: NodePlatformOptions = {}): RealPlatform {
   const loopDelay = new NodeLoopDelay();
   const heapBytesMax = ownOldSpaceMax();
+  const logger = options.logger ?? pinoLogger({ level: options.logLevel ?? "info" });
   return {
-    clock: nodeClock,
-    timers: nodeTimers(nodeClock),
-    random: randomFromSystem(),
-    ids: uniqueIds,
-    logger: new SteadyLogger(options.logger ?? pinoLogger({ level: options.logLevel ?? "info" })),
+    ...clientPlatform(options.tracer, logger),
     loopDelay,
-    tracer: options.tracer,
     traceIds: traceIdsFrom(randomFromSystem()),
     heapBytesMax,
     memory: nodeMemory(heapBytesMax),
@@ -43,14 +34,4 @@ export function nodePlatform(options: NodePlatformOptions = {}): RealPlatform {
       loopDelay.close();
     },
   };
-}
-
-function randomFromSystem(): ReturnType<typeof randomFrom> {
-  const bytes = randomBytes(16);
-  return randomFrom([
-    bytes.readInt32LE(0),
-    bytes.readInt32LE(4),
-    bytes.readInt32LE(8),
-    bytes.readInt32LE(12),
-  ]);
 }

@@ -7,12 +7,12 @@
  * The worker counts its own ticks instead of reading a clock, so suspending the process does not
  * count as a stall.
  */
-import { createRequire } from "node:module";
 import { getHeapStatistics } from "node:v8";
 import { isMainThread, Worker } from "node:worker_threads";
 import type { StallMonitor, StallSample, StallWatcher } from "../stall-monitor.ts";
 import { uniqueIds } from "../unique-ids.ts";
 import { heartbeatMs, onHeartbeat } from "./heartbeat.ts";
+import { requireFrom } from "./require-from.ts";
 
 /** Event-loop stalls shorter than this many watchdog ticks are ignored. */
 const quietTicks = 2;
@@ -243,7 +243,7 @@ function awaitDisconnect(counter: Int32Array): void {
  * loaded lazily because some builds of Node.js lack it.
  */
 function isDebugged(): boolean {
-  const inspector = createRequire(process.execPath)("node:inspector") as { url(): unknown };
+  const inspector = requireFrom(process.execPath)("node:inspector") as { url(): unknown };
   return inspector.url() !== undefined;
 }
 
