@@ -19,10 +19,11 @@ import { crdt, defineFunction, pipe, transaction } from "latticework";
 import client from "./client.cjs";
 import server from "./node.cjs";
 const note = defineFunction({
+  whenSplit: "refuse",
   state: { text: crdt.text() },
   handlers: {
     write(ctx, text) { ctx.state.text.insert(0, text); return ctx.state.text.toString().length; },
-    copy: transaction((ctx, length) => ctx.get("note", "b").write(String(length))),
+    copy: transaction((ctx, length) => ctx.get(note, "b").write(String(length))),
   },
 });
 const node = await server.startNode({ functions: { note }, listen: { port: 0 }, logger: "silent" });

@@ -7,6 +7,7 @@
  * is terminated.
  */
 import { existsSync } from "node:fs";
+import { pathToFileURL } from "node:url";
 import type { Piscina } from "piscina";
 import { LatticeError } from "../../model/error.ts";
 import type { Compute, ComputeRun } from "../../platform/compute.ts";
@@ -99,8 +100,12 @@ export class ThreadPool implements Compute {
     next();
   }
 
+  /** Creates the pool. Piscina is imported here, so nodes that never compute do not load it. */
   async #open({ filename, library }: ThreadParts): Promise<Pool> {
-    const pool: Pool = new library.Piscina<ModuleRun, ModuleEnd>({
+    const loaded = (await import(/* webpackIgnore: true */ /* @vite-ignore */ library)) as {
+      default: typeof Piscina;
+    };
+    const pool: Pool = new loaded.default<ModuleRun, ModuleEnd>({
       filename,
       name: "runModule",
       // In this repository the sources run as TypeScript, and threads need their own loader for
@@ -126,12 +131,12 @@ type Pool = Piscina<ModuleRun, ModuleEnd>;
 interface ThreadParts {
   /** The URL of `run-module`, the file that worker threads load. */
   readonly filename: string;
-  readonly library: { readonly Piscina: typeof Piscina };
+  /** The URL of the installed Piscina. A bundled copy cannot find its own files. */
+  readonly library: string;
 }
 
 /**
- * Finds what threads need in the installed package. Piscina is loaded from there, because a bundled
- * copy cannot find its own files, and only now, because many nodes never compute.
+ * Finds what threads need in the installed package.
  * @throws LatticeError `failed_precondition` if there is only a bundle
  */
 function threadParts(): ThreadParts {
@@ -139,10 +144,8 @@ function threadParts(): ThreadParts {
   const file = ownFolder === undefined ? undefined : new URL(name, ownFolder);
   try {
     if (file !== undefined && existsSync(file)) {
-      return {
-        filename: file.href,
-        library: requireFrom(file.href)("piscina") as ThreadParts["library"],
-      };
+      const library = pathToFileURL(requireFrom(file.href).resolve("piscina")).href;
+      return { filename: file.href, library };
     }
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "MODULE_NOT_FOUND") throw error;

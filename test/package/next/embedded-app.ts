@@ -18,7 +18,7 @@ export async function register() {
   if (process.env.NEXT_RUNTIME === "nodejs") {
     const { startNode } = await import("latticework/node");
     const { note } = await import("./functions");
-    const onStall = ({ operation }) => { globalThis.stall = operation; };
+    const onStall = ({ operation }) => { if (operation === "block") globalThis.stall = operation; };
     globalThis.node = await startNode({ functions: { note }, listen: { port: 0 }, onStall });
   }
 }`,
