@@ -9,6 +9,7 @@ import { after, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import type { KnownToken } from "latticework/node";
 import { bundle } from "../../scripts/programs/bundle.ts";
+import { functionsFile } from "../../src/cli/init/template.ts";
 import { requires } from "../support/requires.ts";
 import { CliProcess, program, runCli } from "./cli-process.ts";
 
