@@ -49,7 +49,7 @@ const wsFolder = path.dirname(createRequire(import.meta.url).resolve("ws"));
 /**
  * Includes `ws` without its search for optional addons. Under Next.js, webpack replaces a missing
  * addon by an empty module, which `ws` then calls. The search also reads the environment, for which
- * Deno asks permission.
+ * Deno asks permission. `package.json` pins the included version, so that `npm audit` judges it.
  */
 const includeWs = {
   name: "ws",

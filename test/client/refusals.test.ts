@@ -4,7 +4,7 @@ import path from "node:path";
 import { test } from "node:test";
 import { runInNewContext } from "node:vm";
 import { buildSync } from "esbuild";
-import { crdt, defineFunction, LatticeError } from "../../src/entry/main.ts";
+import { crdt, defineFunction, LatticeError, pipe } from "../../src/entry/main.ts";
 import { createTestCluster } from "../../src/entry/testing.ts";
 import { DataError } from "../../src/model/data-error.ts";
 import { nextOf } from "../support/next-of.ts";
@@ -29,22 +29,20 @@ test("a refusal's reason is the handler's text, whichever way it takes", async (
   await using cluster = await createTestCluster(options);
   const key = "Jazz: live";
   await cluster.client.get("show", key).sell();
-  for (const caller of [
-    cluster.client,
-    await cluster.connect({ direct: false }),
-    ...cluster.nodes,
-  ]) {
+  for (const one of [cluster.client, await cluster.connect({ direct: false }), ...cluster.nodes]) {
+    const caller = one as unknown as typeof cluster.client;
     const page = caller.find("show", {}).page({ query: "seats" });
     await assert.rejects(caller.get("show", key).hold(), { reason });
-    await assert.rejects(nextOf(caller.get("show", key).watch("seats")[Symbol.asyncIterator]()), {
+    await assert.rejects(nextOf(caller.get("show", key).watch("seats"))(), {
       reason,
     });
     await assert.rejects(caller.queryMany("show", [key], "seats"), { reason });
     await assert.rejects(async () => page, { reason });
-    await assert.rejects(nextOf(page.watch()[Symbol.asyncIterator]()), { reason });
+    await assert.rejects(nextOf(page.watch())(), { reason });
   }
   const handle = cluster.client.get("show", key);
   await assert.rejects(handle.hold(), { message: `show/${key} hold: ${reason}` });
+  await assert.rejects(pipe(handle.sell, handle.hold)(), { reason });
   await assert.rejects(handle.crash(), (error: LatticeError) => error.reason === undefined);
 });
 

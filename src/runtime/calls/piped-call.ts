@@ -164,7 +164,7 @@ class PipedCall implements CallUnderWay {
       return;
     }
     const { at, rest, here } = this.#parts;
-    this.#settle({ ...end, message: titled(here, at, at + 1 + rest.length, end.message) });
+    this.#settle(titled(here, at, at + 1 + rest.length, end));
   }
 
   #goOn(reply: ReplyMessage): void {
@@ -208,7 +208,7 @@ class PipedCall implements CallUnderWay {
       const failure = this.#failureOf(afterEffects(end.error));
       // Later stages add their own title.
       if (rest.length > 0) this.#settle(failure);
-      else this.#settle({ ...failure, message: titled(next, at + 1, at + 1, failure.message) });
+      else this.#settle(titled(next, at + 1, at + 1, failure));
       return;
     }
     const seen = newestPositions([...(reply.seen ?? []), ...(end.seen ?? [])]);
@@ -297,9 +297,15 @@ function pipedInput(value: Uint8Array, rest: readonly KnownStage[], at: number):
 }
 
 /** Prefixes an error message with the number and name of the pipe stage that failed. */
-function titled(stage: KnownStage, at: number, count: number, message: string): string {
+function titled(
+  stage: KnownStage,
+  at: number,
+  count: number,
+  failure: FailureMessage,
+): FailureMessage {
+  const { message, reason = message } = failure;
   const name = `${stage.functionName}/${stage.key} ${stage.operation.name}`;
-  return `stage ${at} of ${count} (${name}): ${message}`;
+  return { ...failure, reason, message: `stage ${at} of ${count} (${name}): ${message}` };
 }
 
 function firstOf({ functionName, key, operation }: CallMessage): Stage {
