@@ -14,6 +14,7 @@ const testParts = Object.entries({
   interfaces: ["proof/interfaces/"],
   simulation: ["simulation/", "proof/simulated/"],
   processes: ["processes/", "cli/", "connectors/brokers/"],
+  next: ["package/next/"],
   endurance: [""],
 });
 

@@ -167,6 +167,17 @@ export default defineConfig(
     rules: { complexity: ["error", { max: 20, variant: "modified" }] },
   },
   {
+    name: "latticework/next",
+    // Next.js finds pages and layouts by their default exports.
+    files: ["examples/tickets/app/**/*.tsx", "scripts/config/next.d.ts"],
+    rules: {
+      "no-restricted-syntax": [
+        "error",
+        ...habits.filter(({ selector }) => selector !== "ExportDefaultDeclaration"),
+      ],
+    },
+  },
+  {
     name: "latticework/simulation",
     // A simulated run depends on its seed alone. What runs it watches for hangs by the real time.
     files: ["scripts/simulation/**"],

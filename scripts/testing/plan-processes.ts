@@ -24,7 +24,7 @@ const unshared = [
  * Tests that run while no other does. They drive an application that keeps the default timeouts,
  * which a busy machine can exceed.
  */
-export const solitary = ["test/package/tracker.test.ts"];
+export const solitary = ["test/package/tracker.test.ts", "test/package/next/tickets.test.ts"];
 
 /** Tests in these folders run for long. They start early, so that two cores finish together. */
 const longest = ["test/simulation/", "test/processes/", "test/proof/", "test/package/"];

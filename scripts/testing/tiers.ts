@@ -18,7 +18,7 @@ const rows: readonly (readonly [readonly Tier[], readonly string[]])[] = [
       ...["state/", "membership/", "runtime/cluster/finish-upgrade.", "stores/random."],
     ],
   ],
-  [["verify"], ["package/guide."]],
+  [["verify"], ["package/guide.", "package/next/"]],
   [["quick"], ["simulation/judges/", "simulation/regressions."]],
   [
     ["verify"],

@@ -45,12 +45,13 @@ export const verbs: readonly Verb[] = [
     group: "Get started",
     summary: "Create a project with a sample function and a client",
     options: [
-      { flags: "--template <name>", says: "react: an issue tracker with sign-in and live lists" },
+      { flags: "--template <name>", says: "react (an issue tracker) or next (a ticket shop)" },
       { flags: "--no-install", says: "write the files, but do not install dependencies" },
     ],
     examples: [
       ["init hello", "then: cd hello"],
       ["init tracker --template react", "a web application"],
+      ["init tickets --template next", "a Next.js application"],
     ],
     load: () => import("./init/init.ts"),
   },

@@ -13,8 +13,10 @@ import { mergeCallOptions } from "../../src/definition/calling/call-options.ts";
 import { checkFunctionOptions } from "../../src/definition/function-options.ts";
 import { errorCodes, LatticeError } from "../../src/model/error.ts";
 import type { NodeEvent } from "../../src/runtime/diagnostics/node-event.ts";
+import { nextTemplate } from "../../src/cli/init/next-template.ts";
 import { reactTemplate } from "../../src/cli/init/react-template.ts";
 import { checkNodeOptions } from "../../src/node/options.ts";
+import { readSnippets } from "../support/read-snippets.ts";
 import { isBroken, linksIn } from "./links.ts";
 import { statedLimits } from "./stated-limits.ts";
 
@@ -174,10 +176,25 @@ test("docs/operations.md names the flags that latticework start has, and no othe
   assert.deepEqual([...named].sort(), had.sort());
 });
 
+test("a block whose name has a folder is an excerpt of the Next.js template", () => {
+  const { files } = nextTemplate();
+  const unindented = (code = "") => code.replaceAll(/^ +/gm, "");
+  const excerpts = ["README.md", ...pagesIn("docs")]
+    .flatMap((page) => readSnippets(path.join(repositoryRoot, page)))
+    .filter(({ name }) => name.includes("/"));
+  assert.ok(excerpts.length > 0);
+  for (const { name, code } of excerpts)
+    assert.ok(unindented(files[name]).includes(unindented(code.replace(/.*\n/, ""))), code);
+});
+
 test("every npm script that a page names exists", () => {
   const { scripts } = JSON.parse(read("package.json")) as { scripts: Record<string, string> };
-  const scriptsOf = (page: string) =>
-    page === "examples/tracker/README.md" ? reactTemplate().scripts : scripts;
+  const templates = new Map([
+    ["examples/tracker/README.md", reactTemplate()],
+    ["examples/tickets/README.md", nextTemplate()],
+    ["docs/nextjs.md", nextTemplate()],
+  ]);
+  const scriptsOf = (page: string) => templates.get(page)?.scripts ?? scripts;
   const named = pages.flatMap((page) =>
     [...read(page).matchAll(/npm (?:run ([\w-]+)|(start|test)\b)/g)].map((match) => ({
       page,

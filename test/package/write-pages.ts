@@ -54,7 +54,11 @@ export function writePage(project: Project, page: string, place: (code: string) 
   }
   const tests = path.join(import.meta.dirname, "pages", path.basename(page));
   const sources = [path.join(repositoryRoot, page), ...(existsSync(tests) ? [tests] : [])];
-  const files = sources.flatMap(readSnippets).map(({ name, code }) => [name, place(code)] as const);
+  const files = sources
+    .flatMap(readSnippets)
+    // Excerpts of the ticket shop need Next.js. `test/docs` compares them with their files.
+    .filter(({ name }) => !name.includes("/"))
+    .map(({ name, code }) => [name, place(code)] as const);
   const pageName = path.basename(page, ".md");
   return project.write(`pages/${sharedFolders[pageName] ?? pageName}`, Object.fromEntries(files));
 }

@@ -8,6 +8,7 @@ import { exitCodes } from "../exit-codes.ts";
 import { ownPackage, packageFolder } from "../own-package.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
+import { nextTemplate } from "./next-template.ts";
 import { reactTemplate } from "./react-template.ts";
 import { ignoreFile, plainTemplate, type Template } from "./template.ts";
 
@@ -31,11 +32,12 @@ export const run: RunVerb = async ({ words: [name = ""], options }, terminal) =>
   if (readdirSync(folder).some((file) => !file.startsWith("."))) {
     throw new UsageError(`${name} is not empty: choose a new folder`);
   }
+  const ignored = ignoreFile + (template.ignored ?? "");
   const files = {
     "package.json": packageFile(folder, template),
     ...template.files,
     // A fresh clone of the user's repository may have one.
-    ...(existsSync(path.join(folder, ".gitignore")) ? {} : { ".gitignore": ignoreFile }),
+    ...(existsSync(path.join(folder, ".gitignore")) ? {} : { ".gitignore": ignored }),
   };
   for (const [file, text] of Object.entries(files)) {
     mkdirSync(path.dirname(path.join(folder, file)), { recursive: true });
@@ -56,7 +58,8 @@ export const run: RunVerb = async ({ words: [name = ""], options }, terminal) =>
 function templateNamed(name: unknown): Template {
   if (name === undefined) return plainTemplate();
   if (name === "react") return reactTemplate();
-  throw new UsageError("--template takes react; leave it out for a plain project");
+  if (name === "next") return nextTemplate();
+  throw new UsageError("--template takes react or next; leave it out for a plain project");
 }
 
 function packageFile(folder: string, template: Template): string {

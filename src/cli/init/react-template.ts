@@ -1,17 +1,8 @@
 /** `init --template react`: the tracker in `examples`, as a project of its own. */
-import { readdirSync, readFileSync } from "node:fs";
-import { packageFolder } from "../own-package.ts";
+import { exampleFiles } from "./example-files.ts";
 import { typescriptFile, type Template } from "./template.ts";
 
-const source = new URL("examples/tracker/", packageFolder);
-
 export function reactTemplate(): Template {
-  const names = ["", "server/", "page/"].flatMap((folder) =>
-    readdirSync(new URL(folder, source), { withFileTypes: true })
-      // If somebody has run the example in place, its `.env` holds secrets.
-      .filter((entry) => entry.isFile() && !entry.name.startsWith("."))
-      .map((entry) => folder + entry.name),
-  );
   return {
     scripts: {
       dev: "jiti dev.ts",
@@ -22,12 +13,7 @@ export function reactTemplate(): Template {
     dependencies: ["react", "react-dom", "zod"],
     tools: ["@types/react", "@types/react-dom", "@vitejs/plugin-react", "vite"],
     versions: { "@vitejs/plugin-react": "^5.2.0" },
-    files: {
-      ...Object.fromEntries(
-        names.map((name) => [name, readFileSync(new URL(name, source), "utf8")]),
-      ),
-      "tsconfig.json": typescriptFileWithPage(),
-    },
+    files: { ...exampleFiles("tracker"), "tsconfig.json": typescriptFileWithPage() },
     command: "npm run dev",
   };
 }

@@ -10,6 +10,8 @@ export interface Template {
   /** The versions of packages that Latticework does not use itself. */
   readonly versions?: Readonly<Record<string, string>>;
   readonly files: Readonly<Record<string, string>>;
+  /** More lines for `.gitignore`. */
+  readonly ignored?: string;
   /** The shell command that runs the project. */
   readonly command: string;
 }
