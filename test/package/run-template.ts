@@ -6,6 +6,7 @@ import { readFileSync } from "node:fs";
 import path from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { parseEnv } from "node:util";
+import type { Page } from "playwright-core";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import { copiesMade } from "../../src/cli/dev/copies-made.ts";
@@ -91,4 +92,10 @@ export function runScript(
       await closed;
     },
   };
+}
+
+/** Fills the fields that have these labels, and presses Enter. */
+export async function submit(page: Page, fields: Record<string, string>): Promise<void> {
+  for (const [label, text] of Object.entries(fields)) await page.getByLabel(label).fill(text);
+  await page.keyboard.press("Enter");
 }

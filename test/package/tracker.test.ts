@@ -4,14 +4,13 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Page } from "playwright-core";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { Looks } from "../proof/interfaces/console/looks.ts";
 import { visitPage } from "../support/open-page.ts";
 import { requires } from "../support/requires.ts";
 import { runNpm } from "../support/run-command.ts";
 import { Project } from "./project.ts";
-import { initTemplate, runScript } from "./run-template.ts";
+import { initTemplate, runScript, submit } from "./run-template.ts";
 
 test("two users work in the tracker while a node is killed", requires("chromium"), async (t) => {
   const project = await Project.create();
@@ -153,9 +152,4 @@ function withoutLapses(changes: string[], isOwn: (change: string) => boolean): s
     const steps = changes.filter((change) => change.startsWith(`${row}: `));
     return isOwn(row) && steps.length === 3 && steps[0] === steps[2] ? steps.slice(2) : steps;
   });
-}
-
-async function submit(page: Page, fields: Record<string, string>): Promise<void> {
-  for (const [label, text] of Object.entries(fields)) await page.getByLabel(label).fill(text);
-  await page.keyboard.press("Enter");
 }
