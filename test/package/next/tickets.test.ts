@@ -3,7 +3,10 @@
  * each bundler. `PICTURES=folder` keeps the screenshots, and `MODES=dev-webpack,…` runs only those.
  */
 import assert from "node:assert/strict";
-import { readFileSync, rmSync } from "node:fs";
+import { once } from "node:events";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import path from "node:path";
 import { test } from "node:test";
 import type { BrowserContext, Page } from "playwright-core";
@@ -20,7 +23,6 @@ type Shop = ReturnType<typeof runScript>;
 
 const allModes = ["built-turbopack", "dev-turbopack", "built-webpack", "dev-webpack"];
 const modes = process.env["MODES"]?.split(",") ?? allModes;
-process.env["NEXT_TELEMETRY_DISABLED"] = "1";
 
 let project: Project | undefined;
 let installed: Promise<string> | undefined;
@@ -29,7 +31,7 @@ test.after(() => project?.remove());
 for (const mode of modes) {
   test(`the ticket shop works as ${mode}`, requires("chromium"), async () => {
     project ??= await Project.create();
-    const cwd = await (installed ??= initTemplate(project, "next"));
+    const cwd = await (installed ??= install(project));
     for (const name of ["data", ".next", ".env.local"])
       rmSync(path.join(cwd, name), { recursive: true, force: true });
     const [stage, bundler = ""] = mode.split("-");
@@ -46,6 +48,23 @@ for (const mode of modes) {
     const settings = readFileSync(path.join(cwd, "tsconfig.json"), "utf8");
     assert.equal(settings, nextTemplate().files["tsconfig.json"], "Next.js has rewritten it");
   });
+}
+
+/** Creates the shop, and keeps Next.js from sending telemetry and looking for updates elsewhere. */
+async function install(from: Project): Promise<string> {
+  const cwd = await initTemplate(from, "next");
+  const config = "export default { experimental: { agentUpgrade: false } };";
+  writeFileSync(path.join(cwd, "next.config.js"), config);
+  const registry = createServer((_request, response) => response.writeHead(404).end());
+  await once(registry.listen(0, "127.0.0.1").unref(), "listening");
+  const address = `http://127.0.0.1:${(registry.address() as AddressInfo).port}`;
+  Object.assign(process.env, {
+    NEXT_TELEMETRY_DISABLED: "1",
+    NEXT_IGNORE_INCORRECT_LOCKFILE: "1",
+    NPM_CONFIG_REGISTRY: address,
+    npm_config_registry: address,
+  });
+  return cwd;
 }
 
 /** A build needs no secrets and no nodes, but the built functions refuse to run without secrets. */
