@@ -101,7 +101,7 @@ async function useShop(shop: Shop, pictures: string): Promise<void> {
   const [guest, ann, bob] = [await newVisitor(), await newVisitor(), await newVisitor()];
   await browse(guest, looks);
   await signIn(ann, "ann", looks);
-  await signIn(bob, "bob");
+  await signIn(bob, "böb");
   const [winner, loser] = await compete(shop, [ann, bob], looks);
   await guest.getByText("39 left").waitFor();
   await guest.close();
@@ -116,6 +116,7 @@ async function useShop(shop: Shop, pictures: string): Promise<void> {
   await loser.context().setOffline(true);
   await loser.getByText("Offline").waitFor();
   await loser.getByText("You have $107").waitFor();
+  assert.ok(await loser.getByRole("button", { name: "Send" }).isDisabled());
   await looks.judge(loser, "offline");
   await loser.context().setOffline(false);
   await untilOnline(loser);
