@@ -33,3 +33,15 @@ test("an unknown template is refused before anything is written", async () => {
   assert.match(stderr, /--template takes react/);
   assert.ok(!existsSync(path.join(folder, "other")));
 });
+
+test("the Next.js template ignores its secrets, and keeps an .npmrc that is there", async () => {
+  const shop = path.join(folder, "shop");
+  mkdirSync(shop);
+  writeFileSync(path.join(shop, ".npmrc"), "fund=false\n");
+  const { stderr } = await runCli(["init", ".", "--template", "next", "--no-install"], {
+    cwd: shop,
+  });
+  assert.match(stderr, /Kept your \.npmrc.*install-links=true/s);
+  assert.equal(readFileSync(path.join(shop, ".npmrc"), "utf8"), "fund=false\n");
+  assert.match(readFileSync(path.join(shop, ".gitignore"), "utf8"), /^\.env\.local$/m);
+});

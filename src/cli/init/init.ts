@@ -32,14 +32,17 @@ export const run: RunVerb = async ({ words: [name = ""], options }, terminal) =>
   if (readdirSync(folder).some((file) => !file.startsWith("."))) {
     throw new UsageError(`${name} is not empty: choose a new folder`);
   }
-  const ignored = ignoreFile + (template.ignored ?? "");
   const files = {
     "package.json": packageFile(folder, template),
     ...template.files,
-    // A fresh clone of the user's repository may have one.
-    ...(existsSync(path.join(folder, ".gitignore")) ? {} : { ".gitignore": ignored }),
+    ".gitignore": ignoreFile + (template.ignored ?? ""),
   };
   for (const [file, text] of Object.entries(files)) {
+    // A fresh clone of the user's repository may have hidden files.
+    if (existsSync(path.join(folder, file))) {
+      terminal.comment(`Kept your ${file}. Make sure that it has these lines:\n${text}`);
+      continue;
+    }
     mkdirSync(path.dirname(path.join(folder, file)), { recursive: true });
     writeFileSync(path.join(folder, file), text);
     terminal.result({ file: path.join(name, file) }, () => path.join(name, file));

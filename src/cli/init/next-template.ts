@@ -25,6 +25,10 @@ const typescriptFile = `{
 }
 `;
 
+const npmFile = `# Copy a package that comes from a folder, because Turbopack follows no link out of the project.
+install-links=true
+`;
+
 export function nextTemplate(): Template {
   return {
     scripts: {
@@ -39,7 +43,7 @@ export function nextTemplate(): Template {
     dependencies: ["jose", "next", "react", "react-dom", "zod"],
     tools: ["@types/react", "@types/react-dom", "esbuild", "tsx"],
     versions: { next: "^16.5.3" },
-    files: { ...exampleFiles("tickets"), "tsconfig.json": typescriptFile },
+    files: { ...exampleFiles("tickets"), "tsconfig.json": typescriptFile, ".npmrc": npmFile },
     ignored: ".env.local\n.next/\nnext-env.d.ts\n*.tsbuildinfo\n",
     command: "npm run dev",
   };
