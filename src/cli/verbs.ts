@@ -303,6 +303,11 @@ export const verbs: readonly Verb[] = [
       { flags: "--tls-cert <file>", says: "TLS certificate for clients on other machines" },
       { flags: "--tls-key <file>", says: "private key of the certificate" },
       {
+        flags: "--allowed-origins <origins>",
+        says: "other sites whose pages may call this node, as https://host",
+        isList: true,
+      },
+      {
         flags: "--insecure",
         says: "serve other machines even without a secret or auth",
       },

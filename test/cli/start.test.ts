@@ -86,6 +86,25 @@ test("a node that its cluster has forgotten ends with an error", async () => {
   await first.ended;
 });
 
+test("--allowed-origins admits the pages of those sites only", async () => {
+  const origins = ["--allowed-origins", "https://a.example,https://b.example"];
+  await moduleWith("origins.mjs", "");
+  const node = new CliProcess([
+    "start",
+    path.join(folder, "origins.mjs"),
+    "--port",
+    "0",
+    ...origins,
+  ]);
+  const [, address = ""] = await node.said(/ws:\/\/([\d.]+:\d+)/);
+  const statusFor = async (origin: string) =>
+    (await fetch(`http://${address}/openapi.json`, { headers: { origin } })).status;
+  const statuses = [await statusFor("https://b.example"), await statusFor("https://c.example")];
+  node.signal("SIGTERM");
+  await node.ended;
+  assert.deepEqual(statuses, [200, 403]);
+});
+
 test("a node runs TypeScript that Node.js cannot load", async () => {
   await moduleWith("shared.mjs", "");
   const file = path.join(folder, "functions.ts");

@@ -32,6 +32,7 @@ export interface NodeFlags {
   readonly at?: string | undefined;
   readonly tlsKey?: string | undefined;
   readonly tlsCert?: string | undefined;
+  readonly allowedOrigins?: readonly string[] | undefined;
   readonly insecure?: boolean | undefined;
   readonly exposeErrors?: boolean | undefined;
   readonly watchdog?: string | undefined;
@@ -61,6 +62,7 @@ export function nodeOptionsOf({ functions, auth }: NodeProgram, flags: NodeFlags
     bucket: bucketOf(flags),
     from: sourceOf(flags),
     tls: certificateOf(flags),
+    allowedOrigins: flags.allowedOrigins,
     insecure: flags.insecure,
     secret: secretFromEnvironment(),
     exposeErrors: flags.exposeErrors,

@@ -9,6 +9,7 @@ import { requires } from "../../support/requires.ts";
 import { runNpm } from "../../support/run-command.ts";
 import { Project } from "../project.ts";
 import { embeddedApp } from "./embedded-app.ts";
+import { keepNextLocal } from "./keep-local.ts";
 
 const warning = /⚠(?! Slow filesystem)|warning|not found|critical dependency/i;
 let project: Project;
@@ -25,6 +26,7 @@ before(async () => {
   await runNpm(["install", "--ignore-scripts", "--prefer-offline", "--no-audit", ...packages], {
     cwd,
   });
+  await keepNextLocal(cwd);
 });
 
 after(() => {

@@ -3,10 +3,7 @@
  * each bundler. `PICTURES=folder` keeps the screenshots, and `MODES=dev-webpack,…` runs only those.
  */
 import assert from "node:assert/strict";
-import { once } from "node:events";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
+import { readFileSync, rmSync } from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
 import type { BrowserContext, Page } from "playwright-core";
@@ -18,6 +15,7 @@ import { requires } from "../../support/requires.ts";
 import { runNpm } from "../../support/run-command.ts";
 import { Project } from "../project.ts";
 import { initTemplate, runScript, submit } from "../run-template.ts";
+import { keepNextLocal } from "./keep-local.ts";
 
 type Shop = ReturnType<typeof runScript>;
 
@@ -50,20 +48,9 @@ for (const mode of modes) {
   });
 }
 
-/** Creates the shop, and keeps Next.js from sending telemetry and looking for updates elsewhere. */
 async function install(from: Project): Promise<string> {
   const cwd = await initTemplate(from, "next");
-  const config = "export default { experimental: { agentUpgrade: false } };";
-  writeFileSync(path.join(cwd, "next.config.js"), config);
-  const registry = createServer((_request, response) => response.writeHead(404).end());
-  await once(registry.listen(0, "127.0.0.1").unref(), "listening");
-  const address = `http://127.0.0.1:${(registry.address() as AddressInfo).port}`;
-  Object.assign(process.env, {
-    NEXT_TELEMETRY_DISABLED: "1",
-    NEXT_IGNORE_INCORRECT_LOCKFILE: "1",
-    NPM_CONFIG_REGISTRY: address,
-    npm_config_registry: address,
-  });
+  await keepNextLocal(cwd);
   return cwd;
 }
 
