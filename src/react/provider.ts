@@ -11,7 +11,7 @@ import {
 } from "react";
 import type { Client } from "../client/client.ts";
 import { LatticeError } from "../model/error.ts";
-import { ClientKeeper, type Kept } from "../stores/client-keeper.ts";
+import { ClientKeeper, type KeeperOptions, type Kept } from "../stores/client-keeper.ts";
 import { FirstClient } from "../stores/first-client.ts";
 import { InitialValues } from "./initial-values.ts";
 import { useInsertionEffect } from "./newer-hooks.ts";
@@ -44,11 +44,16 @@ export interface Provided<F> extends Kept<F> {
 
 type Props<F> = ClientProviderProps<F> & { readonly context: Context<Provided<F> | null> };
 
+type UserProps<F> = Props<F> & Pick<Provided<F>, "initials"> & Pick<KeeperOptions<F>, "lastUser">;
+
 export function Provider<F>(props: Props<F>): ReactElement {
   checkProps(props);
   const [initials] = useState(() => new InitialValues());
-  const key = JSON.stringify([props.user]);
-  return createElement(UserProvider<F>, { ...props, initials, key });
+  const { user } = props;
+  const [lastUser, setLastUser] = useState<string>();
+  if (typeof user === "string" && user !== lastUser) setLastUser(user);
+  const key = JSON.stringify({ user });
+  return createElement(UserProvider<F>, { ...props, initials, lastUser, key });
 }
 
 function checkProps({ connect, client, user }: Partial<Record<keyof Props<never>, unknown>>): void {
@@ -61,7 +66,7 @@ function checkProps({ connect, client, user }: Partial<Record<keyof Props<never>
 }
 
 /** The provider for one user. Nothing in it or below it outlives a change of user. */
-function UserProvider<F>(props: Props<F> & Pick<Provided<F>, "initials">): ReactElement {
+function UserProvider<F>(props: UserProps<F>): ReactElement {
   const { context, user, initials, children } = props;
   const [first] = useState(() => new FirstClient(props.client ?? undefined));
   const { client = props.client ?? undefined, error } = useKept(props, first);
@@ -72,7 +77,7 @@ function UserProvider<F>(props: Props<F> & Pick<Provided<F>, "initials">): React
   return createElement(context.Provider, { value }, createElement(Offer<F>, value), children);
 }
 
-function useKept<F>(props: ClientProviderProps<F>, first: FirstClient<F>): Kept<F> {
+function useKept<F>(props: UserProps<F>, first: FirstClient<F>): Kept<F> {
   const [kept, setKept] = useState<Kept<F>>({});
   const latest = useRef(props);
   useInsertionEffect(() => {
@@ -83,6 +88,7 @@ function useKept<F>(props: ClientProviderProps<F>, first: FirstClient<F>): Kept<
     if (!connects) return undefined;
     const keeper = new ClientKeeper({
       user: latest.current.user,
+      lastUser: latest.current.lastUser,
       connect: () => latest.current.connect!(),
       onUserChange: () => latest.current.onUserChange?.(),
       onChange(next) {

@@ -23,6 +23,8 @@ export interface KeeperOptions<F> {
   readonly connect: () => PromiseLike<Client<F>>;
   /** The user for whom the page was rendered: an id, `null` for nobody, or `undefined` if unknown. */
   readonly user: string | null | undefined;
+  /** The last user who was signed in on this page. Their token may outlast their sign-out a little. */
+  readonly lastUser: string | undefined;
   readonly onUserChange: () => void;
   readonly onChange: (kept: Kept<F>) => void;
 }
@@ -112,11 +114,12 @@ export class ClientKeeper<F> {
   }
 
   #admitted(client: Client<F>): void {
-    const { user } = this.#options;
+    const { user, lastUser } = this.#options;
     const { principal } = client.status();
-    if (typeof user === "string" && (principal ?? user) !== user) {
+    const isWrong = user === null ? principal === lastUser : principal !== (user ?? principal);
+    if (principal !== undefined && isWrong) {
       void client.close();
-      const message = `the page is for the user ${user}, but the nodes admit it as ${principal}`;
+      const message = `the page is for ${user ?? "a guest"}, but the nodes admit it as ${principal}`;
       this.#lose(new LatticeError("unauthenticated", message));
     } else {
       this.#failureCount = 0;
@@ -139,16 +142,18 @@ export class ClientKeeper<F> {
     const error = (thrown instanceof Error ? thrown : new Error(String(thrown))) as Failure;
     const isRefused = error.code === "unauthenticated";
     // A client finds its own way back after an outage.
-    if (isRefused || this.#client === undefined) this.#lose(error);
+    if (!isRefused && this.#client !== undefined) return;
+    // A visitor is refused until they sign in, which the page or another tab then tells.
+    if (isRefused && this.#options.user === null) this.#keep({ error });
+    else this.#lose(error);
     if (isRefused) this.#see(null);
   }
 
+  /** Drops the client, and tries again later. */
   #lose(error: Failure): void {
     const { user } = this.#options;
     const isRefused = error.code === "unauthenticated";
     this.#keep({ error });
-    // A visitor is refused until they sign in, which the page or another tab then tells.
-    if (isRefused && user === null) return;
     const delayMs = equalJitterMs(clientDialBackOff, this.#failureCount++, Math.random);
     this.#timer = realTimers.after(delayMs, this.#check);
     const isReported = isRefused

@@ -32,6 +32,9 @@ test(".env is read in every encoding, and yields to .env.local and the environme
   writeFileSync(path.join(folder, ".env.local"), "OWN=local\nKEY=local");
   file.load();
   assert.deepEqual(environment, { OWN: "shell", KEY: "local", LAST: "2" });
+  writeFileSync(file.paths[1]!, "KEY=${LAST}/$KEY\\$a${NONE:-b}\nLAST=$OWN");
+  file.load();
+  assert.deepEqual(environment, { OWN: "shell", KEY: "shell/$ab", LAST: "shell" });
   for (const each of file.paths) rmSync(each);
   file.load();
   assert.deepEqual(environment, { OWN: "shell" });

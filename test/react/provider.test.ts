@@ -173,6 +173,21 @@ test("without a user, it follows whoever is signed in when the window gets the f
   assert.equal(tab.changeCount(), 2);
 });
 
+for (const before of ["ann", undefined]) {
+  test(`a page of the user ${before} that signs out shows and does nothing more as Ann`, async (t) => {
+    const { open, world } = await browser(t);
+    const tab = open(before);
+    await tab.shows("online ann's");
+    // The token of a known user may even outlast the sign-out.
+    world.cookie = before ?? null;
+    tab.shown.length = 0;
+    tab.render(null);
+    await assert.rejects(tab.write(), { code: "unauthenticated" });
+    await tab.shows("signed-out undefined");
+    assert.doesNotMatch(tab.shown.join(), /ann/);
+  });
+}
+
 test("a guest with a new id for each connection keeps the first", async (t) => {
   const { open, world, until, clients, openCount } = await browser(t);
   world.cookie = "guest";

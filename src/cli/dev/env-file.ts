@@ -20,8 +20,12 @@ export class EnvFile {
    * @throws UsageError if a file cannot be read
    */
   load(): void {
-    const variables = this.paths.flatMap((path) => Object.entries(parseEnv(this.#text(path))));
+    const [shared, local = {}] = this.paths.map((path) => parseEnv(this.#text(path)));
     for (const name of this.#names) Reflect.deleteProperty(this.#environment, name);
+    const values = { ...shared, ...local, ...this.#environment };
+    for (const [name, text = ""] of Object.entries(local))
+      local[name] = expanded(text, { ...values, [name]: undefined });
+    const variables = Object.entries({ ...shared, ...local });
     const added = variables.filter(([name]) => this.#environment[name] === undefined);
     for (const [name, value] of added) this.#environment[name] = value;
     this.#names = added.map(([name]) => name);
@@ -37,4 +41,14 @@ export class EnvFile {
       throw new UsageError(`${path} cannot be read: ${message}`);
     }
   }
+}
+
+/** Replaces `$NAME`, `${NAME}`, `${NAME:-default}` and `\$`, as the frameworks do that share the file. */
+function expanded(text: string, values: NodeJS.ProcessEnv): string {
+  return text.replace(/\\\$|\$\w+|\$\{\w+(?::-[^}]*)?\}/g, (found) => {
+    const [, name, fallback = ""] = /(\w+)(?::-(.*)\})?/s.exec(found) ?? [];
+    if (name === undefined) return "$";
+    const { [name]: value = "", ...others } = values;
+    return expanded(value || fallback, others);
+  });
 }

@@ -23,6 +23,7 @@ const proxyRefusals: Readonly<Record<number, ErrorCode>> = {
   403: "permission_denied",
   413: "too_large",
   429: "overloaded",
+  431: "too_large",
 };
 
 /** Rejects only with what a framework throws from `fetch` to steer its rendering. */
@@ -84,8 +85,12 @@ async function read(response: Response): Promise<Exchange> {
   if (ofNode !== undefined) return ofNode;
   const problem = `status ${status} with ${type}`;
   const code = proxyRefusals[status];
-  if (code !== undefined)
-    return { type: "refused", error: new LatticeError(code, `a proxy has answered ${problem}`) };
+  if (code !== undefined) {
+    const retryAfterMs = 1_000 * Number(headers.get("retry-after")) || undefined;
+    const why =
+      status === 431 ? "the token and the headers are too long" : `a proxy has answered ${problem}`;
+    return { type: "refused", error: new LatticeError(code, why, { retryAfterMs }) };
+  }
   const isMisfit = (status >= 300 && status <= 405) || status === 415;
   return { type: isMisfit ? "misfit" : "link_lost", problem };
 }

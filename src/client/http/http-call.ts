@@ -131,6 +131,7 @@ export class HttpCall implements FailedCall {
     this.#deadline?.cancel();
     this.#deadline = timers.after(Math.max(0, this.#remainingMs), () => {
       if (this.#open?.isAlive === false) this.#cluster.failed(this.#open.node);
+      this.#cluster.forgetTerms(this.request);
       this.#stop.abort(deadlineError(this, this.#open?.node ?? "", this.#problem));
     });
   }

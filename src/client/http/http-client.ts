@@ -29,7 +29,7 @@ export interface HttpClientOptions {
    */
   readonly auth?: string | null | (() => string | null | Promise<string | null>) | undefined;
   /** Further headers of every request, such as `{ cookie }`. A browser's own cookies are not sent. */
-  readonly headers?: Readonly<Record<string, string>> | undefined;
+  readonly headers?: Readonly<Record<string, string | null | undefined>> | undefined;
   /**
    * Sends the requests, such as `node.fetch` or `(request) => env.GRID.fetch(request)`.
    * @default the global `fetch`
@@ -62,11 +62,15 @@ const rules = {
     accepts: (value: unknown) =>
       isRecord(value) &&
       !(Symbol.iterator in value) &&
-      Object.values(value).every((one) => typeof one === "string"),
+      Object.values(value).every((one) => typeof (one ?? "") === "string"),
     got,
   },
   fetch: { wanted: "a function", accepts: (value: unknown) => typeof value === "function" },
 };
+
+/** Headers that describe the body or connection of another request, and must not be passed on. */
+const ofOneRequest =
+  /^(content-.*|transfer-encoding|connection|keep-alive|upgrade|expect|te|host)$/i;
 
 /** The user of the first call of work that takes several, such as a loop over pages. */
 interface Loop {
@@ -116,7 +120,12 @@ export function httpClient<F>(options: HttpClientOptions): HttpClient<F> {
 
 function callerOf(options: HttpClientOptions) {
   const { auth, fetch } = options;
-  const headers = { ...options.headers };
+  const headers = Object.entries(options.headers ?? {}).filter(
+    (header): header is [string, string] =>
+      typeof header[1] === "string" &&
+      !ofOneRequest.test(header[0]) &&
+      (auth === undefined || header[0].toLowerCase() !== "authorization"),
+  );
   const urls = checkNodes(options.nodes, "httpClient").map((node) => node.replace(/^ws/, "http"));
   const nodes = [...new Set(urls.map((url) => url.replace(/\/$/, "")))];
   /** For each entity with ordered calls, a promise that resolves when all of them have ended. */
@@ -147,7 +156,7 @@ function callerOf(options: HttpClientOptions) {
   };
 }
 
-function headersOf(given: Record<string, string>, token: string | undefined): Headers {
+function headersOf(given: [string, string][], token: string | undefined): Headers {
   if (token !== undefined && !/^[!-~]+$/.test(token))
     throw invalid("httpClient", "a token must be printable ASCII without spaces");
   let headers: Headers;

@@ -95,6 +95,11 @@ export class KnownCluster {
     return this.#terms.get(`${functionName} ${operation}`) ?? { kind: "query", deadlineMs };
   }
 
+  /** A deadline that is too short for any answer would otherwise never be corrected. */
+  forgetTerms({ functionName, operation }: HandleCall): void {
+    this.#terms.delete(`${functionName} ${operation}`);
+  }
+
   takeLane(): Lane {
     const lane = this.#lanes.pop();
     if (lane !== undefined && Math.abs(Date.now() - lane.freedAt) < laneRestMsMax)

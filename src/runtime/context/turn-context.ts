@@ -191,12 +191,13 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
   }
 
   get fail(): Fail {
-    return (code, message, data) => {
+    // JavaScript may leave the message out.
+    return (code, message: string | undefined, data) => {
       const turn = active(this.#turn);
       checkRefusalCode("ctx.fail", code);
       throw turn.refuse(
         deliberate(
-          new LatticeError(code, message.slice(0, messageLengthMax), {
+          new LatticeError(code, (message ?? code).slice(0, messageLengthMax), {
             function: turn.request.address.functionName,
             key: turn.request.address.key,
             call: turn.callId,

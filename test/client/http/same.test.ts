@@ -130,6 +130,25 @@ test("a client takes a path, its own fetch and cookies, and nothing may be cache
   await assert.rejects(a(httpClient({ ...options, auth: "a\nb" })).add(1), /printable ASCII/);
 });
 
+test("the headers of another request can be passed on, and refusals of them are not retried", async () => {
+  await using node = await startShop({ auth });
+  const nodes = [node.address];
+  const headers = { authorization: "Bearer ann", cookie: undefined, "Content-Length": "1" };
+  assert.equal(await a(httpClient({ nodes, headers })).add(1), 1);
+  await assert.rejects(a(httpClient({ nodes, headers, auth: null })).add(1), {
+    code: "unauthenticated",
+  });
+  for (const [status, code] of [
+    [431, "too_large"],
+    [429, "overloaded"],
+  ] as const) {
+    let count = 0;
+    const fetch = () => new Response(`${++count}`, { status, headers: { "retry-after": "600" } });
+    await assert.rejects(a(httpClient({ nodes, fetch })).add(1), { code, indeterminate: false });
+    assert.equal(count, 1);
+  }
+});
+
 test("work of several calls survives a new token, but not a new user", async () => {
   await using node = await startShop({ auth });
   const many = Array.from({ length: 1_025 }, () => "a");
