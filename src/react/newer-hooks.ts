@@ -10,6 +10,12 @@ export const { useInsertionEffect, useSyncExternalStore } = React;
 /** @throws LatticeError `failed_precondition` if the installed React lacks these hooks */
 export function checkReact(): void {
   if (typeof useSyncExternalStore === "function") return;
+  // The React of server components lacks even the old hooks.
+  if (!("useEffect" in React))
+    throw new LatticeError(
+      "failed_precondition",
+      'begin the file that calls createHooks with "use client"',
+    );
   throw new LatticeError(
     "failed_precondition",
     `latticework/react needs React 18 or later, and this is ${React.version}: upgrade React, or ` +

@@ -10,5 +10,5 @@ export function sign(user: string, audience: "session" | "nodes", life: string) 
 export function secret(name: string): Uint8Array {
   const value = process.env[name] ?? "";
   if (value.length >= 32) return new TextEncoder().encode(value);
-  throw new Error(`set ${name} to what "npx latticework secret new" prints`);
+  throw new Error(`set ${name} to 32 or more random characters; "start" does not read .env.local`);
 }

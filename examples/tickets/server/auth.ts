@@ -25,7 +25,7 @@ const operator = tokenAuth([
     id: "(operator)",
     sha256: createHash("sha256").update(secret("OPERATOR_TOKEN")).digest("hex"),
     grants: [
-      { may: ["observe", "operate", "list", "query"] },
+      { may: ["observe", "operate", "deploy", "list", "query"] },
       { may: "call", functions: "catalog" },
     ],
   },

@@ -48,7 +48,7 @@ export interface HttpClient<F> extends HttpSearcher<F> {
 }
 
 /** Errors show only the type of a value that may be a secret. */
-const got = (value: unknown): string => typeof value;
+const got = (value: unknown): string => (value instanceof Promise ? "a promise" : typeof value);
 const rules = {
   nodes: undefined,
   auth: {
