@@ -91,7 +91,7 @@ exports.layers = {
     builtins: ["*"],
   },
   runtime: { imports: belowRuntime },
-  "runtime/context/call-id": { imports: [], libraries: ["@noble/hashes"] },
+  "runtime/context/call-id": { imports: ["platform/node"] },
   /** Of the runtime only what `Runtime` and `Hooks` lead to; of each other, what `featureUses` says. */
   features: {
     imports: [

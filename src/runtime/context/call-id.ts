@@ -4,8 +4,7 @@
  * key for outside services and reveals no key or principal. The hash is SHA-256, because callers
  * choose part of its input and must not be able to find collisions.
  */
-import { sha256 } from "@noble/hashes/sha2.js";
-import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
+import { sha256 } from "../../platform/node/sha256.ts";
 import type { Turn } from "../turns/turn.ts";
 
 const idBytes = 16;
@@ -24,5 +23,5 @@ export function stableCallId({ name, operation, request }: Turn): string | undef
 
 /** Hashes the parts into an id of 32 hexadecimal digits. */
 export function idOf(parts: readonly (string | number)[]): string {
-  return bytesToHex(sha256(utf8ToBytes(JSON.stringify(parts))).subarray(0, idBytes));
+  return sha256(JSON.stringify(parts)).slice(0, 2 * idBytes);
 }

@@ -47,7 +47,8 @@ const operationBytes = 8;
 
 export class TableDraft implements DraftNode {
   readonly place: Place;
-  readonly #changes = new Map<string, Change>();
+  /** The collections are made on first use, because most drafts only answer a query. */
+  #changes: Map<string, Change> | undefined;
   #cleared: RemoveOperation | undefined;
   /** The committed table from which `#own` derives. A merge may replace it during an `await`. */
   #base: TableNode | undefined;
@@ -55,12 +56,12 @@ export class TableDraft implements DraftNode {
   /** The number of rows in `#base` with all changes. */
   #size = 0;
   /** The keys of the changes that `#own` lacks. */
-  readonly #unapplied = new Set<string>();
+  #unapplied: Set<string> | undefined;
   /**
    * The committed entries whose values the handler has read. `Copies` recognizes a value by its
    * identity, while a table decodes it anew for each read.
    */
-  readonly #read = new Map<string, Pick<CellEntry, "writer" | "sequence" | "value">>();
+  #read: Map<string, Pick<CellEntry, "writer" | "sequence" | "value">> | undefined;
 
   constructor(place: Place) {
     this.place = place;
@@ -83,13 +84,13 @@ export class TableDraft implements DraftNode {
   /** The table with this turn's changes. */
   current(): TableNode {
     this.#rebase();
-    for (const key of this.#unapplied) this.#own = this.#withChange(this.#own, key);
-    this.#unapplied.clear();
+    for (const key of this.#unapplied ?? []) this.#own = this.#withChange(this.#own, key);
+    this.#unapplied = undefined;
     return this.#own;
   }
 
   has(key: string): boolean {
-    const change = this.#changes.get(key);
+    const change = this.#changes?.get(key);
     return change === undefined ? this.#committed().has(key) : change.value !== undefined;
   }
 
@@ -101,7 +102,7 @@ export class TableDraft implements DraftNode {
     const stored = this.#stored(key, isWritable, cell);
     if (typeof stored !== "object" || stored === null) return stored;
     // A committed value has just been decoded, so nobody else holds it.
-    if (!isWritable) return this.#changes.has(key) ? copyOf(stored) : stored;
+    if (!isWritable) return this.#changes?.has(key) ? copyOf(stored) : stored;
     return this.place.copies.ofStored(this.place, key, stored, () => this.#stored(key, true));
   }
 
@@ -125,15 +126,15 @@ export class TableDraft implements DraftNode {
     const cell = this.#committed().rawCell(key);
     const change =
       value === undefined && cell === undefined ? none : this.#changeOf(key, value, cell);
-    const earlier = this.#changes.get(key) ?? none;
+    const earlier = this.#changes?.get(key) ?? none;
     if (change === earlier) return;
     this.#spend(change, earlier);
     this.#rebase();
     const wasPresent = (earlier === none ? cell : earlier.value) !== undefined;
     this.#size += Number(value !== undefined) - Number(wasPresent);
-    if (change === none) this.#changes.delete(key);
-    else this.#changes.set(key, change);
-    this.#unapplied.add(key);
+    if (change === none) this.#changes?.delete(key);
+    else (this.#changes ??= new Map()).set(key, change);
+    (this.#unapplied ??= new Set()).add(key);
   }
 
   clear(): void {
@@ -145,15 +146,15 @@ export class TableDraft implements DraftNode {
   }
 
   reset(): void {
-    for (const change of this.#changes.values()) this.#spend(none, change);
-    this.#changes.clear();
+    for (const change of this.#changes?.values() ?? []) this.#spend(none, change);
+    this.#changes?.clear();
     this.#cleared = undefined;
     this.#base = undefined;
   }
 
   collect(operations: OperationList): void {
     if (this.#cleared !== undefined) operations.push(this.#cleared);
-    for (const [key, { value, encoded, seen }] of this.#changes) {
+    for (const [key, { value, encoded, seen }] of this.#changes ?? []) {
       const path = [this.place.path[0]!, key];
       operations.push(
         value === undefined
@@ -182,10 +183,10 @@ export class TableDraft implements DraftNode {
     if (committed === this.#base) return;
     this.#base = this.#own = committed;
     this.#size = committed.size;
-    this.#unapplied.clear();
-    for (const [key, { value }] of this.#changes) {
+    this.#unapplied = undefined;
+    for (const [key, { value }] of this.#changes ?? []) {
       this.#size += Number(value !== undefined) - Number(committed.has(key));
-      this.#unapplied.add(key);
+      (this.#unapplied ??= new Set()).add(key);
     }
   }
 
@@ -196,7 +197,7 @@ export class TableDraft implements DraftNode {
     const writer = this.place.scope.writer || 1;
     const seen = seenInCell(table.rawCell(key), writer);
     const removal = { writer, sequence: Infinity, seen, floors: undefined };
-    const { value, encoded } = this.#changes.get(key) ?? none;
+    const { value, encoded } = this.#changes?.get(key) ?? none;
     if (value === undefined) return table.remove(key, removal);
     const { hybridTime } = entity;
     const sequence = entity.sequenceOf(writer) + 1;
@@ -205,15 +206,16 @@ export class TableDraft implements DraftNode {
 
   /** A row's value. With `isTracked`, it is the same object for as long as the row is unchanged. */
   #stored(key: string, isTracked: boolean, decoded?: CellEntry): Value | undefined {
-    const change = this.#changes.get(key);
+    const change = this.#changes?.get(key);
     if (change !== undefined) return change.value;
     const cell = decoded ?? this.#committed().rawCell(key);
     if (cell === undefined) return undefined;
     const { writer, sequence, value: held } = winner(cell);
-    const known = isTracked ? this.#read.get(key) : undefined;
+    const known = isTracked ? this.#read?.get(key) : undefined;
     if (known?.writer === writer && known.sequence === sequence) return known.value;
     const value = decoded === undefined ? decodeValue(held as Uint8Array) : held;
-    if (isTracked && typeof value === "object") this.#read.set(key, { writer, sequence, value });
+    if (isTracked && typeof value === "object")
+      (this.#read ??= new Map()).set(key, { writer, sequence, value });
     return value;
   }
 

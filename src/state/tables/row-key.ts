@@ -130,6 +130,8 @@ function decodeNumber(encoded: string, at: number): number {
  * UTF-8 sorts before surrogate pairs and `<` would sort after them.
  */
 function escapeText(text: string): string {
+  // A test is several times cheaper than a replacement that finds nothing.
+  if (!/[^ -~]/.test(text)) return text;
   return text.replace(/[\0\x01\ud7ff\ue000-\uffff]/g, (unit) => {
     if (unit > "\x01") return `\ud7ff${unit}`;
     return unit === "\0" ? "\x01\x01" : "\x01\x02";

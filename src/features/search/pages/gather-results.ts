@@ -53,27 +53,41 @@ export async function gatherResults(
   gathering: Gathering,
   keys: readonly string[],
 ): Promise<Results> {
+  const [reads, answered] = beginReads(runtime, gathering, keys);
+  await answered;
+  // A page is retried as a whole instead, because a single call cannot check its conditions.
+  if (gathering.origin === undefined && reads.some(isUnserved))
+    await callUnserved(runtime, gathering, [...new Set(reads)].filter(isUnserved));
+  return resultsOf(reads);
+}
+
+/**
+ * Asks each primary for its keys. This is not `async`, so that a waiting page does not keep the maps:
+ * under overload, what pages keep decides how long garbage collections pause.
+ */
+function beginReads(
+  runtime: Runtime,
+  gathering: Gathering,
+  keys: readonly string[],
+): [KeyRead[], Promise<unknown>] {
   const { routes, addresses } = runtime;
   const { functionName } = gathering.request;
-  const byKey = new Map<string, KeyRead>();
+  // A search finds each key only once.
+  const byKey = gathering.origin ? undefined : new Map<string, KeyRead>();
   const byNode = new Map<NodeId, KeyRead[]>();
   const reads = keys.map((key) => {
-    const earlier = byKey.get(key);
+    const earlier = byKey?.get(key);
     if (earlier !== undefined) return earlier;
     const address = addresses.of(functionName, key);
     const read = { address, outcome: undefined, isTaken: false };
     const node = routes.primaryOf(address.partition);
     if (byNode.get(node)?.push(read) === undefined) byNode.set(node, [read]);
-    byKey.set(key, read);
+    byKey?.set(key, read);
     return read;
   });
   const asked: Promise<void>[] = [];
   byNode.forEach((own, node) => asked.push(readAt(runtime, gathering, node, own)));
-  await (asked.length === 1 ? asked[0] : Promise.all(asked));
-  // A page is retried as a whole instead, because a single call cannot check its conditions.
-  if (gathering.origin === undefined && reads.some(isUnserved))
-    await callUnserved(runtime, gathering, [...byKey.values()].filter(isUnserved));
-  return resultsOf(reads);
+  return [reads, asked.length === 1 ? asked[0]! : Promise.all(asked)];
 }
 
 /** Has a node run the query, and gives the reads their outcomes. */

@@ -273,11 +273,13 @@ function isSelective(source: Source): boolean {
   return source.values !== undefined && !isWhole(source);
 }
 
+const noValues = Object.freeze({});
+
 function matchOf(entry: Entry, { brief, order }: FindQuery, hasWords: boolean): Row {
   if (!brief) return hasWords ? withoutWords(entry) : rowOf(entry);
   return {
     key: entry.key,
-    values: order === undefined ? {} : { [order]: sortValue(entry, order) },
+    values: order === undefined ? noValues : { [order]: sortValue(entry, order) },
     ...(entry.unindexed && { unindexed: entry.unindexed }),
   };
 }
