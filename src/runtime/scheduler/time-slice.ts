@@ -11,6 +11,8 @@ import type { Clock, Timers } from "../../platform/platform.ts";
 export const sliceMs = 5;
 /** The longest that a slice grows to match the rest of the event loop. */
 const matchingMsMax = 25;
+/** The most that a slice grows at a time, so that a garbage collection is not followed by a long one. */
+const growthMs = 2;
 /** A slice that has grown takes one break after this time, in which its first answers are sent. */
 const breakAfterMs = 2;
 /** A poll has found no input if it took less than this, or than twice the quickest poll. */
@@ -128,7 +130,8 @@ export class TimeSlice {
     // The promise jobs of the slice have run since it was spent, and are not the work of others.
     const mayGrow = isAwaited && this.#options.matchesOthers === true;
     const othersMs = mayGrow ? this.#clock.now() - this.#spentAt - this.#reservedMs : 0;
-    this.#lengthMs = Math.min(matchingMsMax, Math.max(sliceMs, othersMs));
+    const lengthMsMax = Math.min(matchingMsMax, this.#lengthMs + growthMs);
+    this.#lengthMs = Math.min(lengthMsMax, Math.max(sliceMs, othersMs));
     if (this.#break !== "now") this.#break = this.#lengthMs > 2 * sliceMs ? "due" : "none";
     this.#openedAt = this.#pollsUntilAt = this.#spentAt = Infinity;
     this.#polledAt = -Infinity;

@@ -5,7 +5,7 @@ import { nodeClock } from "../../../src/platform/node/node-clock.ts";
 import { nodeTimers } from "../../../src/platform/node/node-timers.ts";
 import { TimeSlice } from "../../../src/runtime/scheduler/time-slice.ts";
 
-test("a slice that has grown sends its first answers early, and keeps its length", async () => {
+test("a slice grows step by step, and then sends its first answers early", async () => {
   let now = 0;
   const clock = { ...nodeClock, now: () => now };
   const polls: (() => void)[] = [];
@@ -18,8 +18,11 @@ test("a slice that has grown sends its first answers early, and keeps its length
   const slice: TimeSlice = new TimeSlice(clock, timers, work, { matchesOthers: true });
   work();
   await loopTurn();
-  now += 20;
-  while (now === 25) polls.shift()!();
-  await loopTurn();
-  assert.deepEqual(sentAt, [5, 27, 45]);
+  for (let count = 0; count < 3; count++) {
+    const polledAt = (now += 20);
+    while (now === polledAt) polls.shift()!();
+    await loopTurn();
+  }
+  // The slices take 5, 7, 9 and 11 ms, and the last has a break after 2 ms.
+  assert.deepEqual(sentAt, [5, 32, 61, 83, 92]);
 });
