@@ -154,6 +154,7 @@ export class ClientKeeper<F> {
     const { user } = this.#options;
     const isRefused = error.code === "unauthenticated";
     this.#keep({ error });
+    // eslint-disable-next-line no-restricted-properties -- without a client, there is no platform to ask
     const delayMs = equalJitterMs(clientDialBackOff, this.#failureCount++, Math.random);
     this.#timer = realTimers.after(delayMs, this.#check);
     const isReported = isRefused

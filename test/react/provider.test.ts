@@ -65,9 +65,11 @@ async function browser(t: TestContext, major = 19) {
   }
 
   async function until(holds: () => boolean, shown: string[] = []) {
-    for (const end = Date.now() + patienceMs; !holds(); await sleep(1)) {
+    const end = Date.now() + patienceMs;
+    while (!holds()) {
       assert.ok(Date.now() < end, shown.join(" → "));
       await cluster.advance(20);
+      await sleep(1);
     }
   }
   const openCount = () => clients.filter((client) => client.status().connected).length;

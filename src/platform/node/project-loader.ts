@@ -69,6 +69,7 @@ export class ProjectLoader {
         ...this.#provided,
         [importerModule]: (from: Jiti, importer: string) => [
           (id: unknown) => this.#import(from, String(id), importer),
+          // eslint-disable-next-line @typescript-eslint/no-deprecated -- `require` must be synchronous
           Object.assign((id: string): unknown => from(this.#unmapped(from, id, importer)), from),
         ],
       },

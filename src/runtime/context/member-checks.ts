@@ -3,7 +3,7 @@
  * of a handler) also returns it, so that checks can be nested.
  */
 import { losesArguments, tooManyArguments } from "../../definition/calling/one-input.ts";
-import { type RefusalCode } from "../../definition/contexts.ts";
+import type { RefusalCode } from "../../definition/contexts.ts";
 import { LatticeError, refusalCodes } from "../../model/error.ts";
 import type { Turn } from "../turns/turn.ts";
 

@@ -42,6 +42,8 @@ interface Change {
   readonly changedBytes: number;
 }
 
+type ReadEntry = Pick<CellEntry, "writer" | "sequence" | "value">;
+
 /** The most that an encoded operation takes besides its path, its value and what it has seen. */
 const operationBytes = 8;
 
@@ -61,7 +63,7 @@ export class TableDraft implements DraftNode {
    * The committed entries whose values the handler has read. `Copies` recognizes a value by its
    * identity, while a table decodes it anew for each read.
    */
-  #read: Map<string, Pick<CellEntry, "writer" | "sequence" | "value">> | undefined;
+  #readEntries: Map<string, ReadEntry> | undefined;
 
   constructor(place: Place) {
     this.place = place;
@@ -211,12 +213,15 @@ export class TableDraft implements DraftNode {
     const cell = decoded ?? this.#committed().rawCell(key);
     if (cell === undefined) return undefined;
     const { writer, sequence, value: held } = winner(cell);
-    const known = isTracked ? this.#read?.get(key) : undefined;
+    const known = isTracked ? this.#read.get(key) : undefined;
     if (known?.writer === writer && known.sequence === sequence) return known.value;
     const value = decoded === undefined ? decodeValue(held as Uint8Array) : held;
-    if (isTracked && typeof value === "object")
-      (this.#read ??= new Map()).set(key, { writer, sequence, value });
+    if (isTracked && typeof value === "object") this.#read.set(key, { writer, sequence, value });
     return value;
+  }
+
+  get #read(): Map<string, ReadEntry> {
+    return (this.#readEntries ??= new Map<string, ReadEntry>());
   }
 
   #changeOf(key: string, value: Value | undefined, cell: CellEntry | undefined): Change {
