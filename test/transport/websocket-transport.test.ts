@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { once } from "node:events";
 import { get } from "node:http";
 import { connect, createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import { after, describe, test } from "node:test";
 import { promisify } from "node:util";
 import { runInNewContext } from "node:vm";
-import { WebSocket } from "ws";
+import { WebSocket, WebSocketServer } from "ws";
 import { nodePlatform } from "../../src/platform/node/node-platform.ts";
 import {
   BrowserWebSocketTransport,
@@ -449,4 +450,25 @@ test("a process ends by itself once its connections and listeners are closed", a
     cwd: new URL("../..", import.meta.url),
     timeout: 20_000,
   });
+});
+
+test("a node's frames are not masked, but a client's are", async () => {
+  const server = new WebSocketServer({ host: "127.0.0.1", port: 0 });
+  cleanups.push(() => server.close());
+  await once(server, "listening");
+  const address = `ws://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  async function isReadable(options: WebSocketTransportOptions): Promise<boolean> {
+    const dialled = new Recorder();
+    dialled.connection = new WebSocketTransport(timers, options).dial(address, dialled);
+    const [[, request]] = await Promise.all([once(server, "connection"), dialled.opened()]);
+    // `ws` unmasks the bytes in place, so this listener must come first.
+    const seen = new Promise<boolean>((resolve) =>
+      request.socket.prependOnceListener("data", (bytes: Buffer) =>
+        resolve(bytes.includes("plain")),
+      ),
+    );
+    dialled.connection.send(Buffer.from("plain"));
+    return seen.finally(() => dialled.connection!.terminate());
+  }
+  assert.deepEqual([await isReadable({ policy: {} }), await isReadable({})], [true, false]);
 });

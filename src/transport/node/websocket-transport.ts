@@ -277,7 +277,7 @@ export class WebSocketTransport implements Transport {
     if (isLinkLocal(parseAddress(address)?.host ?? "")) {
       throw new Error("nodes do not dial link-local addresses");
     }
-    return new WebSocket(address, { ...options, lookup: lookupReachable });
+    return new WebSocket(address, { ...options, lookup: lookupReachable, generateMask: noMask });
   }
 
   #failedDial(address: string, handlers: ConnectionHandlers, message: string): Connection {
@@ -298,6 +298,14 @@ export class WebSocketTransport implements Transport {
       terminate: nothing,
     };
   }
+}
+
+/**
+ * Gives a node's frames the mask zero, so that neither end has to visit their bytes. Masks protect
+ * proxies that misread a web page's frames as HTTP, and links between nodes pass no such proxy.
+ */
+function noMask(mask: Buffer): void {
+  mask.fill(0);
 }
 
 function peerOf({ socket: { remoteAddress = "", remotePort = 0 } }: IncomingMessage): string {
