@@ -460,15 +460,15 @@ test("a node's frames are not masked, but a client's are", async () => {
   async function isReadable(options: WebSocketTransportOptions): Promise<boolean> {
     const dialled = new Recorder();
     dialled.connection = new WebSocketTransport(timers, options).dial(address, dialled);
-    const [[, request]] = await Promise.all([once(server, "connection"), dialled.opened()]);
     // `ws` unmasks the bytes in place, so this listener must come first.
     const seen = new Promise<boolean>((resolve) =>
-      request.socket.prependOnceListener("data", (bytes: Buffer) =>
-        resolve(bytes.includes("plain")),
+      server.once("connection", (_socket, { socket }) =>
+        socket.prependOnceListener("data", (bytes: Buffer) => resolve(bytes.includes("plain"))),
       ),
     );
+    await dialled.opened();
     dialled.connection.send(Buffer.from("plain"));
-    return seen.finally(() => dialled.connection!.terminate());
+    return seen.finally(() => dialled.connection.terminate());
   }
   assert.deepEqual([await isReadable({ policy: {} }), await isReadable({})], [true, false]);
 });

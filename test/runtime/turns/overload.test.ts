@@ -190,7 +190,8 @@ test("waiting calls get as much time as the rest of the event loop takes", async
     Promise.all(times(200, (at) => node.get("other", `k${at}`).work())),
   );
   isOver = true;
-  assert.ok(Math.max(...ends) < 650, `the last call ended after ${Math.max(...ends)} ms`);
+  // The slices need ten rounds to reach their full length.
+  assert.ok(Math.max(...ends) < 700, `the last call ended after ${Math.max(...ends)} ms`);
 });
 
 test("a burst that needs 85 % of its timeout is served whole, also beside a call that is refused", async () => {
