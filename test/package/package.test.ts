@@ -37,6 +37,7 @@ test("the tarball holds what was built, its documentation and its licence, and n
     "CHANGELOG.md",
     "LICENSE",
     "README.md",
+    "dist/chunks/ws.LICENSE",
     "dist/console/latticework-console.css",
     "dist/console/licenses.md",
     "llms.txt",
