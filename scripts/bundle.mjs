@@ -5,7 +5,7 @@
  * The modules that browsers load stay as they are, because users' bundlers drop and split whole files
  * best. The bundles import them, so each class exists once.
  */
-import { copyFileSync, existsSync, readdirSync, rmSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import path from "node:path";
 import { build } from "esbuild";
@@ -97,7 +97,7 @@ const wanted = new Set([
   ...(await bundle(workers, "chunks/threads")),
   ...[...kept].map((source) => path.join(outdir, builtName(source))),
 ]);
-copyFileSync(path.join(wsFolder, "LICENSE"), path.join(outdir, "chunks/ws.LICENSE"));
+cpSync(path.join(wsFolder, "LICENSE"), path.join(outdir, "chunks/ws.LICENSE"));
 
 for (const name of readdirSync(outdir, { recursive: true })) {
   const file = path.join(outdir, name);
