@@ -1,6 +1,6 @@
 /** Every command finds the same files in a project that is written for a bundler. */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -50,16 +50,16 @@ const paths = `{ // A comment.
   "compilerOptions": { "paths": { "@/*": ["./none/*", "./lib/*"], "both": ["./lib/a"], } } }`;
 const sources = {
   "main.ts": `import "server-only";
-    import { a, A } from "@/a"; import b from "@/b"; import c from "@/c.js"; import both from "both";
+    import { a, A } from "@/a"; import b from "@/b"; import c from "@/c.js";
     import { a as d } from "./lib/a"; import e from "./lib/b"; import f from "./lib/c.js";
-    export const functions = [a as A, b, c, both, d === a, e, f];`,
+    export const functions = [a as A, b, c, d === a, e, f];`,
   "lib/a.ts": `export type A = string[]; export const a = ["a"];`,
   "lib/b/index.ts": `export default "b";`,
   "lib/c.ts": `export default "c";`,
   "node_modules/both/package.json": `{ "exports": "./main.mjs" }`,
   "node_modules/both/main.mjs": `export default "installed";`,
 };
-const all = [["a"], "b", "c", "installed", true, "b", "c"];
+const all = [["a"], "b", "c", true, "b", "c"];
 
 const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
   "inherited paths": [
@@ -119,12 +119,26 @@ for (const [command, load] of Object.entries(commands)) {
   });
 }
 
-test("deploy warns when a package hides an entry of paths", async (t) => {
+test("where paths hide a package, each command loads what 0.4.0 did, and deploy warns", async (t) => {
+  const file = project(t, {
+    ...sources,
+    "main.ts": `import both from "both"; export const functions = [both];`,
+    "lib/a.ts": `export default "mapped";`,
+    "tsconfig.json": paths,
+  });
+  const loaded = await Promise.all(Object.values(commands).map((load) => load(file)));
+  assert.deepEqual(loaded.flat(), ["installed", "installed", "mapped"]);
   const warnings: string[] = [];
-  await bundleOf(project(t, { ...sources, "tsconfig.json": paths }), [], (text) =>
-    warnings.push(text),
-  );
-  assert.match(warnings.join("\n"), /^"both" is the installed package.*a\.ts$/);
+  await bundleOf(file, [], (text) => warnings.push(text));
+  assert.match(warnings.join("\n"), /^"both" is bundled from .*a\.ts, but dev and start .*$/);
+});
+
+test("start does not run a file again for a module that is missing everywhere", async (t) => {
+  const file = project(t, {
+    "main.cjs": `require("fs").appendFileSync(__filename + ".log", "ran"); require("absent");`,
+  });
+  await assert.rejects(commands.start(file), /Cannot find module 'absent'/);
+  assert.equal(readFileSync(`${file}.log`, "utf8"), "ran");
 });
 
 test("dev notices a mapped file that appears, and watches it and the configuration", async (t) => {

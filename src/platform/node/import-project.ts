@@ -39,7 +39,10 @@ async function load(url: string): Promise<Exports> {
     return (await import(url)) as Exports;
   } catch (error) {
     if (!isRefusal(error, url)) throw error;
-    const { ProjectLoader } = await import("./project-loader.ts");
+    const { ProjectLoader, resolutionsOf } = await import("./project-loader.ts");
+    // Code has run before a `require` fails, and must not run again in vain.
+    const required = failedRequire(error as Error);
+    if (required && !Object.values(resolutionsOf(...required)).some(Boolean)) throw error;
     return new ProjectLoader(fileURLToPath(url)).load();
   }
 }
@@ -53,6 +56,15 @@ function emptyServerOnly(url: string): void {
   } catch {
     // The package is not installed.
   }
+}
+
+/** The module that a `require` did not find, and the file that asked for it. */
+function failedRequire(error: Error & { requireStack?: string[] }): [string, string] | undefined {
+  const id = /^Cannot find module '(.+)'/.exec(error.message)?.[1];
+  const importer = error.requireStack?.[0];
+  return id === undefined || id === "server-only" || importer === undefined
+    ? undefined
+    : [id, importer];
 }
 
 function isRefusal(error: unknown, url: string): boolean {
