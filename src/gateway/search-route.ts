@@ -29,6 +29,8 @@ import { checkMethod } from "./router.ts";
 
 type Parameters = Readonly<Record<string, unknown>>;
 type Search = <T>(options: Parameters, read?: Parameters) => Promise<T>;
+type Ask = <T>(operation: string, input: Parameters) => Promise<T>;
+type Answer = (search: Search, given: Parameters, ask: Ask) => Promise<unknown>;
 type Row = Match<Readonly<Record<string, IndexValue>>>;
 
 const limitDefault = 100;
@@ -48,13 +50,16 @@ const readers: Readonly<Record<string, (text: string) => unknown>> = {
   partial: flagOf,
 };
 
-const answers: Readonly<Record<string, (search: Search, given: Parameters) => Promise<unknown>>> = {
+const answers: Readonly<Record<string, Answer>> = {
   keys: listKeys,
   find,
   page: (search, { cursor, count, query, input, ...options }) =>
     search(options, { cursor, count, query, input }),
   total: (search, options) => search(options),
   queryMany,
+  holderOf: async (_search, given, ask) => ({
+    key: await ask(holderOperation, { prefix: "", ...given }),
+  }),
 };
 
 /** Whether a request under `/fn` lists or searches a function's keys. */
@@ -72,7 +77,7 @@ export async function answerSearch(
   request: AdmittedRequest,
 ): Promise<HttpAnswer> {
   const [functionName = "", type = "keys", ...rest] = request.path[0]!.split(":");
-  if (!(Object.hasOwn(answers, type) || type === "holderOf") || rest.length > 0) {
+  if (!Object.hasOwn(answers, type) || rest.length > 0) {
     throw new LatticeError(
       "not_found",
       "after a function there can be :holderOf, :page, :queryMany, :find or :total",
@@ -85,33 +90,27 @@ export async function answerSearch(
   const { timeoutMs } = mergeCallOptions(noCallOptions, callOptionsOf(request.http.headers) ?? {});
   const { principal } = request;
   const asking = { functionName, principal, timeoutMs: timeoutMs ?? limits.deadlineMsDefault };
-  if (type === "holderOf") {
-    checkKnownNames(type, "parameter", Object.keys(parameters), ["name", "value", "prefix"]);
-    const input = { prefix: "", ...given };
-    const key = await node.parts.requests.ask(node.identity.id, holderOperation, input, asking);
-    return jsonAnswer({ key });
-  }
+  const ask: Ask = (operation, input) =>
+    node.parts.requests.ask(node.identity.id, operation, input, asking);
   const search: Search = (options, read) =>
-    node.parts.requests.ask(
-      node.identity.id,
-      searchOperation,
-      { type, where, options, ...(read && { read }) },
-      asking,
-    );
-  return jsonAnswer(await answers[type]!(search, given));
+    ask(searchOperation, { type, where, options, ...(read && { read }) });
+  return jsonAnswer(await answers[type]!(search, given, ask));
 }
 
 function checkSearch(
   request: AdmittedRequest,
   { functionName, type }: { readonly functionName: string; readonly type: string },
-  { where, prefix }: Parameters,
+  parameters: Parameters,
 ): void {
+  const { where, prefix } = parameters;
   if (where !== undefined && (type === "keys" || type === "queryMany")) {
     throw invalid(type, "there is no parameter where: use /fn/{function}:find");
   }
   // The search itself checks the grant for each key on which it runs a query.
   if (type === "queryMany") return;
   checkMayList(request.principal, functionName, typeof prefix === "string" ? prefix : "");
+  if (type === "holderOf")
+    checkKnownNames(type, "parameter", Object.keys(parameters), ["name", "value", "prefix"]);
 }
 
 async function listKeys(search: Search, given: Parameters): Promise<KeysView> {
