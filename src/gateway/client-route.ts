@@ -61,7 +61,7 @@ export async function answerClient(
   const serve = () => clients.serveOne(callOf(attempt, options, principal.id), principal);
   const outcome: HttpOutcome = {
     answer: isAgreed
-      ? await hangUps.limit(calls, { http, path: [functionName] }, serve)
+      ? wellFormed(await hangUps.limit(calls, { http, path: [functionName] }, serve))
       : undefined,
     terms,
     whenSplit: entry.whenSplit,
@@ -69,6 +69,12 @@ export async function answerClient(
     principal: principal.id,
   };
   return { status: 200, headers, body: encodeValue(checkValue(outcome, "answer")) };
+}
+
+/** Replaces half a character in a failure's message, as the encoding for a WebSocket does. */
+function wellFormed(answer: NonNullable<HttpOutcome["answer"]>): HttpOutcome["answer"] {
+  if (answer.type === "reply") return answer;
+  return { ...answer, message: Buffer.from(answer.message).toString() };
 }
 
 function termsOf(entry: CatalogueEntry, operation: string): CallTerms {

@@ -87,8 +87,11 @@ async function read(response: Response): Promise<Exchange> {
   const code = proxyRefusals[status];
   if (code !== undefined) {
     const retryAfterMs = 1_000 * Number(headers.get("retry-after")) || undefined;
-    const why =
-      status === 431 ? "the token and the headers are too long" : `a proxy has answered ${problem}`;
+    // A node's port refuses a foreign origin or host in plain text.
+    const said = type.startsWith("text/plain")
+      ? `status ${status}: ${text.trim().slice(0, 500)}`
+      : `a proxy has answered ${problem}`;
+    const why = status === 431 ? "the token and the headers are too long" : said;
     return { type: "refused", error: new LatticeError(code, why, { retryAfterMs }) };
   }
   const isMisfit = (status >= 300 && status <= 405) || status === 415;

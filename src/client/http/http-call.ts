@@ -120,6 +120,10 @@ export class HttpCall implements FailedCall {
     this.#cluster.budget.earn();
     try {
       return this.#resultOf(await this.#retrying(await this.#unlessStopped(prepare())));
+    } catch (error) {
+      // The handler may still be running, and the lane's next call would end its nested calls.
+      if (error instanceof LatticeError && error.indeterminate) this.#lane = undefined;
+      throw error;
     } finally {
       this.#deadline?.cancel();
       signal?.removeEventListener("abort", cancel);

@@ -13,6 +13,7 @@ const counter = defineFunction({
     },
     name: (ctx, name: string) => ctx.claim("name", name),
     refuse: (ctx) => ctx.fail("failed_precondition", "sold out", { left: Uint8Array.of(0) }),
+    cut: (ctx) => ctx.fail("already_exists", "😀".slice(0, 1)),
     crash() {
       throw new Error("a secret");
     },

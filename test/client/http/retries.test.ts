@@ -1,5 +1,6 @@
 /** The client over HTTP when answers and nodes fail. */
 import assert from "node:assert/strict";
+import { EventEmitter, once } from "node:events";
 import { test } from "node:test";
 import { httpClient, type LatticeError } from "../../../src/entry/http.ts";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
@@ -7,6 +8,7 @@ import { startNode } from "../../../src/entry/node.ts";
 import type { HttpAttempt } from "../../../src/wire/http-call.ts";
 import { encodeValue } from "../../../src/codec/value-bytes.ts";
 import { pickPorts } from "../../support/pick-ports.ts";
+import { functions } from "./functions.ts";
 import { startProxy, startShop, type Fault, type Shop } from "./shop.ts";
 
 const clientOf = (...nodes: string[]) => httpClient<Shop>({ nodes });
@@ -59,6 +61,36 @@ test("an interrupted handler is indeterminate, and a query never", async () => {
     code: "deadline_exceeded",
     indeterminate: false,
   });
+});
+
+test("the next call of the process does not break a handler whose caller has given up", async () => {
+  const stop = new AbortController();
+  const steps = new EventEmitter();
+  const { counter } = functions;
+  const payer = defineFunction({
+    state: {},
+    deadlineMs: 120_000,
+    handlers: {
+      async pay(ctx) {
+        stop.abort();
+        await once(steps, "go on");
+        steps.emit("paid", await ctx.get(counter, "a").add(10).catch(String));
+      },
+    },
+  });
+  const served = { counter, payer };
+  await using node = await startNode({ functions: served, listen: { port: 0 }, logger: "silent" });
+  const client = httpClient<typeof served>({ nodes: [node.address] });
+  await errorOf(client.get("payer", "p").with({ signal: stop.signal }).pay());
+  await client.get("counter", "a").add(100);
+  steps.emit("go on");
+  assert.deepEqual(await once(steps, "paid"), [110]);
+});
+
+test("a refused origin is explained in the node's words", async () => {
+  await using node = await startShop();
+  const client = httpClient<Shop>({ nodes: [node.address], headers: { origin: "https://a.test" } });
+  await assert.rejects(client.get("counter", "a").count(), /allowedOrigins/);
 });
 
 test("calls spread over the nodes, and new clients avoid one that was silent", async () => {

@@ -57,6 +57,7 @@ const steps: Step[] = [
   (client) => client.get("till", "b").add(5),
   (client) => client.get("till", "b").with({ idempotencyKey: "k" }).add(5),
   (client) => client.get("till", "b").addAll(["b", "c"]),
+  (client) => a(client).cut(),
   (client) => a(client).name("Ann"),
   (client) => client.get("counter", "b").name("Ann"),
   (client) => client.holderOf("counter", "name", "Ann"),
