@@ -31,7 +31,13 @@ import {
   type WatchStore,
 } from "../stores/watch-store.ts";
 import { checkReact, useInsertionEffect, useSyncExternalStore } from "./newer-hooks.ts";
-import { Provider, type ClientProviderProps, type Provided } from "./provider.ts";
+import {
+  Provider,
+  useCurrent,
+  type ClientProviderProps,
+  type Current,
+  type Provided,
+} from "./provider.ts";
 
 export interface WatchOptions<T> {
   /** Keeps the last value while the watch for a new input is `loading`. @default false */
@@ -107,9 +113,9 @@ const noItems = Object.freeze([]);
 export function createHooks<F>(): Hooks<F> {
   checkReact();
   const context = createContext<Provided<F> | null>(null);
-  const useProvided = (): Provided<F> => {
+  const useProvided = (): Current<F> => {
     const provided = useContext(context);
-    if (provided !== null) return provided;
+    if (provided !== null) return useCurrent(provided);
     throw new LatticeError("failed_precondition", "put this component inside <ClientProvider>");
   };
   const useClient = (): Client<F> | undefined => useProvided().client;
@@ -117,17 +123,15 @@ export function createHooks<F>(): Hooks<F> {
     ClientProvider: (props) => createElement(Provider<F>, { ...props, context }),
     useClient,
     useWatch<T>(source: WatchSource<F, T>, options?: WatchOptions<T>) {
-      const client = useClient();
-      return useWatchState<T, F>(
-        useProvided(),
-        useStable(client, watchStore(client, source)),
-        options,
-      );
+      const provided = useProvided();
+      const { client } = provided;
+      return useWatchState<T, F>(provided, useStable(client, watchStore(client, source)), options);
     },
     usePages(source, options) {
-      const client = useClient();
+      const provided = useProvided();
+      const { client } = provided;
       const store = useStable(client, pagesStore(client, source));
-      const state = useWatchState(useProvided(), store, options);
+      const state = useWatchState(provided, store, options);
       return {
         ...state,
         items: state.value?.items ?? noItems,
@@ -142,7 +146,7 @@ export function createHooks<F>(): Hooks<F> {
 
 const connecting: ConnectionResult = { connected: false, status: "connecting" };
 
-function useConnectionState<F>({ client, error }: Provided<F>): ConnectionResult {
+function useConnectionState<F>({ client, error }: Current<F>): ConnectionResult {
   const store = useMemo(() => connectionStore(client), [client]);
   const state = useSyncExternalStore(store.subscribe, store.get, () => undefined);
   return useMemo(() => {
@@ -166,7 +170,7 @@ function useStable<S extends WatchStore<unknown>>(client: unknown, store: S): S 
 }
 
 function useWatchState<T, F>(
-  { client, user, initials }: Provided<F>,
+  { client, error, user, initials }: Current<F>,
   store: WatchStore<PagesState<T>>,
   { keepPrevious = false, initial: given }: WatchOptions<T> = {},
 ): PagesState<T> & WatchResult<T> {
@@ -175,9 +179,10 @@ function useWatchState<T, F>(
   const shown = useRef<Shown<T>>(undefined);
   const last = shown.current;
   const now = { client, principal: client?.status().principal, id: store.id, initial };
-  const seed = state.status === "loading" ? seedOf(now, last) : undefined;
+  const hasUserLeft = typeof user === "string" && error?.code === "unauthenticated";
+  const seed = state.status === "loading" && !hasUserLeft ? seedOf(now, last) : undefined;
   if (state.status === "loading" && state.value === undefined) {
-    const isKept = keepPrevious && seed === undefined && isOfSameUser(now, last);
+    const isKept = keepPrevious && !hasUserLeft && seed === undefined && isOfSameUser(now, last);
     state = { ...state, value: isKept ? last?.value : seed };
   }
   useInsertionEffect(() => {

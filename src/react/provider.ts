@@ -13,8 +13,9 @@ import type { Client } from "../client/client.ts";
 import { LatticeError } from "../model/error.ts";
 import { ClientKeeper, type KeeperOptions, type Kept } from "../stores/client-keeper.ts";
 import { FirstClient } from "../stores/first-client.ts";
+import { Writable, type Store } from "../stores/store.ts";
 import { InitialValues } from "./initial-values.ts";
-import { useInsertionEffect } from "./newer-hooks.ts";
+import { useInsertionEffect, useSyncExternalStore } from "./newer-hooks.ts";
 
 export interface ClientProviderProps<F> {
   /**
@@ -36,10 +37,27 @@ export interface ClientProviderProps<F> {
 }
 
 /** What a provider gives to its hooks. */
-export interface Provided<F> extends Kept<F> {
+export interface Provided<F> {
+  /** The client that the application manages itself. */
+  readonly client: Client<F> | undefined;
+  /**
+   * The outcome of `connect`. It is a store, because a change of the context would make React discard
+   * the server's HTML in each `<Suspense>` that has not hydrated yet.
+   */
+  readonly kept: Store<Kept<F>>;
   readonly first: FirstClient<F>;
   readonly user: string | null | undefined;
   readonly initials: InitialValues;
+}
+
+/** What a provider gives, with its present client or error. */
+export type Current<F> = Provided<F> & Kept<F>;
+
+const connecting = {};
+
+export function useCurrent<F>(provided: Provided<F>): Current<F> {
+  const { subscribe, get } = provided.kept;
+  return { ...provided, ...useSyncExternalStore<Kept<F>>(subscribe, get, () => connecting) };
 }
 
 type Props<F> = ClientProviderProps<F> & { readonly context: Context<Provided<F> | null> };
@@ -68,17 +86,25 @@ function checkProps({ connect, client, user }: Partial<Record<keyof Props<never>
 /** The provider for one user. Nothing in it or below it outlives a change of user. */
 function UserProvider<F>(props: UserProps<F>): ReactElement {
   const { context, user, initials, children } = props;
-  const [first] = useState(() => new FirstClient(props.client ?? undefined));
-  const { client = props.client ?? undefined, error } = useKept(props, first);
+  const client = props.client ?? undefined;
+  const [first] = useState(() => new FirstClient(client));
+  const { kept, lost } = useKept(props, first);
+  // Strict mode does not rehearse this kind of effect, so its cleanup is the real end.
+  useInsertionEffect(() => {
+    const why = "the provider's user has changed, or it was removed; the call did not run";
+    return () => first.refuse(new LatticeError("cancelled", why));
+  }, [first]);
+  // The loss of a client renews the context, which also reaches what `<Activity>` hides.
   const value = useMemo(
-    () => ({ client, error, first, user, initials }),
-    [client, error, first, user, initials],
+    () => ({ client, kept, first, user, initials }),
+    [client, kept, lost, first, user, initials],
   );
   return createElement(context.Provider, { value }, createElement(Offer<F>, value), children);
 }
 
-function useKept<F>(props: UserProps<F>, first: FirstClient<F>): Kept<F> {
-  const [kept, setKept] = useState<Kept<F>>({});
+function useKept<F>(props: UserProps<F>, first: FirstClient<F>) {
+  const [kept] = useState(() => new Writable<Kept<F>>(connecting));
+  const [lost, setLost] = useState<Client<F>>();
   const latest = useRef(props);
   useInsertionEffect(() => {
     latest.current = props;
@@ -94,17 +120,20 @@ function useKept<F>(props: UserProps<F>, first: FirstClient<F>): Kept<F> {
       onChange(next) {
         // A call that waited on could run as whoever signs in next.
         if (next.error?.retryable === false) first.refuse(next.error);
-        setKept(next);
+        const { client } = kept.get();
+        if (client) setLost(client);
+        kept.set(next);
       },
     });
     first.onWait = keeper.hurry;
     return () => keeper.close();
-  }, [connects, first]);
-  return kept;
+  }, [connects, first, kept]);
+  return { kept, lost };
 }
 
 /** Passes the first client to the waiting calls. As the first child, it precedes the effects of the others. */
-function Offer<F>({ client, first }: Provided<F>): null {
+function Offer<F>(provided: Provided<F>): null {
+  const { client, first } = useCurrent(provided);
   useEffect(() => first.offer(client), [client, first]);
   return null;
 }

@@ -3,7 +3,7 @@ import * as React from "react";
 
 /** React 18 has none. */
 export const { Activity } = React;
-export { createElement, StrictMode, useEffect, version } from "react";
+export { createElement, lazy, StrictMode, Suspense, useEffect, version } from "react";
 export { flushSync } from "react-dom";
 export { createRoot, hydrateRoot } from "react-dom/client";
 export { renderToString } from "react-dom/server";

@@ -73,7 +73,7 @@ async function browser(t: TestContext, major = 19) {
     }
   }
   const openCount = () => clients.filter((client) => client.status().connected).length;
-  return { ...all, world, clients, open, until, openCount };
+  return { ...all, world, clients, connect, open, until, openCount };
 }
 
 for (const major of [18, 19]) {
@@ -87,6 +87,27 @@ for (const major of [18, 19]) {
     tab.root.unmount();
     await until(() => openCount() === 0);
     assert.equal(clients.length, 1);
+  });
+
+  test(`React ${major}: connecting keeps the server's HTML of a part that is still loading`, async (t) => {
+    const { kit, ClientProvider, useConnection, connect, roots, until, world } = await browser(
+      t,
+      major,
+    );
+    const { createElement: element } = kit;
+    const Status = () => useConnection().status;
+    const late = element(kit.lazy(() => new Promise<never>(() => {})));
+    const part = element(kit.Suspense, { fallback: " spinner" }, late);
+    const page = container("connecting<!--$--> content<!--/$-->");
+    world.outageCount = 1;
+    roots.push(
+      kit.hydrateRoot(
+        page,
+        element(ClientProvider, { connect, user: "ann" }, element(Status), part),
+      ),
+    );
+    await until(() => page.textContent.startsWith("online"));
+    assert.equal(page.textContent, "online content");
   });
 }
 
@@ -114,11 +135,18 @@ test("a page for one user neither reads nor writes as another", async (t) => {
   world.cookie = "bob";
   const tab = open("ann", "ann's");
   await assert.rejects(tab.write(), { code: "unauthenticated", message: /ann.*bob/ });
-  await tab.shows("signed-out ann's");
+  await tab.shows("signed-out undefined");
   assert.equal(tab.changeCount(), 1);
   assert.doesNotMatch(tab.shown.join(), /bob/);
   tab.render("bob");
   await tab.shows("online bob's");
+});
+
+test("a call that waits for the first client fails when its provider ends", async (t) => {
+  const tab = (await browser(t)).open("ann");
+  const written = tab.write();
+  tab.root.unmount();
+  await assert.rejects(written, { code: "cancelled" });
 });
 
 test("a sign-in and a sign-out in another tab are noticed", async (t) => {
