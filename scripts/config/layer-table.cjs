@@ -247,7 +247,7 @@ exports.layers = {
     globals: ["process", "Buffer", "fetch", ...timeAndChance],
     // `net` only to pick free ports for the nodes of `dev`.
     builtins: ["*", "crypto", "net", "timers/promises"],
-    libraries: ["commander", "csv-parse", "esbuild"],
+    libraries: ["commander", "csv-parse", "dotenv", "esbuild"],
   },
   /** Runs in browsers, and knows a node only by HTTP. */
   console: {

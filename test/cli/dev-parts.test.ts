@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { test } from "node:test";
+import fc from "fast-check";
 import { crdt, defineFunction } from "latticework";
 import { defineSink, defineSource, redisStream } from "latticework/connectors";
 import type { NodeStatus } from "latticework/node";
@@ -35,6 +36,18 @@ test(".env is read in every encoding, and yields to .env.local and the environme
   writeFileSync(file.paths[1]!, "KEY=${LAST}/$KEY\\$a${NONE:-b}\nLAST=$OWN");
   file.load();
   assert.deepEqual(environment, { OWN: "shell", KEY: "shell/$ab", LAST: "shell" });
+  writeFileSync(
+    file.paths[1]!,
+    "  # note\nKEY=${NONE:-${OWN}}}\n  \njunk\n\tLAST=${OWN:-${A:-b}}${A:-",
+  );
+  file.load();
+  assert.deepEqual(environment, { OWN: "shell", KEY: "shell}", LAST: "shell${A:-" });
+  const anyText = fc.string({ unit: fc.constantFrom("$", "${", "OWN", "KEY", ":-", "}", "😀") });
+  for (const value of fc.sample(anyText, { seed: 1, numRuns: 100 })) {
+    writeFileSync(file.paths[1]!, `KEY=${value.replaceAll("$", "\\$")}\nOWN=${value}`);
+    file.load();
+    assert.deepEqual(environment, { OWN: "shell", KEY: value, LAST: "2" });
+  }
   for (const each of file.paths) rmSync(each);
   file.load();
   assert.deepEqual(environment, { OWN: "shell" });

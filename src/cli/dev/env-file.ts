@@ -1,5 +1,5 @@
 /** Reads `.env` and `.env.local` into `process.env`, and can read them again after a change. */
-import { parseEnv } from "node:util";
+import { parse } from "dotenv";
 import { readTextFile } from "../text-file.ts";
 import { UsageError } from "../usage-error.ts";
 
@@ -20,10 +20,11 @@ export class EnvFile {
    * @throws UsageError if a file cannot be read
    */
   load(): void {
-    const [shared, local = {}] = this.paths.map((path) => parseEnv(this.#text(path)));
+    // The parser of Node.js 20 loses variables, such as one after an indented comment.
+    const [shared, local = {}] = this.paths.map((path) => parse(this.#text(path)));
     for (const name of this.#names) Reflect.deleteProperty(this.#environment, name);
     const values = { ...shared, ...local, ...this.#environment };
-    for (const [name, text = ""] of Object.entries(local))
+    for (const [name, text] of Object.entries(local))
       local[name] = expanded(text, { ...values, [name]: undefined });
     const variables = Object.entries({ ...shared, ...local });
     const added = variables.filter(([name]) => this.#environment[name] === undefined);
@@ -45,10 +46,20 @@ export class EnvFile {
 
 /** Replaces `$NAME`, `${NAME}`, `${NAME:-default}` and `\$`, as the frameworks do that share the file. */
 function expanded(text: string, values: NodeJS.ProcessEnv): string {
-  return text.replace(/\\\$|\$\w+|\$\{\w+(?::-[^}]*)?\}/g, (found) => {
-    const [, name, fallback = ""] = /(\w+)(?::-(.*)\})?/s.exec(found) ?? [];
-    if (name === undefined) return "$";
-    const { [name]: value = "", ...others } = values;
-    return expanded(value || fallback, others);
-  });
+  // Each default that has begun is kept here, with the text before it, until its brace closes.
+  const open: { before: string; token: string }[] = [];
+  const valueOf = (token: string): string => {
+    const { [/\w+/.exec(token)![0]]: value = "", ...others } = values;
+    return expanded(value, others);
+  };
+  let result = "";
+  for (const [token] of text.matchAll(/\\\$|\$\w+|\$\{\w+(?:\}|:-)|./gs)) {
+    const closed = token === "}" ? open.pop() : undefined;
+    if (closed !== undefined) result = closed.before + (valueOf(closed.token) || result);
+    else if (token.endsWith(":-")) {
+      open.push({ before: result, token });
+      result = "";
+    } else result += /^\$./.test(token) ? valueOf(token) : token.slice(-1);
+  }
+  return open.map(({ before, token }) => before + token).join("") + result;
 }
