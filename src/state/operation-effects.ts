@@ -116,7 +116,7 @@ function entryOf(commit: StateCommit, write: WriteOperation): EntryFields {
   if (write instanceof EncodedWrite)
     return new LazyCell(writer, sequence, hybridTime, write.lazyValue);
   const { value } = write;
-  return { writer, sequence, hybridTime, value, bytes: valueBytes(value) };
+  return { writer, sequence, hybridTime, value, bytes: write.bytes ?? valueBytes(value) };
 }
 
 function performOnContents(

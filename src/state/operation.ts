@@ -55,6 +55,8 @@ export interface WriteOperation {
   readonly value: Value;
   /** The bytes of `value`, if the draft has encoded it already, as it does for a table's row. */
   readonly encoded?: Uint8Array | undefined;
+  /** The `valueBytes` of `value`, if the draft has counted them already. */
+  readonly bytes?: number;
 }
 
 /** An operation that removes everything that its writer had seen at and below a path. */

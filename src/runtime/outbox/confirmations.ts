@@ -3,7 +3,7 @@
  * time, which covers all answers so far and is retried until it is known to have succeeded.
  */
 import type { LatticeError } from "../../model/error.ts";
-import type { EntityName, PartitionId } from "../../model/ids.ts";
+import type { EntityName, PartitionId, WriterId } from "../../model/ids.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { OutboxEntry, SendLoad } from "../../state/envelope/outbox.ts";
 import type { SendSet } from "../../state/envelope/send-set.ts";
@@ -14,6 +14,8 @@ import { retryDelayMs } from "./redelivery.ts";
 export interface SendingEntity {
   readonly name: EntityName;
   readonly partition: PartitionId;
+  /** The caller id of the entity's calls that `writer` has numbered. */
+  callerOf(writer: WriterId): string;
 }
 
 export interface ConfirmingSender extends SendingEntity {

@@ -8,7 +8,7 @@
  * After a crash anywhere calls are delivered again, which the target's dedupe table absorbs. So
  * nothing here has to survive, and a new primary starts from what the outboxes hold.
  */
-import { entityName, type EntityName, type PartitionId } from "../../model/ids.ts";
+import { entityName, type EntityName, type PartitionId, type WriterId } from "../../model/ids.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -26,6 +26,7 @@ import {
   type SendingEntity,
 } from "./confirmations.ts";
 import { Lane, type Delivery } from "./lane.ts";
+import { outboxCaller } from "./outbox-caller.ts";
 import { isFinal, retryDelayMs } from "./redelivery.ts";
 
 export interface TrackedSender extends ConfirmingSender {
@@ -272,10 +273,21 @@ export class Sender implements TrackedSender {
   bytes = 0;
   digest = NaN;
   isDropped = false;
+  /** The last caller id is kept, because each new string would be joined and hashed again. */
+  #caller = "";
+  #writer = NaN;
 
   constructor(name: EntityName, partition: PartitionId, options: ConfirmationOptions) {
     this.name = name;
     this.partition = partition;
     this.confirmations = new Confirmations(this, options);
+  }
+
+  callerOf(writer: WriterId): string {
+    if (writer !== this.#writer) {
+      this.#writer = writer;
+      this.#caller = outboxCaller(this.name, writer);
+    }
+    return this.#caller;
   }
 }

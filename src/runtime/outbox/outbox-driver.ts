@@ -226,7 +226,7 @@ export class OutboxDriver {
   #requestOf(sender: TrackedSender, delivery: Delivery, endsAt: number): NodeCallRequest {
     const replica = this.#options.partitions.replica(sender.partition);
     const entry = delivery.entries[0]!;
-    const caller = outboxCaller(sender.name, entry.writer);
+    const caller = sender.callerOf(entry.writer);
     const name = { caller, number: entry.number, path: "", endsAt };
     const committed =
       sendsIfPacked(sender, replica) ?? replica?.committedEntity(sender.name)?.outbox.pending;
@@ -362,7 +362,7 @@ export class OutboxDriver {
     const owners = replica?.owners?.processes.length ?? Infinity;
     if (replica?.serving !== "primary" || copies < majority(owners)) return;
     for (const entry of over) {
-      const caller = outboxCaller(sender.name, entry.writer);
+      const caller = sender.callerOf(entry.writer);
       const until = this.#deliveryDeadlineOf(entry, replica.deliveryDeadline);
       const target = entityName(entry.functionName, entry.key);
       this.#settled.note(target, { caller, below: entry.number + 1, until });

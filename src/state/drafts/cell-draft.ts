@@ -23,6 +23,7 @@ export class CellDraft implements DraftNode {
   readonly place: Place;
   #written: Value | undefined;
   #writtenBytes = 0;
+  #valueBytes = 0;
   #seen: Seen = nothingSeen;
 
   constructor(place: Place) {
@@ -36,9 +37,11 @@ export class CellDraft implements DraftNode {
   /** Writes the cell. The state takes ownership of `value`, so the caller must not modify it. */
   write(value: Value): void {
     const { scope, path } = this.place;
-    const bytes = entryGrowth + path[path.length - 1]!.length + valueBytes(value);
+    const ofValue = valueBytes(value);
+    const bytes = entryGrowth + path[path.length - 1]!.length + ofValue;
     scope.grow(bytes - this.#writtenBytes);
     this.#writtenBytes = bytes;
+    this.#valueBytes = ofValue;
     this.#written = value;
     this.#seen = seenInCell(this.#committed(), scope.writer);
   }
@@ -52,7 +55,13 @@ export class CellDraft implements DraftNode {
   collect(operations: OperationList): void {
     const value = this.#written;
     if (value === undefined) return;
-    operations.push({ type: "write", path: this.place.path, seen: this.#seen, value });
+    operations.push({
+      type: "write",
+      path: this.place.path,
+      seen: this.#seen,
+      value,
+      bytes: this.#valueBytes,
+    });
   }
 
   plain(): Value | undefined {

@@ -344,7 +344,7 @@ function readPath(reader: ByteReader, leaf: LeafType | undefined): Path {
   const fits = leaf === undefined ? length <= full : length === full && leafOf(field) === leaf;
   if (!fits || length === 0) malformed(`has a path that does not fit its field`);
   // Pushing to an array would reserve room for 17 steps.
-  if (length === 2) return [field, scalars.readString(reader)];
+  if (length === 2) return [field, scalars.readMapKey(reader)];
   const path = [field];
   for (let index = 1; index < length; index += 1) {
     path.push(scalars.readString(reader));

@@ -60,11 +60,20 @@ export function readString(reader: ByteReader): string {
 }
 
 const names = new KeyCache();
+const mapKeys = new KeyCache();
 const fewBytes = 16;
 
 /** Decodes and interns a name, such as a caller's or a field's, which many entities share. */
 export function readName(reader: ByteReader): string {
   return reader.cachedText(reader.varint(), names);
+}
+
+/**
+ * Decodes and interns the key of a map, which is then found without comparing its text. Keys have a
+ * cache of their own, so that unique ones do not displace the names.
+ */
+export function readMapKey(reader: ByteReader): string {
+  return reader.cachedText(reader.varint(), mapKeys);
 }
 
 /** Decodes a byte string into a copy, so that stored bytes do not keep a whole frame alive. */

@@ -71,7 +71,9 @@ export class SendSet<S extends Send = Send> {
   addedSince(earlier: SendSet): Send[] {
     const added: Send[] = [];
     collectAdded(this.#root, earlier.#root, added);
-    return added.length > 1 ? added.sort(compareSends) : added;
+    // They are nearly always in order already, and `sort` allocates much even for two.
+    const isSorted = added.every((send, at) => at === 0 || compareSends(added[at - 1]!, send) < 0);
+    return isSorted ? added : added.sort(compareSends);
   }
 }
 
