@@ -18,6 +18,12 @@ export function isUnknown(error: unknown): boolean {
   return isRefused && tokenFromEnvironment() === undefined;
 }
 
+/** Whether the cluster, and not a handler, has refused the token or a guest who has none. */
+function isOfToken({ code, function: name }: LatticeError): boolean {
+  const isGuest = code === "permission_denied" && tokenFromEnvironment() === undefined;
+  return name === undefined && (isGuest || code === "unauthenticated");
+}
+
 /** Whether a request failed because what it names does not exist. */
 export function isNotFound(error: unknown): boolean {
   return error instanceof LatticeError && error.code === "not_found";
@@ -32,7 +38,7 @@ export function reportFailure(error: unknown, terminal: Terminal): ExitCode {
   if (error instanceof LatticeError) {
     say(terminal, error.code, error.message);
     if (!terminal.isJson) listIssues(error, terminal);
-    if (isUnknown(error))
+    if (isUnknown(error) || (isOfToken(error) && !terminal.isJson))
       terminal.comment("Set LATTICEWORK_TOKEN to a token that the cluster accepts.");
     terminal.next(["explain", error.code]);
     return exitByCode[error.code] ?? exitCodes.failed;

@@ -131,6 +131,8 @@ test("a minted token opens a cluster that wants to know its clients", async () =
   assert.equal(stranger.how, 4, stranger.stderr);
   assert.match(stranger.stderr, /unauthenticated/);
   assert.match(stranger.stderr, /Set LATTICEWORK_TOKEN/);
+  const mistaken = await runCli(words, { env: { LATTICEWORK_TOKEN: "wrong" } });
+  assert.match(mistaken.stderr, /Set LATTICEWORK_TOKEN/);
   const tokenFile = path.join(folder, "token");
   writeFileSync(tokenFile, `${token}\n`);
   const wideFile = path.join(folder, "token-of-powershell");

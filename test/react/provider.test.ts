@@ -228,6 +228,12 @@ test("a guest with a new id for each connection keeps the first", async (t) => {
   assert.deepEqual([clients[0]!.status().connected, tab.changeCount()], [true, 0]);
 });
 
+test("an initial value that was not awaited is named", async (t) => {
+  const { kit, tree, useWatch } = await stage(t);
+  const Page = () => useWatch(() => null, { initial: Promise.resolve(1) }).status;
+  assert.throws(() => kit.renderToString(tree(undefined, Page)), /initial is a promise/);
+});
+
 test("a mistake in auth is logged at once", async (t) => {
   const { open, world, logged } = await browser(t);
   world.cookie = { token: "ann" };

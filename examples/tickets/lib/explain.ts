@@ -4,9 +4,11 @@ import { LatticeError } from "latticework/http";
 export function explain(error: unknown): string {
   const known = error instanceof LatticeError ? error : undefined;
   const refusal = known?.issues?.[0]?.message ?? known?.reason;
-  if (refusal) return refusal;
+  const isDenied = known?.code === "unauthenticated" || known?.code === "permission_denied";
+  if (refusal && !isDenied) return refusal;
   console.warn(error);
-  if (known?.indeterminate) return "The shop did not answer. Check your wallet before you retry.";
-  if (known?.retryable) return "The shop cannot be reached. Try again.";
+  if (isDenied) return "You may not do that. Are you signed in?";
+  if (known?.indeterminate) return "There was no answer. Check whether it worked before you retry.";
+  if (known?.retryable) return "The server cannot be reached. Try again.";
   return "That did not work. Reload the page, and try again.";
 }

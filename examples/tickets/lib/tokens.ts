@@ -6,9 +6,9 @@ export function sign(user: string, audience: "session" | "nodes", life: string) 
   return token.setExpirationTime(life).sign(secret("TOKEN_SECRET"));
 }
 
-/** Secrets have no defaults. `npm run dev` writes random ones to `.env.local`. */
+/** Secrets have no defaults. `npx latticework secret new` prints a random one. */
 export function secret(name: string): Uint8Array {
   const value = process.env[name] ?? "";
   if (value.length >= 32) return new TextEncoder().encode(value);
-  throw new Error(`set ${name} to 32 or more random characters; "start" does not read .env.local`);
+  throw new Error(`set ${name} to 32 or more random characters (only "dev" reads .env.local)`);
 }

@@ -15,9 +15,9 @@ export type Exchange =
   /** `misfit`: what answers at the address does not have the route. */
   | { readonly type: "not_sent" | "link_lost" | "misfit"; readonly problem: string };
 
-/** The codes with which Node.js and Bun report that no connection was made. */
+/** The codes with which Node.js and Bun report that no connection was made, or its TLS handshake failed. */
 const unconnected =
-  /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT|ConnectionRefused)$/;
+  /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT|ConnectionRefused|ERR_INVALID_URL|ERR_SSL_WRONG_VERSION_NUMBER|ERR_TLS_CERT_ALTNAME_INVALID|CERT_HAS_EXPIRED|\w*SELF_SIGNED_CERT\w*|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$/;
 const proxyRefusals: Readonly<Record<number, ErrorCode>> = {
   401: "unauthenticated",
   403: "permission_denied",
@@ -48,7 +48,8 @@ export async function exchange(
     const thrown = Object(error) as Record<string, unknown>;
     if (isControlFlow(thrown)) throw error;
     const { code = "", message = "" } = (thrown["cause"] ?? thrown) as Record<string, string>;
-    return { type: unconnected.test(code) ? "not_sent" : "link_lost", problem: message || code };
+    const problem = code === "ERR_SSL_WRONG_VERSION_NUMBER" ? "it does not speak TLS" : message;
+    return { type: unconnected.test(code) ? "not_sent" : "link_lost", problem: problem || code };
   }
 }
 

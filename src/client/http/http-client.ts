@@ -7,8 +7,10 @@ import {
 } from "../../definition/calling/handle.ts";
 import { checkOptions, invalid, isRecord } from "../../definition/checks/options.ts";
 import type { HttpSearcher } from "../../definition/search.ts";
+import { isThenable } from "../../model/any-realm.ts";
 import { noop } from "../../model/empty.ts";
 import { checkKey } from "../../model/names.ts";
+import { typeOf } from "../../model/shown.ts";
 import { httpCallType } from "../../wire/http-call.ts";
 import { checkNodes } from "../connect-options.ts";
 import { tokenOf } from "../credentials.ts";
@@ -48,7 +50,7 @@ export interface HttpClient<F> extends HttpSearcher<F> {
 }
 
 /** Errors show only the type of a value that may be a secret. */
-const got = (value: unknown): string => (value instanceof Promise ? "a promise" : typeof value);
+const got = (value: unknown): string => (value === "" ? "an empty string" : typeOf(value));
 const rules = {
   nodes: undefined,
   auth: {
@@ -58,9 +60,10 @@ const rules = {
     got,
   },
   headers: {
-    wanted: "a plain object of strings, such as { cookie }",
+    wanted: "a plain object of strings, such as { cookie } or Object.fromEntries(headers)",
     accepts: (value: unknown) =>
       isRecord(value) &&
+      !isThenable(value) &&
       !(Symbol.iterator in value) &&
       Object.values(value).every((one) => typeof (one ?? "") === "string"),
     got,
