@@ -5,10 +5,11 @@
  * The modules that browsers load stay as they are, because users' bundlers drop and split whole files
  * best. The bundles import them, so each class exists once.
  */
-import { cpSync, existsSync, readdirSync, rmSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import path from "node:path";
 import { build } from "esbuild";
+import { encloseModule } from "./programs/enclose-module.mjs";
 
 const src = path.resolve(import.meta.dirname, "../src");
 const outdir = path.resolve(process.argv[2] ?? path.join(src, "../dist"));
@@ -89,7 +90,10 @@ async function bundle(names, chunks) {
       { name: "kept", setup: (plugin) => plugin.onResolve({ filter: /^\./ }, leaveKept) },
     ],
   });
-  return Object.keys(metafile.outputs).map((file) => path.resolve(src, file));
+  const files = Object.keys(metafile.outputs).map((file) => path.resolve(src, file));
+  for (const shared of files.filter((file) => /latticework-chunk-\w+\.js$/.test(file)))
+    writeFileSync(shared, encloseModule(readFileSync(shared, "utf8")));
+  return files;
 }
 
 const wanted = new Set([

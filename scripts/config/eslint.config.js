@@ -14,6 +14,10 @@ const root = path.resolve(import.meta.dirname, "../..");
 /** Habits that are forbidden in every TypeScript file of the repository. */
 const habits = [
   {
+    selector: "ExportNamedDeclaration > VariableDeclaration[kind='let']",
+    message: "Export constants only: the package's bundles copy what they import.",
+  },
+  {
     selector: "ExportDefaultDeclaration",
     message: "Named exports only: one name for one thing everywhere.",
   },
