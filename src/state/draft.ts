@@ -689,7 +689,8 @@ export class Draft<S extends Shape = Shape> {
     hasContent: boolean,
   ): void {
     const isRewrite = this.#isCompaction || (this.#hasBroughtUpFields && !this.#scope.isWritten);
-    if (!operations.every(isRewrite ? isRewriting : isHousekeeping)) return;
+    for (const operation of operations)
+      if (!(isRewrite ? isRewriting(operation) : isHousekeeping(operation))) return;
     const { entity } = this;
     const createsOrDeletes = incarnation !== this.#incarnation || (hasContent && entity.isBlank);
     if (createsOrDeletes || this.#whole !== undefined || this.isFork) return;

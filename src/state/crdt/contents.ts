@@ -25,6 +25,8 @@ import { foldNode } from "./retirement.ts";
 import type { Removal } from "./seen.ts";
 import { TableNode } from "../tables/table-node.ts";
 
+const prefetchedFieldsMax = 8;
+
 export class Contents {
   /**
    * The key of the first field, which is usually the only one and is stored inline. Further fields
@@ -80,9 +82,15 @@ export class Contents {
     return bytes;
   }
 
-  /** Loads the first field into the CPU cache. The returned number has no meaning. */
+  /** Loads the first few fields into the CPU cache. The returned number has no meaning. */
   prefetch(): number {
-    return this.#bytes + (this.#node?.type === "counter" ? this.#node.last + this.#node.token : 0);
+    let sum =
+      this.#bytes + (this.#node?.type === "counter" ? this.#node.last + this.#node.token : 0);
+    const more = this.#more;
+    if (more === undefined) return sum;
+    const end = Math.min(more.length, 2 * prefetchedFieldsMax);
+    for (let index = 1; index < end; index += 2) sum += Number(more[index] instanceof DictNode);
+    return sum;
   }
 
   get fieldCount(): number {

@@ -118,7 +118,29 @@ export function kindOf(tag: string): Kind<unknown, unknown, unknown> {
 
 /** Builds the key under which an entity stores a field, from the field's type tag and name. */
 export function fieldKey(tag: string, name: string): string {
-  return `${tag}/${name}`;
+  return layoutOf(`${tag}/${name}`).field;
+}
+
+/** What a field's key says about its paths. */
+export interface FieldLayout {
+  /** The key as V8's one string of that text, which it compares by address. */
+  readonly field: string;
+  readonly pathLength: number;
+  readonly leaf: LeafType;
+}
+
+const layouts = new Map<string, FieldLayout>();
+const layoutsMax = 4_096;
+
+/** Parses a field's key once, instead of for each operation that names it. */
+export function layoutOf(key: string): FieldLayout {
+  const known = layouts.get(key);
+  if (known !== undefined) return known;
+  const field = Object.keys({ [key]: true })[0]!;
+  const layout = { field, pathLength: pathLengthOf(field), leaf: leafOf(field) };
+  if (layouts.size === layoutsMax) layouts.clear();
+  if (layout.pathLength > 0) layouts.set(field, layout);
+  return layout;
 }
 
 /** The key of a text, list or document field, whose kind is inferred from its plain value. */

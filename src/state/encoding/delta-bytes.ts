@@ -19,7 +19,7 @@ import type { CommitBody, CommitLike } from "../commit-like.ts";
 import { decoding, malformed } from "./damage.ts";
 import { isEdits, readEdits, writeEdits } from "./edits-bytes.ts";
 import { EncodedWrite } from "./encoded-write.ts";
-import { leafOf, pathLengthOf, type LeafType } from "../crdt/field-tag.ts";
+import { layoutOf, type LeafType } from "../crdt/field-tag.ts";
 import {
   sendOperation,
   type FailOperation,
@@ -339,9 +339,9 @@ function writePath(writer: ByteWriter, path: Path): void {
 /** Decodes a state path. If `leaf` is given, the path must end at a leaf of that type. */
 function readPath(reader: ByteReader, leaf: LeafType | undefined): Path {
   const length = reader.varint();
-  const field = scalars.readName(reader);
-  const full = pathLengthOf(field);
-  const fits = leaf === undefined ? length <= full : length === full && leafOf(field) === leaf;
+  const layout = layoutOf(scalars.readName(reader));
+  const { field, pathLength: full } = layout;
+  const fits = leaf === undefined ? length <= full : length === full && layout.leaf === leaf;
   if (!fits || length === 0) malformed(`has a path that does not fit its field`);
   // Pushing to an array would reserve room for 17 steps.
   if (length === 2) return [field, scalars.readMapKey(reader)];

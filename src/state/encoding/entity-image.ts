@@ -30,6 +30,7 @@ import {
   isTableField,
   leafOf,
   pathLengthOf,
+  layoutOf,
 } from "../crdt/field-tag.ts";
 import {
   readNode,
@@ -233,7 +234,7 @@ function readPast(reader: ByteReader): PastWriters | undefined {
 function readFields(reading: Reading, options: ImageOptions): [string, StateNode][] {
   const fields: [string, StateNode][] = [];
   for (let left = reading.reader.count(scalars.lengthMax, 3); left > 0; left -= 1) {
-    const field = scalars.readName(reading.reader);
+    const { field } = layoutOf(scalars.readName(reading.reader));
     if (fields.some((other) => other[0] === field)) malformed("has a field twice");
     fields.push([field, readField(reading, field, options)]);
   }
