@@ -7,7 +7,8 @@ import { flying } from "../lib/flights.ts";
 import type { Subject } from "../lib/subject.ts";
 import { settled } from "./latticework.ts";
 
-const lookMs = 20;
+/** A status costs about five flights, and counts as the node's time, so it is read seldom. */
+const lookMs = 100;
 
 export function flights(nodeCount: number): Subject {
   let node: { status(): NodeStatus };
