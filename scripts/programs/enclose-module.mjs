@@ -27,10 +27,11 @@ export function encloseModule(code) {
     .map(({ name, propertyName = name }) => propertyName.text);
   const inputs = imported.join(", ");
   const outputs = [...new Set(exported)].filter((name) => !imported.includes(name)).join(", ");
+  // The minifier of Next.js would inline a direct call, and lose some of its arguments.
   return [
-    `const { ${outputs} } = (function (${inputs}) {${body.join("")}`,
+    `const { ${outputs} } = Reflect.apply((function (${inputs}) {${body.join("")}`,
     `return { ${outputs} };`,
-    `})(${inputs});`,
+    `}), undefined, [${inputs}]);`,
     links.map(textOf).join("") + code.slice(statements.end),
   ].join("\n");
 }
