@@ -17,7 +17,9 @@ export type Exchange =
 
 /** The codes with which Node.js and Bun report that no connection was made, or its TLS handshake failed. */
 const unconnected =
-  /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT|ConnectionRefused|ERR_INVALID_URL|ERR_SSL_WRONG_VERSION_NUMBER|ERR_TLS_CERT_ALTNAME_INVALID|CERT_HAS_EXPIRED|\w*SELF_SIGNED_CERT\w*|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$/;
+  /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT|ConnectionRefused|ERR_INVALID_URL|ERR_TLS_CERT_ALTNAME_INVALID|CERT_HAS_EXPIRED|\w*SELF_SIGNED_CERT\w*|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$/;
+/** Plain text came instead of TLS. That usually ends the handshake, but it may follow a request. */
+export const noTls: Exchange = { type: "link_lost", problem: "it does not speak TLS" };
 const proxyRefusals: Readonly<Record<number, ErrorCode>> = {
   401: "unauthenticated",
   403: "permission_denied",
@@ -48,8 +50,8 @@ export async function exchange(
     const thrown = Object(error) as Record<string, unknown>;
     if (isControlFlow(thrown)) throw error;
     const { code = "", message = "" } = (thrown["cause"] ?? thrown) as Record<string, string>;
-    const problem = code === "ERR_SSL_WRONG_VERSION_NUMBER" ? "it does not speak TLS" : message;
-    return { type: unconnected.test(code) ? "not_sent" : "link_lost", problem: problem || code };
+    if (code === "ERR_SSL_WRONG_VERSION_NUMBER") return noTls;
+    return { type: unconnected.test(code) ? "not_sent" : "link_lost", problem: message || code };
   }
 }
 

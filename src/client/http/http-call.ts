@@ -21,7 +21,7 @@ import {
   type FailedCall,
 } from "../call-errors.ts";
 import { encodeInput } from "../call-preparation.ts";
-import { exchange, type Exchange, type Sender } from "./exchange.ts";
+import { exchange, noTls, type Exchange, type Sender } from "./exchange.ts";
 import { callIdOf, randomId, type KnownCluster, type Lane } from "./known-cluster.ts";
 
 /** The bounds of the first wait for an answer, after which the node is asked whether it is alive. */
@@ -223,7 +223,7 @@ export class HttpCall implements FailedCall {
       const answer = exchange(sender, node, body, over.signal);
       const silence = this.#silence(sender, kind, over.signal);
       const got = await this.#unlessStopped(Promise.race([answer, silence]));
-      if (got.type !== "not_sent") this.#wasReached = true;
+      if (got.type !== "not_sent" && got !== noTls) this.#wasReached = true;
       if (got.type === "outcome") this.#learn(node, got.outcome);
       return got.type === "link_lost" && kind === "query" ? { ...got, type: "not_sent" } : got;
     } finally {

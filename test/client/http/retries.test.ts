@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { test } from "node:test";
-import { exchange } from "../../../src/client/http/exchange.ts";
+import { exchange, noTls } from "../../../src/client/http/exchange.ts";
 import { httpClient, type LatticeError } from "../../../src/entry/http.ts";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { startNode } from "../../../src/entry/node.ts";
@@ -88,14 +88,13 @@ test("the next call of the process does not break a handler whose caller has giv
   assert.deepEqual(await once(steps, "paid"), [110]);
 });
 
-test("an address that cannot work counts as a node that is down", async () => {
+test("mistaken addresses and headers are recognized", async () => {
   await using node = await startShop();
   const sender = { fetch: undefined, headers: new Headers() };
   const url = node.address.replace("ws", "https");
-  for (const wrong of [url, `${url},${url}`]) {
-    const got = await exchange(sender, wrong, new Uint8Array(), new AbortController().signal);
-    assert.equal(got.type, "not_sent", JSON.stringify(got));
-  }
+  const ask = (to: string) => exchange(sender, to, new Uint8Array(), new AbortController().signal);
+  assert.equal(await ask(url), noTls);
+  assert.equal((await ask(`${url},${url}`)).type, "not_sent");
   const headers = Promise.resolve({}) as never;
   assert.throws(() => httpClient({ nodes: [url], headers }), /is an await missing/);
 });
