@@ -1,6 +1,9 @@
 /** A node that takes deploy after deploy must let go of the old code. */
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import path from "node:path";
 import { test } from "node:test";
+import { bundleOf } from "../../src/cli/deploy/bundle.ts";
 import { runNode } from "../support/run-command.ts";
 import { code } from "./greeter.ts";
 import { Project } from "./project.ts";
@@ -8,8 +11,8 @@ import { Project } from "./project.ts";
 test("200 deploys leave the heap level", async (t) => {
   const script = `
     import { startNode } from "latticework/node";
-    import { bundleOf } from "./node_modules/latticework/dist/cli/deploy/bundle.js";
-    const bundle = await bundleOf("large.ts", []);
+    import { readFileSync } from "node:fs";
+    const bundle = readFileSync("bundle.js", "utf8");
     const node = await startNode({ functions: {}, listen: { port: 0 }, acceptDeploys: true, logger: "silent" });
     const used = [];
     for (let count = 1; count <= 200; count++) {
@@ -29,6 +32,8 @@ test("200 deploys leave the heap level", async (t) => {
     "large.ts": code('kept.length && "VERSION"', ballast),
     "run.mjs": script,
   });
+  const bundle = await bundleOf(path.join(project.folder, "large.ts"), []);
+  writeFileSync(path.join(project.folder, "bundle.js"), bundle);
   const used = JSON.parse(
     await runNode(["--expose-gc", "run.mjs"], { cwd: project.folder }),
   ) as number[];
