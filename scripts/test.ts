@@ -5,7 +5,15 @@
  * and the run is judged by what it overlooks.
  */
 import { spawn } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
@@ -78,6 +86,8 @@ function inputProblem(): string | undefined {
 /** Returns the exit code. */
 async function runAll(): Promise<number> {
   const folder = mkdtempSync(path.join(tmpdir(), "latticework-test-"));
+  // PostgreSQL refuses to run as root, so it runs as another user, who must reach its data in here.
+  if (process.getuid?.() === 0) chmodSync(folder, 0o711);
   const plan = planProcesses(files);
   const entries = await writeEntries(folder, plan);
   const last = entries.filter((_, at) => solitary.includes(plan[at]![0]!));
