@@ -12,6 +12,7 @@ function laneOf(calls: readonly Partial<OutboxEntry>[], discarded = 0) {
     pending: SendSet.empty,
     bytes: 0,
     isDropped: false,
+    callerOf: () => "till",
   };
   const lane = new Lane(sender, "ledger/all");
   const send = { functionName: "ledger", key: "all", operation: "book", input: new Uint8Array() };
