@@ -30,7 +30,13 @@ const room = defineFunction({
     remove: ({ state }, line: string) => state.lines.delete(state.places.get(line) ?? 0),
   },
   queries: {
-    all: ({ state }) => state.lines.page({ limit: 1_000 }).items.map(({ value }) => value),
+    all({ state }) {
+      const first = state.lines.page({ limit: 1_000 });
+      const rest = first.cursor
+        ? state.lines.page({ limit: 1_000, cursor: first.cursor }).items
+        : [];
+      return [...first.items, ...rest].map(({ value }) => value);
+    },
     newest({ state }, cursor: string | undefined) {
       const page = state.lines.page({ descending: true, limit: 20, cursor });
       return { ...page, items: page.items.map(({ value }) => ({ key: value })) };
