@@ -170,20 +170,21 @@ function useStable<S extends WatchStore<unknown>>(client: unknown, store: S): S 
 }
 
 function useWatchState<T, F>(
-  { client, error, user, initials }: Current<F>,
+  provided: Current<F>,
   store: WatchStore<PagesState<T>>,
   { keepPrevious = false, initial: given }: WatchOptions<T> = {},
 ): PagesState<T> & WatchResult<T> {
+  const { client, user, initials } = provided;
   const initial = initials.for(user, given);
   let state = useSyncExternalStore(store.subscribe, store.get, () => loading as PagesState<T>);
   const shown = useRef<Shown<T>>(undefined);
   const last = shown.current;
   const now = { client, principal: client?.status().principal, id: store.id, initial };
-  const hasUserLeft = typeof user === "string" && error?.code === "unauthenticated";
-  const seed = state.status === "loading" && !hasUserLeft ? seedOf(now, last) : undefined;
-  if (state.status === "loading" && state.value === undefined) {
-    const isKept = keepPrevious && !hasUserLeft && seed === undefined && isOfSameUser(now, last);
-    state = { ...state, value: isKept ? last?.value : seed };
+  const mayStandIn = state.status === "loading" && !hasUserLeft(provided);
+  const seed = mayStandIn ? seedOf(now, last) : undefined;
+  if (mayStandIn && state.value === undefined) {
+    const isKept = keepPrevious && seed === undefined && isOfSameUser(now, last);
+    state = { ...state, value: isKept ? last?.value : seed } as PagesState<T>;
   }
   useInsertionEffect(() => {
     shown.current = { ...now, seed, value: state.value };
@@ -192,6 +193,11 @@ function useWatchState<T, F>(
     if (seed !== undefined) store.seed(seed);
   }, [store, seed]);
   return { ...state, retry: store.retry };
+}
+
+/** Whether the page was rendered for a user whom the nodes do not admit from this browser. */
+function hasUserLeft<F>({ user, error }: Current<F>): boolean {
+  return typeof user === "string" && error?.code === "unauthenticated";
 }
 
 /** One render of a component's watch. */
