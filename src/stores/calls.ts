@@ -18,6 +18,11 @@ export class Calls implements Stream {
   readonly #values = new Set<GuessedValue>();
   /** The values for whose sake calls are paused. */
   readonly #lagging = new Set<GuessedValue>();
+  /**
+   * The values for which a short pause was not enough. They may be stuck, so they begin no pause, but
+   * a quicker value must not end the next one without them.
+   */
+  #overdue = new Set<GuessedValue>();
   #pauseTimer: Timer | undefined;
   #pauseMs = pauseMsMax;
 
@@ -82,17 +87,20 @@ export class Calls implements Stream {
   }
 
   caughtUp(value: GuessedValue): void {
+    this.#overdue.delete(value);
     if (this.#lagging.delete(value) && this.#lagging.size === 0) this.#resume(pauseMsMax);
   }
 
   /** A single call is no stream, and holds up nothing. */
   #pauseIfNeeded(): void {
     if (this.#lagging.size === 0 || this.#open.size < 2) return;
+    for (const value of this.#overdue) this.#lagging.add(value);
     this.#gate.pause();
     this.#pauseTimer ??= this.#timers.after(this.#pauseMs, () => this.#resume(2 * pauseMsMax));
   }
 
   #resume(nextPauseMs: number): void {
+    this.#overdue = new Set(nextPauseMs > this.#pauseMs ? this.#lagging : []);
     this.#pauseMs = nextPauseMs;
     this.#pauseTimer?.cancel();
     this.#pauseTimer = undefined;

@@ -41,6 +41,8 @@ for (let seed = firstSeed; seed < firstSeed + seedCount; seed++)
   test(`stores neither flicker, double, overtake nor stand still, with seed ${seed}`, () =>
     play(seed));
 
+test("a quick watch does not end the pause that a slow list needs", () => play(67));
+
 async function play(seed: number): Promise<void> {
   const random = seededRandom(seed, "stores");
   const pick = <T>(...choices: T[]): T => choices[Math.floor(random() * choices.length)]!;
