@@ -48,6 +48,10 @@ test(".env is read in every encoding, and yields to .env.local and the environme
     file.load();
     assert.deepEqual(environment, { OWN: "shell", KEY: value, LAST: "2" });
   }
+  writeFileSync(file.paths[0]!, 'DIR="C:\\repo"\nA:B=1\n  # note\nLAST=3');
+  file.load();
+  const found = ["DIR", "A:B", "LAST"].map((name) => Reflect.get(environment, name) as unknown);
+  assert.deepEqual(found, ["C:\\repo", "1", "3"]);
   for (const each of file.paths) rmSync(each);
   file.load();
   assert.deepEqual(environment, { OWN: "shell" });

@@ -1,4 +1,5 @@
 /** Reads `.env` and `.env.local` into `process.env`, and can read them again after a change. */
+import { parseEnv } from "node:util";
 import { parse } from "dotenv";
 import { readTextFile } from "../text-file.ts";
 import { UsageError } from "../usage-error.ts";
@@ -20,8 +21,10 @@ export class EnvFile {
    * @throws UsageError if a file cannot be read
    */
   load(): void {
-    // The parser of Node.js 20 loses variables, such as one after an indented comment.
-    const [shared, local = {}] = this.paths.map((path) => parse(this.#text(path)));
+    const [sharedText = "", localText = ""] = this.paths.map((path) => this.#text(path));
+    // Projects rely on how Node.js reads `.env`, so `dotenv` only adds the variables that it loses.
+    const shared = { ...parse(sharedText), ...parseEnv(sharedText) };
+    const local = parse(localText);
     for (const name of this.#names) Reflect.deleteProperty(this.#environment, name);
     const values = { ...shared, ...local, ...this.#environment };
     for (const [name, text] of Object.entries(local))

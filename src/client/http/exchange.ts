@@ -1,6 +1,7 @@
 /** Sends one request with `fetch`, and tells from what comes back whether the call may have run. */
 import { decodeValue } from "../../codec/value-bytes.ts";
 import { errorCodes, LatticeError, type ErrorCode } from "../../model/error.ts";
+import { shortened } from "../../model/shown.ts";
 import { httpCallPath, httpCallType, type HttpOutcome } from "../../wire/http-call.ts";
 
 export interface Sender {
@@ -92,7 +93,7 @@ async function read(response: Response): Promise<Exchange> {
     const retryAfterMs = 1_000 * Number(headers.get("retry-after")) || undefined;
     // A node's port refuses a foreign origin or host in plain text.
     const said = type.startsWith("text/plain")
-      ? `status ${status}: ${text.trim().slice(0, 500)}`
+      ? `status ${status}: ${shortened(text.trim(), 500)}`
       : `a proxy has answered ${problem}`;
     const why = status === 431 ? "the token and the headers are too long" : said;
     return { type: "refused", error: new LatticeError(code, why, { retryAfterMs }) };
