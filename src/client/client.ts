@@ -27,12 +27,7 @@ import { traced } from "../platform/traced-call.ts";
 import { partitionOf } from "../ring/partition.ts";
 import { RoutingTable } from "../routing/routing-table.ts";
 import type { Transport } from "../transport/transport.ts";
-import {
-  principalProtocol,
-  type Message,
-  type TableMessage,
-  type WelcomeMessage,
-} from "../wire/messages.ts";
+import type { Message, TableMessage, WelcomeMessage } from "../wire/messages.ts";
 import { catalogueEntry, encodeInput } from "./call-preparation.ts";
 import type { CallGate } from "./call-gate.ts";
 import { Caller } from "./caller.ts";
@@ -41,7 +36,7 @@ import type { LiveDocument } from "./documents/live-document.ts";
 import type { CopyStore } from "./documents/local-copy.ts";
 import type * as Documents from "./documents/open-document.ts";
 import { EventReader } from "./event-reader.ts";
-import { Identity, userChangedError, userOfToken, type User } from "./identity.ts";
+import { Identity, loginOf, userChangedError } from "./identity.ts";
 import { Presence, type ClientEvent, type ClientStatus } from "./presence.ts";
 import {
   checkConnectOptions,
@@ -345,7 +340,7 @@ export class Connection implements NodeLinksEvents {
 
   welcomed(link: NodeLink, welcome: WelcomeMessage): boolean {
     this.#checkCluster(link, welcome.cluster);
-    const verdict = this.identity.meet(userOf(link, welcome), this.links.isConnected);
+    const verdict = this.identity.meet(loginOf(link.token, welcome), this.links.isConnected);
     if (verdict === "changed") this.#userChanged(link);
     return verdict !== "unsure";
   }
@@ -536,10 +531,4 @@ export class Connection implements NodeLinksEvents {
       });
     });
   }
-}
-
-/** Returns the user as whom a node has admitted a link. */
-function userOf({ token }: NodeLink, { protocol, principal }: WelcomeMessage): User {
-  if (principal !== undefined) return { ...userOfToken(token), id: principal };
-  return protocol < principalProtocol ? userOfToken(token) : {};
 }

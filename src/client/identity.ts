@@ -3,6 +3,7 @@
  * then `auth` or a cookie may stand for somebody else.
  */
 import { LatticeError } from "../model/error.ts";
+import { noCookiesFeature, principalProtocol, type WelcomeMessage } from "../wire/messages.ts";
 
 /** What a client knows about a user. It may know nothing, for instance if nodes have no `auth`. */
 export interface User {
@@ -10,6 +11,23 @@ export interface User {
   readonly id?: string;
   /** The `sub` of the user's token, if that is a JWT. It stands in where the id is unknown. */
   readonly subject?: string;
+  /** Whether the user has shown neither a token nor a cookie. All such users count as one. */
+  readonly isAnonymous?: boolean;
+}
+
+/** How a client has logged in on one connection. */
+export interface Login {
+  readonly user: User;
+  /** The token, or "" for none. It is undefined if a cookie may have decided who the user is. */
+  readonly soleCredential: string | undefined;
+}
+
+export function loginOf(token = "", { protocol, principal, features }: WelcomeMessage): Login {
+  const soleCredential = features.includes(noCookiesFeature) ? token : undefined;
+  if (principal === undefined)
+    return { user: protocol < principalProtocol ? userOfToken(token) : {}, soleCredential };
+  const user = { ...userOfToken(token), id: principal, isAnonymous: soleCredential === "" };
+  return { user, soleCredential };
 }
 
 /** If this many connections in a row each have another user, ids do not stand for people. */
@@ -23,6 +41,8 @@ export class Identity {
   readonly #hasFixedToken: boolean;
   /** The other users as whom the latest connections were welcomed, beside an open one. */
   #strangers: User[] = [];
+  /** The sole credential with which the current user has last logged in. */
+  #soleCredential: string | undefined;
 
   constructor(hasFixedToken: boolean) {
     this.#hasFixedToken = hasFixedToken;
@@ -34,11 +54,13 @@ export class Identity {
   }
 
   /**
-   * Takes note of the user of a new connection. Beside an open connection, another user counts only
-   * when seen twice, because some applications make up a guest's id for each connection.
+   * Takes note of the user of a new connection. Some applications make up a guest's id for each
+   * connection. So the same credentials always mean the same user, whatever the id. Where a cookie
+   * leaves that open, another user beside an open connection counts only when seen twice.
    * @returns `unsure` if the connection must be opened again
    */
-  meet(user: User, isConnected: boolean): "kept" | "changed" | "unsure" {
+  meet({ user, soleCredential }: Login, isConnected: boolean): "kept" | "changed" | "unsure" {
+    if (soleCredential !== undefined && soleCredential === this.#soleCredential) return "kept";
     this.isConfirmed = true;
     const isKept = this.mayBe(user);
     if (!isKept && isConnected) {
@@ -51,6 +73,7 @@ export class Identity {
       }
     }
     this.#strangers = [];
+    this.#soleCredential = soleCredential;
     this.user = isKept ? Object.assign(this.user, user) : user;
     return isKept ? "kept" : "changed";
   }
@@ -67,12 +90,13 @@ export class Identity {
 }
 
 function isSameUser(a: User, b: User): boolean {
+  if (a.isAnonymous === true && b.isAnonymous === true) return true;
   if (a.id !== undefined && b.id !== undefined) return a.id === b.id;
   return a.subject === undefined || b.subject === undefined || a.subject === b.subject;
 }
 
 /** Returns what a token says about its user. It is not verified, and never decides about access. */
-export function userOfToken(token = ""): User {
+function userOfToken(token = ""): User {
   try {
     const claims = atob(token.split(".")[1]!.replaceAll("-", "+").replaceAll("_", "/"));
     const { sub } = JSON.parse(claims) as { readonly sub?: unknown };

@@ -187,6 +187,12 @@ export const credentialsFeature = "credentials";
 export const stayingFeature = "staying";
 
 /**
+ * A node lists this feature in its `welcome` if the client's request had no cookies. Scripts cannot
+ * see all of a browser's cookies, so only the node can tell.
+ */
+export const noCookiesFeature = "no-cookies";
+
+/**
  * The prefix of the `hello` feature in which a client states its caller id, for
  * `ctx.whileConnected`.
  */

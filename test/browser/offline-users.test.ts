@@ -136,3 +136,55 @@ test(
     await s.returnAnn("Bob's as bob,Ann's as ann");
   },
 );
+
+/** The nodes take a user's id from a cookie, and make one up for each connection without it. */
+async function stageOfGuest(t: TestContext) {
+  let count = 0;
+  const node = await startNode({
+    functions,
+    auth: ({ headers }) => ({ id: String(headers["cookie"] ?? `guest ${++count}`) }),
+    listen: { port: 0 },
+    logger: "silent",
+  });
+  const proxy = await TcpProxy.to(node.address);
+  const browser = await openModule("test/browser/offline-page.ts");
+  t.after(async () => {
+    await browser[Symbol.asyncDispose]();
+    await Promise.all([proxy.close(), node.leave()]);
+  });
+  const load = async () => {
+    await reloadStored(browser.page);
+    return browser.page.evaluateHandle((address) => start(address), proxy.address);
+  };
+  return { log: node.get("log", "a"), proxy, load, cookies: browser.page.context() };
+}
+
+test(
+  "a guest's stored call arrives after a reload, under the guest's new id",
+  chromium,
+  async (t) => {
+    const { log, proxy, load } = await stageOfGuest(t);
+    const guest = await load();
+    proxy.cut("up", "down");
+    proxy.reset();
+    await guest.evaluate(({ log }) => void log.sign("kept").catch(() => undefined));
+    await guest.evaluate(({ client }) => client.close());
+    proxy.reset();
+    proxy.heal();
+    await (await load()).evaluate(({ log }) => log.sign("later"));
+    assert.match(await log.entries(), /^kept as guest \d+,later as guest \d+$/);
+  },
+);
+
+test("a cookie that comes, changes or goes is a change of user", chromium, async (t) => {
+  const { proxy, load, cookies } = await stageOfGuest(t);
+  const tab = await load();
+  const url = proxy.address.replace("ws", "http");
+  for (const value of ["ann", "bob", undefined]) {
+    if (value === undefined) await cookies.clearCookies();
+    else await cookies.addCookies([{ name: "user", value, url, httpOnly: true }]);
+    proxy.reset();
+    const principal = () => tab.evaluate(({ client }) => client.status().principal ?? "");
+    await soon(async () => (await principal()).includes(value ?? "guest"));
+  }
+});

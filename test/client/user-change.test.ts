@@ -158,6 +158,22 @@ test("guests who get a new id for each connection can still reach every node", a
   assert.deepEqual(s.events, []);
 });
 
+for (const token of [undefined, "guest"]) {
+  test(`a guest with a new id for each connection stays one user (token: ${token})`, async (t) => {
+    let count = 0;
+    const auth = () => ({ id: `guest ${++count}` });
+    const cluster = await createTestCluster({ functions: { show }, nodes: 1, partitions: 8, auth });
+    t.after(() => cluster.close());
+    const guest = await cluster.connect({ auth: () => token ?? null });
+    const next = nextOf(guest.get("show", "a").watch("buyers"));
+    await next();
+    cluster.network.reset("client-2", "node-1");
+    await guest.get("show", "a").buy();
+    assert.equal(await next(), "guest 2");
+    assert.equal(guest.status().principal, "guest 1");
+  });
+}
+
 test("a reader of events does not catch up as the next user", async (t) => {
   const s = await stage(t);
   const long = "x".repeat(60_000);

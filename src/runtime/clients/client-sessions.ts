@@ -14,6 +14,7 @@ import { encodeTable, type EncodedTable } from "../../wire/codecs/encoded-table.
 import {
   callerFeature,
   credentialsFeature,
+  noCookiesFeature,
   principalProtocol,
   stayingFeature,
   type CallMessage,
@@ -225,9 +226,7 @@ export class ClientSessions {
     made?.(session);
     this.#sessions.set(link, session);
     this.#file(session, (others) => [...others, session]);
-    const welcome = this.#options.welcome(hello);
-    const isTold = principal.id !== "" && welcome.protocol >= principalProtocol;
-    channel.send(isTold ? { ...welcome, principal: principal.id } : welcome);
+    channel.send(namingUser(this.#options.welcome(hello), principal, channel));
     channel.become({ incoming: "from-client", outgoing: "to-client" });
     // A node that has just started may not know the cluster's time yet, and the client may.
     if (channel.protocol >= 8 && calls.knowsTime) {
@@ -361,4 +360,15 @@ function write(channel: MessageChannel, message: Message): LatticeError | undefi
     if (error instanceof LatticeError) return error;
     throw error;
   }
+}
+
+/** Adds to a welcome who the client is, and whether a cookie could have decided that. */
+function namingUser(
+  welcome: WelcomeMessage,
+  { id }: Principal,
+  { headers }: MessageChannel,
+): WelcomeMessage {
+  if (id === "" || welcome.protocol < principalProtocol) return welcome;
+  const features = [...welcome.features, ...(headers["cookie"] ? [] : [noCookiesFeature])];
+  return { ...welcome, features, principal: id };
 }
