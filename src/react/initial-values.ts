@@ -1,6 +1,3 @@
-import { isThenable } from "../model/any-realm.ts";
-import { LatticeError } from "../model/error.ts";
-
 /**
  * Remembers for whom the server has rendered each `initial` value. A sign-in library may change the
  * provider's `user` before the server renders the page again, so components may still be given the
@@ -12,8 +9,6 @@ export class InitialValues {
 
   /** Returns the value, unless it was first shown to another user who was signed in. */
   for<T>(user: string | null | undefined, value: T): T | undefined {
-    if (isThenable(value))
-      throw new LatticeError("invalid_argument", "initial is a promise: await it");
     const owners = Object(value) === value ? this.#objects : this.#primitives;
     const owner = owners.get(value as object) ?? user;
     if (typeof owner === "string") owners.set(value as object, owner);

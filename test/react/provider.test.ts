@@ -228,10 +228,11 @@ test("a guest with a new id for each connection keeps the first", async (t) => {
   assert.deepEqual([clients[0]!.status().connected, tab.changeCount()], [true, 0]);
 });
 
-test("an initial value that was not awaited is named", async (t) => {
+test("a promise as the initial value reaches the component, which may unwrap it", async (t) => {
   const { kit, tree, useWatch } = await stage(t);
-  const Page = () => useWatch(() => null, { initial: Promise.resolve(1) }).status;
-  assert.throws(() => kit.renderToString(tree(undefined, Page)), /initial is a promise/);
+  const initial = Promise.resolve(1);
+  const Page = () => String(useWatch(() => null, { initial }).value === initial);
+  assert.equal(kit.renderToString(tree(undefined, Page)), "true");
 });
 
 test("a mistake in auth is logged at once", async (t) => {
