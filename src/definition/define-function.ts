@@ -47,6 +47,7 @@ import type { Shape } from "./kinds.ts";
 import { quote } from "./checks/known-names.ts";
 import { checkMigrate, type Migrate } from "./migration.ts";
 import { checkFieldName, checkMemberName, type reservedNames } from "./checks/names.ts";
+import type { Omittable } from "./omittable.ts";
 import type { AnyIndex, Index, Indexable } from "./search.ts";
 import { checkShape } from "./checks/shape.ts";
 import {
@@ -173,93 +174,116 @@ export type StatelessParts<H, Q> = Omit<FunctionOptions, StatefulOption> & {
 
 export const operationsMax = 256;
 
-/**
- * Defines a function without state: any node that receives a call runs it at once, concurrently
- * with others.
- * @throws LatticeError `invalid_argument` that names what cannot be used and why.
- * @example
- * ```ts
- * import { defineFunction } from "latticework";
- *
- * const greeter = defineFunction({
- *   handlers: { greet: (ctx, name: string) => `Hello, ${name}!` },
- * });
- * ```
- */
-export function defineFunction<
-  H extends StatelessHandlers = Nothing,
-  Q extends StatelessQueries = Nothing,
->(
-  parts: Omit<StatelessParts<H, Q>, "handlers"> & {
-    /** Operations with side effects. If a caller repeats a call, it runs twice. */
-    readonly handlers?: H & StatelessHandlers;
-  },
-): Definition<Stateless, NoInfer<H>, NoInfer<Q>>;
-/**
- * Defines a function with events or tasks, or without handlers.
- * This is a separate overload so that the plain one keeps
- * the order of its type parameters. The handlers' type `H` has no constraint, because a constraint
- * would fix the type of `ctx` before the tasks' type `T` is inferred.
- * @throws LatticeError `invalid_argument` that names what cannot be used and why.
- */
-export function defineFunction<
-  const S extends Shape,
-  E extends EventSchemas = Nothing,
-  H = Nothing,
-  Q extends Queries<S> = Nothing,
-  I extends Index<S, Indexable> = Nothing,
-  N extends string = never,
-  T extends Tasks<E, never> = Tasks<E, never>,
-  HandlerName extends string = string,
-  QueryName extends string = never,
->(
-  parts: OtherParts<S, H, Q, I, E> & {
-    /**
-     * The events that handlers may `ctx.emit`, by name. Each is a synchronous Standard Schema or
-     * `event<Data>()`.
-     */
-    readonly events?: E;
-    /**
-     * Long-running work that handlers may `ctx.start`. Declare it above `handlers`, so that its
-     * inputs are typed.
-     */
-    readonly tasks?: T &
-      Record<N, unknown> &
-      NoInfer<Tasks<E, TaskContext<E, HandlerName | QueryName>>>;
-    /** Operations that can change the state. They run one at a time per key. */
-    readonly handlers?: H & Handlers<S, KnownEvents<E>, KnownTasks<N, T>> & Named<HandlerName>;
-    // eslint-disable-next-line @typescript-eslint/no-generated-empty-object-type -- empty only without queries
-    readonly queries?: Named<QueryName> | undefined;
-  } & (
-      { readonly events: unknown } | { readonly tasks: unknown } | { readonly handlers?: undefined }
-    ),
-): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> & PublishedBy<NoInfer<S>, NoInfer<E>, NoInfer<I>>;
-/**
- * Defines a function: its state, the handlers that change it and the queries that read it.
- * @throws LatticeError `invalid_argument` that names what cannot be used and why.
- * @example
- * ```ts
- * import { crdt, defineFunction } from "latticework";
- *
- * const counter = defineFunction({
- *   state: { count: crdt.counter() },
- *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
- *   queries: { count: (ctx) => ctx.state.count.value },
- * });
- * ```
- */
-export function defineFunction<
-  const S extends Shape,
-  H extends Handlers<S> = Nothing,
-  Q extends Queries<S> = Nothing,
-  I extends Index<S, Indexable> = Nothing,
->(
-  parts: OtherParts<S, H, Q, I> & {
-    /** Operations that can change the state. They run one at a time per key. */
-    readonly handlers: H & Handlers<S>;
-  },
-): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> & PublishedBy<NoInfer<S>, Nothing, NoInfer<I>>;
-export function defineFunction(
+/** The type of `defineFunction`. A wrapper of this type may leave out `with`. */
+export interface DefineFunction extends Omittable<{
+  /**
+   * Returns a `defineFunction` that has other defaults for its options. A function can still set its
+   * own, and one without state ignores those that are about state.
+   * @throws LatticeError `invalid_argument` for an unknown or invalid option
+   * @example
+   * ```ts
+   * import { crdt, defineFunction } from "latticework";
+   *
+   * const define = defineFunction.with({ whenSplit: "refuse" });
+   * const seat = define({ state: { taken: crdt.flag() } });
+   * const likes = define({ whenSplit: "serve", state: { count: crdt.counter() } });
+   * ```
+   */
+  with(defaults: FunctionOptions): DefineFunction;
+}> {
+  /**
+   * Defines a function without state: any node that receives a call runs it at once, concurrently
+   * with others.
+   * @throws LatticeError `invalid_argument` that names what cannot be used and why.
+   * @example
+   * ```ts
+   * import { defineFunction } from "latticework";
+   *
+   * const greeter = defineFunction({
+   *   handlers: { greet: (ctx, name: string) => `Hello, ${name}!` },
+   * });
+   * ```
+   */
+  <H extends StatelessHandlers = Nothing, Q extends StatelessQueries = Nothing>(
+    parts: Omit<StatelessParts<H, Q>, "handlers"> & {
+      /** Operations with side effects. If a caller repeats a call, it runs twice. */
+      readonly handlers?: H & StatelessHandlers;
+    },
+  ): Definition<Stateless, NoInfer<H>, NoInfer<Q>>;
+  /**
+   * Defines a function with events or tasks, or without handlers.
+   * This is a separate overload so that the plain one keeps
+   * the order of its type parameters. The handlers' type `H` has no constraint, because a constraint
+   * would fix the type of `ctx` before the tasks' type `T` is inferred.
+   * @throws LatticeError `invalid_argument` that names what cannot be used and why.
+   */
+  <
+    const S extends Shape,
+    E extends EventSchemas = Nothing,
+    H = Nothing,
+    Q extends Queries<S> = Nothing,
+    I extends Index<S, Indexable> = Nothing,
+    N extends string = never,
+    T extends Tasks<E, never> = Tasks<E, never>,
+    HandlerName extends string = string,
+    QueryName extends string = never,
+  >(
+    parts: OtherParts<S, H, Q, I, E> & {
+      /**
+       * The events that handlers may `ctx.emit`, by name. Each is a synchronous Standard Schema or
+       * `event<Data>()`.
+       */
+      readonly events?: E;
+      /**
+       * Long-running work that handlers may `ctx.start`. Declare it above `handlers`, so that its
+       * inputs are typed.
+       */
+      readonly tasks?: T &
+        Record<N, unknown> &
+        NoInfer<Tasks<E, TaskContext<E, HandlerName | QueryName>>>;
+      /** Operations that can change the state. They run one at a time per key. */
+      readonly handlers?: H & Handlers<S, KnownEvents<E>, KnownTasks<N, T>> & Named<HandlerName>;
+      readonly queries?: Named<QueryName> | undefined;
+    } & (
+        | { readonly events: unknown }
+        | { readonly tasks: unknown }
+        | { readonly handlers?: undefined }
+      ),
+  ): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> &
+    PublishedBy<NoInfer<S>, NoInfer<E>, NoInfer<I>>;
+  /**
+   * Defines a function: its state, the handlers that change it and the queries that read it.
+   * @throws LatticeError `invalid_argument` that names what cannot be used and why.
+   * @example
+   * ```ts
+   * import { crdt, defineFunction } from "latticework";
+   *
+   * const counter = defineFunction({
+   *   state: { count: crdt.counter() },
+   *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
+   *   queries: { count: (ctx) => ctx.state.count.value },
+   * });
+   * ```
+   */
+  <
+    const S extends Shape,
+    H extends Handlers<S> = Nothing,
+    Q extends Queries<S> = Nothing,
+    I extends Index<S, Indexable> = Nothing,
+  >(
+    parts: OtherParts<S, H, Q, I> & {
+      /** Operations that can change the state. They run one at a time per key. */
+      readonly handlers: H & Handlers<S>;
+    },
+  ): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> & PublishedBy<NoInfer<S>, Nothing, NoInfer<I>>;
+}
+
+/** Defines a function: its state, the handlers that change it and the queries that read it. */
+export const defineFunction = /* @__PURE__ */ Object.assign(define, {
+  with: (defaults: FunctionOptions) => definerWith(defaults, {}),
+}) as DefineFunction;
+
+function define(
   parts: FunctionOptions & {
     readonly state?: unknown;
     readonly handlers?: object;
@@ -314,33 +338,17 @@ export function defineFunction(
   return Object.freeze(definition);
 }
 
-/**
- * Returns a `defineFunction` that has other defaults for its options. A function can still set its
- * own, and one without state ignores those that are about state.
- * @throws LatticeError `invalid_argument` for an unknown or invalid option
- * @example
- * ```ts
- * import { crdt, defineFunction } from "latticework";
- *
- * const define = defineFunction.with({ whenSplit: "refuse" });
- * const seat = define({ state: { taken: crdt.flag() } });
- * const likes = define({ whenSplit: "serve", state: { count: crdt.counter() } });
- * ```
- */
-defineFunction.with = (defaults: FunctionOptions): typeof defineFunction =>
-  definerWith(defaults, {});
-
-function definerWith(given: FunctionOptions, earlier: FunctionOptions): typeof defineFunction {
+function definerWith(given: FunctionOptions, earlier: FunctionOptions): DefineFunction {
   checkDefaults(given);
   const defaults = withDefaults(given, earlier, true);
-  const define = (parts: unknown): unknown => {
+  const definer = (parts: unknown): unknown => {
     const all = isPlainObject(parts)
       ? withDefaults(parts, defaults, parts["state"] !== undefined)
       : parts;
-    return defineFunction(all as never);
+    return define(all as never);
   };
-  define.with = (more: FunctionOptions) => definerWith(more, defaults);
-  return define as typeof defineFunction;
+  definer.with = (more: FunctionOptions) => definerWith(more, defaults);
+  return definer as DefineFunction;
 }
 
 function checkOperations(what: "handler" | "query", operations: unknown): void {

@@ -4,7 +4,7 @@
  *
  * @module
  */
-export { defineFunction } from "../definition/define-function.ts";
+export { defineFunction, type DefineFunction } from "../definition/define-function.ts";
 export { defineWebhook } from "../definition/webhook.ts";
 export { event, on } from "../definition/events.ts";
 export { handler } from "../definition/handler.ts";

@@ -76,3 +76,7 @@ export const narrowing = [
     return id;
   },
 ];
+
+// A wrapper may have the type of `defineFunction` without its `with`.
+export const wrapper: typeof defineFunction = (parts: object) =>
+  defineFunction(parts as never) as never;
