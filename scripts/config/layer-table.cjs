@@ -1,6 +1,6 @@
 /**
  * The walls of `src/`, as data: who may import whom, and who alone may touch which part of the
- * world. ESLint (`eslint.config.js`) and dependency-cruiser (`layers.cjs`) are both generated from
+ * world. Oxlint (`oxlint.config.js`) and dependency-cruiser (`layers.cjs`) are both generated from
  * this one table, so that they cannot disagree; `src/README.md` says it in prose.
  *
  * An entry of `imports` is
@@ -230,6 +230,7 @@ exports.layers = {
       "model",
       "platform",
       "platform/node/exit-guard",
+      "platform/node/collector",
       "platform/node/heap-limit",
       "platform/node/import-project",
       "platform/node/processors",

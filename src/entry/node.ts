@@ -26,7 +26,6 @@ import type { NodeStatus } from "../node/status.ts";
 import type { StateEntry } from "../features/backup/state-entry.ts";
 import { asyncDisposable } from "../platform/async-disposable.ts";
 import { keepSpecimens } from "../node/specimens.ts";
-import { tuneCollector } from "../platform/node/collector.ts";
 import { nodePlatform } from "../platform/node/node-platform.ts";
 import { programTracer } from "../platform/node/program-tracer.ts";
 import type { HttpServer } from "../transport/node/shared-server.ts";
@@ -242,8 +241,6 @@ export async function startNode<F extends Functions>(
       throw error;
     },
   );
-  // Changed flags invalidate the code cache of Node.js, which the start still needs.
-  tuneCollector();
   void node.stopped.then(() => platform.close());
   const leave = (): Promise<void> => node.leave();
   const running: Omit<Node<F>, keyof AsyncDisposable> = {

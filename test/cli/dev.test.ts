@@ -135,6 +135,22 @@ test("with --data-dir the state outlasts all nodes, and dev itself", async (t) =
   assert.equal(await callAt(address, "add"), 3);
 });
 
+test("dev says once which variables .env.local decides, without their values", async (t) => {
+  const [env, local] = [path.join(folder, ".env"), path.join(folder, ".env.local")];
+  t.after(() => [env, local].forEach((each) => rmSync(each)));
+  writeFileSync(env, "MODE=test\nSAME=1\n");
+  writeFileSync(local, "MODE=hidden\nSAME=1\nKEY=hidden\nPATH=hidden\n");
+  writeFileSync(file, functionsFile);
+  const dev = startDev(t, "--nodes", "2");
+  await listed(dev, 1);
+  writeFileSync(local, "KEY=hidden\n");
+  await dev.said(/reloaded/);
+  assert.deepEqual(dev.output.match(/\.env\.local.*/g), [
+    ".env.local overrides MODE of .env, and sets KEY",
+    ".env.local sets KEY",
+  ]);
+});
+
 test("a change of .env or of a file that was missing reloads, and errors are readable", async (t) => {
   const env = path.join(folder, ".env");
   t.after(() => rmSync(env));

@@ -2,6 +2,7 @@
 import path from "node:path";
 import type { Functions } from "latticework";
 import { startNode } from "latticework/node";
+import { tuneCollector } from "../../platform/node/collector.ts";
 import type { LogLevel } from "../../platform/platform.ts";
 import { exitCodes, type ExitCode } from "../exit-codes.ts";
 import { reportFailure } from "../failure.ts";
@@ -53,6 +54,7 @@ async function runNode({ words: [name = ""], options }: Invocation): Promise<Exi
     onSplitRisk: (risk) => void tell({ type: "split-risk", risk }),
     onStall: (stall) => void tell({ type: "stall", stall }),
   });
+  tuneCollector();
   // With port 0, the actual port is known only now.
   source[0] = new URL(node.address).port;
   const reload = async (): Promise<Reloaded> => {
@@ -113,7 +115,7 @@ class Loader {
     clearInterval(this.#look);
     this.#isLoading = true;
     try {
-      this.#environment.load();
+      void tell({ type: "local-variables", ...this.#environment.load() });
       return await this.#file.load();
     } catch (error) {
       this.#look = setInterval(() => {

@@ -12,6 +12,7 @@ import type { RunVerb } from "../verb.ts";
 import type { Ending } from "../child-node.ts";
 import { copiesMade, copiesWaitMsMax } from "./copies-made.ts";
 import { planOf, type DevPlan } from "./dev-plan.ts";
+import type { LocalVariables } from "./env-file.ts";
 import { FileWatch } from "./file-watch.ts";
 import type { News, Ready } from "./messages.ts";
 import type { NodeProcess } from "./node-process.ts";
@@ -37,6 +38,8 @@ class Dev implements SupervisorEvents {
   readonly #sources = new Set<string>();
   /** The functions whose risk in a split has been pointed out. */
   readonly #warnedOf = new Set<string>();
+  /** What was last said about `.env.local`. Every node reports it at every reload. */
+  #localEffects = "";
   #reloads: Promise<void> = Promise.resolve();
   #signalCount = 0;
 
@@ -127,8 +130,23 @@ class Dev implements SupervisorEvents {
       this.#warnedOf.add(name);
       return;
     }
+    if (news.type === "local-variables") {
+      this.#nameLocals(news);
+      return;
+    }
     for (const file of news.files) this.#sources.add(file);
     this.#watch.follow([...this.#sources]);
+  }
+
+  /** Names the variables that come from `.env.local`, but never a value, since it may be a secret. */
+  #nameLocals({ overriding, added }: LocalVariables): void {
+    const effects = [
+      ...(overriding.length > 0 ? [`overrides ${overriding.join(", ")} of .env`] : []),
+      ...(added.length > 0 ? [`sets ${added.join(", ")}`] : []),
+    ].join(", and ");
+    if (effects !== "" && effects !== this.#localEffects)
+      this.#say(overriding.length > 0 ? "yellow" : "green", `.env.local ${printable(effects)}`);
+    this.#localEffects = effects;
   }
 
   /** Reports a call that blocks its node. The stack trace is in the node's log. */

@@ -4,6 +4,14 @@ import { parse } from "dotenv";
 import { readTextFile } from "../text-file.ts";
 import { UsageError } from "../usage-error.ts";
 
+/** The names of the variables that get their values from `.env.local`. */
+export interface LocalVariables {
+  /** Those that have another value in `.env`. */
+  readonly overriding: readonly string[];
+  /** Those that `.env` lacks. */
+  readonly added: readonly string[];
+}
+
 export class EnvFile {
   /** The file and its local companion, whose values win. */
   readonly paths: readonly string[];
@@ -20,7 +28,7 @@ export class EnvFile {
    * Reads the files into the environment. Variables that were set elsewhere keep their values.
    * @throws UsageError if a file cannot be read
    */
-  load(): void {
+  load(): LocalVariables {
     const [sharedText = "", localText = ""] = this.paths.map((path) => this.#text(path));
     // Projects rely on how Node.js reads `.env`, so `dotenv` only adds the variables that it loses.
     const shared = { ...parse(sharedText), ...parseEnv(sharedText) };
@@ -33,6 +41,13 @@ export class EnvFile {
     const added = variables.filter(([name]) => this.#environment[name] === undefined);
     for (const [name, value] of added) this.#environment[name] = value;
     this.#names = added.map(([name]) => name);
+    const locals = this.#names.filter((name) => Object.hasOwn(local, name));
+    return {
+      overriding: locals.filter(
+        (name) => Object.hasOwn(shared, name) && shared[name] !== local[name],
+      ),
+      added: locals.filter((name) => !Object.hasOwn(shared, name)),
+    };
   }
 
   #text(path: string): string {

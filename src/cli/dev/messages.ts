@@ -1,5 +1,6 @@
 /** The IPC messages between `latticework dev` and its node processes. */
 import type { NodeStatus, SplitRisk, Stall } from "latticework/node";
+import type { LocalVariables } from "./env-file.ts";
 
 export type ToNode =
   { readonly type: "reload" | "status"; readonly id: number } | { readonly type: "leave" };
@@ -22,6 +23,7 @@ export interface Ready {
 export type News =
   /** Lists the user's source files that the functions were loaded from. */
   | { readonly type: "sources"; readonly files: readonly string[] }
+  | ({ readonly type: "local-variables" } & LocalVariables)
   /** An import that the last reload could not find now exists. */
   | { readonly type: "found" }
   | { readonly type: "split-risk"; readonly risk: SplitRisk }

@@ -4,6 +4,7 @@ import path from "node:path";
 import { pathToFileURL } from "node:url";
 import { LatticeError, type Functions } from "latticework";
 import { startNode, type Node } from "latticework/node";
+import { tuneCollector } from "../../platform/node/collector.ts";
 import { importProject } from "../../platform/node/import-project.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { programOf, type NodeProgram } from "../node-program.ts";
@@ -33,6 +34,7 @@ export async function runNode(
     const program = await Promise.race([importProgram(file), once(signal, "abort")]);
     if (Array.isArray(program)) return;
     const node = await startNode({ ...nodeOptionsOf(program, flags), signal });
+    tuneCollector();
     onReady(node);
     await node.stopped;
     if (node.failure !== undefined) throw node.failure;

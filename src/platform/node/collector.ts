@@ -5,6 +5,10 @@ import { setFlagsFromString } from "node:v8";
 /** With more cores than this, some are likely to be free for shortening a collection's pause. */
 const fewCores = 4;
 
+/**
+ * Only the `latticework` command calls this, because the flags hold for the whole process. It does so
+ * once its node runs: changed flags invalidate the code cache of Node.js, which a start needs.
+ */
 export function tuneCollector(): void {
   for (const flag of collectorFlags(process.execArgv, availableParallelism()))
     setFlagsFromString(flag);
