@@ -5,11 +5,9 @@
  * The modules that browsers load stay as they are, because users' bundlers drop and split whole files
  * best. The bundles import them, so each class exists once.
  */
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
+import { existsSync, readdirSync, rmSync } from "node:fs";
 import path from "node:path";
 import { build } from "esbuild";
-import { encloseModule } from "./programs/enclose-module.mjs";
 
 const src = path.resolve(import.meta.dirname, "../src");
 const outdir = path.resolve(process.argv[2] ?? path.join(src, "../dist"));
@@ -20,6 +18,8 @@ const browserEntries = ["main", "client-browser", "http", "react", "stores"].map
 const nodeEntries = ["node", "client", "connectors", "testing"].map((name) => `entry/${name}`);
 /** The command's entry point stays too, so that old versions of Node.js can parse it. */
 const command = { entry: "entry/cli", loads: ["cli/command-line", "cli/verbs"] };
+/** This module stays as well, because a bundle would change the order of its imports. */
+const wsLoader = "transport/node/ws";
 /** Threads load these by their paths. */
 const workers = ["features/compute/run-module", "features/quarantine/warning-task"];
 
@@ -39,36 +39,12 @@ const sourcesOf = (names) =>
   names.map((name) => `${name}.ts`).filter((file) => existsSync(path.join(src, file)));
 const builtName = (source) => source.replace(/\.ts$/, ".js");
 
-const ofBrowsers = await build({
+const unbundled = await build({
   ...options,
-  entryPoints: sourcesOf(browserEntries),
+  entryPoints: sourcesOf([...browserEntries, wsLoader]),
   write: false,
 });
-const kept = new Set([...Object.keys(ofBrowsers.metafile.inputs), `${command.entry}.ts`]);
-
-const wsFolder = path.dirname(createRequire(import.meta.url).resolve("ws"));
-/**
- * Includes `ws` without its search for optional addons. Under Next.js, webpack replaces a missing
- * addon by an empty module, which `ws` then calls. The search also reads the environment, for which
- * Deno asks permission. `package.json` pins the included version, so that `npm audit` judges it.
- */
-const includeWs = {
-  name: "ws",
-  setup(plugin) {
-    plugin.initialOptions.define = {
-      "process.env.WS_NO_BUFFER_UTIL": "true",
-      "process.env.WS_NO_UTF_8_VALIDATE": "true",
-    };
-    plugin.onResolve({ filter: /^ws$/ }, () => ({ path: path.join(wsFolder, "wrapper.mjs") }));
-    // An ES module has no `require`, so the modules of Node.js are imported.
-    plugin.onResolve({ filter: /^[^.]/ }, ({ path: id, kind }) =>
-      kind === "require-call" ? { path: id.replace("node:", ""), namespace: "builtin" } : undefined,
-    );
-    plugin.onLoad({ filter: /./, namespace: "builtin" }, ({ path: id }) => ({
-      contents: `import all from "node:${id}"; module.exports = all;`,
-    }));
-  },
-};
+const kept = new Set([...Object.keys(unbundled.metafile.inputs), `${command.entry}.ts`]);
 
 /** @param chunks the folder for shared code, which lies as deep in `outdir` as each of `names` */
 async function bundle(names, chunks) {
@@ -85,15 +61,9 @@ async function bundle(names, chunks) {
     chunkNames: `${chunks}/latticework-[name]-[hash]`,
     sourcemap: true,
     sourcesContent: false,
-    plugins: [
-      includeWs,
-      { name: "kept", setup: (plugin) => plugin.onResolve({ filter: /^\./ }, leaveKept) },
-    ],
+    plugins: [{ name: "kept", setup: (plugin) => plugin.onResolve({ filter: /^\./ }, leaveKept) }],
   });
-  const files = Object.keys(metafile.outputs).map((file) => path.resolve(src, file));
-  for (const shared of files.filter((file) => /latticework-chunk-\w+\.js$/.test(file)))
-    writeFileSync(shared, encloseModule(readFileSync(shared, "utf8")));
-  return files;
+  return Object.keys(metafile.outputs).map((file) => path.resolve(src, file));
 }
 
 const wanted = new Set([
@@ -101,7 +71,6 @@ const wanted = new Set([
   ...(await bundle(workers, "chunks/threads")),
   ...[...kept].map((source) => path.join(outdir, builtName(source))),
 ]);
-cpSync(path.join(wsFolder, "LICENSE"), path.join(outdir, "chunks/ws.LICENSE"));
 
 for (const name of readdirSync(outdir, { recursive: true })) {
   const file = path.join(outdir, name);

@@ -44,6 +44,7 @@ const slowestCount = 10;
 const knownNeeds = [
   "caddy",
   "chromium",
+  "deno",
   "minio",
   "nats-server",
   "netns",

@@ -37,7 +37,6 @@ test("the tarball holds what was built, its documentation and its licence, and n
     "CHANGELOG.md",
     "LICENSE",
     "README.md",
-    "dist/chunks/ws.LICENSE",
     "dist/console/latticework-console.css",
     "dist/console/licenses.md",
     "llms.txt",

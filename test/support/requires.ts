@@ -14,6 +14,7 @@ export type Need =
   | "caddy"
   | "chromium"
   | "curl"
+  | "deno"
   | "history"
   | "loopbacks"
   | "minio"
@@ -51,6 +52,7 @@ const checks: Readonly<Record<Need, () => string | undefined>> = {
   "nats-server": () => spawnSync("nats-server", ["--version"]).error?.message,
   "redis-server": () => spawnSync("redis-server", ["--version"]).error?.message,
   curl: () => spawnSync("curl", ["--version"]).error?.message,
+  deno: () => spawnSync("deno", ["--version"]).error?.message,
   history: () =>
     spawnSync("git", ["cat-file", "-e", `${releases.prerelease}^{commit}`], { cwd: repositoryRoot })
       .status === 0

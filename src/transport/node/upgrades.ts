@@ -31,7 +31,7 @@ export function ignoreUpgrades(server: object, isUnwanted: Choice): void {
 function choosing(Base: typeof IncomingMessage, isUnwanted: Choice): typeof IncomingMessage {
   const isOffered = Symbol("an upgrade is offered");
   type Offer = IncomingMessage & { [isOffered]: boolean };
-  // eslint-disable-next-line no-restricted-syntax -- Node.js takes nothing but a subclass
+  // eslint-disable-next-line latticework/no-restricted-syntax -- Node.js takes nothing but a subclass
   class ChoosingMessage extends Base {}
   // The base class may choose too, if several nodes share the server.
   const inherited = Object.getOwnPropertyDescriptor(Base.prototype, "upgrade");

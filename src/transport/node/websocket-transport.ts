@@ -1,6 +1,7 @@
 /** WebSockets in Node.js: the transport of nodes, and of clients outside browsers. */
 import type { IncomingMessage } from "node:http";
-import { WebSocket, WebSocketServer } from "ws";
+import type { WebSocket, WebSocketServer } from "ws";
+import { LatticeError } from "../../model/error.ts";
 import type { Timers } from "../../platform/platform.ts";
 import type { HttpRequest } from "../http.ts";
 import {
@@ -45,8 +46,12 @@ import {
   type UpgradeHandler,
   type WebSocketListener,
 } from "./websocket-listener.ts";
+import * as ws from "./ws.ts";
 
 const clientFrameBytesMax = linkRules["from-client"].frameBytesMax;
+const emptiedAddon =
+  "the bundler has replaced an addon of ws by an empty module: leave ws out of the bundle " +
+  '(in Next.js, serverExternalPackages: ["ws"]), or set WS_NO_BUFFER_UTIL=1';
 
 export type SocketRequest = Pick<HttpRequest, "target" | "headers" | "remoteAddress">;
 
@@ -170,6 +175,7 @@ export class WebSocketTransport implements Transport {
    * unprotected.
    */
   async listen(options: ListenOptions, accept: Accept): Promise<WebSocketListener> {
+    if (!ws.canMask()) throw new LatticeError("failed_precondition", emptiedAddon);
     const { maxFrameBytes = maxFrameBytesDefault, maxFirstFrameBytes } = options;
     const secret = this.#policy?.secret;
     const server = socketServer(maxFrameBytes);
@@ -273,11 +279,15 @@ export class WebSocketTransport implements Transport {
    */
   #connect(address: string, maxFrameBytes: number, proof: DiallingProof | undefined): WebSocket {
     const options = { ...socketOptions(maxFrameBytes), ...proof?.dialOptions };
-    if (this.#policy === undefined) return new WebSocket(address, options);
+    if (this.#policy === undefined)
+      return new ws.WebSocket(
+        address,
+        ws.canMask() ? options : { ...options, generateMask: noMask },
+      );
     if (isLinkLocal(parseAddress(address)?.host ?? "")) {
       throw new Error("nodes do not dial link-local addresses");
     }
-    return new WebSocket(address, { ...options, lookup: lookupReachable, generateMask: noMask });
+    return new ws.WebSocket(address, { ...options, lookup: lookupReachable, generateMask: noMask });
   }
 
   #failedDial(address: string, handlers: ConnectionHandlers, message: string): Connection {
@@ -301,8 +311,8 @@ export class WebSocketTransport implements Transport {
 }
 
 /**
- * Gives a node's frames the mask zero, so that neither end has to visit their bytes. Masks protect
- * proxies that misread a web page's frames as HTTP, and links between nodes pass no such proxy.
+ * Gives frames the mask zero, so that neither end has to visit their bytes. Masks protect proxies
+ * that misread a web page's frames as HTTP, and these frames come from no web page.
  */
 function noMask(mask: Buffer): void {
   mask.fill(0);
@@ -325,7 +335,7 @@ function replaceTooLargeCode(socket: WebSocket, replacement: number): void {
 }
 
 function socketServer(maxFrameBytes: number): WebSocketServer {
-  return new WebSocketServer({
+  return new ws.WebSocketServer({
     noServer: true,
     clientTracking: false,
     ...socketOptions(maxFrameBytes),
