@@ -17,6 +17,7 @@ import { liveListsBench } from "./live-lists/bench.ts";
 import { overloadBench } from "./overload-bench.ts";
 import { durableSteps, inMemory, onDisk } from "./peer-benches.ts";
 import { realworldBench } from "./realworld/bench.ts";
+import { specimensBench } from "./specimens-bench.ts";
 import { storedKeysBench } from "./stored-keys/bench.ts";
 import { tablesBench } from "./tables-bench.ts";
 import { wordsBench } from "./words-bench.ts";
@@ -159,6 +160,7 @@ export const clusterBenches: readonly ClusterBench[] = [
   flowBench,
   flightsBench(),
   overloadBench,
+  specimensBench,
   copiesBench(),
   {
     name: "disks",

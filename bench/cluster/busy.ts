@@ -1,7 +1,7 @@
 /** A function whose calls or pages take milliseconds, beside a quiet one, for the bench of overload. */
 import { connect } from "../../src/entry/client.ts";
 import { crdt, defineFunction } from "../../src/entry/main.ts";
-import { startNode } from "../../src/entry/node.ts";
+import { startNode } from "../lib/start-node.ts";
 import type { Caller, Subject } from "../lib/subject.ts";
 import { settled } from "./latticework.ts";
 

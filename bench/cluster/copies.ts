@@ -5,8 +5,9 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { connect, type Client } from "../../src/entry/client.ts";
 import { crdt, defineFunction, event, on } from "../../src/entry/main.ts";
-import { startNode, type Node } from "../../src/entry/node.ts";
+import type { Node } from "../../src/entry/node.ts";
 import { keyCount, keyOf } from "../lib/load.ts";
+import { startNode } from "../lib/start-node.ts";
 import type { Caller, Subject } from "../lib/subject.ts";
 
 const pollMs = 20;

@@ -1,8 +1,8 @@
 /** The servers of a bench of transactions: nodes that answer once a majority of the disks has a change. */
 import { setTimeout as pause } from "node:timers/promises";
 import type { Functions } from "latticework";
-import { startNode } from "latticework/node";
 import { ownFolder } from "../lib/own-folder.ts";
+import { startNode } from "../lib/start-node.ts";
 import type { Subject } from "../lib/subject.ts";
 import { settled } from "./latticework.ts";
 

@@ -2,8 +2,9 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { functions, type Functions } from "../../examples/flights/functions.ts";
 import { connect } from "../../src/entry/client.ts";
-import { startNode, type NodeStatus } from "../../src/entry/node.ts";
+import type { NodeStatus } from "../../src/entry/node.ts";
 import { flying } from "../lib/flights.ts";
+import { startNode } from "../lib/start-node.ts";
 import type { Subject } from "../lib/subject.ts";
 import { settled } from "./latticework.ts";
 

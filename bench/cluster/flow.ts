@@ -2,10 +2,11 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { connect, type Client } from "../../src/entry/client.ts";
 import { crdt, defineFunction, event, LatticeError, on } from "../../src/entry/main.ts";
-import { startNode, type Node } from "../../src/entry/node.ts";
+import type { Node } from "../../src/entry/node.ts";
 import { awaitArrivals, sumOverKeys } from "../lib/arrivals.ts";
 import { keyCount, keyOf } from "../lib/load.ts";
 import { ownFolder } from "../lib/own-folder.ts";
+import { startNode } from "../lib/start-node.ts";
 import type { Caller, Subject } from "../lib/subject.ts";
 import { settled } from "./latticework.ts";
 

@@ -5,10 +5,11 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { connect, type Client } from "../../src/entry/client.ts";
-import { startNode, type Authenticate, type Node } from "../../src/entry/node.ts";
+import type { Authenticate, Node } from "../../src/entry/node.ts";
 import { defaultPartitionCount, partitionOf } from "../../src/ring/partition.ts";
 import { eachIndex } from "../lib/each-index.ts";
 import { keyCount, keyOf } from "../lib/load.ts";
+import { startNode } from "../lib/start-node.ts";
 import type { Caller, Subject } from "../lib/subject.ts";
 import { httpCounter } from "../peers/http-client.ts";
 import { httpCaller } from "../reference/bare-http.ts";

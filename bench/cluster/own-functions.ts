@@ -8,8 +8,8 @@ import { schemaOf } from "../../src/definition/handler.ts";
 import { isMarkedInternal } from "../../src/definition/internal.ts";
 import { connect } from "../../src/entry/client.ts";
 import type { Functions } from "../../src/entry/main.ts";
-import { startNode } from "../../src/entry/node.ts";
 import { closed, type Load } from "../lib/load.ts";
+import { startNode } from "../lib/start-node.ts";
 import type { Caller, Subject } from "../lib/subject.ts";
 
 export interface OwnLoads {

@@ -1,7 +1,6 @@
 /** Calls on a small and a large table, which are two keys of the same three nodes. */
 import assert from "node:assert/strict";
 import { connect } from "../../src/entry/client.ts";
-import { startNode } from "../../src/entry/node.ts";
 import {
   fill,
   messageKey,
@@ -10,6 +9,7 @@ import {
   type Room,
 } from "../../test/proof/support/long-chat/chat.ts";
 import { functions, type Functions } from "../../test/proof/support/long-chat/functions.ts";
+import { startNode } from "../lib/start-node.ts";
 import type { Caller, Subject } from "../lib/subject.ts";
 import { hasShare, until } from "./copies.ts";
 import { operationName, rowCounts } from "./table-sizes.ts";

@@ -2,10 +2,10 @@
 import { until } from "../../scripts/cluster/until.ts";
 import { connect, type Client } from "../../src/entry/client.ts";
 import { crdt, defineFunction, internal, type TaskEnd } from "../../src/entry/main.ts";
-import { startNode } from "../../src/entry/node.ts";
 import type { TasksView } from "../../src/views/task-views.ts";
 import { keyOf, stepCount } from "../lib/load.ts";
 import { ownFolder } from "../lib/own-folder.ts";
+import { startNode } from "../lib/start-node.ts";
 import type { Caller, Subject } from "../lib/subject.ts";
 import { settled } from "./latticework.ts";
 

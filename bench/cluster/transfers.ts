@@ -2,7 +2,8 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { connect } from "../../src/entry/client.ts";
 import { crdt, defineFunction, LatticeError } from "../../src/entry/main.ts";
-import { startNode, type NodeStatus } from "../../src/entry/node.ts";
+import type { NodeStatus } from "../../src/entry/node.ts";
+import { startNode } from "../lib/start-node.ts";
 import type { Subject } from "../lib/subject.ts";
 import { openingBalance, transferring } from "../lib/transfers.ts";
 import { settled } from "./latticework.ts";

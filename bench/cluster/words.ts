@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { connect } from "../../src/entry/client.ts";
 import { crdt, defineFunction, words } from "../../src/entry/main.ts";
-import { startNode } from "../../src/entry/node.ts";
 import { eachIndex } from "../lib/each-index.ts";
+import { startNode } from "../lib/start-node.ts";
 import type { Caller, Subject } from "../lib/subject.ts";
 import { keyCounts, operationName, typedTexts } from "./word-searches.ts";
 

@@ -82,7 +82,13 @@ export class Fleet {
   }
 
   async run(load: Load, timing: Timing): Promise<Measurement> {
-    const { weighedAfterMs, timesBlocks = false } = load.type === "closed" ? load : {};
+    const {
+      weighedAfterMs,
+      timesBlocks = false,
+      followsPause,
+    } = load.type === "closed" ? load : {};
+    // V8 keeps an unused hidden type for two more collections, and each weighing makes two.
+    if (followsPause) for (let count = 0; count < 2; count++) await this.#bytes();
     if (timesBlocks) {
       await this.#takeLongestBlockMs();
       const measurement = await this.#runOn(this.#servers, load, timing);

@@ -22,6 +22,8 @@ export interface ClosedLoad {
    * starts new servers, while the client stays and is warm.
    */
   readonly ageMs?: number;
+  /** The servers first collect all their garbage, as V8 does when a process falls idle. */
+  readonly followsPause?: true;
   /** The server that leads the key is killed while it is measured, and then all are started anew. */
   readonly kills?: true;
   /** So many calls are made and measured, however long they take; on new servers if they are weighed. */
@@ -122,6 +124,7 @@ export function loadName(load: Load): string {
     keys === undefined ? undefined : keysName(keys),
     callCount === undefined ? undefined : `${callCount.toLocaleString("en-US")} in all`,
     ageMs === undefined ? undefined : `after ${ageMs / 1_000} s`,
+    load.followsPause === true ? "after a pause" : undefined,
     kills === true ? "one killed" : undefined,
   ];
   return parts.filter((part) => part !== undefined).join(", ");

@@ -38,6 +38,7 @@ const subjects = {
   latticework: [1, async () => (await product()).latticework],
   "latticework-composing": [1, async () => (await product()).composing],
   "latticework-sending": [1, async () => (await product()).sending],
+  "sending-without-specimens": [1, async () => (await product()).sending, "without-specimens"],
   "latticework-after-composing": [1, async () => (await product()).afterComposing],
   "latticework-with-auth": [1, async () => (await product()).withAuth],
   "latticework-watched": [1, async () => (await product()).watched],

@@ -1,5 +1,5 @@
 /**
- * The two versions of the product that `--against` compares. A program of the bench is bundled once
+ * The versions of the product that benches compare, as `--against` does. A program of the bench is bundled once
  * for each, and then gets that version wherever it imports the product.
  */
 import { execFileSync } from "node:child_process";
@@ -10,8 +10,8 @@ import { build, type Plugin } from "esbuild";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { bundle } from "../../scripts/programs/bundle.ts";
 
-/** The working tree, or the commit that it is compared with. */
-export type Version = "tree" | "baseline";
+/** The working tree, the commit that it is compared with, or the tree without `node/specimens.ts`. */
+export type Version = "tree" | "baseline" | "without-specimens";
 
 /** The folder is inside the checkout, so both versions use today's packages. */
 const folder = path.join(repositoryRoot, ".cache", "versions");
@@ -32,7 +32,8 @@ export async function buildVersions(commit: string): Promise<void> {
 
 /** Returns the path of a program's bundle. Without a version, the bundle contains this tree. */
 export async function programOf(file: string, version: Version | undefined): Promise<string> {
-  const [program] = await bundle([file], repositoryRoot, version && importing(version));
+  const plugin = version === "without-specimens" ? withoutSpecimens : version && importing(version);
+  const [program] = await bundle([file], repositoryRoot, plugin);
   return program!;
 }
 
@@ -63,6 +64,17 @@ async function compile(root: string, version: Version): Promise<void> {
   const bundler = path.join(root, "scripts", "bundle.mjs");
   if (existsSync(bundler)) execFileSync(process.execPath, [bundler, outdir], { stdio: "pipe" });
 }
+
+const withoutSpecimens: Plugin = {
+  name: "without-specimens",
+  setup(hooks) {
+    const namespace = "no-specimens";
+    hooks.onResolve({ filter: /\/node\/specimens\.ts$/ }, () => ({ path: namespace, namespace }));
+    hooks.onLoad({ filter: /./, namespace }, () => ({
+      contents: "export function keepSpecimens() {}",
+    }));
+  },
+};
 
 function importing(version: Version): Plugin {
   return {

@@ -2,7 +2,8 @@
  * Keeps a node's code compiled while the node is idle. When no instance of a class is left, the
  * collection that V8 makes in a pause drops its hidden type, and all optimized code that mentions
  * that type. The next calls then cost two to three times as much, for many seconds. One unused
- * instance of each class prevents that, and holds no data of any call.
+ * instance of each class prevents that, and holds no data of any call. `npm run bench -- specimens`
+ * measures the gain.
  */
 import { ByteReader } from "../codec/byte-reader.ts";
 import { createAskHandle } from "../definition/calling/ask-handle.ts";

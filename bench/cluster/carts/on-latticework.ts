@@ -1,7 +1,7 @@
 /** Carts in each kind of state that users might choose for them. */
 import { type AnyFunction, crdt, defineFunction } from "latticework";
 import { connect } from "latticework/client";
-import { startNode } from "latticework/node";
+import { startNode } from "../../lib/start-node.ts";
 import type { Subject } from "../../lib/subject.ts";
 import { linesOf, skuOf, totalOf, type CartKind, type Line } from "./data.ts";
 import { httpShopper, shopper } from "./shoppers.ts";

@@ -1,8 +1,8 @@
 /** An issue tracker in which each team has one list of each kind. Only those of team 0 change. */
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { connect, type Client } from "../../../src/entry/client.ts";
-import { startNode } from "../../../src/entry/node.ts";
 import { eachIndex } from "../../lib/each-index.ts";
+import { startNode } from "../../lib/start-node.ts";
 import type { Caller, Subject } from "../../lib/subject.ts";
 import { settled } from "../latticework.ts";
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { crdt, defineFunction } from "latticework";
 import { connect, type Client } from "latticework/client";
-import { startNode } from "latticework/node";
+import { startNode } from "../../lib/start-node.ts";
 import type { Caller, Subject } from "../../lib/subject.ts";
 import { each, orderCounts, searchName, times } from "./data.ts";
 

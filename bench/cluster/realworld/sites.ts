@@ -1,13 +1,13 @@
 /** The HTTP layer of `examples/realworld` on each store, filled with the same data. */
 import { createServer } from "node:http";
 import { getRequestListener } from "@hono/node-server";
-import { startNode } from "latticework/node";
 import type { Pool } from "pg";
 import { createApi } from "../../../examples/realworld/api.ts";
 import { functions } from "../../../examples/realworld/functions.ts";
 import type { Store } from "../../../examples/realworld/model.ts";
 import { createStore } from "../../../examples/realworld/store.ts";
 import { ownFolder } from "../../lib/own-folder.ts";
+import { startNode } from "../../lib/start-node.ts";
 import type { Subject } from "../../lib/subject.ts";
 import { postgresTimeUs, startPostgres } from "../../peers/postgres-server.ts";
 import { host, listen } from "../../peers/program.ts";

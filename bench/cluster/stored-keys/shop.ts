@@ -4,9 +4,9 @@
  */
 import assert from "node:assert/strict";
 import { setImmediate as nextTurn, setTimeout as pause } from "node:timers/promises";
-import { startNode } from "latticework/node";
 import { patienceMs } from "../../../scripts/cluster/patience.ts";
 import { eachIndex } from "../../lib/each-index.ts";
+import { startNode } from "../../lib/start-node.ts";
 import { jsonUs, startMeter, type Cost } from "./costs.ts";
 import { messages, orderKeyOf, orderLines, stockOf, type Orders } from "./data.ts";
 import { functions } from "./functions.ts";
