@@ -1,7 +1,7 @@
-/** `npm run check` runs all static checks. Lint takes as long as the rest, so it runs beside them. */
+/** `npm run check` runs all static checks, two at a time and the slowest first. */
 import { runStages } from "./checks/run-stages.ts";
 
-const names = ["lint", "pack", "types", "format", "layers", "unused"];
+const names = ["pack", "format", "lint", "types", "layers", "unused", "api"];
 const stages = names.map((name) => ({ name, command: `npm run ${name}` }));
 
 process.exitCode = await runStages(stages, 2);

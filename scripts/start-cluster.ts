@@ -18,6 +18,7 @@ import { Board } from "../examples/flights/board.ts";
 import { routeKey, type Functions } from "../examples/flights/functions.ts";
 import { readFlights } from "../examples/flights/records.ts";
 import { Replay, type ReplayResult } from "../examples/flights/replay.ts";
+import { repositoryRoot } from "./checks/source-files.ts";
 import { freePorts } from "./cluster/free-ports.ts";
 import { leadTheirShares } from "./cluster/lead-their-shares.ts";
 import { NodeProcess } from "./cluster/node-process.ts";
@@ -27,6 +28,7 @@ import { unequalPartitions } from "./cluster/unequal-partitions.ts";
 import { until } from "./cluster/until.ts";
 import { consoleAddress } from "../src/cli/console-address.ts";
 import { defaultPartitionCount, isPartitionCount } from "../src/ring/partition.ts";
+import { prepare } from "./launch/prepare.mjs";
 import { bundle } from "./programs/bundle.ts";
 import { youngGenerationFlags } from "../src/platform/node/heap-limit.ts";
 
@@ -341,6 +343,8 @@ async function keepRunning({ alive, killed }: Story, options: Options): Promise<
     console.log("\nStarting the killed node again");
     nodes.push(await startNext(nodes, killed.node.split(":").at(-1)!, options));
   }
+  // The flights ran from the sources. Only the console and the `latticework` command need a build.
+  await prepare(repositoryRoot);
   const addresses = nodes.map((node) => node.address);
   const [first = ""] = addresses;
   console.log(

@@ -1,6 +1,6 @@
 /**
- * Turns the table of layers into ESLint blocks: one per row, each with the bans that the row does
- * not lift. ESLint replaces a rule's options by those of the last block that matches a file, so
+ * Turns the table of layers into blocks for oxlint: one per row, each with the bans that the row does
+ * not lift. Oxlint replaces a rule's options by those of the last block that matches a file, so
  * every block carries its whole list and rows of folders come after their layer's row.
  */
 import { builtinModules } from "node:module";
@@ -30,7 +30,6 @@ function banBlock(name, syntaxEverywhere) {
   const allowedGlobals = new Set(rows.flatMap((row) => row.globals ?? []));
   const isPure = rows.some((row) => row.pure);
   return {
-    name: `latticework/layer/${name}`,
     files: [`src/${name}/**/*.{ts,tsx}`, `src/${name}.ts`],
     rules: {
       "no-restricted-globals": ["error", restrictedGlobals(allowedGlobals, isPure)],
@@ -39,7 +38,7 @@ function banBlock(name, syntaxEverywhere) {
         ...(allowedGlobals.has("Date") ? [] : table.bannedProperties),
       ],
       "no-restricted-imports": ["error", { patterns: restrictedImports(rows) }],
-      "no-restricted-syntax": [
+      "latticework/no-restricted-syntax": [
         "error",
         ...syntaxEverywhere,
         ...dynamicImports(rows),

@@ -183,7 +183,7 @@ module.exports = {
   options: {
     exclude: { path: "^test/released/" },
     doNotFollow: { path: ["node_modules", "^dist/"] },
-    tsPreCompilationDeps: "specify",
+    tsPreCompilationDeps: true,
     tsConfig: { fileName: path.resolve(__dirname, "../../tsconfig.json") },
     enhancedResolveOptions: {
       exportsFields: ["exports"],

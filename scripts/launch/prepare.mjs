@@ -7,33 +7,57 @@ import { buildStamp, needsBuild, needsDocs, needsInstall } from "./staleness.mjs
 
 const installArgs = ["ci", "--include=dev", "--ignore-scripts", "--no-audit", "--no-fund"];
 
-/** Resolves with a failed outcome of a child process, or with `undefined` when all is in place. */
-export async function prepare(root) {
-  if (!needsInstall(root) && !needsBuild(root)) return undefined;
-  return withLock(lockOf(root), sayWaiting, async () => {
-    // Looked at again inside the lock: another run may have done it meanwhile.
-    if (needsInstall(root)) {
-      const failed = await install(root);
-      if (failed !== undefined) return failed;
-    }
-    return needsBuild(root) ? build(root) : undefined;
-  });
+const installation = { isMissing: needsInstall, make: install };
+const dist = { isMissing: needsBuild, make: build };
+const docs = { isMissing: needsDocs, make: generateDocs };
+
+/**
+ * Installs and builds what is missing. Resolves with a failed outcome of a child process, or with
+ * `undefined` when all is in place.
+ */
+export function prepare(root) {
+  return makeMissing(root, [installation, dist]);
+}
+
+/** As `prepare`, for programs that run from the sources and need no `dist`. */
+export function prepareSources(root) {
+  return makeMissing(root, [installation]);
 }
 
 /**
- * Builds `dist` and generates the documentation when npm installs or packs this folder, or installs
- * it from a git address. Does nothing if the development dependencies were omitted.
+ * Builds `dist` when npm installs or packs this folder. Only a package gets the API reference, which
+ * takes longer than the build. Does nothing if the development dependencies were omitted.
  */
 export async function prepareForNpm(root) {
-  if (!needsBuild(root) && !needsDocs(root)) return undefined;
-  if (fs.existsSync(compilerOf(root))) {
-    return withLock(lockOf(root), sayWaiting, async () => {
-      const failed = needsBuild(root) ? await build(root) : undefined;
-      return failed === undefined && needsDocs(root) ? generateDocs(root) : failed;
-    });
-  }
-  say("nothing is built, since TypeScript is not installed here (npm install --include=dev)");
+  const steps = isBeingPacked(root) ? [dist, docs] : [dist];
+  if (fs.existsSync(compilerOf(root))) return makeMissing(root, steps);
+  if (steps.some((step) => step.isMissing(root)))
+    say("nothing is built, since TypeScript is not installed here (npm install --include=dev)");
   return undefined;
+}
+
+/**
+ * npm also packs a folder that it installs as a copy, and a git address, which it clones into its
+ * cache. It runs no `prepack` for those.
+ */
+function isBeingPacked(root) {
+  return (
+    process.env.npm_lifecycle_event === "prepack" ||
+    process.env.npm_config_install_links === "true" ||
+    root.split(path.sep).includes("_cacache")
+  );
+}
+
+async function makeMissing(root, steps) {
+  if (!steps.some((step) => step.isMissing(root))) return undefined;
+  return withLock(lockOf(root), sayWaiting, async () => {
+    for (const step of steps) {
+      // Looked at again inside the lock: another run may have done it meanwhile.
+      const failed = step.isMissing(root) ? await step.make(root) : undefined;
+      if (failed !== undefined) return failed;
+    }
+    return undefined;
+  });
 }
 
 async function install(root) {
@@ -77,7 +101,7 @@ function hasFailed(outcome, message) {
 }
 
 function compilerOf(root) {
-  return path.join(root, "node_modules", "typescript", "bin", "tsc");
+  return path.join(root, "node_modules", "typescript-native", "bin", "tsc");
 }
 
 function lockOf(root) {

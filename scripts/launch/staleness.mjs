@@ -34,11 +34,7 @@ function holdsAll(present, wanted) {
  */
 export function needsBuild(root) {
   if (!fs.existsSync(path.join(root, "dist", "entry", "main.js"))) return true;
-  const tools = [
-    "scripts/bundle.mjs",
-    "scripts/programs/enclose-module.mjs",
-    "scripts/config/vite.config.js",
-  ];
+  const tools = ["scripts/bundle.mjs", "scripts/config/vite.config.js"];
   return isStale(buildStamp(root), root, ["tsconfig.json", "src"].concat(tools));
 }
 

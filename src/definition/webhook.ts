@@ -44,6 +44,7 @@ export interface ReceivedWebhookRequest extends WebhookRequest {
 }
 
 /** The `Buffer` of Node.js, or `Uint8Array` in a project without Node's types. */
+// eslint-disable-next-line no-restricted-globals -- a type, which reads nothing
 type NodeBuffer = typeof globalThis extends { Buffer: { alloc(size: number): infer B } }
   ? B
   : Uint8Array;

@@ -532,6 +532,7 @@ export class DiskLog {
     this.#backlog.clear();
     this.#endLinger?.();
     // If a write is in progress, the write loop closes the file afterwards.
+    // eslint-disable-next-line @typescript-eslint/prefer-nullish-coalescing -- the condition is the point here
     if (this.#writing === undefined) this.#writing = this.#abandon(writer);
   }
 

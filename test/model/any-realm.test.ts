@@ -5,6 +5,7 @@ import { isArrayBuffer, isError, isPlainObject, isSet } from "../../src/model/an
 
 /** Both as this realm makes it and as another does. */
 function everywhere(source: string): readonly unknown[] {
+  // eslint-disable-next-line no-eval -- the same source has to run in both realms
   return [runInNewContext(source), (0, eval)(source)];
 }
 

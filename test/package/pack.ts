@@ -9,7 +9,7 @@ import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { needsBuild, needsDocs } from "../../scripts/launch/staleness.mjs";
 import { runNode, runNpm } from "../support/run-command.ts";
 
-const compiler = path.join(repositoryRoot, "node_modules/typescript/bin/tsc");
+const compiler = path.join(repositoryRoot, "node_modules/typescript-native/bin/tsc");
 const vite = path.join(repositoryRoot, "node_modules/vite/bin/vite.js");
 /** The committed files that npm takes from the root. */
 export const packedRootFiles = ["package.json", "README.md", "CHANGELOG.md", "LICENSE"];

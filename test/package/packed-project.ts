@@ -23,6 +23,7 @@ import {
 } from "node:fs";
 import path from "node:path";
 import { repositoryRoot, sourceFiles } from "../../scripts/checks/source-files.ts";
+import { withLock } from "../../scripts/launch/lock.mjs";
 import { install } from "./install.ts";
 import { pack, packedRootFiles, type Tarball } from "./pack.ts";
 
@@ -33,16 +34,6 @@ export interface PackedPackage {
   /** Paths inside the tarball. */
   readonly files: readonly string[];
 }
-
-type WithLock = (
-  file: string,
-  waiting: (pid: number) => void,
-  work: () => Promise<void>,
-) => Promise<void>;
-/** The launcher's own, which is plain JavaScript without declarations. */
-const { withLock } = (await import(
-  new URL("../../scripts/launch/lock.mjs", import.meta.url).href
-)) as { readonly withLock: WithLock };
 
 const cacheFolder = path.join(repositoryRoot, "node_modules/.cache/latticework-package");
 const lockFile = path.join(cacheFolder, "lock");
@@ -134,6 +125,7 @@ function hashOfSources(): string {
     "scripts/config/typedoc.json",
     "scripts/write-llms-txt.mjs",
     ...["package-lock.json", "tsconfig.json", "src/tsconfig.json", "scripts/config/vite.config.js"],
+    "scripts/bundle.mjs",
     ...["test/package/pack.ts", "test/package/install.ts", "test/package/packed-project.ts"],
     ...sourceFiles(repositoryRoot, [".ts", ".tsx", ".css"]).filter((file) =>
       file.startsWith("src/"),

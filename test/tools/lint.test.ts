@@ -1,36 +1,15 @@
 /**
- * The linter refuses what the design forbids. Each test plants one violation in a file that does
- * not exist and names the rule that must see it; the first tests are the control: the same plants
- * are accepted where they are allowed.
+ * The linter refuses what the design forbids. Each test plants one violation in a file of its own, and
+ * names the rule that must see it. The first tests are the control: the same plants are accepted where
+ * they are allowed.
  */
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
 import { test } from "node:test";
-import { ESLint, type Linter } from "eslint";
-import tseslint from "typescript-eslint";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
-
-const configFile = "scripts/config/eslint.config.js";
-
-/** Rules that need types cannot look at files that do not exist. */
-const withoutTypes: Linter.Config = {
-  files: ["**/*.ts"],
-  languageOptions: { parserOptions: { projectService: false } },
-  rules: tseslint.configs.disableTypeChecked.rules as Linter.RulesRecord,
-};
-const untyped = new ESLint({
-  cwd: repositoryRoot,
-  overrideConfigFile: configFile,
-  overrideConfig: [withoutTypes],
-});
-const typed = new ESLint({ cwd: repositoryRoot, overrideConfigFile: configFile });
-
-async function rulesBroken(eslint: ESLint, filePath: string, text: string): Promise<string[]> {
-  const [result] = await eslint.lintText(text, { filePath, warnIgnored: true });
-  assert.ok(result !== undefined, "the file was linted");
-  const fatal = result.messages.find((message) => message.ruleId === null);
-  assert.equal(fatal?.message, undefined);
-  return result.messages.map(({ ruleId }) => String(ruleId));
-}
 
 const accepted: readonly (readonly [file: string, text: string])[] = [
   ["src/membership/planted.ts", "export const probeTimeoutMs = 500;\n"],
@@ -51,13 +30,8 @@ const accepted: readonly (readonly [file: string, text: string])[] = [
   ["src/ring/candidates.ts", 'import HashRing from "hashring";\n\nexport const ring = HashRing;\n'],
   ["src/client/planted.ts", "export const soon = async () => Promise.resolve(1);\n"],
   ["test/ring/planted.test.ts", "export const startedAt = Date.now();\n"],
+  ["test/ring/planted.test.ts", 'import { test } from "node:test";\n\ntest("x", () => {});\n'],
 ];
-
-for (const [file, text] of accepted) {
-  test(`accepts ${summary(text)} in ${file}`, async () => {
-    assert.deepEqual(await rulesBroken(untyped, file, text), []);
-  });
-}
 
 const refused: readonly (readonly [rule: string, file: string, text: string])[] = [
   // Time, chance and waiting in a pure layer.
@@ -111,7 +85,7 @@ const refused: readonly (readonly [rule: string, file: string, text: string])[] 
   ["no-restricted-imports", "src/ring/planted.ts", 'import HashRing from "hashring"; HashRing();'],
   ["no-console", "src/node/planted.ts", 'console.log("here");'],
   // Habits.
-  ["@typescript-eslint/no-explicit-any", "src/model/planted.ts", "export const x: any = 1;"],
+  ["no-explicit-any", "src/model/planted.ts", "export const x: any = 1;"],
   ["no-restricted-syntax", "src/model/planted.ts", "export default 1;"],
   ["no-restricted-syntax", "src/model/planted.ts", "export enum Color { Red }"],
   ["no-restricted-syntax", "src/model/planted.ts", "export class A { private readonly x = 1; }"],
@@ -128,6 +102,25 @@ const refused: readonly (readonly [rule: string, file: string, text: string])[] 
   ],
   ["no-restricted-syntax", "src/model/index.ts", "export const x = 1;"],
   ["no-empty", "src/model/planted.ts", "try { JSON.parse('1'); } catch {}"],
+  ["no-restricted-syntax", "src/model/planted.ts", "export let count = 1; count += 1;"],
+  ["no-restricted-syntax", "src/model/planted.ts", "export const a = { ...{ b: 1 } };"],
+  ["no-restricted-syntax", "scripts/launch/planted.mjs", "export const a = process?.pid;"],
+  ["no-undef", "scripts/planted.mjs", "export const a = unknown;"],
+  // What only types show.
+  ["no-floating-promises", "test/ring/planted.ts", "Promise.resolve(1);"],
+  ["no-floating-promises", "src/client/planted.ts", "Promise.resolve(1);"],
+  ["no-misused-promises", "src/client/planted.ts", "[1].forEach(async () => 1);"],
+  ["no-unsafe-call", "src/model/planted.ts", "JSON.parse('1')();"],
+  [
+    "switch-exhaustiveness-check",
+    "src/model/planted.ts",
+    "export function f(x: 1 | 2) { switch (x) { case 1: return 1; } return 2; }",
+  ],
+  [
+    "Unused eslint-disable directive",
+    "src/model/planted.ts",
+    "// eslint-disable-next-line no-console -- once there was a call\nexport const a = 1;",
+  ],
   // Sizes.
   [
     "complexity",
@@ -135,55 +128,60 @@ const refused: readonly (readonly [rule: string, file: string, text: string])[] 
     `export function f(x: number) {\n${"  if (x > 1) x += 1;\n".repeat(12)}  return x;\n}\n`,
   ],
   [
-    "@typescript-eslint/max-params",
+    "max-params",
     "src/model/planted.ts",
     "export const f = (a: 1, b: 1, c: 1, d: 1, e: 1) => a + b + c + d + e;",
   ],
 ];
 
-for (const [rule, file, text] of refused) {
-  test(`refuses ${summary(text)} in ${file} by ${rule}`, async () => {
-    const broken = await rulesBroken(untyped, file, text);
-    assert.ok(broken.includes(rule), `broken instead: ${broken.join(", ") || "nothing"}`);
+const broken = lint([...accepted, ...refused.map(([, ...plant]) => plant)]);
+
+for (const [at, [file, text]] of accepted.entries()) {
+  test(`accepts ${summary(text)} in ${file}`, () => {
+    assert.deepEqual(broken[at], []);
   });
 }
 
-test("an eslint-disable that disables nothing is an error", async () => {
-  const text = "// eslint-disable-next-line no-console -- once there was a call\nexport {};\n";
-  const [result] = await untyped.lintText(text, { filePath: "src/model/planted.ts" });
-  assert.match(result?.messages[0]?.message ?? "", /Unused eslint-disable directive/);
-  assert.equal(result?.errorCount, 1);
-});
+for (const [at, [rule, file, text]] of refused.entries()) {
+  test(`refuses ${summary(text)} in ${file} by ${rule}`, () => {
+    const rules = broken[accepted.length + at]!;
+    assert.ok(
+      rules.some((each) => each.includes(rule)),
+      `broken instead: ${rules.join(", ") || "nothing"}`,
+    );
+  });
+}
 
-test("a promise that nobody waits for is refused, but for those of node:test", async () => {
-  const text = [
-    'import { test } from "node:test";',
-    'test("x", () => {});',
-    "async function work() {",
-    "  return Promise.resolve(1);",
-    "}",
-    "work();",
-  ];
-  const existing = "test/tools/lint.test.ts";
-  const [result] = await typed.lintText(text.join("\n"), { filePath: existing });
-  const found = result?.messages.map(({ ruleId, line }) => `${String(ruleId)} ${line}`);
-  assert.deepEqual(found, ["@typescript-eslint/no-floating-promises 6"]);
-});
-
-test("a switch that forgets a message of a union is refused", async () => {
-  const text = [
-    'type Message = { type: "ping" } | { type: "ack" };',
-    "export function receive(message: Message): number {",
-    "  switch (message.type) {",
-    '    case "ping":',
-    "      return 1;",
-    "  }",
-    "  return 2;",
-    "}",
-  ];
-  const broken = await rulesBroken(typed, "src/model/error.ts", text.join("\n"));
-  assert.deepEqual(broken, ["@typescript-eslint/switch-exhaustiveness-check"]);
-});
+/** Lints all plants in one run, beside a copy of the settings. Returns the rules that each has broken. */
+function lint(plants: readonly (readonly [file: string, text: string])[]): string[][] {
+  const root = mkdtempSync(path.join(tmpdir(), "latticework-lint-"));
+  try {
+    for (const name of [".oxlintrc.js", "package.json", "tsconfig.json", "scripts/config"])
+      cpSync(path.join(repositoryRoot, name), path.join(root, name), { recursive: true });
+    symlinkSync(path.join(repositoryRoot, "node_modules"), path.join(root, "node_modules"));
+    const files = plants.map(([name, text], at) => {
+      const file = name.replace("planted", `planted-${at}`);
+      mkdirSync(path.join(root, path.dirname(file)), { recursive: true });
+      writeFileSync(path.join(root, file), text, { flag: "wx" });
+      return file;
+    });
+    const words = ["node_modules/oxlint/bin/oxlint", "--config=.oxlintrc.js", "--format=json"];
+    const { stdout } = spawnSync(process.execPath, [...words, ...files], {
+      cwd: root,
+      encoding: "utf8",
+    });
+    const { diagnostics } = JSON.parse(stdout) as {
+      diagnostics: { filename: string; code?: string; message: string }[];
+    };
+    return files.map((file) =>
+      diagnostics
+        .filter(({ filename }) => filename === file)
+        .map(({ code, message }) => code ?? message),
+    );
+  } finally {
+    rmSync(root, { recursive: true });
+  }
+}
 
 function summary(text: string): string {
   const line = text.trim().split("\n").join(" ");

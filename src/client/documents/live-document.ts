@@ -12,6 +12,7 @@ declare global {
   interface Element {}
   interface Node {}
   interface Text {}
+  // eslint-disable-next-line no-restricted-globals -- a type, which reads nothing
   var self: typeof globalThis extends { onmessage: unknown; self: infer T } ? T : unknown;
 }
 /* eslint-enable @typescript-eslint/no-empty-object-type -- see above */

@@ -1,5 +1,5 @@
 /** The promise of a step, call or wait, which notices how the task's code uses it. */
-// eslint-disable-next-line no-restricted-syntax -- only a subclass can notice `await` and `then`
+// eslint-disable-next-line latticework/no-restricted-syntax -- only a subclass can notice `await` and `then`
 export class StepPromise extends Promise<unknown> {
   /** Whether the code has awaited this promise, or attached a callback to it. */
   isUsed = false;

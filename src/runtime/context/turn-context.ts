@@ -48,7 +48,7 @@ export interface ContextClass {
 }
 
 export function contextClass(): ContextClass {
-  // eslint-disable-next-line no-restricted-syntax -- members on a prototype cost a call nothing
+  // eslint-disable-next-line latticework/no-restricted-syntax -- members on a prototype cost a call nothing
   class NodeContext extends TurnContext {
     /** Keeps the hidden type alive while no call runs (`node/specimens.ts`). */
     static readonly specimen: unknown = Reflect.construct(this, []);

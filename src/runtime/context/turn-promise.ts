@@ -22,7 +22,7 @@ interface Origin {
  */
 type Reject = (error: unknown, options?: { readonly isHarmless: boolean }) => void;
 
-// eslint-disable-next-line no-restricted-syntax -- `await` calls `then` only on a subclass
+// eslint-disable-next-line latticework/no-restricted-syntax -- `await` calls `then` only on a subclass
 export class TurnPromise<T> extends Promise<T> {
   static override readonly [Symbol.species] = Promise;
   readonly #origin: Origin;

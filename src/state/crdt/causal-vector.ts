@@ -81,6 +81,7 @@ export class CausalVector {
    * this copy has all its commits.
    */
   hasLeft(writer: WriterId): boolean {
+    // eslint-disable-next-line @typescript-eslint/prefer-optional-chain -- a chain could give undefined
     return this.#past !== undefined && this.#past.left.includes(writer);
   }
 

@@ -27,6 +27,7 @@ export function guardHandles(
   };
   for (const [name, member] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
     if (member.get !== undefined)
+      // eslint-disable-next-line no-setter-return -- `refuse` throws
       Object.defineProperty(prototype, name, { set: () => refuse(name) });
   }
   Object.setPrototypeOf(prototype, new Proxy(printing, { set: (_, name) => refuse(name) }));

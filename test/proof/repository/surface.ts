@@ -25,7 +25,7 @@ import {
 
 const packedTypes = "test/types/entry-points.test-d.ts";
 const misuseTypes = "test/types/misuse.test-d.ts";
-const compiler = path.join(repositoryRoot, "node_modules/typescript/bin/tsc");
+const compiler = path.join(repositoryRoot, "node_modules/typescript-native/bin/tsc");
 
 async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
   say("building, packing and installing into an empty project");
