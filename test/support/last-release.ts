@@ -1,8 +1,9 @@
 /** Builds the last release, or an earlier one, from the history, for tests in which it meets today's code. */
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import path from "node:path";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
+import { withLock } from "../../scripts/launch/lock.mjs";
 import { runNode } from "./run-command.ts";
 
 /** The commits of the releases that store data, by version. */
@@ -11,28 +12,34 @@ export const releases = {
   "0.2.0": "4b9877f",
   "0.3.0": "b709d9a",
   "0.4.0": "1f23734",
+  "0.5.0": "a583df6",
 } as const;
 /** The commit of the release whose nodes form one cluster with today's. */
-export const lastRelease = releases["0.4.0"];
+export const lastRelease = releases["0.5.0"];
+
+const compiler = path.join(repositoryRoot, "node_modules/typescript-native/bin/tsc");
 
 /** Resolves with the folder of the package. It is built once, and uses today's dependencies. */
 export async function buildRelease(commit: string): Promise<string> {
-  const folder = path.join(repositoryRoot, ".cache", "releases", commit);
-  if (existsSync(folder)) return folder;
-  mkdirSync(path.dirname(folder), { recursive: true });
-  const draft = mkdtempSync(`${folder}.`);
-  try {
-    const archive = path.join(draft, "sources.tar");
-    const sources = ["src", "package.json", "tsconfig.json"];
-    execFileSync("git", ["archive", "-o", archive, commit, ...sources], {
-      cwd: repositoryRoot,
-    });
-    execFileSync("tar", ["-xf", archive], { cwd: draft });
-    const tsc = path.join(repositoryRoot, "node_modules/typescript/bin/tsc");
-    await runNode([tsc, "-p", "src", "--noCheck", "--declaration", "false"], { cwd: draft });
-    if (!existsSync(folder)) renameSync(draft, folder);
-  } finally {
-    rmSync(draft, { recursive: true, force: true });
-  }
+  const folder = path.join(repositoryRoot, ".cache", "packages", commit);
+  await withLock(
+    `${folder}.lock`,
+    () => undefined,
+    async () => {
+      if (existsSync(folder)) return;
+      const draft = `${folder}.draft`;
+      rmSync(draft, { recursive: true, force: true });
+      mkdirSync(draft);
+      const sources = ["src", "scripts", "package.json", "tsconfig.json"];
+      execFileSync("git", ["archive", "-o", path.join(draft, "sources.tar"), commit, ...sources], {
+        cwd: repositoryRoot,
+      });
+      execFileSync("tar", ["-xf", "sources.tar"], { cwd: draft });
+      await runNode([compiler, "-p", "src", "--noCheck"], { cwd: draft });
+      const bundler = path.join(draft, "scripts/bundle.mjs");
+      if (existsSync(bundler)) await runNode([bundler], { cwd: draft });
+      renameSync(draft, folder);
+    },
+  );
   return folder;
 }
