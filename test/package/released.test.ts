@@ -18,8 +18,9 @@ import { pathToFileURL } from "node:url";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { bundle } from "../../scripts/programs/bundle.ts";
 import type { Verb, VerbOption } from "../../src/cli/verb.ts";
+import { variants } from "../support/is-thorough.ts";
 import { runNode } from "../support/run-command.ts";
-import { compileAs } from "./install.ts";
+import { compileAs, compileProject } from "./install.ts";
 import { Project } from "./project.ts";
 import { runTests } from "./run-tests.ts";
 import { placeOnFreePorts } from "./write-pages.ts";
@@ -30,7 +31,10 @@ const records = [
   { version: "0.2.0", source: path.join(root, "0.2.0"), testFileCount: 11 },
   { version: "0.3.0", source: path.join(root, "0.3.0"), testFileCount: 7 },
   { version: "0.4.0", source: path.join(root, "0.4.0"), testFileCount: 12 },
+  { version: "0.5.0", source: path.join(root, "0.5.0"), testFileCount: 8 },
 ];
+/** The template for Next.js is a project of its own, with other compiler options. */
+const shop = path.join(root, "0.5.0/examples/tickets");
 /** The other packages that pages and examples use. */
 const borrowed = [
   "@hono/node-server",
@@ -73,7 +77,8 @@ describe("what was released", { concurrency: 2 }, () => {
     project.remove();
   });
 
-  for (const { version, testFileCount } of records) {
+  // All records are compiled. Outside `verify`, only the newest two also run.
+  for (const { version, testFileCount } of variants(records.toReversed(), 2)) {
     test(`the pages and examples of ${version} run, and print what they printed`, async () => {
       const folder = path.join(project.folder, version);
       // The node in the README of 0.1.0 runs for ever.
@@ -96,6 +101,13 @@ describe("what was released", { concurrency: 2 }, () => {
       jsx: "react-jsx",
       skipLibCheck: true,
     });
+  });
+
+  test("the ticket shop of 0.5.0 compiles, and passes its tests", async () => {
+    const folder = project.copy("shop", [path.join(repositoryRoot, "scripts/config/next.d.ts")]);
+    cpSync(shop, folder, { recursive: true });
+    await compileProject(folder);
+    assert.equal((await runTests(folder)).passedCount, 5);
   });
 
   test("the npm scripts exist and take their flags", async () => {
@@ -141,7 +153,7 @@ describe("what was released", { concurrency: 2 }, () => {
 async function copyRecord(version: string, source: string): Promise<void> {
   const folder = path.join(project.folder, version);
   const filter = (file: string): boolean =>
-    file === source || records.every((other) => other.source !== file);
+    file === source || (file !== shop && records.every((other) => other.source !== file));
   cpSync(source, folder, { recursive: true, filter });
   const place = await placeOnFreePorts();
   for (const file of readdirSync(folder, { recursive: true, encoding: "utf8" })) {

@@ -27,6 +27,8 @@ async function load(commit: string): Promise<Version> {
 
 const today: Version = { ...main, ...nodes, cli: program };
 const last = await load(lastRelease);
+/** The last release that does not know cluster format 12. */
+const old = await load(releases["0.4.0"]);
 const older = await load(releases["0.3.0"]);
 const folder = mkdtempSync(path.join(tmpdir(), "backup-formats-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -93,9 +95,19 @@ async function refuses(command: Version, node: Node, words: readonly string[], w
   for await (const key of node.keys("item")) assert.fail(`${key} was written`);
 }
 
+test("the last release and this version restore each other's backups", async (t) => {
+  for (const [name, from, to] of [
+    ["from-last", last, today],
+    ["to-last", today, last],
+  ] as const) {
+    await save(from, await start(t, from), name);
+    await restores(to, await start(t, to), name);
+  }
+});
+
 test("earlier releases refuse a backup of today's format, whichever command brings it", async (t) => {
   assert.equal(await save(today, await start(t, today), "today"), newestFormat);
-  for (const release of [older, last]) {
+  for (const release of [older, old]) {
     const node = await start(t, release);
     await refuses(release, node, ["restore", "today"], /written by a later version/);
     await refuses(today, node, ["restore", "today"], /later cluster format.*upgrade finish/);
@@ -105,31 +117,31 @@ test("earlier releases refuse a backup of today's format, whichever command brin
 });
 
 test("what an old command saves from today's nodes is restored only by today's nodes", async (t) => {
-  assert.equal(await save(last, await start(t, today), "by-old-command"), 2);
-  for (const release of [older, last])
+  assert.equal(await save(old, await start(t, today), "by-old-command"), 2);
+  for (const release of [older, old])
     await refuses(
       release,
       await start(t, release),
       ["restore", "by-old-command"],
       /unknown version/,
     );
-  for (const command of [last, today])
+  for (const command of [old, today])
     await restores(command, await start(t, today), "by-old-command");
 
-  const upgrading = await start(t, today, await start(t, last));
+  const upgrading = await start(t, today, await start(t, old));
   await refuses(today, upgrading, ["restore", "by-old-command"], /upgrade finish/);
 });
 
-test("the last release restores what is saved before an upgrade is finished", async (t) => {
-  const old = await start(t, last);
-  const upgraded = await start(t, today, old);
-  await old.leave();
+test("0.4.0 restores what is saved before an upgrade is finished", async (t) => {
+  const first = await start(t, old);
+  const upgraded = await start(t, today, first);
+  await first.leave();
   assert.equal(await save(today, upgraded, "unfinished"), 3);
-  for (const version of [last, today])
+  for (const version of [old, today])
     await restores(version, await start(t, version), "unfinished");
 });
 
-test("the last release restores what today's command saves from its nodes", async (t) => {
-  assert.equal(await save(today, await start(t, last), "by-new-command"), 3);
-  await restores(last, await start(t, last), "by-new-command");
+test("0.4.0 restores what today's command saves from its nodes", async (t) => {
+  assert.equal(await save(today, await start(t, old), "by-new-command"), 3);
+  await restores(old, await start(t, old), "by-new-command");
 });

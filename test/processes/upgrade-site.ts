@@ -22,17 +22,21 @@ import type { Overview } from "../../src/views/views.ts";
 import { CliProcess, type Ended } from "../cli/cli-process.ts";
 import { buildRelease, lastRelease, releases } from "../support/last-release.ts";
 import { pickPorts } from "../support/pick-ports.ts";
-import type { Functions } from "./functions/upgraded-bank.ts";
+import type * as bank from "./functions/upgraded-bank.ts";
 import type { Attempt } from "./functions/upgraded-orders.ts";
+import type { wallet } from "./functions/upgraded-wallet.ts";
 
 /** The earlier releases, the last one, and this checkout. */
-export const versions = ["prerelease", "0.2.0", "0.3.0", "old", "new"] as const;
+export const versions = ["prerelease", "0.2.0", "0.3.0", "0.4.0", "old", "new"] as const;
 type Version = (typeof versions)[number];
+type Functions = bank.Functions & { wallet: typeof wallet };
 type Packages = Readonly<Record<Version, string>>;
 
 export interface SiteOptions {
   readonly hasDisks: boolean;
   readonly hasBucket?: boolean;
+  /** Whether deploys include `upgraded-wallet.ts`, which needs 0.5.0 or later. */
+  readonly hasWallets?: boolean;
   /** Leave it out for the prerelease, which always has 1,024. */
   readonly partitionCount?: number;
   /** Matches the problems that a test causes on purpose. The cluster counts as whole despite them. */
@@ -73,6 +77,10 @@ export class Site {
   /** The URL of the nodes' bucket, if they have one. */
   get bucket(): string {
     return pathToFileURL(path.join(this.#folder, "bucket")).href;
+  }
+
+  get hasWallets(): boolean {
+    return this.#options.hasWallets === true;
   }
 
   dataDir(at: number): string {
@@ -139,7 +147,8 @@ export class Site {
   /** Deploys an edition of the bank. The command succeeds only if every node runs it. */
   async deploy(version: Version, at: number, edition: string): Promise<void> {
     const code = `import { functionsOf } from "./upgraded-bank.ts";
-      export const functions = functionsOf("${edition}");`;
+      ${this.hasWallets ? 'import * as more from "./upgraded-wallet.ts"' : "const more = {}"};
+      export const functions = { ...functionsOf("${edition}"), ...more };`;
     writeFileSync(path.join(this.#folder, version, "deployed.ts"), code);
     await this.succeed(version, at, "deploy", "deployed.ts");
   }

@@ -1,4 +1,4 @@
-/** A change of user, between today's clients and nodes and those of the last release. */
+/** A change of user, between today's clients and nodes and those of 0.4.0, which do not name users. */
 import assert from "node:assert/strict";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
@@ -8,14 +8,14 @@ import type * as Main from "latticework";
 import type * as ClientEntry from "latticework/client";
 import type * as NodeEntry from "latticework/node";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
-import { buildRelease, lastRelease } from "../support/last-release.ts";
+import { buildRelease, releases } from "../support/last-release.ts";
 import { requires } from "../support/requires.ts";
 import { TcpProxy } from "../support/tcp-proxy.ts";
 
 const key = "0123456789abcdef0123456789abcdef";
 
 async function entryOf<T>(version: "old" | "new", name: string): Promise<T> {
-  const folder = version === "old" ? await buildRelease(lastRelease) : repositoryRoot;
+  const folder = version === "old" ? await buildRelease(releases["0.4.0"]) : repositoryRoot;
   return (await import(pathToFileURL(path.join(folder, "dist/entry", `${name}.js`)).href)) as T;
 }
 

@@ -1,66 +1,44 @@
-/** Processes of the earlier releases and of this version together, driven as an operator would. */
+/** Processes of the last release and of this version together, driven as an operator would. */
 import assert from "node:assert/strict";
-import { describe, test, type TestContext } from "node:test";
-import { setTimeout as pause } from "node:timers/promises";
+import { describe, test } from "node:test";
 import { newestFormat, version } from "../../src/model/version.ts";
-import { nodeFolder } from "../../src/platform/node/node-folder.ts";
-import { nodePlatform } from "../../src/platform/node/node-platform.ts";
-import { NodeDisk } from "../../src/runtime/disk/node-disk.ts";
-import { isThorough } from "../support/is-thorough.ts";
-import { nextOf } from "../support/next-of.ts";
 import { requires } from "../support/requires.ts";
-import { Site, versions } from "./upgrade-site.ts";
+import {
+  checkBank,
+  checkEdition,
+  checkKept,
+  keys,
+  load,
+  partitionCount,
+} from "./upgrade-checks.ts";
+import { Site } from "./upgrade-site.ts";
 
-const lastVersion = "0.4.0";
-const lastFormat = newestFormat - 1;
-const partitionCount = 16;
-const keys = Array.from({ length: 40 }, (_, at) => `{k${at}}`);
-const wayOut = /must be upgraded to 0\.4\.0 first.*on their data folders/;
+const lastVersion = "0.5.0";
 
-describe("with earlier releases", { ...requires("history"), concurrency: 4 }, () => {
-  test("a cluster with disks, tables and a bucket goes up, back and up under load, and then shuts old nodes out", async (t) => {
-    const site = await Site.open(t, { hasDisks: true, hasBucket: true, partitionCount });
+describe("with the last release", { ...requires("history"), concurrency: 2 }, () => {
+  test("a cluster with disks and a bucket goes up, back and up under load", async (t) => {
+    const options = { hasDisks: true, hasBucket: true, hasWallets: true, partitionCount };
+    const site = await Site.open(t, options);
     await site.add("old", 0, 1, 2);
     await site.deploy("old", 0, "first");
     const end = await load(t, site, { hasTables: true });
 
     await site.replace("new", 0);
-    await checkEdition(site, "first");
-    const { stdout, stderr } = await site.run("new", 0, "status");
+    const { stdout } = await site.run("new", 0, "status");
     assert.match(stdout, new RegExp(`n0 .* ${version}.*\n {2}n1 .* ${lastVersion}`));
-    assert.match(
-      stderr,
-      /to (keep the new version|unlock \w.*), upgrade n1, n2, then .*upgrade finish/,
-    );
-    for (const at of [0, 1]) {
-      const early = await site.run("new", at, "upgrade", "finish");
-      assert.notEqual(early.how, 0);
-      assert.match(early.stderr, /n1 runs an older version/);
-    }
     for (const [command, at] of [
-      ["new", 0],
       ["new", 1],
       ["old", 0],
     ] as const) {
       await site.deploy(command, at, `${command} through n${at}`);
       await checkEdition(site, `${command} through n${at}`);
     }
-
     await site.replace("new", 1, 2);
-    await site.deploy("new", 2, "before going back");
-    await site.replace("old", 0, 1, 2);
-    await checkEdition(site, "before going back");
-    await site.replace("new", 0, 1, 2);
-    const advice = await site.run("new", 1, "doctor");
-    assert.match(advice.stdout, /✔ version \S+ on 3 nodes.*format 11.*\n.*upgrade finish/);
-
-    await finish(site);
-    await site.stop(2);
-    const opened = await site.launch("old", 2).ended;
-    assert.match(opened.stderr, /written by a later version/);
-    await site.add("new", 2);
-    await site.succeed("new", 2, "rollback", "1");
-    await checkEdition(site, "first");
+    await site.replace("old", 0, 1);
+    await site.replace("new", 0, 1);
+    const { format, upgrade } = await site.whole(1);
+    assert.deepEqual([format, upgrade], [newestFormat, undefined]);
+    await site.succeed("new", 0, "upgrade", "finish");
     const check = await end();
     await check();
 
@@ -68,405 +46,31 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     await site.saved(0);
     await Promise.all([0, 1, 2].map((at) => site.stop(at, "SIGKILL")));
     site.start("new", 3, ["--bucket", `${site.bucket}-copy`, "--from", site.bucket]);
-    assert.equal((await site.whole(3)).format, newestFormat);
+    await site.whole(3);
     await check();
   });
 
-  test("a cluster that lives in its bucket changes version at every start, until the finish", async (t) => {
-    const site = await Site.open(t, { hasDisks: false, hasBucket: true, partitionCount });
-    await site.add("old", 0);
-    await site.deploy("old", 0, "first");
-    for (const [line, next] of (["new", "old", "new"] as const).entries()) {
-      await site.succeed("new", 0, "call", "journal/kept", "append", `${line}`);
-      await site.replace(next, 0);
-      assert.equal((await site.whole(0)).format, lastFormat);
-    }
-    assert.deepEqual(await (await site.connect("old")).get("journal", "kept").lines(), [0, 1, 2]);
-    await site.succeed("old", 0, "upgrade", "finish");
-    await site.stop(0);
-    assert.match((await site.launch("old", 0).ended).stderr, /written by a later version/);
-  });
-
-  test("searches and their watches work through every node of a mixed cluster, also in format 10", async (t) => {
+  test("a mixed cluster that is still in format 11 finishes its upgrade, and is searched through every node", async (t) => {
     const site = await Site.open(t, { hasDisks: true, partitionCount });
-    await site.add("0.3.0", 0);
+    await site.add("0.4.0", 0);
+    await site.succeed("0.4.0", 0, "call", "total/kept", "add");
     await site.replace("old", 0);
     await site.add("new", 1);
-    assert.equal((await site.whole(1)).format, 10);
+    assert.equal((await site.whole(1)).format, 11);
+    assert.match(await site.succeed("new", 0, "upgrade", "finish"), /is finished.*format 12/);
     await site.deploy("new", 1, "first");
-    const client = await site.connect("new");
-    const book = (key: string, result: number) =>
-      client.get("account", key).book({ result } as never);
-    // Each of these clients stays with one node, which then hosts its watch.
-    const counts = [0, 1].map(async (at) => {
-      const staying = await site.connect("new", at);
-      const next = nextOf(staying.total("account", { where: { booked: { gt: 10 } } }).watch());
-      assert.equal((await next()).count, 0);
-      return next;
-    });
-    const watches = await Promise.all(counts);
-    await Promise.all(keys.map((key, at) => book(key, at + 1)));
-    for (const next of watches) while ((await next()).count < 30);
-    const where = '{"booked":{"gt":10}}';
-    for (const [command, at] of [
+    await checkBank(site);
+    await checkKept(site);
+    for (const [client, at] of [
       ["new", 0],
       ["old", 1],
-      ["0.3.0", 1],
     ] as const) {
-      const found = await site.succeed(command, at, "find", "account", where, "--order", "booked");
-      assert.deepEqual(found.match(/{k\d+}/g), keys.slice(10));
-    }
-    await site.replace("new", 0);
-    const page = await client.find("account", { booked: { in: [4, 5] } }).page({ query: "booked" });
-    assert.deepEqual(
-      page.items.map(({ result }) => result),
-      [4, 5],
-    );
-    assert.equal((await site.whole(1)).format, 10);
-  });
-
-  test("a removed function's keys are deleted on old nodes, with or without a new one", async (t) => {
-    const site = await Site.open(t, { hasDisks: false, partitionCount });
-    for (const [version, at] of [
-      ["old", 0],
-      ["new", 1],
-    ] as const) {
-      await site.add(version, at);
-      await site.deploy("old", 0, version);
-      const client = await site.connect("new");
-      await Promise.all(keys.map((key) => client.get("account", key).book({ result: 1 } as never)));
-      await site.succeed("old", 0, "deploy", "upgraded.ts");
-      const remove = ["state", "delete", "account", "--yes"];
-      assert.match(await site.succeed("new", 0, ...remove), /^40 keys of account deleted/);
-      assert.deepEqual((await site.whole(0)).undefinedFunctions, []);
-    }
-  });
-
-  test("an empty new node at a member's address ends no old node, and may be the first to use format 9", async (t) => {
-    const site = await Site.open(t, { hasDisks: false, partitionCount });
-    await site.add("old", 0, 1);
-    await site.succeed("old", 0, "call", "total/kept", "add");
-
-    await site.stop(1, "SIGKILL");
-    site.start("new", 1, ["--replicas", "2"]);
-    await site.logged(0, /replicas is 3 here and 2/);
-    await site.stop(1);
-    site.start("new", 1, []);
-    await site.whole(1);
-    await site.deploy("new", 1, "first");
-    await checkBank(site);
-    await checkKept(site);
-    const { format, nodes } = await site.whole(1);
-    assert.deepEqual(
-      [format, ...nodes.map((node) => node.version)],
-      [lastFormat, lastVersion, version],
-    );
-  });
-
-  test("nodes of protocol 8 are turned away but run on, and one finish takes their data to the newest format", async (t) => {
-    const site = await openInFormat8(t);
-    const total = (await site.connect("new")).get("total", "kept");
-    assert.equal(await nextOf(total.with({ maxUpdatesPerSecond: 5 }).watch("count"))(), 1);
-    await assert.rejects(nextOf(total.broadcasts())(), {
-      code: "incompatible",
-      message: /runs a release without broadcasts; upgrade it/,
-    });
-
-    // A new node dials an older one.
-    const joined = await site.launch("new", 2).ended;
-    assert.notEqual(joined.how, 0);
-    assert.match(joined.stderr, wayOut);
-
-    // An older node dials a new one, which has taken the place of a member.
-    await site.add("prerelease", 1);
-    await site.stop(1, "SIGKILL");
-    const replaced = site.launch("new", 1, ["--data-dir", "empty"]);
-    await site.logged(0, wayOut);
-    assert.equal(await site.succeed("prerelease", 0, "call", "total/kept", "count"), "1\n");
-    replaced.signal("SIGKILL");
-    await replaced.ended;
-
-    assert.equal((await site.stop(0)).how, 0);
-    for (const at of [0, 1]) site.start("new", at);
-    await finish(site, 8);
-    await site.deploy("new", 0, "first");
-    await checkBank(site);
-    await checkKept(site);
-  });
-
-  test("an old node's finish takes a mixed cluster from format 8 to 11, and no further", async (t) => {
-    const site = await openInFormat8(t);
-    await site.replace("old", 0);
-    await site.add("new", 1);
-    assert.equal((await site.whole(1)).format, 8);
-    assert.match(await site.succeed("new", 0, "upgrade", "finish"), /is finished.*format 11/);
-    assert.equal((await site.whole(1)).format, lastFormat);
-    await site.deploy("new", 1, "first");
-    await checkBank(site);
-    await site.replace("old", 1);
-    await checkKept(site);
-  });
-
-  test("a cluster that is halfway from format 9 to 10 keeps its features, up, back and up", async (t) => {
-    const site = await Site.open(t, { hasDisks: true, partitionCount });
-    await site.add("0.2.0", 0);
-    await site.stop(0);
-    await interruptFinish(site.dataDir(0));
-    await site.add("old", 0);
-    await site.deploy("old", 0, "first");
-    const end = await load(t, site, { hasTables: false });
-    await site.add("new", 1);
-    const { upgrade } = await site.whole(1);
-    assert.match(JSON.stringify(upgrade), /format 10 was interrupted.*upgrade n0, then run/);
-    await site.replace("old", 1);
-    await site.replace("new", 0, 1);
-    await finish(site, 9);
-    const check = await end();
-    await check();
-  });
-
-  test("a cluster without disks is upgraded, and then tells nodes of earlier releases what to do", async (t) => {
-    const site = await Site.open(t, { hasDisks: false, partitionCount });
-    await site.add("old", 0, 1);
-    await site.succeed("old", 0, "call", "total/kept", "add");
-    await site.replace("new", 0, 1);
-    await site.logged(1, /"stage11":"fresh","stage12":"upgrading"/);
-    await finish(site);
-    await site.deploy("new", 0, "first");
-    await checkBank(site);
-    await checkKept(site);
-
-    const joined = await site.launch("old", 2).ended;
-    assert.match(joined.stderr, /finished its upgrade to format 12.*upgrade this node/);
-    site.start("0.3.0", 2);
-    await site.logged(2, wayOut);
-    await site.logged(2, /serving alone/);
-  });
-
-  test("an old backup with deployed code and a waiting task is restored into a new cluster", async (t) => {
-    const site = await Site.open(t, { hasDisks: false, partitionCount });
-    await site.add("old", 0);
-    await site.deploy("old", 0, "first");
-    await site.succeed("old", 0, "call", "account/held", "hold");
-    await site.succeed("old", 0, "state", "backup", "../backup");
-    await site.stop(0);
-
-    await site.add("new", 1);
-    await site.succeed("new", 1, "state", "restore", "../backup");
-    const held = (await site.connect("new")).get("account", "held");
-    assert.equal(await held.proceed(), true);
-    await site.until("the task has ended", async () => (await held.booked()) === 1);
-  });
-
-  // The first test has sends and tasks too. These take minutes to put them through every change.
-  if (!isThorough) return;
-
-  test("sends and events that old nodes had under way arrive once and in order", async (t) => {
-    const expectedTrouble = /missed (its )?deadline/;
-    const site = await Site.open(t, { hasDisks: true, partitionCount, expectedTrouble });
-    await site.add("old", 0, 1, 2);
-    await site.deploy("old", 0, "first");
-    const client = await site.connect("new");
-    const some = ["a", "b", "c", "d", "e", "f"];
-    const consumers = some.flatMap((key) => [`${key} sends`, `${key} events`]);
-    const make = (count: number) =>
-      Promise.all(some.map((key) => client.get("producer", key).make(count)));
-    const allow = (count: number) =>
-      client.get("producer", "gate").allow({ keys: consumers, count });
-    const logOf = (key: string) => client.get("consumer", key).log();
-    // A read that misses the short deadline is repeated by the next poll.
-    const logs = () => Promise.all(consumers.map((key) => logOf(key).catch((): number[] => [])));
-    const steps = [
-      () => site.replace("new", 0),
-      () => site.stop(1, "SIGKILL").then(() => site.add("new", 1)),
-      () => site.stop(0, "SIGKILL").then(() => site.add("old", 0)),
-      () => site.replace("new", 2, 0),
-      () => finish(site),
-    ];
-
-    // Each step lets 30 through, so the old nodes' backlog outlasts the upgrade.
-    await make(200);
-    for (const [index, step] of steps.entries()) {
-      await allow(30);
-      await site.until("calls are flowing", async () =>
-        (await logs()).some(({ length }) => length > index * 30),
+      const found = (await site.connect(client, at)).find("account", { booked: 1 });
+      const { items } = await found.page({ query: "balance" });
+      assert.deepEqual(
+        items.map(({ key, result }) => [key, result]),
+        keys.toSorted().map((key) => [key, -1]),
       );
-      await step();
-      await make(10);
     }
-    await allow(100);
-    let final: (readonly number[])[] = [];
-    await site.until("the last calls have arrived", async () => {
-      final = await logs();
-      return final.every((log) => log.includes(249));
-    });
-    for (const log of final) assert.deepEqual(log, [...Array(250).keys()]);
-  });
-
-  test("tasks that old nodes began go on through an upgrade and back, and repeat no step", async (t) => {
-    const expectedTrouble = /task.* failed/;
-    const site = await Site.open(t, { hasDisks: true, partitionCount, expectedTrouble });
-    await site.add("old", 0, 1, 2);
-    await site.deploy("old", 0, "first");
-    const client = await site.connect("new");
-    const orders = keys.map((key) => client.get("order", key));
-    const allAt = (step: string) =>
-      site.until(`all tasks are at "${step}"`, async () => {
-        const open = await Promise.all(orders.map((order) => order.openSteps()));
-        return open.every((steps) => steps.join() === step);
-      });
-    // Each change meets a round of parallel steps, calls and waits, and a task that is about to fail.
-    const changes = [
-      () => site.replace("new", 0, 1),
-      () => site.replace("new", 2).then(() => site.replace("old", 0)),
-      () => site.replace("old", 1),
-      // The tasks that wait in the memory of the last new node fall to old ones.
-      () => allAt("go 4").then(() => site.stop(2, "SIGKILL").then(() => site.add("old", 2))),
-      () => site.replace("new", 0, 1, 2),
-      () => finish(site),
-      () => site.replace("new", 0),
-    ];
-
-    await Promise.all(orders.map((order) => order.begin()));
-    for (const [round, change] of changes.entries()) {
-      await Promise.all(orders.map((order) => order.proceed({ round, goesOn: true })));
-      await change();
-      await allAt(`go ${round + 1}`);
-    }
-    const roundCount = changes.length;
-    await Promise.all(orders.map((order) => order.proceed({ round: roundCount, goesOn: false })));
-    await allAt("");
-
-    const outcome = "counted,nested,retried,handler_error,7,not_found,slept,timed out";
-    const totals = { calls: roundCount, ends: { [outcome]: 1, declined: roundCount + 1 } };
-    for (const order of orders) assert.deepEqual(await order.totals(), totals);
-    checkAttempts(site, roundCount);
   });
 });
-
-/** Opens a site where `n0` runs the prerelease, and has counted `total/kept` once. */
-async function openInFormat8(t: TestContext): Promise<Site> {
-  const site = await Site.open(t, { hasDisks: true });
-  await site.add("prerelease", 0);
-  await site.succeed("prerelease", 0, "call", "total/kept", "add");
-  return site;
-}
-
-/** Leaves a data folder as version 0.3.0 does if it dies between the two rounds of a finish. */
-async function interruptFinish(dataDir: string): Promise<void> {
-  const platform = nodePlatform({ logLevel: "silent" });
-  const disk = await NodeDisk.open({ folder: nodeFolder(dataDir), platform });
-  disk.note({ stage10: "promised" });
-  await disk.close();
-  platform.close();
-}
-
-/** Finishes the upgrade through `n0`, and checks the format of `n1` before and after. */
-async function finish(site: Site, formatBefore = lastFormat): Promise<void> {
-  assert.equal((await site.whole(1)).format, formatBefore);
-  assert.match(await site.succeed("new", 0, "upgrade", "finish"), /is finished.*format 12/);
-  const { format, upgrade } = await site.whole(1);
-  assert.deepEqual([format, upgrade], [newestFormat, undefined]);
-}
-
-/** Checks that clients of all versions connect, and read what was written before the upgrade. */
-async function checkKept(site: Site): Promise<void> {
-  for (const each of versions) {
-    await using client = await site.connect(each);
-    assert.equal(await client.get("total", "kept").count(), 1, each);
-  }
-}
-
-/** Checks that only the orders' failed steps were repeated, each with one idempotency key. */
-function checkAttempts(site: Site, roundCount: number): void {
-  const attempts = site.attempts();
-  const steps = new Set(attempts.map(({ step }) => step));
-  assert.equal(steps.size, 3 * roundCount * keys.length);
-  assert.deepEqual(new Set(attempts.map((each) => each.version)), new Set(["old", "new"]));
-  for (const step of steps) {
-    const used = attempts.filter((each) => each.step === step).map((each) => each.idempotencyKey);
-    assert.deepEqual(used, Array(step.includes("slow") ? 1 : 2).fill(used[0]), step);
-  }
-}
-
-/** Checks which deployed code answers, with enough keys to reach every node. */
-async function checkEdition(site: Site, edition: string): Promise<void> {
-  await using client = await site.connect("new");
-  const answers = await Promise.all(keys.map((key) => client.get("account", key).edition()));
-  assert.deepEqual(new Set(answers), new Set([edition]));
-}
-
-/** Checks that transactions and tasks work, with enough keys to reach every node. */
-async function checkBank(site: Site): Promise<void> {
-  await using client = await site.connect("new");
-  await Promise.all(keys.map((key) => client.get("account", key).save()));
-  const booked = () => sum((key) => client.get("account", key).booked());
-  await site.until("all tasks have ended", async () => (await booked()) >= keys.length);
-  const saved = await sum((key) => client.get("account", `${key}savings`).balance());
-  assert.deepEqual([await booked(), saved], [keys.length, keys.length]);
-}
-
-/**
- * Keeps a client of each version busy with calls, sends, timers, transactions and tasks, and types into
- * a document. One more task waits throughout.
- * @returns a function that ends the load. Its result checks that everything took effect exactly once
- */
-async function load(t: TestContext, site: Site, { hasTables }: { hasTables: boolean }) {
-  let client = await site.connect("new");
-  const callers = await Promise.all(versions.map((each) => site.connect(each)));
-  const note = await client.open("note", "letter");
-  const held = client.get("account", "held");
-  await held.hold();
-  const state = { isBusy: true, roundCount: 0, typed: "", failures: [] as unknown[] };
-  t.after(() => (state.isBusy = false));
-  const loops = callers.map(async (caller) => {
-    while (state.isBusy) {
-      const round = state.roundCount++;
-      const key = keys[round % keys.length]!;
-      note.state.body.insert(state.typed.length, `${round} `);
-      state.typed += `${round} `;
-      const calls = [caller.get("tally", key).add(), caller.get("account", key).save()];
-      if (hasTables) calls.push(caller.get("journal", key).append(round));
-      await Promise.all(calls).catch((error: unknown) => state.failures.push(error));
-      await pause(isThorough ? 120 : 480);
-    }
-  });
-  const effects = async () => ({
-    calls: await sum(async (key) => (await client.get("tally", key).counts()).calls),
-    timers: await sum(async (key) => (await client.get("tally", key).counts()).rings),
-    sends: await client.get("total", "sent").count(),
-    debits: -(await sum((key) => client.get("account", key).balance())),
-    credits: await sum((key) => client.get("account", `${key}savings`).balance()),
-    tasks: await sum((key) => client.get("account", key).booked()),
-  });
-  const check = async (): Promise<void> => {
-    client = await site.connect("new");
-    for (const [name, count] of Object.entries(await effects())) {
-      assert.equal(count, state.roundCount, `${count} ${name} in ${state.roundCount} rounds`);
-    }
-    assert.equal(await client.get("account", "held").booked(), 1);
-    assert.equal(await client.get("note", "letter").body(), state.typed);
-    const lines = await Promise.all(keys.map((key) => client.get("journal", key).lines()));
-    const rounds = hasTables ? [...Array(state.roundCount).keys()] : [];
-    assert.deepEqual(
-      lines.flat().sort((a, b) => a - b),
-      rounds,
-    );
-  };
-  return async () => {
-    state.isBusy = false;
-    await Promise.all([...loops, note.saved()]);
-    assert.deepEqual(state.failures, []);
-    assert.equal(await held.proceed(), true);
-    await site.until("all timers, sends and tasks are done", async () => {
-      const { calls, timers, sends, debits, tasks } = await effects();
-      return Math.min(timers, sends) >= calls && tasks >= debits && (await held.booked()) > 0;
-    });
-    t.diagnostic(`${state.roundCount} rounds`);
-    return check;
-  };
-}
-
-async function sum(read: (key: string) => Promise<number>): Promise<number> {
-  return (await Promise.all(keys.map(read))).reduce((a, b) => a + b);
-}

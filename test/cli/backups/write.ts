@@ -1,6 +1,6 @@
 /**
  * Writes a sample backup, with an export of the same keys:
- * `node --import tsx test/cli/backups/write.ts 0.5.0`. A sample that a release wrote is never
+ * `node --import tsx test/cli/backups/write.ts 0.6.0`. A sample that a release wrote is never
  * written again.
  */
 import assert from "node:assert/strict";
@@ -15,9 +15,18 @@ import * as unique from "../../node/data-folders/unique/functions.ts";
 import { runCli } from "../cli-process.ts";
 import { functions } from "./versioned.ts";
 
-const releasedFormats = ["format-1", "format-2", "busy-pairs", "tables", "0.3.0", "0.4.0"];
+const releasedFormats = [
+  "format-1",
+  "format-2",
+  "busy-pairs",
+  "tables",
+  "0.3.0",
+  "0.4.0",
+  "format-12",
+  "0.5.0",
+];
 
-const [format = "0.5.0"] = process.argv.slice(2);
+const [format = "0.6.0"] = process.argv.slice(2);
 if (releasedFormats.includes(format)) {
   throw new Error(`${format} is released, so its sample is frozen: name the newest format`);
 }

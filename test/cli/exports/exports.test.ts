@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
 import { startNode, type StateEntry } from "latticework/node";
+import * as ledgers from "../../node/data-folders/ledgers/functions.ts";
 import * as tables from "../../node/data-folders/tables/functions.ts";
 import { functions as kinds } from "../backups/functions.ts";
 import { functions as underWay } from "../backups/under-way.ts";
@@ -18,6 +19,7 @@ const samples = [
   "../backups/tables/exported.ndjson",
   "../backups/0.3.0/exported.ndjson",
   "../backups/0.4.0/exported.ndjson",
+  "../backups/format-12/exported.ndjson",
   "../backups/0.5.0/exported.ndjson",
   "0.2.0.ndjson",
   "versions.ndjson",
@@ -54,7 +56,7 @@ for (const sample of ["tables", "0.3.0"]) {
   });
 }
 
-for (const sample of ["0.4.0", "0.5.0"]) {
+for (const sample of ["0.4.0", "format-12", "0.5.0"]) {
   test(`the backup ${sample} is restored with its table, unique values and versions`, async () => {
     await using node = await startNode({
       functions: versioned,
@@ -73,6 +75,19 @@ for (const sample of ["0.4.0", "0.5.0"]) {
     await bob.take("freed@example.com");
   });
 }
+
+test("the backup 0.5.0-intents is restored, and its open transactions are resolved", async () => {
+  await using node = await startNode({
+    functions: ledgers.functionsThat(),
+    partitions: 16,
+    listen: { port: 0 },
+    logger: "silent",
+  });
+  const folder = path.join(import.meta.dirname, "../backups/0.5.0-intents");
+  const restored = await runCli(["state", "restore", folder, "--node", node.address]);
+  assert.equal(restored.how, 0, restored.stderr);
+  assert.deepEqual(await ledgers.balancesIn((key) => node.get("wallet", key)), [-1, 1, 0, 0]);
+});
 
 /** Parses an export, without the times that change when an overdue timer fires. */
 function entriesOf(text: string): unknown[] {

@@ -3,15 +3,18 @@ import assert from "node:assert/strict";
 import { cp, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 import { pathToFileURL } from "node:url";
 import { startNode } from "latticework/node";
 import { patienceMs } from "../../../scripts/cluster/patience.ts";
 import { until } from "../../../scripts/cluster/until.ts";
 import { filledThing } from "../../node/data-folders/filled-thing.ts";
+import * as ledgers from "../../node/data-folders/ledgers/functions.ts";
 import { rows } from "../../node/data-folders/tables/functions.ts";
 import { collect } from "../../support/collect.ts";
 import { functionsThat, secret } from "./samples/functions.ts";
+
+const local = { secret, listen: { port: 0 }, logger: "silent" } as const;
 
 for (const [sample, format] of [
   ["format-1", 10],
@@ -20,18 +23,11 @@ for (const [sample, format] of [
   ["format-2-patches", 11],
   ["0.4.0", 11],
   ["format-3", 12],
+  ["0.5.0", 12],
 ] as const) {
   test(`a cluster goes on from a bucket of ${sample}, in cluster format ${format}`, async (t) => {
-    const folder = await mkdtemp(path.join(tmpdir(), "bucket-sample-"));
-    t.after(() => rm(folder, { recursive: true }));
-    await cp(path.join(import.meta.dirname, "samples", sample), folder, { recursive: true });
-    await using node = await startNode({
-      functions: functionsThat({ isOpen: true }),
-      bucket: pathToFileURL(folder).href,
-      secret,
-      listen: { port: 0 },
-      logger: "silent",
-    });
+    const functions = functionsThat({ isOpen: true });
+    await using node = await startNode({ ...local, functions, bucket: await copyOf(t, sample) });
     assert.equal(node.status().format, format);
     const statesOf = async (name: "box" | "thing") =>
       Object.fromEntries(
@@ -50,4 +46,19 @@ for (const [sample, format] of [
     await until("the task ends", patienceMs, async () => (await job.end()) !== "");
     assert.equal(await job.end(), "größer once 1 go");
   });
+}
+
+// This sample's nodes did not stop in order. A copy need not wait until they count as gone.
+test("open transactions are resolved from a bucket of 0.5.0", async (t) => {
+  const from = await copyOf(t, "0.5.0-intents");
+  await using node = await startNode({ ...local, functions: ledgers.functionsThat(), from });
+  assert.deepEqual(await ledgers.balancesIn((key) => node.get("wallet", key)), [-1, 1, 0, 0]);
+});
+
+/** Returns the URL of a copy of a sample. */
+async function copyOf(t: TestContext, sample: string): Promise<string> {
+  const folder = await mkdtemp(path.join(tmpdir(), "bucket-sample-"));
+  t.after(() => rm(folder, { recursive: true }));
+  await cp(path.join(import.meta.dirname, "samples", sample), folder, { recursive: true });
+  return pathToFileURL(folder).href;
 }

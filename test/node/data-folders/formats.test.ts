@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { cp, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { test, type TestContext } from "node:test";
+import { describe, test, type TestContext } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { LatticeError, type Functions } from "latticework";
 import { launchInspectable } from "../../../scripts/cluster/launch-inspectable.ts";
@@ -46,151 +46,172 @@ test("there are data folders of the first format", () => {
   assert.ok(kindFormats.includes("format-1") && eventFormats.includes("format-1"));
 });
 
-for (const format of [...kindFormats, ...partSamples, ...coldSamples]) {
-  test(`a cluster goes on with its data folders of ${format}`, async (t) => {
-    const nodes = await open(t, format, functionsThat({ isOpen: true }));
-    // The fifth is there once what was sent before has arrived.
-    const keys = await keysOf(nodes, 5);
-    assert.deepEqual(keys.get("box/one"), { letters: 1 });
-    assert.deepEqual(keys.get("sender/of-one"), { sent: 1 });
-    for (const number of [1, 2, 3]) {
-      assert.deepEqual(keys.get(`thing/key-${number}`), filledThing(number));
-    }
-    const timers = nodes.reduce((sum, node) => sum + node.status().timers, 0);
-    assert.equal(timers, 3);
-    const hasGeneration = nodes[0]!.parts.fence.features.some((each) =>
-      each.startsWith("restored="),
-    );
-    assert.equal(hasGeneration, !["format-1", "format-2", ...partSamples].includes(format));
-  });
-}
-
-for (const format of ["format-4", "0.4.0"]) {
-  test(`a sink resends its rejected messages from data folders of ${format}`, async (t) => {
-    const taken: unknown[] = [];
-    const nodes = await open(t, `sinks/${format}`, sinks.functionsThat({ isOpen: true }, taken));
-    await sinks.sinkOf(nodes).resend();
-    await until("both are published", patienceMs, () => new Set(taken).size === 2);
-    assert.deepEqual([...new Set(taken)], sinks.messages);
-  });
-
-  test(`keys keep their unique values in data folders of ${format}`, async (t) => {
-    const bob = unique.userOf(await open(t, `unique/${format}`, unique.functionsThat()), "bob");
-    await assert.rejects(bob.take("held@example.com"), { code: "already_exists" });
-    await bob.take("freed@example.com");
-  });
-
-  test(`keys keep their versions in data folders of ${format}`, async (t) => {
-    const nodes = await open(t, `migrations/${format}`, migrations.functionsThat({ isOpen: true }));
-    assert.equal(await migrations.itemOf(nodes, "migrated").price(), 301);
-    assert.equal(await migrations.itemOf(nodes, "untouched").price(), 300);
-  });
-
-  test(`excerpts and a changed cold table are used from data folders of ${format}`, async (t) => {
-    const functions = excerpts.functionsThat();
-    const nodes = await open(t, `excerpts/${format}`, functions);
-    const searcher = searcherOf<typeof functions>(nodes[0]!.reader);
-    const { sum } = await searcher.total("room", { sum: "said", timeoutMs: patienceMs });
-    const long = excerpts.roomOf(nodes, "long");
-    assert.deepEqual(
-      [sum, await long.read(0), await long.read(100)],
-      [103, "message 0", "message 100"],
-    );
-    assert.ok(nodes.some(({ parts }) => parts.feature(searchFeature)!.excerpts.foundCount > 0));
-    assert.ok(nodes.some(({ parts }) => parts.foundation.disk!.cold!.branchCount > 0));
-  });
-}
-
-test("open transactions are resolved from data folders of format-5", async (t) => {
-  const [node] = await open(t, "ledgers/format-5", ledgers.functionsThat());
-  assert.deepEqual(await ledgers.balancesAt(node!), [-1, 1, 0, 0]);
-});
-
-test("encrypted cursors stay the same in data folders of format-5", async (t) => {
-  const cursor =
-    "eCRADmng9PofYSvvUKfH46YcN5CuxQ7MQCMJfMfqs0_ujixOgqAUy-XQ8kV_4en2cQA26Jp_f8_2AQN_nEOgp6K9r_eU5zOcLszC5WtO47sPcuGc4Dk0HhTvAPOebtBuXeR-aJf7ayXoYBdC64djLH8CBXLTsMsGl6WPPWLiDd6P70F1agjx5MQqujRcywNM6";
-  const nodes = await open(t, "cursors/format-5", cursors.functionsThat());
-  const shop = cursors.shopOf(nodes).with({ timeoutMs: patienceMs });
-  assert.deepEqual((await shop.page(cursor)).items, [{ key: "second", values: { cents: 2 } }]);
-  assert.equal((await shop.page()).cursor, cursor);
-});
-
-for (const format of eventFormats) {
-  test(`events, followers and texts go on from data folders of ${format}`, async (t) => {
-    const nodes = await open(
-      t,
-      `events-and-texts/${format}`,
-      events.functionsThat({ isOpen: true }),
-    );
-    const node = nodes[0]!;
-    for (const key of events.keys) {
-      const page = node.get<events.Known["page"]>("page", key).with({ timeoutMs: patienceMs });
-      await page.append({ title: "c", body: " again" });
-      await page.remark("new");
-      for (const who of ["fan", "author"]) {
-        const reader = node.get<events.Known["reader"]>("reader", `${who} of ${key}`);
-        const heard = () => reader.with({ timeoutMs: patienceMs }).heard();
-        await until("all is heard", patienceMs, async () => (await heard()).endsWith("new;"));
-        assert.equal(await heard(), "early;late;new;");
+// These tests mostly wait for their nodes to find each other.
+describe("the samples", { concurrency: 8 }, () => {
+  for (const format of [...kindFormats, "0.5.0", ...partSamples, ...coldSamples]) {
+    test(`a cluster goes on with its data folders of ${format}`, async (t) => {
+      const nodes = await open(t, format, functionsThat({ isOpen: true }));
+      // The fifth is there once what was sent before has arrived.
+      const keys = await keysOf(nodes, 5);
+      assert.deepEqual(keys.get("box/one"), { letters: 1 });
+      assert.deepEqual(keys.get("sender/of-one"), { sent: 1 });
+      for (const number of [1, 2, 3]) {
+        assert.deepEqual(keys.get(`thing/key-${number}`), filledThing(number));
       }
-      const kept = (await collect(page.events(), 3)).map(({ data }) => data);
-      assert.deepEqual(kept, ["early", "late", "new"]);
-      assert.ok(nodes.every((each) => hasFreshDocument(each, key)));
-      const states = await keysOf(nodes, 4 * events.keys.length);
-      assert.deepEqual(states.get(`page/${key}`), { title: "abc", body: "before after again" });
-      assert.deepEqual(states.get(`page/copy of ${key}`), { title: "kurz", body: "größer" });
-    }
-  });
-}
-
-for (const format of taskFormats) {
-  test(`tasks go on from data folders of ${format}`, async (t) => {
-    const [node] = await open(t, `tasks/${format}`, tasks.functionsThat({ isOpen: true }));
-    const job = (id: string) =>
-      node!.get<tasks.Known["job"]>("job", id).with({ timeoutMs: patienceMs });
-    assert.equal(await job("waiting").notify(), true);
-    const ends: Record<string, string> = {};
-    for (const id of tasks.ids)
-      await until(`${id} ends`, patienceMs, async () => (ends[id] = await job(id).end()) !== "");
-    assert.deepEqual(ends, {
-      cancelled: "cancelled",
-      ended: "größer once 1",
-      notified: "größer once 2 go",
-      retrying: "größer once 2",
-      running: "größer once 2",
-      sleeping: "größer once 1",
-      waiting: "größer once 1 go",
+      const timers = nodes.reduce((sum, node) => sum + node.status().timers, 0);
+      assert.equal(timers, 3);
+      const hasGeneration = nodes[0]!.parts.fence.features.some((each) =>
+        each.startsWith("restored="),
+      );
+      assert.equal(hasGeneration, !["format-1", "format-2", ...partSamples].includes(format));
     });
-  });
+  }
 
-  test(`transactions and connectors go on from data folders of ${format}`, async (t) => {
-    transactions.published.length = 0;
-    const functions = transactions.functionsThat({ isOpen: true });
-    const [node] = await open(t, `transactions/${format}`, functions);
-    await until("all is published", patienceMs, () => transactions.published.includes(300));
-    const balanceOf = (key: string) =>
-      node!.get<typeof functions.till>("till", key).with({ timeoutMs: patienceMs }).balance();
-    assert.deepEqual([await balanceOf("{shop}ann"), await balanceOf("{shop}bob")], [-321, 321]);
-    assert.deepEqual([...new Set(transactions.published)], [1, 20, 300]);
-  });
-}
+  for (const format of ["format-4", "0.4.0"]) {
+    test(`a sink resends its rejected messages from data folders of ${format}`, async (t) => {
+      const taken: unknown[] = [];
+      const nodes = await open(t, `sinks/${format}`, sinks.functionsThat({ isOpen: true }, taken));
+      await sinks.sinkOf(nodes).resend();
+      await until("both are published", patienceMs, () => new Set(taken).size === 2);
+      assert.deepEqual([...new Set(taken)], sinks.messages);
+    });
 
-for (const format of ["format-3", "0.3.0", "format-4"]) {
-  test(`a task replays the order, causes and buffers in data folders of ${format}`, async (t) => {
-    const functions = outcomes.functionsThat({ isOpen: true });
-    const job = outcomes.jobOf(await open(t, `task-outcomes/${format}`, functions));
-    assert.equal(await job.notify(), true);
-    await until("the task ends", patienceMs, async () => (await job.end()) !== "");
-    assert.equal(await job.end(), "0,300,600; 1,größer; CardError: declined; 402; Error: expired");
-  });
+    test(`keys keep their unique values in data folders of ${format}`, async (t) => {
+      const bob = unique.userOf(await open(t, `unique/${format}`, unique.functionsThat()), "bob");
+      await assert.rejects(bob.take("held@example.com"), { code: "already_exists" });
+      await bob.take("freed@example.com");
+    });
 
-  test(`a table has its rows in data folders of ${format}`, async (t) => {
-    const functions = tables.functionsThat();
-    const [node] = await open(t, `tables/${format}`, functions);
-    const lobby = node!.get<typeof functions.room>("room", "lobby");
-    assert.deepEqual(await lobby.with({ timeoutMs: patienceMs }).read(), ["tea", tables.rows]);
-  });
-}
+    test(`keys keep their versions in data folders of ${format}`, async (t) => {
+      const nodes = await open(
+        t,
+        `migrations/${format}`,
+        migrations.functionsThat({ isOpen: true }),
+      );
+      assert.equal(await migrations.itemOf(nodes, "migrated").price(), 301);
+      assert.equal(await migrations.itemOf(nodes, "untouched").price(), 300);
+    });
+
+    test(`excerpts and a changed cold table are used from data folders of ${format}`, async (t) => {
+      const functions = excerpts.functionsThat();
+      const nodes = await open(t, `excerpts/${format}`, functions);
+      const searcher = searcherOf<typeof functions>(nodes[0]!.reader);
+      const { sum } = await searcher.total("room", { sum: "said", timeoutMs: patienceMs });
+      const long = excerpts.roomOf(nodes, "long");
+      assert.deepEqual(
+        [sum, await long.read(0), await long.read(100)],
+        [103, "message 0", "message 100"],
+      );
+      assert.ok(nodes.some(({ parts }) => parts.feature(searchFeature)!.excerpts.foundCount > 0));
+      assert.ok(nodes.some(({ parts }) => parts.foundation.disk!.cold!.branchCount > 0));
+    });
+  }
+
+  for (const format of ["format-5", "0.5.0"]) {
+    test(`open transactions are resolved from data folders of ${format}`, async (t) => {
+      const [node] = await open(t, `ledgers/${format}`, ledgers.functionsThat());
+      assert.deepEqual(await ledgers.balancesAt(node!), [-1, 1, 0, 0]);
+    });
+  }
+
+  for (const [format, cursor] of [
+    [
+      "format-5",
+      "eCRADmng9PofYSvvUKfH46YcN5CuxQ7MQCMJfMfqs0_ujixOgqAUy-XQ8kV_4en2cQA26Jp_f8_2AQN_nEOgp6K9r_eU5zOcLszC5WtO47sPcuGc4Dk0HhTvAPOebtBuXeR-aJf7ayXoYBdC64djLH8CBXLTsMsGl6WPPWLiDd6P70F1agjx5MQqujRcywNM6",
+    ],
+    [
+      "0.5.0",
+      "ereJbyX4zEtz2fFPIjvT3oTNvH1o6olDt2Z7LAaKbcxT8qViMe2rpMD95wDGgq0R2XdyW0n2k3lNIPh3QoW0mFVz4dBpavMwG8akC1TjlGMhLgcvs6f2AK-ot4dyFKO90-7qC1a-ppZBdoUJxHayMz9gPDfOZH4Frj95pAXmJVAyi0Fn02QKYghxBOBdeqFt-",
+    ],
+  ] as const) {
+    test(`encrypted cursors stay the same in data folders of ${format}`, async (t) => {
+      const nodes = await open(t, `cursors/${format}`, cursors.functionsThat());
+      const shop = cursors.shopOf(nodes).with({ timeoutMs: patienceMs });
+      assert.deepEqual((await shop.page(cursor)).items, [{ key: "second", values: { cents: 2 } }]);
+      assert.equal((await shop.page()).cursor, cursor);
+    });
+  }
+
+  for (const format of eventFormats) {
+    test(`events, followers and texts go on from data folders of ${format}`, async (t) => {
+      const nodes = await open(
+        t,
+        `events-and-texts/${format}`,
+        events.functionsThat({ isOpen: true }),
+      );
+      const node = nodes[0]!;
+      for (const key of events.keys) {
+        const page = node.get<events.Known["page"]>("page", key).with({ timeoutMs: patienceMs });
+        await page.append({ title: "c", body: " again" });
+        await page.remark("new");
+        for (const who of ["fan", "author"]) {
+          const reader = node.get<events.Known["reader"]>("reader", `${who} of ${key}`);
+          const heard = () => reader.with({ timeoutMs: patienceMs }).heard();
+          await until("all is heard", patienceMs, async () => (await heard()).endsWith("new;"));
+          assert.equal(await heard(), "early;late;new;");
+        }
+        const kept = (await collect(page.events(), 3)).map(({ data }) => data);
+        assert.deepEqual(kept, ["early", "late", "new"]);
+        assert.ok(nodes.every((each) => hasFreshDocument(each, key)));
+        const states = await keysOf(nodes, 4 * events.keys.length);
+        assert.deepEqual(states.get(`page/${key}`), { title: "abc", body: "before after again" });
+        assert.deepEqual(states.get(`page/copy of ${key}`), { title: "kurz", body: "größer" });
+      }
+    });
+  }
+
+  for (const format of taskFormats) {
+    test(`tasks go on from data folders of ${format}`, async (t) => {
+      const [node] = await open(t, `tasks/${format}`, tasks.functionsThat({ isOpen: true }));
+      const job = (id: string) =>
+        node!.get<tasks.Known["job"]>("job", id).with({ timeoutMs: patienceMs });
+      assert.equal(await job("waiting").notify(), true);
+      const ends: Record<string, string> = {};
+      for (const id of tasks.ids)
+        await until(`${id} ends`, patienceMs, async () => (ends[id] = await job(id).end()) !== "");
+      assert.deepEqual(ends, {
+        cancelled: "cancelled",
+        ended: "größer once 1",
+        notified: "größer once 2 go",
+        retrying: "größer once 2",
+        running: "größer once 2",
+        sleeping: "größer once 1",
+        waiting: "größer once 1 go",
+      });
+    });
+
+    test(`transactions and connectors go on from data folders of ${format}`, async (t) => {
+      const published: unknown[] = [];
+      const functions = transactions.functionsThat({ isOpen: true }, published);
+      const [node] = await open(t, `transactions/${format}`, functions);
+      await until("all is published", patienceMs, () => published.includes(300));
+      const balanceOf = (key: string) =>
+        node!.get<typeof functions.till>("till", key).with({ timeoutMs: patienceMs }).balance();
+      assert.deepEqual([await balanceOf("{shop}ann"), await balanceOf("{shop}bob")], [-321, 321]);
+      assert.deepEqual([...new Set(published)], [1, 20, 300]);
+    });
+  }
+
+  for (const format of ["format-3", "0.3.0", "format-4"]) {
+    test(`a task replays the order, causes and buffers in data folders of ${format}`, async (t) => {
+      const functions = outcomes.functionsThat({ isOpen: true });
+      const job = outcomes.jobOf(await open(t, `task-outcomes/${format}`, functions));
+      assert.equal(await job.notify(), true);
+      await until("the task ends", patienceMs, async () => (await job.end()) !== "");
+      assert.equal(
+        await job.end(),
+        "0,300,600; 1,größer; CardError: declined; 402; Error: expired",
+      );
+    });
+
+    test(`a table has its rows in data folders of ${format}`, async (t) => {
+      const functions = tables.functionsThat();
+      const [node] = await open(t, `tables/${format}`, functions);
+      const lobby = node!.get<typeof functions.room>("room", "lobby");
+      assert.deepEqual(await lobby.with({ timeoutMs: patienceMs }).read(), ["tea", tables.rows]);
+    });
+  }
+});
 
 /** Starts both nodes on copies of their folders. */
 async function open(t: TestContext, from: string, functions: Functions): Promise<LatticeNode[]> {

@@ -1,10 +1,7 @@
 /**
  * Writes what the disks of a cluster of two hold after a power cut:
- * `node --import tsx test/node/data-folders/write.ts format-5`, and the same with
- * `events-and-texts/format-5`, `tables/format-5`, `tasks/format-5`, `sinks/format-5`, `unique/format-5`,
- * `migrations/format-5`, `cold-keys/format-5`, `excerpts/format-5`, `cursors/format-5`,
- * `task-outcomes/format-5`, `ledgers/format-5`
- * and `transactions/format-5`.
+ * `node --import tsx test/node/data-folders/write.ts format-6`, and the same with `tables/format-6`
+ * and the other folders in `samples` below.
  * Every format that was released has its folders, which are never written again. Compress large
  * files with `gzip` afterwards.
  */
@@ -31,9 +28,18 @@ import { functionsThat as taskFunctionsThat } from "./tasks/functions.ts";
 import * as transactions from "./transactions/functions.ts";
 import * as unique from "./unique/functions.ts";
 
-const releasedFormats = ["format-1", "format-2", "format-3", "0.3.0", "format-4", "0.4.0"];
+const releasedFormats = [
+  "format-1",
+  "format-2",
+  "format-3",
+  "0.3.0",
+  "format-4",
+  "0.4.0",
+  "format-5",
+  "0.5.0",
+];
 
-const [format = "format-5"] = process.argv.slice(2);
+const [format = "format-6"] = process.argv.slice(2);
 if (releasedFormats.includes(path.basename(format))) {
   throw new Error(`${format} is released, so its samples are frozen: name the newest format`);
 }

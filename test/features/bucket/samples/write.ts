@@ -1,5 +1,5 @@
 /**
- * Writes a sample bucket: `node --import tsx test/features/bucket/samples/write.ts format-3`.
+ * Writes a sample bucket: `node --import tsx test/features/bucket/samples/write.ts format-4`.
  * The sample of a format that was released is never written again.
  */
 import { rmSync } from "node:fs";
@@ -18,9 +18,17 @@ import { functionsThat, secret } from "./functions.ts";
 chainLimits.checkpointEvery = 3;
 Object.assign(recentLimits, { tableBytesMin: 1, shareMax: 0 });
 
-const releasedFormats = ["format-1", "0.3.0", "format-2", "format-2-patches", "0.4.0"];
+const releasedFormats = [
+  "format-1",
+  "0.3.0",
+  "format-2",
+  "format-2-patches",
+  "0.4.0",
+  "format-3",
+  "0.5.0",
+];
 
-const [format = "format-3"] = process.argv.slice(2);
+const [format = "format-4"] = process.argv.slice(2);
 if (releasedFormats.includes(format)) {
   throw new Error(`${format} is released, so its sample is frozen: name the newest format`);
 }

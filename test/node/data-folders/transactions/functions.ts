@@ -3,11 +3,11 @@ import { crdt, defineFunction } from "latticework";
 import { defineSink, defineSource } from "latticework/connectors";
 import type { LatticeNode } from "../../../../src/node/lattice-node.ts";
 
-/** What the sink has published. */
-export const published: unknown[] = [];
-
-/** @param isOpen whether the broker has a third message, and the sink's other side can be reached */
-export function functionsThat({ isOpen }: { readonly isOpen: boolean }) {
+/**
+ * @param isOpen whether the broker has a third message, and the sink's other side can be reached
+ * @param published gets what the sink publishes
+ */
+export function functionsThat({ isOpen }: { readonly isOpen: boolean }, published: unknown[] = []) {
   const log = isOpen ? [1, 20, 300] : [1, 20];
   const out = defineSink<number>({
     to: {

@@ -1,0 +1,17 @@
+/** Transactions between any keys, which need cluster format 12. */
+import { crdt, defineFunction, transaction } from "latticework";
+
+export const wallet = defineFunction({
+  // Calls wait out a slow restart, as those of `tally` do.
+  deadlineMs: 120_000,
+  whenSplit: "refuse",
+  state: { balance: crdt.counter() },
+  handlers: {
+    receive: (ctx) => ctx.state.balance.add(1),
+    pay: transaction(async (ctx, to: string): Promise<void> => {
+      ctx.state.balance.add(-1);
+      await ctx.get(wallet, to).receive();
+    }),
+  },
+  queries: { balance: (ctx) => ctx.state.balance.value },
+});
