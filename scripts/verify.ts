@@ -13,8 +13,9 @@ const testParts = Object.entries({
   load: ["proof/load/"],
   interfaces: ["proof/interfaces/"],
   simulation: ["simulation/", "proof/simulated/"],
-  processes: ["processes/", "cli/", "connectors/brokers/"],
+  processes: ["processes/", "cli/", "connectors/brokers/", "deploy/"],
   next: ["package/next/"],
+  pages: ["package/", "browser/", "examples/"],
   endurance: [""],
 });
 
@@ -24,6 +25,7 @@ const parts: readonly Stage[] = [
     const own = files.filter((file) => partOf(file) === name);
     return { name, command: `node scripts/test.mjs --tier=verify ${own.join(" ")}` };
   }),
+  { name: "newest", command: "bash .ci/on-newest-node" },
   { name: "mutants", command: "npm run mutants -- --starts 1 --record" },
 ];
 const names = parts.map(({ name }) => name);

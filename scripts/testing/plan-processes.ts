@@ -4,14 +4,14 @@
  */
 import { tiersOf } from "./tiers.ts";
 
-/** Each row of folders gets a process, the slowest first. All other folders share one more. */
+/**
+ * Each row of folders gets a process, and all other folders share one more. They take about equally
+ * long. More processes would be slower, because V8 optimizes the same code again in each.
+ */
 const rows = [
-  ["features"],
   ["runtime"],
-  ["gateway"],
-  ["connectors", "node", "replication", "storage"],
-  ["client", "platform", "transport"],
-  ["state"],
+  ["features/bucket", "features/backup", "features/tasks", "connectors", "state"],
+  ["features", "react", "stores", "testing"],
 ];
 
 /** Quick tests that need a process of their own. */
@@ -33,10 +33,8 @@ const longest = ["test/simulation/", "test/processes/", "test/proof/", "test/pac
 export function planProcesses(files: readonly string[]): string[][] {
   const sharing = files.filter(mayShare);
   const alone = files.filter((file) => !mayShare(file)).sort((a, b) => rank(a) - rank(b));
-  const shared = [
-    ...rows.map((folders) => sharing.filter((file) => isIn(file, folders))),
-    sharing.filter((file) => !isIn(file, rows.flat())),
-  ];
+  const rowOf = (file: string): number => rows.findIndex((folders) => isIn(file, folders));
+  const shared = [...rows.keys(), -1].map((row) => sharing.filter((file) => rowOf(file) === row));
   return [...alone.map((file) => [file]), ...shared.filter((row) => row.length > 0)];
 }
 

@@ -1,4 +1,7 @@
 /** Which test files each of the three commands runs. A file that no list names is quick. */
+import { readFileSync } from "node:fs";
+import path from "node:path";
+import { repositoryRoot } from "../checks/source-files.ts";
 
 export const tiers = ["quick", "system", "verify"] as const;
 export type Tier = (typeof tiers)[number];
@@ -8,38 +11,37 @@ export const thoroughVariable = "LATTICEWORK_TEST_THOROUGH";
 
 /** The first row in which a path begins with one of the words decides. */
 const rows: readonly (readonly [readonly Tier[], readonly string[]])[] = [
-  [
-    ["quick", "verify"],
-    [
-      // The one failover of real processes.
-      "proof/failover/flights.",
-      ...["simulation/seeds.", "storage/power-cuts.", "features/migration/versions."],
-      ...["features/migration/once.", "features/bucket/day.", "features/search/random."],
-      ...["state/", "membership/", "runtime/cluster/finish-upgrade.", "stores/random."],
-    ],
-  ],
-  [["verify"], ["package/guide.", "package/next/"]],
-  [["quick"], ["simulation/judges/", "simulation/regressions."]],
+  // The one failover of real processes.
+  [["quick", "verify"], ["proof/failover/flights."]],
+  // These install whole applications. `examples/templates` and `package/package` test their code.
+  [["verify"], ["package/guide.", "package/next/", "package/tracker.", "package/old-peers."]],
+  // These take minutes to repeat, on more processes, what the other tests of their folders show.
+  [["verify"], ["deploy/pods.", "processes/bucket-bank.", "proof/interfaces/newcomer-cli."]],
+  [["quick"], ["simulation/judges/", "simulation/regressions.", "simulation/seeds."]],
   [
     ["verify"],
     // `cli/state` tests the same commands with less data.
     ["cli/full-key.", "processes/large-lines.", "proof/interfaces/export-import."],
   ],
-  [["verify"], ["processes/many-deploys.", "model-checking/run."]],
+  [["verify"], ["processes/many-deploys.", "processes/upgrade-older.", "model-checking/run."]],
   [
     ["system", "verify"],
     // What only these proofs drive from outside: pages, commands, the package, foreign clients.
     ["proof/interfaces/"],
   ],
-  [
-    ["system", "verify"],
-    ["processes/memory.", "processes/upgrade.", "processes/usage.", "connectors/brokers/cluster."],
-  ],
+  [["system", "verify"], ["processes/upgrade."]],
   [
     ["system"],
     [
       ...["browser/", "cli/", "processes/", "deploy/", "package/", "released/", "examples/"],
-      ...["tools/repository.", "gateway/console.", "simulation/mutants.", "connectors/brokers/"],
+      ...[
+        "tools/repository.",
+        "tools/lint.",
+        "tools/type-changes.",
+        "gateway/console.",
+        "simulation/mutants.",
+        "connectors/brokers/",
+      ],
       "model-checking/",
     ],
   ],
@@ -48,8 +50,14 @@ const rows: readonly (readonly [readonly Tier[], readonly string[]])[] = [
   [["verify"], ["tools/", "types/"]],
 ];
 
-/** @param file its path from the root */
+/**
+ * A file that imports `test/support/is-thorough.ts` also belongs to `verify`, so that what it leaves out
+ * elsewhere runs there.
+ * @param file its path from the root
+ */
 export function tiersOf(file: string): readonly Tier[] {
   const row = rows.find(([, words]) => words.some((word) => file.startsWith(`test/${word}`)));
-  return row?.[0] ?? ["quick"];
+  const listed = row?.[0] ?? ["quick"];
+  const text = readFileSync(path.join(repositoryRoot, file), "utf8");
+  return text.includes('/is-thorough.ts"') ? [...listed, "verify"] : listed;
 }

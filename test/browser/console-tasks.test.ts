@@ -8,6 +8,7 @@ import { test } from "node:test";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import { httpOf, Project } from "../processes/project.ts";
+import { slowTest } from "../support/is-thorough.ts";
 import { requires } from "../support/requires.ts";
 import { openConsole } from "./open-console.ts";
 
@@ -61,7 +62,7 @@ const jobs = `
     handlers: { begin: (ctx, name) => ctx.start(name, { note: "<img src=x>" }, { id: name + "&1" }) },
   });`;
 
-test(
+slowTest(
   "1,000 payments that a release has failed are retried after a rollback, and each pays once",
   requires("chromium"),
   async (t) => {

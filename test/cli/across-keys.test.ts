@@ -6,10 +6,10 @@ import { test, type TestContext } from "node:test";
 import { promisify } from "node:util";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
-import { httpOf, program, Project } from "../processes/project.ts";
+import { httpOf, Project } from "../processes/project.ts";
 import { pickPorts } from "../support/pick-ports.ts";
 import { requires } from "../support/requires.ts";
-import { CliProcess } from "./cli-process.ts";
+import { CliProcess, program } from "./cli-process.ts";
 
 const functions = `
   import { crdt, defineFunction, event } from "latticework";

@@ -6,8 +6,8 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { instantText } from "../../src/views/bucket-views.ts";
-import { program, Project } from "../processes/project.ts";
-import { CliProcess } from "./cli-process.ts";
+import { Project } from "../processes/project.ts";
+import { CliProcess, program } from "./cli-process.ts";
 import { startSavedShop } from "./saved-shop.ts";
 
 test("an operator rewinds a key, starts and resumes a copy, and is told of a failed last save", async (t) => {

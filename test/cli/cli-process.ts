@@ -1,7 +1,8 @@
 /** The command line as a process, as a shell starts it. */
 import { spawn, type ChildProcess } from "node:child_process";
+import path from "node:path";
+import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
-import { bundle } from "../../scripts/programs/bundle.ts";
 
 export interface Ended {
   /** The exit code, or the signal that ended it. */
@@ -20,7 +21,7 @@ export interface Surroundings {
 }
 
 /** The file that `npx latticework` runs. */
-export const [program = ""] = await bundle(["src/entry/cli.ts"]);
+export const program = path.join(repositoryRoot, "dist/entry/cli.js");
 
 export class CliProcess {
   readonly ended: Promise<Ended>;

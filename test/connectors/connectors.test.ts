@@ -14,6 +14,7 @@ import {
 import { createTestCluster, type TestCluster } from "latticework/testing";
 import type { UsageEvent } from "../../src/features/usage/usage-event.ts";
 import { VirtualCluster } from "../node/support/virtual-cluster.ts";
+import { caseCount, slowTest } from "../support/is-thorough.ts";
 
 function pipeline(padding = "") {
   const broker = { log: [] as string[], first: 0, fetchedCount: 0, isAway: false };
@@ -82,7 +83,7 @@ function firstDeliveries(messages: readonly OutgoingMessage[], key: string): unk
 }
 
 test("through crashes and splits, each message takes effect once and is published in order", async () => {
-  for (let seed = 1; seed <= 2; seed++) {
+  for (let seed = 1; seed <= caseCount(2); seed++) {
     const { functions, far, add } = pipeline();
     await using cluster = await createTestCluster({ functions, seed, partitions: 16 });
     await cluster.client.get("readings", "0").start();
@@ -184,27 +185,30 @@ test("large messages are not fetched over and over", async () => {
   assert.ok(broker.fetchedCount < 300, `${broker.fetchedCount} were fetched`);
 });
 
-test("a sink that is away keeps a backlog beyond its own queue, and holds up no source", async () => {
-  const { functions, far, add } = pipeline();
-  await using cluster = await createTestCluster({ functions, nodes: 1 });
-  const sink = cluster.client.get("out", "m0");
-  far.isAway = true;
-  add(9_000, 1);
-  await cluster.client.get("readings", "0").start();
-  await cluster.advance(60_000);
-  const { lag, problem } = await sink.status();
-  assert.deepEqual(
-    [await seenBy(cluster, "m0"), lag > 6_000 && lag < 9_000, problem],
-    [[9_000, 9_000], true, "away"],
-  );
-  far.isAway = false;
-  await cluster.advance(120_000);
-  assert.deepEqual(
-    far.messages.map(({ data }) => data),
-    upTo(9_000),
-  );
-  for await (const key of cluster.client.keys("out")) assert.fail(`${key} is left`);
-});
+slowTest(
+  "a sink that is away keeps a backlog beyond its own queue, and holds up no source",
+  async () => {
+    const { functions, far, add } = pipeline();
+    await using cluster = await createTestCluster({ functions, nodes: 1 });
+    const sink = cluster.client.get("out", "m0");
+    far.isAway = true;
+    add(9_000, 1);
+    await cluster.client.get("readings", "0").start();
+    await cluster.advance(60_000);
+    const { lag, problem } = await sink.status();
+    assert.deepEqual(
+      [await seenBy(cluster, "m0"), lag > 6_000 && lag < 9_000, problem],
+      [[9_000, 9_000], true, "away"],
+    );
+    far.isAway = false;
+    await cluster.advance(120_000);
+    assert.deepEqual(
+      far.messages.map(({ data }) => data),
+      upTo(9_000),
+    );
+    for await (const key of cluster.client.keys("out")) assert.fail(`${key} is left`);
+  },
+);
 
 test("mistakes in a definition are named, and secrets are not shown", () => {
   const { meter } = pipeline().functions;

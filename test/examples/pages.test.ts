@@ -15,16 +15,18 @@ import { chunk, serveModel, startStandIn, words } from "../../examples/chat/stan
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
+import { slowTest } from "../support/is-thorough.ts";
 import { reloadStored, visitPage } from "../support/open-page.ts";
 import { pickPorts } from "../support/pick-ports.ts";
 import { requires } from "../support/requires.ts";
+import { builtPackage } from "./run-example.ts";
 
 const chromium = requires("chromium");
 
 async function serve(name: string, env: Record<string, string> = { PORT: "0" }) {
   const child = spawn(process.execPath, ["--import", "tsx", `examples/${name}/main.ts`], {
     cwd: repositoryRoot,
-    env: { ...process.env, ...env },
+    env: { ...process.env, ...builtPackage, ...env },
     stdio: ["ignore", "pipe", "inherit"],
   });
   const ended = once(child, "exit");
@@ -262,7 +264,7 @@ test("chat: older messages load without a jump while an answer streams", chromiu
   assert.deepEqual(browser.complaints, []);
 });
 
-test("chat: a full conversation says so, and keeps every exchange", chromium, async (t) => {
+slowTest("chat: a full conversation says so, and keeps every exchange", chromium, async (t) => {
   const [prompt, answer] = ["€€€€ ".repeat(20_000), "and so on ".repeat(25_000)];
   const { url, chat, ask } = await serveLongChat(t, answer);
   let count = 0;

@@ -9,6 +9,7 @@ import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import { crdt, defineFunction, event, internal } from "../../src/entry/main.ts";
 import { startNode, type Authenticate } from "../../src/entry/node.ts";
+import { slowTest } from "../support/is-thorough.ts";
 
 const partsOf = (watchState: boolean) =>
   defineFunction({
@@ -214,7 +215,7 @@ test("events can be polled, and `now` is a place that a reader comes back to", a
   assert.deepEqual(await dataOf({ headers: { "last-event-id": now.next } }, "?after=now"), [7]);
 });
 
-test("a reader that is stuck delays nobody, and is told of what it has missed", async (t) => {
+slowTest("a reader that is stuck delays nobody, and is told of what it has missed", async (t) => {
   await using shop = await open();
   const url = new URL(`${shop.origin}/fn/order/big/events`);
   const stuck = dial(Number(url.port), url.hostname);

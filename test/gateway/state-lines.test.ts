@@ -5,6 +5,7 @@ import fc from "fast-check";
 import { entryOf, lineOf } from "../../src/gateway/admin/state-lines.ts";
 import type { StateEntry } from "../../src/features/backup/state-entry.ts";
 import { anyValue } from "../codec/values.ts";
+import { caseCount } from "../support/is-thorough.ts";
 
 const time = fc.integer({ min: 0, max: 4e12 });
 const name = fc.stringMatching(/^[a-z]{1,8}$/);
@@ -40,7 +41,7 @@ test("every key is the same after it was a line, whatever the order of its prope
       const turned = Object.entries(JSON.parse(line) as object).reverse();
       assert.deepEqual(entryOf(JSON.stringify(Object.fromEntries(turned))), one);
     }),
-    { numRuns: 300 },
+    { numRuns: caseCount(300) },
   );
 });
 

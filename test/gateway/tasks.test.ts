@@ -7,6 +7,7 @@ import type { AdmittedRequest } from "../../src/gateway/authorization.ts";
 import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
 import type { TaskDetailView, SweepProgress, TasksView } from "../../src/views/task-views.ts";
 import type { DoctorView, Overview } from "../../src/views/views.ts";
+import { slowTest } from "../support/is-thorough.ts";
 
 async function shop() {
   const bank = { isDown: true, attemptCount: 0, paid: [] as string[] };
@@ -54,6 +55,7 @@ async function shop() {
     const request = { http: { method }, path: path.split("/"), query, principal };
     const { body } = await answerAdmin(node, request as unknown as AdmittedRequest);
     if (typeof body === "string") return JSON.parse(body);
+    // eslint-disable-next-line no-useless-assignment -- the stream may be empty
     let last = "";
     for await (last of body as AsyncIterable<string>);
     return JSON.parse(last.split("data: ")[1]!);
@@ -127,19 +129,22 @@ test("tasks are counted, filtered and paged over all nodes, also after a crash",
   assert.deepEqual((await get("tasks")).kinds, kinds);
 });
 
-test("a retry of all visits each task once over several pages, and waits for room", async () => {
-  const { bank, get, post, start } = await shop();
-  await start("pay", 1, 250);
-  await start("pay", 1, 100);
-  await start("pay", 170, 10);
-  assert.equal((await post("retry-tasks?all=true")).count, 2_050);
-  assert.equal(bank.attemptCount, 4_100);
-  bank.isDown = false;
-  assert.equal((await post("retry-tasks/order/k0?all=true")).count, 360);
-  assert.deepEqual([bank.paid.length, new Set(bank.paid).size], [360, 360]);
-  assert.equal((await post("discard-tasks?all=true")).count, 1_690);
-  assert.equal((await get("tasks")).count, 0);
-});
+slowTest(
+  "a retry of all visits each task once over several pages, and waits for room",
+  async () => {
+    const { bank, get, post, start } = await shop();
+    await start("pay", 1, 250);
+    await start("pay", 1, 100);
+    await start("pay", 170, 10);
+    assert.equal((await post("retry-tasks?all=true")).count, 2_050);
+    assert.equal(bank.attemptCount, 4_100);
+    bank.isDown = false;
+    assert.equal((await post("retry-tasks/order/k0?all=true")).count, 360);
+    assert.deepEqual([bank.paid.length, new Set(bank.paid).size], [360, 360]);
+    assert.equal((await post("discard-tasks?all=true")).count, 1_690);
+    assert.equal((await get("tasks")).count, 0);
+  },
+);
 
 test("a task that has undone its work is retried only by force", async () => {
   const { bank, post, start } = await shop();

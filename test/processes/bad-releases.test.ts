@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync, rmSync } from "node:fs";
 import { describe, test } from "node:test";
+import { variants } from "../support/is-thorough.ts";
 import { pickPorts } from "../support/pick-ports.ts";
 import { Project, type ProjectNode } from "./project.ts";
 
@@ -94,7 +95,7 @@ describe("bad releases", { concurrency: 2 }, () => {
       while (!/"score":[59]/.test(readFileSync("data/deployed-code.crashes", "utf8")));
       process.kill(process.pid, "SIGKILL");`,
   };
-  for (const [name, fault] of Object.entries(deaths)) {
+  for (const [name, fault] of variants(Object.entries(deaths))) {
     test(`a node that keeps dying of ${name} comes up for the rollback`, async (t) => {
       const project = new Project(t, { ...files, "bad.mjs": later(fault) });
       const start = () => project.start("--accept-deploys", "--data-dir", "data");

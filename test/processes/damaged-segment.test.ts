@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
-import { CliProcess } from "../cli/cli-process.ts";
-import { program, Project } from "./project.ts";
+import { CliProcess, program } from "../cli/cli-process.ts";
+import { Project } from "./project.ts";
 
 const functions = `
   import { crdt, defineFunction } from "latticework";

@@ -10,8 +10,6 @@ import { connect } from "../../src/entry/client.ts";
 import { CliProcess, runCli, type Ended } from "../cli/cli-process.ts";
 import { pickPorts } from "../support/pick-ports.ts";
 
-export const program = path.join(repositoryRoot, "dist/entry/cli.js");
-
 export interface ProjectNode {
   readonly process: CliProcess;
   readonly address: string;
@@ -50,13 +48,13 @@ export class Project {
   }
 
   run(words: readonly string[], token = ""): Promise<Ended> {
-    return runCli(words, { file: program, cwd: this.folder, env: { LATTICEWORK_TOKEN: token } });
+    return runCli(words, { cwd: this.folder, env: { LATTICEWORK_TOKEN: token } });
   }
 
   /** Resolves when it is ready. */
   async start(...flags: readonly string[]): Promise<ProjectNode> {
     const words = ["start", "functions.mjs", "--port", "0", "--partitions", "32", ...flags];
-    const node = new CliProcess(words, { file: program, cwd: this.folder, env: this.env });
+    const node = new CliProcess(words, { cwd: this.folder, env: this.env });
     this.atEnd(() => (node.signal("SIGKILL"), node.ended));
     const [, address = ""] = await node.said(/(ws:\S+) {2}cluster/);
     return { process: node, address };

@@ -21,6 +21,7 @@ import type { NodeStatus } from "../../src/entry/node.ts";
 import type { LatticeError } from "../../src/model/error.ts";
 import type { Overview, QuarantineView } from "../../src/views/views.ts";
 import { CliProcess, runCli } from "../cli/cli-process.ts";
+import { variants } from "../support/is-thorough.ts";
 import { pickPorts } from "../support/pick-ports.ts";
 import { requires } from "../support/requires.ts";
 import { scrapeMetrics } from "../support/scrape-metrics.ts";
@@ -148,7 +149,7 @@ const loops = {
 } as const;
 
 describe("in a cluster of three", sideBySide, () => {
-  for (const [name, [key, called, blocks, frame]] of Object.entries(loops)) {
+  for (const [name, [key, called, blocks, frame]] of variants(Object.entries(loops), 2)) {
     test(`${name} costs one node and no state`, async (t) => {
       const nodes = await startThree(t);
       const job = await clientOf(t, nodes);
@@ -199,7 +200,7 @@ describe("in a cluster of three", sideBySide, () => {
     });
   }
 
-  for (const harm of ["loop", "exit", "uncaught", "memory", "leak"]) {
+  for (const harm of variants(["exit", "memory", "loop", "uncaught", "leak"], 2)) {
     test(`a step of a task costs one node: ${harm}`, async (t) => {
       const nodes = await startThree(t);
       const job = await clientOf(t, nodes);

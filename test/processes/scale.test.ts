@@ -6,6 +6,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import type { NodeStatus } from "../../src/entry/node.ts";
+import { slowTest } from "../support/is-thorough.ts";
 import { pickPorts } from "../support/pick-ports.ts";
 import { requires } from "../support/requires.ts";
 import { httpOf, Project, type ProjectNode } from "./project.ts";
@@ -39,7 +40,7 @@ async function stop({ process: parent }: ProjectNode): Promise<void> {
   assert.equal((await parent.ended).how, 0, parent.output);
 }
 
-test(
+slowTest(
   "a load that rises and falls takes 1..2 up and down again, and no call fails",
   requires("processors"),
   async (t) => {

@@ -9,9 +9,10 @@ import { describe, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
+import { program } from "../cli/cli-process.ts";
 import { pickPorts } from "../support/pick-ports.ts";
 import { requires } from "../support/requires.ts";
-import { httpOf, program, Project } from "./project.ts";
+import { httpOf, Project } from "./project.ts";
 
 const files = {
   "functions.mjs": `

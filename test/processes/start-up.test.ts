@@ -11,6 +11,7 @@ import { NodeProcess } from "../../scripts/cluster/node-process.ts";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import { bundle } from "../../scripts/programs/bundle.ts";
+import { slowTest } from "../support/is-thorough.ts";
 import { pickPorts } from "../support/pick-ports.ts";
 import { runProgram } from "../support/run-program.ts";
 
@@ -181,16 +182,19 @@ test("its own address among the join addresses, in two ways: it is left out", as
   assert.doesNotMatch(node.output, /answered in/, "it waited for others");
 });
 
-test("the demonstration outlasts the death of all nodes in a new data folder, and refuses a used one", async (t) => {
-  const folder = await mkdtemp(path.join(tmpdir(), "latticework-start-"));
-  t.after(() => rm(folder, { recursive: true }));
-  // So few flights are all answered within one deadline, even if a busy machine syncs slowly.
-  const words = [clusterScript, "--flights", "160", "--partitions", "64", "--data-dir", folder];
-  const options = { cwd: root, env: { ...process.env, CI: "true" } };
-  const first = await runProgram(process.execPath, words, options);
-  assert.equal(first.code, 0, first.output);
-  assert.match(first.output, /Killing the other nodes too[^]*lost 0, double 0/);
-  const second = await runProgram(process.execPath, words, options);
-  assert.equal(second.code, 2);
-  assert.match(second.output, /is not empty/);
-});
+slowTest(
+  "the demonstration outlasts the death of all nodes in a new data folder, and refuses a used one",
+  async (t) => {
+    const folder = await mkdtemp(path.join(tmpdir(), "latticework-start-"));
+    t.after(() => rm(folder, { recursive: true }));
+    // So few flights are all answered within one deadline, even if a busy machine syncs slowly.
+    const words = [clusterScript, "--flights", "160", "--partitions", "64", "--data-dir", folder];
+    const options = { cwd: root, env: { ...process.env, CI: "true" } };
+    const first = await runProgram(process.execPath, words, options);
+    assert.equal(first.code, 0, first.output);
+    assert.match(first.output, /Killing the other nodes too[^]*lost 0, double 0/);
+    const second = await runProgram(process.execPath, words, options);
+    assert.equal(second.code, 2);
+    assert.match(second.output, /is not empty/);
+  },
+);

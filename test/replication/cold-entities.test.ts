@@ -18,6 +18,7 @@ import { packedDigestOf } from "../../src/state/encoding/first-commit.ts";
 import { Entity } from "../../src/state/entity.ts";
 import type { Commit } from "../../src/wire/replication-messages.ts";
 import { lowerLimits } from "../features/bucket/lower-limits.ts";
+import { caseCount } from "../support/is-thorough.ts";
 
 const shape = { text: crdt.register(""), count: crdt.counter() };
 const names = ["a", "b", "c", "d"].map((key) => `note/${key}`);
@@ -364,6 +365,6 @@ test("no order of changes, evictions, cleaning and snapshots makes a difference"
       copy.appendBarrier();
       check(log.replayed());
     }),
-    { numRuns: 200, seed: 1 },
+    { numRuns: caseCount(200), seed: 1 },
   );
 });

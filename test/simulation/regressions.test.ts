@@ -17,6 +17,7 @@ import { forkRules } from "../../src/state/forks/rules.ts";
 import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
 import { whyBusy } from "../../src/testing/why-busy.ts";
 import { jitteryLink } from "../../src/testing/simulated-network.ts";
+import { slowTest } from "../support/is-thorough.ts";
 
 const tally = defineFunction({
   state: { sum: crdt.counter() },
@@ -189,28 +190,31 @@ test("a follower that refuses a leap asks its primary, which may have promised i
   );
 });
 
-test("a node that starts with a log that is due for cleaning does not write its copies off", async () => {
-  const options = { functions: { tally }, seed: 1, hasDisks: true, partitionCount: 16 };
-  const cluster = await SimulatedCluster.create(options);
-  const start = async () => {
-    cluster.start("n1", { join: [] });
-    await cluster.time.sleep(5_000);
-    const [node = assert.fail("it has not started")] = cluster.running();
-    const keys = Array.from({ length: 64 }, (_, n) => `k${n}`);
-    return keys.map((key) => node.get<typeof tally>("tally", key).with({ acks: "durable" }));
-  };
-  for (const one of await start()) await cluster.time.settled(one.add(1));
-  cluster.powerOff("n1");
-  const isStarted = (): boolean => cluster.running().some(({ parts }) => parts.isStarted);
-  // Each life adds a segment, until they are too many. It is short, or later images would mend it.
-  for (let life = 0; life < 220; life++) {
-    cluster.start("n1", { join: [] });
-    await cluster.time.run({ untilAt: cluster.time.now + 60_000, condition: isStarted });
-    await cluster.time.sleep(life % 10);
+slowTest(
+  "a node that starts with a log that is due for cleaning does not write its copies off",
+  async () => {
+    const options = { functions: { tally }, seed: 1, hasDisks: true, partitionCount: 16 };
+    const cluster = await SimulatedCluster.create(options);
+    const start = async () => {
+      cluster.start("n1", { join: [] });
+      await cluster.time.sleep(5_000);
+      const [node = assert.fail("it has not started")] = cluster.running();
+      const keys = Array.from({ length: 64 }, (_, n) => `k${n}`);
+      return keys.map((key) => node.get<typeof tally>("tally", key).with({ acks: "durable" }));
+    };
+    for (const one of await start()) await cluster.time.settled(one.add(1));
     cluster.powerOff("n1");
-  }
-  for (const one of await start()) assert.equal(await cluster.time.settled(one.sum()), 1);
-});
+    const isStarted = (): boolean => cluster.running().some(({ parts }) => parts.isStarted);
+    // Each life adds a segment, until they are too many. It is short, or later images would mend it.
+    for (let life = 0; life < 220; life++) {
+      cluster.start("n1", { join: [] });
+      await cluster.time.run({ untilAt: cluster.time.now + 60_000, condition: isStarted });
+      await cluster.time.sleep(life % 10);
+      cluster.powerOff("n1");
+    }
+    for (const one of await start()) assert.equal(await cluster.time.settled(one.sum()), 1);
+  },
+);
 
 test("queryMany keeps the result of a key that moves to the asking node meanwhile", async () => {
   await using cluster = await createTestCluster({ functions: { tally }, nodes: 3, seed: 1 });

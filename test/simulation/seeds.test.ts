@@ -9,7 +9,7 @@ import { isThorough } from "../support/is-thorough.ts";
 import { runProgram } from "../support/run-program.ts";
 
 /** `npm run simulate` runs as many as you like. */
-const seedCount = isThorough ? 320 : 4;
+const seedCount = isThorough ? 320 : 1;
 /** Of one test, so that a long run is seen to go on. Each starts a process, which is slow at first. */
 const batchSize = Math.min(seedCount, 80);
 /** Of the runs in which enough happens for them to count. */
@@ -51,8 +51,8 @@ test("nearly all seeds count, and many of them leave nothing unexercised", () =>
 test("a seed is replayed message by message in another process", async () => {
   const [script = ""] = await bundle(["scripts/simulate.ts"]);
   const options = { cwd: repositoryRoot };
-  const { code, output } = await runProgram(process.execPath, [script, "--seed", "2"], options);
+  const { code, output } = await runProgram(process.execPath, [script, "--seed", "1"], options);
   assert.equal(code, 0, output);
-  assert.equal(/transcript ([0-9a-f]{16})/.exec(output)?.[1], hashes.get(2));
+  assert.equal(/transcript ([0-9a-f]{16})/.exec(output)?.[1], hashes.get(1));
   assert.equal(new Set(hashes.values()).size, seedCount);
 });

@@ -5,6 +5,7 @@ import fc from "fast-check";
 import { defineFunction } from "../../src/definition/define-function.ts";
 import { limits } from "../../src/model/limits.ts";
 import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
+import { slowTest } from "../support/is-thorough.ts";
 import { callMessage, Link } from "./link.ts";
 
 const callOf = (length: number) =>
@@ -28,7 +29,7 @@ test("fragments are neither sent to nor taken from clients", () => {
   }
 });
 
-test("clusters merge although each has a key that is larger than a frame", async () => {
+slowTest("clusters merge although each has a key that is larger than a frame", async () => {
   const sender = defineFunction({
     state: {},
     handlers: {

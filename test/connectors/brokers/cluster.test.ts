@@ -7,7 +7,7 @@ import { until } from "../../../scripts/cluster/until.ts";
 import type { SourceStatus } from "../../../src/entry/connectors.ts";
 import type { Overview } from "../../../src/views/views.ts";
 import { httpOf, Project } from "../../processes/project.ts";
-import { isThorough } from "../../support/is-thorough.ts";
+import { isThorough, slowTest } from "../../support/is-thorough.ts";
 import { requires } from "../../support/requires.ts";
 import { scrapeMetrics } from "../../support/scrape-metrics.ts";
 import { secret, startNats, startReceiver, startRedis } from "./servers.ts";
@@ -30,7 +30,7 @@ const counting = (url: string) => `${imports}
 
 const flightCount = isThorough ? 20_000 : 5_000;
 
-test(
+slowTest(
   "flights go from JetStream to Redis and a webhook, while a node and both brokers are killed",
   requires("redis-server", "nats-server"),
   async (t) => {

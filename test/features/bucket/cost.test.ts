@@ -7,6 +7,7 @@ import type { InstantDelta } from "../../../src/features/bucket/format/instant-d
 import { instantNameOf } from "../../../src/features/bucket/format/instant.ts";
 import { chainLimits } from "../../../src/features/bucket/saving/next-instant.ts";
 import { partitionOf } from "../../../src/ring/partition.ts";
+import { variants } from "../../support/is-thorough.ts";
 import { money, openBank, prod } from "./bank.ts";
 import { lowerLimits } from "./lower-limits.ts";
 
@@ -25,7 +26,7 @@ const sheet = defineFunction({
   queries: { all: ({ state }) => state.rows.range({ limit: 1_000 }) },
 });
 
-for (const coldKeys of [false, true]) {
+for (const coldKeys of variants([false, true])) {
   test(`a busy table uploads about its changed rows${coldKeys ? ", with cold keys" : ""}`, async (t) => {
     lowerLimits(t, chainLimits, { checkpointEvery: 4 });
     const options = { coldKeys, hasDisks: coldKeys, buggify: { evictAlways: coldKeys } };

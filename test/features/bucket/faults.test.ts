@@ -8,10 +8,11 @@ import { chainLimits } from "../../../src/features/bucket/saving/next-instant.ts
 import { randomBelow } from "../../../src/model/random.ts";
 import { seededRandom } from "../../../src/platform/seeded-random.ts";
 import type { BucketFault } from "../../../src/testing/simulated-store.ts";
+import { caseCount } from "../../support/is-thorough.ts";
 import { money, moneyIn, names, openBank, prod } from "./bank.ts";
 
 const firstSeed = 1_000 * Number(process.env["TEST_SEED"] ?? 0);
-const seedCount = Number(process.env["BUCKET_SEEDS"] ?? 2);
+const seedCount = Number(process.env["BUCKET_SEEDS"] ?? caseCount(2));
 const faults: readonly BucketFault[] = ["fail", "fail-after-effect", "fail-before-late-effect"];
 /** A new coordinator makes fewer requests than this to commit two instants and sweep. */
 const requestsMax = 16;

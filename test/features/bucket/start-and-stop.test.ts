@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction, internal } from "../../../src/entry/main.ts";
+import { variants } from "../../support/is-thorough.ts";
 import { account, money, names, openBank, prod } from "./bank.ts";
 
 const abc = ["a", "b", "c"];
@@ -44,7 +45,7 @@ test("new nodes go on after the loss of all, with sleeping tasks and timers", as
   bank.assertNoDefects();
 });
 
-for (const gapMs of [0, 5, 30, 100, 300, 3_000]) {
+for (const gapMs of variants([0, 5, 30, 100, 300, 3_000], 5)) {
   test(`a stop of all nodes, ${gapMs} ms apart, loses no call that was answered`, async () => {
     const bank = await funded(abc, { seed: gapMs + 1 });
     const { time, cluster } = bank;

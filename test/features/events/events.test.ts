@@ -10,6 +10,7 @@ import { createTestCluster, type TestCluster } from "../../../src/entry/testing.
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { whyBusy } from "../../../src/testing/why-busy.ts";
 import { collect } from "../../support/collect.ts";
+import { slowTest } from "../../support/is-thorough.ts";
 import { nextOf } from "../../support/next-of.ts";
 
 interface Said {
@@ -335,7 +336,7 @@ describe("ctx.follow", () => {
     assert.deepEqual(await fresh.get<typeof user>("user", "ann").heard(), ["again"]);
   });
 
-  it("is restored with more sources than its outbox holds calls", async () => {
+  slowTest("is restored with more sources than its outbox holds calls", async () => {
     const fan = defineFunction({
       state: { heard: crdt.counter() },
       follows: [on(room.events.rated, "hear")],
@@ -363,13 +364,16 @@ describe("ctx.follow", () => {
     assert.equal(whyBusy([fresh]), undefined);
   });
 
-  it("costs the source 32 calls an event for ten thousand keys that join at once", async () => {
-    await using cluster = await createTestCluster({ functions, nodes: 1, partitions: 64 });
-    await Promise.all(numbers(10_000).map((key) => cluster.client.get("user", key).join()));
-    await cluster.settled();
-    const before = deliveredCount(cluster);
-    await say(cluster, ["a", "b"]);
-    assert.deepEqual(await heard(cluster, "9999"), ["a", "b"]);
-    assert.equal(deliveredCount(cluster) - before, 2 * (32 + 10_000));
-  });
+  slowTest(
+    "costs the source 32 calls an event for ten thousand keys that join at once",
+    async () => {
+      await using cluster = await createTestCluster({ functions, nodes: 1, partitions: 64 });
+      await Promise.all(numbers(10_000).map((key) => cluster.client.get("user", key).join()));
+      await cluster.settled();
+      const before = deliveredCount(cluster);
+      await say(cluster, ["a", "b"]);
+      assert.deepEqual(await heard(cluster, "9999"), ["a", "b"]);
+      assert.equal(deliveredCount(cluster) - before, 2 * (32 + 10_000));
+    },
+  );
 });

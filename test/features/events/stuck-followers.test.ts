@@ -7,6 +7,7 @@ import { createTestCluster } from "../../../src/entry/testing.ts";
 import type { ImageEntry } from "../../../src/features/backup/state-entry.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { collect } from "../../support/collect.ts";
+import { slowTest } from "../../support/is-thorough.ts";
 
 interface Order {
   readonly number: number;
@@ -126,7 +127,7 @@ for (const way of ["on", "ctx.follow"]) {
 }
 
 describe("stuck keys", () => {
-  it("delay no other key when there are 1,200 of them", async () => {
+  slowTest("delay no other key when there are 1,200 of them", async () => {
     await using shop = await openShop();
     await shop.place(orders(range(10), ["everybody"]));
     await shop.cluster.advance(5_000);

@@ -5,6 +5,7 @@ import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { createTestCluster, type TestCluster } from "../../../src/entry/testing.ts";
 import { clusterEvents } from "../../../src/node/wiring/cluster-events.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
+import { slowTest } from "../../support/is-thorough.ts";
 
 const minuteMs = 60_000;
 const dayMs = 24 * 60 * minuteMs;
@@ -262,7 +263,7 @@ test("an expired entity is removed a day later, and nobody notices", async () =>
   assert.equal(await time.settled(client.get("cart", "gone").count()), 0);
 });
 
-test("a clock that is a year ahead for some hours ends nothing for good", async () => {
+slowTest("a clock that is a year ahead for some hours ends nothing for good", async () => {
   const cluster = await SimulatedCluster.create({ functions, seed: 11, partitionCount: 1 });
   cluster.start("a", { join: [] });
   const { time } = cluster;

@@ -15,6 +15,7 @@ import { anybody } from "../../../src/runtime/clients/access.ts";
 import { readRequest, writeRequest } from "../../../src/state/encoding/request-bytes.ts";
 import type { ResolveProgress } from "../../../src/views/views.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
+import { slowTest } from "../../support/is-thorough.ts";
 
 const upTo = (length: number): number[] => Array.from({ length }, (_, at) => at);
 /** 63 calls with this input fill the room for parked sends. */
@@ -105,16 +106,19 @@ async function open(nodes: string[], buggify: { format?: 9 } = {}) {
   };
 }
 
-test("more calls than an outbox holds are redelivered in order, also after failing again", async () => {
-  const { code, order, all, overview } = await open(["a", "b", "c"]);
-  await order("throw", 600);
-  await order("refuse", 10);
-  await order("invalid", 590);
-  assert.deepEqual(await all("redeliver", "throw"), [1_200]);
-  assert.deepEqual(await all("redeliver"), [1_200]);
-  assert.deepEqual(code.taken, upTo(1_200));
-  assert.equal((await overview()).refusedSendCount, 0);
-});
+slowTest(
+  "more calls than an outbox holds are redelivered in order, also after failing again",
+  async () => {
+    const { code, order, all, overview } = await open(["a", "b", "c"]);
+    await order("throw", 600);
+    await order("refuse", 10);
+    await order("invalid", 590);
+    assert.deepEqual(await all("redeliver", "throw"), [1_200]);
+    assert.deepEqual(await all("redeliver"), [1_200]);
+    assert.deepEqual(code.taken, upTo(1_200));
+    assert.equal((await overview()).refusedSendCount, 0);
+  },
+);
 
 for (const mode of ["throw", "misroute"]) {
   test(`events are kept while the code is made to ${mode}, and redelivered in order`, async () => {

@@ -14,6 +14,7 @@ import {
   SimulatedCluster,
   type SimulatedClusterOptions,
 } from "../../../src/testing/simulated-cluster.ts";
+import { slowTest } from "../../support/is-thorough.ts";
 
 const ttlMs = 300_000;
 const tally = defineFunction({
@@ -151,23 +152,26 @@ test("a handler runs on the keys that existed at the start, whatever has happene
   assert.deepEqual(await counts(), [3]);
 });
 
-test("a partition that was empty at the start is not visited, and the lists go after a day", async () => {
-  const { time, node, client, run, list } = await stage(["a"]);
-  const job = { action: "call", functionName: "tally", handler: "add" } as const;
-  const add = (key: string) => time.settled(client.get("tally", key).add());
-  const lists = () =>
-    [...node.parts.partitions.held()]
-      .flatMap(([, replica]) => [...replica.entityNames()])
-      .filter((name) => name.startsWith("latticework.job/"));
-  await add("old");
-  await list(job);
-  assert.equal(lists().length, 2);
-  for (const key of keys) await add(key);
-  await list(job);
-  assert.equal((await run(job)).keys, 1);
-  await time.sleep(jobRememberedMs + 2 * 3_600_000);
-  assert.deepEqual(lists(), []);
-});
+slowTest(
+  "a partition that was empty at the start is not visited, and the lists go after a day",
+  async () => {
+    const { time, node, client, run, list } = await stage(["a"]);
+    const job = { action: "call", functionName: "tally", handler: "add" } as const;
+    const add = (key: string) => time.settled(client.get("tally", key).add());
+    const lists = () =>
+      [...node.parts.partitions.held()]
+        .flatMap(([, replica]) => [...replica.entityNames()])
+        .filter((name) => name.startsWith("latticework.job/"));
+    await add("old");
+    await list(job);
+    assert.equal(lists().length, 2);
+    for (const key of keys) await add(key);
+    await list(job);
+    assert.equal((await run(job)).keys, 1);
+    await time.sleep(jobRememberedMs + 2 * 3_600_000);
+    assert.deepEqual(lists(), []);
+  },
+);
 
 test("a list of several parts is read whole, and not at all while its last part is missing", async () => {
   const { time, node } = await stage(["a"]);

@@ -7,6 +7,7 @@ import { comparedStateOf } from "../../../src/node/reports/compared-state.ts";
 import { Registry } from "../../../src/runtime/registry/registry.ts";
 import { Draft } from "../../../src/state/draft.ts";
 import { Entity } from "../../../src/state/entity.ts";
+import { variants } from "../../support/is-thorough.ts";
 
 const ttlMs = 3_600_000;
 const archive = defineFunction({
@@ -155,7 +156,7 @@ async function upgrade(cluster: TestCluster<{ log: typeof older }>, functions: F
   }
 }
 
-for (const kind of ["map", "list"] as const) {
+for (const kind of variants(["map", "list"])) {
   test(`migrate moves a full ${kind} into a table`, async () => {
     await using cluster = await createTestCluster({ functions: { log: older }, partitions: 4 });
     const log = cluster.client.get("log", "a");

@@ -11,6 +11,7 @@ import type { Subtotal } from "../../../src/features/search/query/sums.ts";
 import { searchTable, type Scope } from "../../../src/features/search/query/table-search.ts";
 import { randomBelow } from "../../../src/model/random.ts";
 import { seededRandom } from "../../../src/platform/seeded-random.ts";
+import { caseCount } from "../../support/is-thorough.ts";
 
 const firstSeed = Number(process.env["TEST_SEED"] ?? 1) * 1_000;
 const names = ["a", "b", "list"];
@@ -95,7 +96,7 @@ function world(seed: number) {
 }
 
 test("a page and its count are exact, whatever is written while the search pauses", () => {
-  for (let seed = firstSeed; seed < firstSeed + 12; seed++) {
+  for (let seed = firstSeed; seed < firstSeed + caseCount(12); seed++) {
     const { table, rows, pick, change, filters } = world(seed);
     for (let round = 0; round < 100; round++) {
       change();

@@ -16,6 +16,7 @@ import { searchTable } from "../../../src/features/search/query/table-search.ts"
 import { wordsOf } from "../../../src/features/search/query/words.ts";
 import { randomBelow } from "../../../src/model/random.ts";
 import { seededRandom } from "../../../src/platform/seeded-random.ts";
+import { slowTest } from "../../support/is-thorough.ts";
 import { drawsOf } from "./reference.ts";
 
 const seed = Number(process.env["TEST_SEED"] ?? 1);
@@ -176,7 +177,7 @@ test("pages, counts and watches agree with a plain filter while texts change", (
   }
 });
 
-test("searches of real titles and names agree with a plain filter", () => {
+slowTest("searches of real titles and names agree with a plain filter", () => {
   const read = (file: string): string =>
     readFileSync(new URL(`../data/${file}`, import.meta.resolve("vega-datasets")), "utf8");
   const column = (rows: unknown, name: string): string[] =>

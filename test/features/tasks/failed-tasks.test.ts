@@ -11,11 +11,12 @@ import { limits } from "../../../src/model/limits.ts";
 import { Draft } from "../../../src/state/draft.ts";
 import { Entity } from "../../../src/state/entity.ts";
 import { scalarBytesOf } from "../../../src/state/envelope/failed-task-records.ts";
+import { variants } from "../../support/is-thorough.ts";
 
-for (const [limit, count, bytes] of [
-  ["number", limits.failedTasksMax + 1, 0],
+for (const [limit, count, bytes] of variants([
   ["size", 100, limits.failedTasksBytesMax / 90],
-] as const) {
+  ["number", limits.failedTasksMax + 1, 0],
+])) {
   test(`beyond the limit on their ${limit}, the oldest failed tasks are dropped and counted`, () => {
     const entity = Entity.create(entityName("order", "o"));
     function commit(change: (failed: FailedTasks) => void): void {

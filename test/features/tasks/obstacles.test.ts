@@ -21,7 +21,9 @@ function release(work: Work, { hangs = "", task = "work", ttlMs = 3_600_000, kee
     },
     queries: { task: (ctx) => ctx.tasks()[0], ended: (ctx) => ctx.state.ended.value },
     ...(keeps && {
-      onExpire: (ctx: HandlerContext<unknown>) => ctx.expireIn(ctx.tasks().length > 0 ? ttlMs : 0),
+      onExpire: (ctx: HandlerContext<unknown>) => {
+        if (ctx.tasks().length > 0) ctx.expireIn(ttlMs);
+      },
     }),
   });
   return { job };

@@ -5,6 +5,7 @@ import { z } from "zod";
 import { crdt, defineFunction, handler, internal, transaction } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 import { limits } from "../../../src/model/limits.ts";
+import { slowTest } from "../../support/is-thorough.ts";
 import { openWallets, outcomeOf, payment, teller, wallet } from "./wallets.ts";
 
 const effects: string[] = [];
@@ -225,7 +226,7 @@ test("a session reads the other keys of its transaction from any copy", async ()
   }
 });
 
-test("a transaction can call 10,000 keys and no more", async () => {
+slowTest("a transaction can call 10,000 keys and no more", async () => {
   const { teller: main, balances } = await openWallets();
   const keys = Array.from({ length: limits.calledKeysMax }, (_, at) => `k${at}`);
   await main.spread(keys);

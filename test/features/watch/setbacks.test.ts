@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { crdt, defineFunction, type LatticeError } from "../../../src/entry/main.ts";
 import { createTestCluster, type TestCluster } from "../../../src/entry/testing.ts";
 import { limits } from "../../../src/model/limits.ts";
+import { slowTest, variants } from "../../support/is-thorough.ts";
 import { nextOf } from "../../support/next-of.ts";
 
 const runs = new Map<string, number>();
@@ -156,7 +157,7 @@ test("a read is repeated if its node crashes before it has reported it", async (
   assert.equal(await next(), 1);
 });
 
-for (const direct of [true, false]) {
+for (const direct of variants([true, false])) {
   test(`inputs are as large as those of calls, up to a total (direct: ${direct})`, async () => {
     await using cluster = await createTestCluster({ functions });
     const client = await cluster.connect({ direct });
@@ -176,7 +177,7 @@ for (const direct of [true, false]) {
   });
 }
 
-test("more than 10,000 watches of one key get its changes", async () => {
+slowTest("more than 10,000 watches of one key get its changes", async () => {
   await using cluster = await createTestCluster({ functions, nodes: 1 });
   const clients = await Promise.all(Array.from({ length: 11 }, () => cluster.connect()));
   const nexts = clients.flatMap((client) =>

@@ -5,6 +5,7 @@ import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { nodeOf } from "../../../src/model/ids.ts";
 import { randomBelow } from "../../../src/model/random.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
+import { isThorough } from "../../support/is-thorough.ts";
 
 const account = defineFunction({
   acks: "durable",
@@ -151,7 +152,7 @@ test("a new data folder on a full disk is refused", async () => {
   assert.match(cluster.life("b").problem?.message ?? "", /the disk is full. Make room/);
 });
 
-const seeds = process.env["CI"] === "true" ? 60 : 6;
+const seeds = isThorough ? 60 : 6;
 
 test("durable calls outlast any order of full disks and restarts", async () => {
   for (let seed = 1; seed <= seeds; seed++) {

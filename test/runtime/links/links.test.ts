@@ -4,6 +4,7 @@ import type { NodeIdentity } from "../../../src/wire/messages.ts";
 import { closeCodes } from "../../../src/wire/close-codes.ts";
 import { dialNode } from "../../node/support/raw-peer.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
+import { caseCount } from "../../support/is-thorough.ts";
 
 function identity(changes: Partial<NodeIdentity> = {}): NodeIdentity {
   return {
@@ -23,7 +24,7 @@ function lostLinks(cluster: VirtualCluster): number {
 }
 
 void test("nodes that dial each other at once end with one link that never broke", async () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (let seed = 1; seed <= caseCount(20); seed++) {
     const cluster = new VirtualCluster(seed);
     const hosts = ["a", "b", "c", "d"];
     const join = hosts.map((host) => cluster.address(host));

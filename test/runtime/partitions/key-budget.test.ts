@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { Entity } from "../../../src/state/entity.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
+import { slowTest } from "../../support/is-thorough.ts";
 
 const functions = {
   note: defineFunction({
@@ -87,23 +88,26 @@ test("a slow disk slows down the writers on all nodes, instead of filling its no
   assert.ok(peak < 2.5 * keyBudgetBytes, `${peak} bytes`);
 });
 
-test("a node that joins takes copies no faster than its disk does, and writes them once", async () => {
-  const { cluster, time, parts, fill } = await start(["a"], true, 32);
-  const many = Array.from({ length: 2_000 }, (_, n) => `k${n}`);
-  const dataBytes = many.length * keyBytes;
-  await fill(many);
-  const life = cluster.start("b", { join: ["a"] });
-  cluster.disks.get("b")!.callMsMax = 100;
-  let peak = 0;
-  for (let step = 0; step < 6_000; step++) {
-    await time.sleep(10);
-    peak = Math.max(peak, life.node?.parts.partitions.budget.total("packedBytes") ?? 0);
-  }
-  assert.ok(parts("b").partitions.budget.total("coldKeys") > 0.9 * many.length);
-  assert.ok(peak < dataBytes / 4, `${peak} bytes`);
-  const { bytes } = parts("b").foundation.disk!.figures;
-  assert.ok(bytes < 1.2 * dataBytes, `${bytes} bytes on disk`);
-});
+slowTest(
+  "a node that joins takes copies no faster than its disk does, and writes them once",
+  async () => {
+    const { cluster, time, parts, fill } = await start(["a"], true, 32);
+    const many = Array.from({ length: 2_000 }, (_, n) => `k${n}`);
+    const dataBytes = many.length * keyBytes;
+    await fill(many);
+    const life = cluster.start("b", { join: ["a"] });
+    cluster.disks.get("b")!.callMsMax = 100;
+    let peak = 0;
+    for (let step = 0; step < 6_000; step++) {
+      await time.sleep(10);
+      peak = Math.max(peak, life.node?.parts.partitions.budget.total("packedBytes") ?? 0);
+    }
+    assert.ok(parts("b").partitions.budget.total("coldKeys") > 0.9 * many.length);
+    assert.ok(peak < dataBytes / 4, `${peak} bytes`);
+    const { bytes } = parts("b").foundation.disk!.figures;
+    assert.ok(bytes < 1.2 * dataBytes, `${bytes} bytes on disk`);
+  },
+);
 
 test("a disk that hangs does not stop the cluster", async () => {
   const { cluster, parts, fill } = await start(["a", "b", "c"]);

@@ -11,6 +11,7 @@ import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import type { CallMessage } from "../../../src/wire/messages.ts";
 import { plainMetadata } from "../../../src/model/call-metadata.ts";
 import { memoryShares } from "../../../src/model/memory-shares.ts";
+import { slowTest } from "../../support/is-thorough.ts";
 import { TurnStage } from "../../support/turn-stage.ts";
 
 let time: VirtualTime;
@@ -202,12 +203,15 @@ test("a burst that needs 85 % of its timeout is served whole, also beside a call
   assert.deepEqual(new Set(codes), new Set(["ok"]));
 });
 
-test("a node's own burst is served whole, beyond the limits of calls in flight and of a key's queue", async () => {
-  const { node } = await start();
-  const handle = node.get("busy", "a");
-  void handle.work(10);
-  await time.settled(Promise.all(times(limits.callsPerNodeMax + 999, () => handle.afterAwait())));
-});
+slowTest(
+  "a node's own burst is served whole, beyond the limits of calls in flight and of a key's queue",
+  async () => {
+    const { node } = await start();
+    const handle = node.get("busy", "a");
+    void handle.work(10);
+    await time.settled(Promise.all(times(limits.callsPerNodeMax + 999, () => handle.afterAwait())));
+  },
+);
 
 const overloads: Record<string, [callMs: number, (stage: Stage, at: number) => Promise<unknown>]> =
   {
