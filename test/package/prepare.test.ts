@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import {
   cpSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -52,8 +53,15 @@ test("a checkout without the compiler is installed as it is", async () => {
   assert.equal(await runNpm(["run", "prepare", "--silent"], { cwd: root }), "");
 });
 
-test("npm pack builds what it packs", async () => {
+test("an installation in the checkout builds it, but generates no API reference", async () => {
   symlinkSync(path.join(repositoryRoot, "node_modules"), path.join(root, "node_modules"));
+  await runNpm(["run", "prepare", "--silent"], { cwd: root });
+  const made = ["dist/entry/main.js", "docs/api"].map((name) => existsSync(path.join(root, name)));
+  assert.deepEqual(made, [true, false]);
+  rmSync(path.join(root, "dist"), { recursive: true });
+});
+
+test("npm pack builds what it packs", async () => {
   const packed = await runNpm(["pack", "--silent"], { cwd: root });
   // npx does not make it so again in a second clone at the same path.
   const { mode } = statSync(path.join(root, "dist/entry/cli.js"));

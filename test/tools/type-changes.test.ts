@@ -46,7 +46,7 @@ test("changes that a program could notice are found, each in the type that has c
     const manifest = { type: "module", exports: { ".": { types: "./dist/main.d.ts" } } };
     writeFileSync(path.join(folder, "package.json"), JSON.stringify(manifest));
     const lines = changes.map((change) => `export declare ${change[side]};`);
-    writeFileSync(path.join(folder, "dist/main.d.ts"), lines.join("\n"));
+    writeFileSync(path.join(folder, "dist/main.d.ts"), [...lines, "export {};"].join("\n"));
     return folder;
   });
   const expected = changes.flatMap(([, , ...found]) => found).sort();
