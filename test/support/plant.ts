@@ -25,6 +25,7 @@ const copied = [
   "package.json",
   "package-lock.json",
   "tsconfig.json",
+  ".oxlintrc.js",
   "README.md",
 ];
 

@@ -22,7 +22,7 @@ const releasedFormats = [
   "tables",
   "0.3.0",
   "0.4.0",
-  "format-12",
+  "before-0.5.0",
   "0.5.0",
 ];
 

@@ -19,7 +19,7 @@ const samples = [
   "../backups/tables/exported.ndjson",
   "../backups/0.3.0/exported.ndjson",
   "../backups/0.4.0/exported.ndjson",
-  "../backups/format-12/exported.ndjson",
+  "../backups/before-0.5.0/exported.ndjson",
   "../backups/0.5.0/exported.ndjson",
   "0.2.0.ndjson",
   "versions.ndjson",
@@ -56,7 +56,7 @@ for (const sample of ["tables", "0.3.0"]) {
   });
 }
 
-for (const sample of ["0.4.0", "format-12", "0.5.0"]) {
+for (const sample of ["0.4.0", "before-0.5.0", "0.5.0"]) {
   test(`the backup ${sample} is restored with its table, unique values and versions`, async () => {
     await using node = await startNode({
       functions: versioned,
