@@ -112,15 +112,17 @@ const prepare: Step = ({ broken, primary, run }) => {
 const awaitIntent: Step = ({ broken, key, term }) =>
   confirm(key, term, !broken["intentsInMemory"]) ? "done" : "fails";
 
-const validate: Step = ({ broken, program, primary, run, key, term }) => {
+const validate: Step = ({ world, broken, program, primary, run, key, term }) => {
   if (!unlock(primary, run) && !broken["trustsLostReadLocks"]) return "fails";
+  world.released.push(run.attempt);
   const onDisk = program.written.length > 0 && !broken["readsInMemory"];
   return confirm(key, term, onDisk) || broken["trustsDeposedReads"] ? "done" : "fails";
 };
 
-const decide: Step = ({ broken, program, run, key, primary }) => {
+const decide: Step = ({ world, broken, program, run, key, primary }) => {
   if (program.written.length === 0) return "done";
   if (!unlock(primary, run)) return "fails";
+  world.released.push(run.attempt);
   const decider = broken["decidesInAnyTerm"] ? key.primaries.at(-1)! : primary;
   const { writes, decisions } = tipOf(decider);
   append(decider, {
@@ -135,7 +137,7 @@ const answer: Step = ({ world, broken, program, run, key, term }) => {
     if (term !== termOf(key)) return "fails";
     const isOwed = newest(key).decisions.some((attempt) => !isDelivered(world, attempt));
     if (isOwed && !broken["answersBeforeApplying"]) return "waits";
-    confirm(key, term, true);
+    confirm(key, term, !broken["answersInMemory"]);
   }
   const call = callOf(world, nameOf(run));
   call.isAnswered = true;

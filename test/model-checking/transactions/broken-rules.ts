@@ -1,7 +1,13 @@
 /** For each rule of transactions, a trace that breaks a promise without it. */
 import type { Proof } from "../exploration/proof.ts";
 
-export const brokenRules: Readonly<Record<string, Proof & { readonly fault: string }>> = {
+interface BrokenRule extends Proof {
+  readonly fault: string;
+  /** How many of the model's transactions take part. @default 3 */
+  readonly programCount?: number;
+}
+
+export const brokenRules: Readonly<Record<string, BrokenRule>> = {
   woundsNobody: {
     fault: "an older transaction waits for a younger one that is still calling",
     promise: "X3",
@@ -81,6 +87,27 @@ export const brokenRules: Readonly<Record<string, Proof & { readonly fault: stri
     fault: "the caller is answered before all keys have applied the decision",
     promise: "X4",
     trace: "go 0; go 0; go 0; go 0; go 0; go 0; go 0; go 0",
+  },
+  answersInMemory: {
+    fault: "a transaction that changes only its root is answered before that is on disk",
+    promise: "X1",
+    programCount: 4,
+    trace: "go 3; go 3; go 3; go 3; go 3; go 3; cut 2",
+  },
+  searchesPassIntents: {
+    fault: "a search reads a key that has an intent",
+    promise: "X5",
+    trace: "go 0; go 0; go 0; go 0; go 0; go 0; go 0; search 1",
+  },
+  searchesPassRoots: {
+    fault: "a search reads a root that has released its read locks",
+    promise: "X5",
+    trace: "go 0; go 0; go 0; go 0; go 0; go 0; go 0; search 0",
+  },
+  searchesPassUnconfirmed: {
+    fault: "a search reads a root whose commit is not confirmed",
+    promise: "X5",
+    trace: "go 0; go 0; go 0; go 0; go 0; go 0; go 0; go 0; search 0",
   },
   neverAsks: {
     fault: "a key with an intent waits to be told",

@@ -14,7 +14,7 @@ export function judge(world: World, broken: Switches): string | null {
   if (isOpen || world.calls.some(({ isAnswered }) => !isAnswered))
     return "X3 every transaction ends, and no key stays locked";
   const lists = states.map(({ writes }) => writes);
-  return halfDone(world, lists) ?? unordered(world, lists) ?? world.problem;
+  return halfDone(world, lists) ?? unordered(world, lists) ?? missed(world, lists) ?? world.problem;
 }
 
 type Lists = readonly (readonly string[])[];
@@ -25,6 +25,17 @@ function halfDone({ programs }: World, lists: Lists): string | undefined {
     return effects.some((names) => names.length !== 1 || names[0] !== effects[0]![0]);
   });
   return wrong < 0 ? undefined : `X1 T${wrong} takes effect once on each key: ${lists.join(" | ")}`;
+}
+
+function missed({ searches, keys }: World, lists: Lists): string | undefined {
+  for (const { key, term, follows, found } of searches) {
+    if (keys[key]!.lostTerms.includes(term)) continue;
+    const writes = follows.map((attempt) => `T${attempt}`);
+    const lacking = writes.find((write) => lists[key]!.includes(write) && !found.includes(write));
+    if (lacking !== undefined)
+      return `X5 a search finds the transactions that it follows, but not ${lacking} on key ${key}`;
+  }
+  return undefined;
 }
 
 function unordered(world: World, lists: Lists): string | undefined {

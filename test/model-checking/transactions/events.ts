@@ -46,6 +46,22 @@ const steps: Readonly<Record<string, Step>> = {
     return confirm(key, termOf(key), false);
   },
 
+  /** A search reads only committed state, so it waits for what a transaction may still change. */
+  search(world, broken, at) {
+    const key = world.keys[at]!;
+    const { log, locks } = key.primaries.at(-1)!;
+    const { intent, writes: found } = log[key.committed - 1]!;
+    const isUnconfirmed = newest(key)
+      .writes.slice(found.length)
+      .some((write) => write.startsWith("T"));
+    if (intent !== null && !broken["searchesPassIntents"]) return false;
+    if (locks.some(({ holdsQueries }) => holdsQueries) && !broken["searchesPassRoots"])
+      return false;
+    if (isUnconfirmed && !broken["searchesPassUnconfirmed"]) return false;
+    world.searches.push({ key: at, term: termOf(key), follows: [...world.released], found });
+    return true;
+  },
+
   /** A root tells a participant its decision. That applies it the first time, and confirms it the next. */
   deliver(world, broken, at, age) {
     const key = world.keys[at]!;

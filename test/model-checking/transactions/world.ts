@@ -56,6 +56,14 @@ export interface Call {
   terms?: Run["terms"];
 }
 
+/** What a search has found on one key, and the attempts that its caller may have followed. */
+export interface Search {
+  readonly key: number;
+  readonly term: number;
+  readonly follows: readonly Attempt[];
+  readonly found: readonly string[];
+}
+
 export interface World {
   readonly programs: readonly Program[];
   readonly keys: Key[];
@@ -67,6 +75,9 @@ export interface World {
   readonly nevers: Attempt[];
   /** The participants that have confirmed a decision, as `attempt key`. */
   readonly applied: string[];
+  /** The attempts that have released a lock for good, so that another call may have got it. */
+  readonly released: Attempt[];
+  readonly searches: Search[];
   problem: string | null;
 }
 
@@ -80,7 +91,8 @@ export function begin(programs: readonly Program[]): World {
     lostTerms: [],
   }));
   const runs = programs.map((_, at): Run => ({ attempt: `${at}.0`, step: 0, terms: {} }));
-  return { programs, keys, runs, calls: [], reads: {}, nevers: [], applied: [], problem: null };
+  const lists = { calls: [], nevers: [], applied: [], released: [], searches: [] };
+  return { programs, keys, runs, reads: {}, ...lists, problem: null };
 }
 
 export const transactionOf = (attempt: Attempt): number => parseInt(attempt);
