@@ -18,7 +18,7 @@ import type { EndedCall } from "../../state/envelope/call-record.ts";
 import { okOutcome } from "../../state/envelope/outcome.ts";
 import { wholeEnvelopeOf, wholeStateOf, type Adoption } from "../../state/whole-state.ts";
 import { acquire } from "../unique/acquire.ts";
-import { claimsIn, hasClaims } from "../unique/claims.ts";
+import { claimsAtStake, hasClaims } from "../unique/claims.ts";
 import { isActive, isSend } from "./cut-entry.ts";
 import { takeParkedSends } from "./failure-rows.ts";
 import { format9ImageBytesMax, writeTimeoutMs } from "./key-size.ts";
@@ -128,8 +128,9 @@ export function restorationOperation(runtime: Runtime): TurnOperation {
       });
       // A placeholder gets its values too, so that no key which is restored earlier can take them.
       const isWritten = outcome === "written" || (outcome === "reserved" && step === "reserve");
-      if (!isWritten || !hasClaims(saved)) return outcome;
-      return acquire(turn, runtime, claimsIn(saved)).then(() => outcome);
+      const claims = isWritten ? claimsAtStake(saved) : {};
+      if (Object.keys(claims).length === 0) return outcome;
+      return acquire(turn, runtime, claims).then(() => outcome);
     } catch (error) {
       throw error instanceof LatticeError ? turn.refuse(error) : error;
     }

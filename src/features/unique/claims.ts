@@ -10,6 +10,7 @@ import { winner } from "../../state/crdt/cell-entry.ts";
 import { asCell, asDict } from "../../state/crdt/dict-node.ts";
 import { claimsField } from "../../state/crdt/field-tag.ts";
 import type { Entity } from "../../state/entity.ts";
+import { ifCommitted } from "../../state/settled.ts";
 
 /** The function name of claim keys. It has no definition. */
 export const claimFunction = "latticework.claim";
@@ -57,6 +58,14 @@ export function claimsIn({ contents }: Entity): Claims {
   return Object.fromEntries(
     cells.map(([id, cell]) => [id, winner(asCell(cell)!).value as unknown as Claim]),
   );
+}
+
+/**
+ * The claims that a key needs its claim keys for: those that it stores, and those of its intent. No
+ * other key can hold either until the transaction has ended.
+ */
+export function claimsAtStake(entity: Entity): Claims {
+  return { ...claimsIn(entity), ...claimsIn(ifCommitted(entity)) };
 }
 
 export function hasClaims({ contents }: Entity): boolean {

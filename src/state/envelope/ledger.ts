@@ -37,6 +37,12 @@ export function hasIntent({ ledgerIfAny }: Holder): boolean {
   return ledgerIfAny?.at(intentPath) !== undefined;
 }
 
+/** The attempt whose intent an entity has, if it has one. */
+export function attemptOfIntent({ ledgerIfAny }: Holder): string | undefined {
+  const cell = asCell(ledgerIfAny?.at(intentPath));
+  return cell && (winner(cell).value as IntentTuple)[0];
+}
+
 export function intentOf({ name: entity, ledgerIfAny }: Holder): Intent | undefined {
   const cell = asCell(ledgerIfAny?.at(intentPath));
   if (cell === undefined) return undefined;

@@ -16,7 +16,7 @@ import { rowsOf, tablesOf } from "../../../state/whole-tables.ts";
 import type { Archive } from "../archive.ts";
 import { clusterTimeOf, dateOf } from "../format/dating.ts";
 import { instantNameOf, type Instant, type SavedObject } from "../format/instant.ts";
-import { hasStateAt, readKey, type Objects } from "./read-key.ts";
+import { hasStateAt, readSettled, type Objects } from "./read-key.ts";
 import { newestUpTo } from "./timeline.ts";
 
 /** A search that has made progress pauses after reading this many instants, or after this time. */
@@ -119,7 +119,8 @@ export class ChangeSearch {
     const name = this.#name;
     const partition = this.#runtime.partitions.partitionOf(name);
     const instant = await this.#archive.readInstant(key);
-    const entity = await readKey(this.#objects, instant, partition, name);
+    const objects = { archive: this.#archive, own: this.#objects };
+    const entity = await readSettled(objects, this.#runtime.partitions, instant, name);
     if (entity === undefined) {
       // This number rises if the key comes, is deleted and is forgotten.
       const version = `none ${instant.partitions[partition]!.newIncarnation}`;

@@ -17,7 +17,7 @@ import { ChangeSearch, type FoundChange } from "./change-search.ts";
 import { clusterTimeOf, dateOf } from "../format/dating.ts";
 import { keptRangeOf } from "../format/head.ts";
 import type { InstantName } from "../format/instant.ts";
-import { hasStateAt, readKey } from "./read-key.ts";
+import { hasStateAt, readSettled } from "./read-key.ts";
 import { resumeRequest, saveRequest } from "../requests.ts";
 import { aheadMsMax, Timeline } from "./timeline.ts";
 import { measureWall, wallNowOf } from "../wall-clock.ts";
@@ -177,7 +177,7 @@ export class BucketCommands {
   }> {
     const { archive, name } = this.#check(wanted);
     const instant = await archive.readInstant((await this.#find(archive, wanted)).key);
-    const saved = await readKey(archive, instant, this.#runtime.partitions.partitionOf(name), name);
+    const saved = await readSettled({ archive }, this.#runtime.partitions, instant, name);
     const entity = saved && hasStateAt(saved, instant) ? saved : undefined;
     if (entity !== undefined) checkWhole(entity);
     return { at: dateOf(instant), clusterAt: clusterTimeOf(instant), name, entity };

@@ -1,6 +1,9 @@
 /** Reads one key of an instant, without loading anything else. */
 import type { EntityName, PartitionId } from "../../../model/ids.ts";
+import type { Runtime } from "../../../runtime/feature.ts";
 import { Entity } from "../../../state/entity.ts";
+import { intentOf } from "../../../state/envelope/ledger.ts";
+import { settled } from "../../../state/settled.ts";
 import type { Archive } from "../archive.ts";
 import type { SavedRecord } from "../format/data-object.ts";
 import { clusterTimeOf } from "../format/dating.ts";
@@ -17,7 +20,25 @@ export function hasStateAt(entity: Entity, instant: Instant): boolean {
   return entity.stateBytes > 0 && !entity.hasExpired(clusterTimeOf(instant));
 }
 
-/** Returns `undefined` if the instant lacks the key. @throws DamagedObject */
+/**
+ * Returns what a key held at an instant, with the changes of a transaction that had been decided.
+ * Returns `undefined` if the instant lacks the key.
+ * @param own reads the key itself
+ * @throws DamagedObject
+ */
+export async function readSettled(
+  { archive, own = archive }: { readonly archive: Objects; readonly own?: Objects },
+  partitions: Pick<Runtime["partitions"], "partitionOf">,
+  instant: Instant,
+  name: EntityName,
+): Promise<Entity | undefined> {
+  const stored = await readKey(own, instant, partitions.partitionOf(name), name);
+  const root = stored && intentOf(stored)?.root;
+  if (root === undefined) return stored;
+  return settled(stored!, await readKey(archive, instant, partitions.partitionOf(root), root));
+}
+
+/** Returns a key as an instant stores it, which may be with an intent. @throws DamagedObject */
 export async function readKey(
   archive: Objects,
   instant: Instant,
