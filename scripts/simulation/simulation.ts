@@ -194,6 +194,7 @@ class Simulation {
       partitionCount,
       buggify: {
         ...scenario.buggify,
+        checksAll: true,
         format: oldFormatOf(scenario),
         losesBatch: () => lost.next(),
       },

@@ -2,6 +2,7 @@
  * How a follower applies its primary's snapshots and deltas, and how a removed owner waits for
  * permission to drop its copy (rules 1–3 and 14 in `README.md`).
  */
+import { assert } from "../model/assert.ts";
 import { compareTerms, sameTerm, type Term } from "../model/term.ts";
 import type { ProcessId } from "../model/ids.ts";
 import type { LogPosition } from "../model/log-position.ts";
@@ -42,7 +43,7 @@ export function onSnapshot(
   if (answersStale(s, from, term)) return;
   if (compareTerms(term, s.promised) > 0) endLeadership(s, now);
   else if (s.leadership !== undefined) return;
-  s.promised = term;
+  s.promise(term);
   s.genesis = image.genesis;
   follow(s, from, now);
   const { copy } = s;
@@ -62,6 +63,7 @@ export function onSnapshot(
 }
 
 function install(s: PartitionState, image: CopyImage): void {
+  assert(s.leadership === undefined, "rule 2: no snapshot replaces the copy of a primary");
   const touched: string[] = [];
   let replaced = true;
   let { copy } = s;

@@ -2,8 +2,9 @@
  * One process's replication state for one partition (`README.md`, "State"). It is shared by the
  * files that implement the protocol, and is private to this layer.
  */
+import { assert } from "../model/assert.ts";
 import type { NodeId, ProcessId } from "../model/ids.ts";
-import type { Term } from "../model/term.ts";
+import { compareTerms, type Term } from "../model/term.ts";
 import { forkWriter } from "../model/writer.ts";
 import type { Owners, PartitionMessage, Standing } from "../wire/replication-messages.ts";
 import type { Election } from "./election/election.ts";
@@ -227,6 +228,12 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
 
   see(term: Term | undefined): void {
     if (term !== undefined && term.number > this.highest) this.highest = term.number;
+  }
+
+  /** Promises to follow no term below this one. */
+  promise(term: Term | undefined): void {
+    assert(compareTerms(term, this.promised) >= 0, "rule 1: a promise is never lowered");
+    this.promised = term;
   }
 
   /**

@@ -50,6 +50,7 @@ import * as steady from "./steady.ts";
 import * as takeover from "./election/taking-over.ts";
 import { limits, timing } from "./timing.ts";
 import type { Waiter } from "./primary/waiters.ts";
+import { checkState } from "./invariants.ts";
 
 type Effects = readonly ReplicationEffect[];
 
@@ -708,6 +709,11 @@ export class Replica<E extends ReplicatedEntity<E>> {
   checkpoint(bytes: number): number {
     const { copy } = this.#state;
     return copy ? checkpoint(copy, bytes) : 0;
+  }
+
+  /** Asserts the invariants of the state, which costs a pass over the log. Simulations call it. */
+  check(): void {
+    checkState(this.#state);
   }
 
   /** Asserts the invariants of the copy's keys. This costs a pass, and is meant for tests. */

@@ -17,6 +17,8 @@ export interface StepSite {
 }
 
 export interface Buggify {
+  /** Also checks the invariants that cost too much for production. */
+  readonly checksAll?: boolean | undefined;
   /** Runs the bodies of tasks' steps, so that a test can observe or replace them. */
   readonly runStep?: ((site: StepSite) => unknown) | undefined;
   /** How long a task that only waits stays in memory before it is suspended. */

@@ -8,9 +8,10 @@
  * This file keeps the log, and moves the copy along the stream, by single positions or by an image.
  * The entities are in a `KeyStore`, and the `History` remembers what changed when.
  */
+import { assert } from "../../model/assert.ts";
 import { bytesOf } from "../../model/cold-image.ts";
 import type { EntityName, ProcessId } from "../../model/ids.ts";
-import { sameTerm, type Term } from "../../model/term.ts";
+import { compareTerms, sameTerm, type Term } from "../../model/term.ts";
 import type {
   Commit,
   CopyImage,
@@ -331,6 +332,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    * to be committed in the new term.
    */
   inherit(term: Term, owners: Owners): void {
+    assert(compareTerms(term, this.#synced) > 0, "rule 7: a takeover begins a later term");
     const committed = this.#committed;
     this.#digested = undefined;
     this.history.lineage.begin(term, this.#position, this.#committed);

@@ -32,7 +32,7 @@ export function onHello(s: PartitionState, from: ProcessId, standing: Standing, 
 export function stepDown(s: PartitionState, standing: Standing, now: number): void {
   const owners = s.copy === undefined ? [] : everyOwner(s.copy.owners);
   endLeadership(s, now);
-  s.promised = standing.promised;
+  s.promise(standing.promised);
   for (const process of owners) s.hello(process);
 }
 

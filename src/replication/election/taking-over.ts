@@ -71,7 +71,7 @@ function promise(
   if (handover && s.leadership !== undefined) s.gaveAwayAt = now;
   endLeadership(s, now);
   s.election = undefined;
-  s.promised = term;
+  s.promise(term);
   s.primary = "";
   waitForPrimary(s, now, leap ? patienceWith(s, term) : 1);
   const { synced, position, committed, owners } = s.copy ?? nothing;
@@ -489,7 +489,7 @@ function mayLead(s: PartitionState, election: Election, best: Offer): boolean {
   if (leadsFromMemory(best.owners, s.self, s.options.peers)) return true;
   if (hasPromised) return ownMark === 0;
   // The candidate's own promise comes last, so that until then it can follow a quicker candidate.
-  s.promised = term;
+  s.promise(term);
   election.ownMark = writePromise(s, term);
   return false;
 }

@@ -45,6 +45,7 @@ import type { Service, Slot, Touched } from "../keys/slot.ts";
 import { limits, timing } from "../timing.ts";
 import { Tips } from "../copy/tips.ts";
 import { copiesWanted, Waiters, type Progress, type Waiter } from "./waiters.ts";
+import { assert } from "../../model/assert.ts";
 
 interface Merge {
   readonly to: ProcessId;
@@ -415,6 +416,9 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
    */
   changeOwners(processes: readonly ProcessId[], now: number): Owners {
     const { owners, position } = this.#copy;
+    const added = processes.filter((process) => !owners.processes.includes(process));
+    assert(added.length <= 1, "rule 13: the owner set gains one process at a time");
+    assert(processes.includes(this.term.process), "rule 13: a primary stays among the owners");
     const isKept = hasDisks(owners.processes, this.#peers);
     const replaced = { processes: owners.processes, position: position + 1, hasDisks: isKept };
     const previous = [...owners.previous, replaced];
@@ -532,6 +536,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     const before = this.#copy.committed;
     this.#dropSets(count);
     if (count > before) {
+      assert(count <= this.#copy.position + 1, "rule 4: the primary holds what it commits");
       this.committedAt = now;
       const touched: EntityName[] = [];
       const owners = this.#copy.owners;

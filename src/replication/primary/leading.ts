@@ -3,6 +3,7 @@
  * owners, and merges writes that were made without a majority (rules 4, 5, 10, 11, 13, 14 and 17 in
  * `README.md`).
  */
+import { assert } from "../../model/assert.ts";
 import type { ProcessId } from "../../model/ids.ts";
 import { sameTerm } from "../../model/term.ts";
 import type { Owners, PartitionMessage, Standing } from "../../wire/replication-messages.ts";
@@ -28,6 +29,8 @@ export function beginLeadership(
   now: number,
   giver?: ProcessId,
 ): Leadership {
+  assert(copy.synced.process === s.self, "rule 7: a process leads only a term of its own");
+  assert(copy.position === 0, "rule 7: a term begins with the best copy as position 0");
   const leadership = new Leadership({
     term: copy.synced,
     writer: termWriter(s.options.random),
@@ -41,7 +44,7 @@ export function beginLeadership(
   });
   s.leadership = leadership;
   s.handover = new Handover(leadership, copy, { now, giver, gaveAwayAt: s.gaveAwayAt });
-  s.promised = copy.synced;
+  s.promise(copy.synced);
   s.see(copy.synced);
   s.primary = s.self;
   s.election = undefined;

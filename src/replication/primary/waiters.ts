@@ -5,6 +5,7 @@
  * (rule 23) in a third.
  */
 import { majority, type Acks } from "../../model/acks.ts";
+import { assert } from "../../model/assert.ts";
 import type { Outlet } from "../outlet.ts";
 import { timing } from "../timing.ts";
 
@@ -199,6 +200,8 @@ function confirmOne(entry: Waiter, position: number, progress: Progress, outlet:
   const owners = progress.livingCount;
   if (copies < copiesWanted(entry.acks, owners)) return false;
   const synced = position < progress.durable;
+  assert(position < progress.committed, "rule 5: an answer waits until its position is committed");
+  assert(synced || entry.acks !== "durable", "rule 23: a durable answer waits for the disks");
   outlet.emit({
     type: "confirmation",
     token: entry.token,

@@ -467,6 +467,7 @@ export class Partitions implements Serving {
     if (replica === undefined || this.#isUnopened) return;
     try {
       this.perform(partition, act(replica, now));
+      if (this.#options.buggify?.checksAll === true) replica.check();
     } catch (error) {
       this.#failed(partition, error);
     }
