@@ -27,6 +27,7 @@ import { HookLists, type Hooks } from "../runtime/hooks.ts";
 import { Attempts } from "../runtime/calls/attempts.ts";
 import { CallServer } from "../runtime/calls/call-server.ts";
 import { NodeCaller, type NodeCallerOptions } from "../runtime/calls/node-caller.ts";
+import type { Detours } from "../runtime/calls/detours.ts";
 import { NodeRequests } from "../runtime/calls/node-requests.ts";
 import { OutboxDriver } from "../runtime/outbox/outbox-driver.ts";
 import { Bootstrap } from "../runtime/cluster/bootstrap.ts";
@@ -63,6 +64,7 @@ import type { DiskEvents } from "../runtime/disk/node-disk.ts";
 import { Pacer } from "../runtime/scheduler/pacer.ts";
 import { Scheduler } from "../runtime/scheduler/scheduler.ts";
 import { underReplicated } from "./under-replicated.ts";
+import { detoursOf } from "./wiring/detours.ts";
 
 /**
  * Membership changes are batched before they are written to disk. The delay is this many
@@ -105,6 +107,7 @@ export class NodeParts {
   readonly turnServices: TurnServices;
   readonly turns: Turns;
   readonly attempts: Attempts;
+  readonly detours: Detours;
   readonly requests: NodeRequests;
   readonly calls: CallServer;
   readonly caller: NodeCaller;
@@ -220,7 +223,16 @@ export class NodeParts {
     const { defects } = foundation;
     const { operations } = hooks;
     const self = identity.id;
-    this.requests = new NodeRequests({ self, timers, defects, links, attempts, operations });
+    const detours = (this.detours = detoursOf(this));
+    this.requests = new NodeRequests({
+      self,
+      timers,
+      defects,
+      links,
+      attempts,
+      operations,
+      detours,
+    });
     const later = { turns: () => this.turns, server: () => this.calls };
     const { watches } = foundation;
     this.caller = new NodeCaller({ ...this.#around(), clusterClock, watches, ...later });
@@ -539,6 +551,7 @@ export class NodeParts {
         replicas,
         exposeErrors,
         traceShare,
+        checksAll: buggify?.checksAll === true,
         retireAt,
         historyBytes,
       },

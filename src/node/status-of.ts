@@ -16,6 +16,7 @@ export function statusOf(
   life: { readonly ready: boolean; readonly leaving: boolean },
 ): NodeFigures {
   const { identity } = parts.foundation;
+  const brokenLinks = parts.detours.report;
   return {
     node: identity.id,
     boot: identity.boot,
@@ -35,6 +36,7 @@ export function statusOf(
       resting: member.damped,
       linked: member.id === identity.id || parts.links.link(member.id) !== undefined,
     })),
+    ...(brokenLinks && { brokenLinks }),
     partitionCount: parts.settings.partitionCount,
     ...partitionStatus(parts),
     keys: keysStatus(parts),

@@ -71,6 +71,17 @@ export interface NodeStatus {
     readonly problem: string;
     readonly advice: string;
   };
+  /**
+   * Present while the functions have transactions, and some partition lacks a majority of its owners.
+   * Forgetting those owners may then leave a transaction half done.
+   */
+  readonly mayLoseDecisions?: true;
+  /** Present while this node has reached some living nodes only through others for several seconds. */
+  readonly brokenLinks?: {
+    readonly nodes: readonly string[];
+    readonly problem: string;
+    readonly advice: string;
+  };
   /** Present while tasks of the entities that this node leads are stuck. */
   readonly stuckTasks?: {
     readonly count: number;

@@ -121,7 +121,7 @@ export interface Runtime extends TurnServices {
    */
   readonly format: Pick<
     ClusterFormat,
-    "current" | "require" | "claim" | "speaks" | "stages" | "inherit"
+    "current" | "require" | "claim" | "speaks" | "isOlder" | "stages" | "inherit"
   >;
   readonly clients: Pick<
     ClientSessions,

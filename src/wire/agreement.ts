@@ -10,12 +10,9 @@ import type { ClusterSettings, NodeIdentity, RefusalCode, RefusedMessage } from 
  * every message.
  */
 export const protocolMin = 7;
-export const protocolMax = 12;
-/**
- * The oldest protocol version allowed between nodes, which is that of the previous release. Older
- * versions are supported only for clients.
- */
-export const nodeProtocolMin = protocolMax - 1;
+export const protocolMax = 13;
+/** The oldest protocol version allowed between nodes. Older versions are supported only for clients. */
+export const nodeProtocolMin = 11;
 
 /** The advice for operators whose nodes speak only versions before `nodeProtocolMin`. */
 export const tooOldAdvice =

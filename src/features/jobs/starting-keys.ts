@@ -126,5 +126,5 @@ function emptyListOf(runtime: Runtime, { id }: ListedJob): EntityName | undefine
 
 /** Whether a node is linked to this one, and does not know the lists. */
 function isOlder({ format }: Runtime, node: NodeId): boolean {
-  return format.speaks(node, 11) && !format.speaks(node, 12);
+  return format.isOlder(node, 12);
 }

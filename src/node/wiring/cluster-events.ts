@@ -38,6 +38,7 @@ export function clusterEvents(parts: NodeParts): ClusterEvents {
     secondPassed: () => {
       parts.clockWatch.look();
       parts.memory.look();
+      parts.detours.look();
       parts.partitions.intake.look();
       parts.partitions.checkpoints.look();
       forgetPeers(parts);

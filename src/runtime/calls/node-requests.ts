@@ -1,6 +1,7 @@
 /**
  * Requests that are addressed to a node rather than a key. They travel as calls of internal
  * operations, and must be safe to repeat, because a sender that gets no answer asks again.
+ * Where the link between two nodes is broken, a third passes them on (`detours.ts`).
  */
 import { noSlot } from "../../codec/key-table.ts";
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
@@ -14,8 +15,9 @@ import { errorCodeOf } from "../../routing/retry-policy.ts";
 import type { CallMessage } from "../../wire/messages.ts";
 import type { Defects } from "../diagnostics/defects.ts";
 import type { Links } from "../links/links.ts";
-import type { NodeRequest, Operations, RequestName } from "../operations.ts";
+import { answering, type NodeRequest, type Operations, type RequestName } from "../operations.ts";
 import type { Attempts } from "./attempts.ts";
+import type { Detours } from "./detours.ts";
 import { failureOf, type CallUnderWay, type Origin } from "./served-call.ts";
 
 export interface NodeRequestsOptions {
@@ -26,29 +28,42 @@ export interface NodeRequestsOptions {
   readonly links: Pick<Links, "link" | "upLinks">;
   readonly attempts: Attempts;
   readonly operations: Operations;
+  readonly detours: Pick<Detours, "nodes" | "via">;
 }
+
+/** Has a node send a request to another, and returns the encoded answer. It needs protocol 13. */
+const detourRequest: RequestName<readonly [NodeId, operation: string, unknown], Uint8Array> =
+  "(detour)";
 
 type AskOptions = Pick<NodeRequest, "timeoutMs"> &
   Partial<Pick<NodeRequest, "functionName" | "isWanted" | "principal" | "requester">>;
 
 /** How often a pending request is checked for a timeout or cancellation. */
 const lookMs = 250;
+const probeMs = 3_000;
 
 export class NodeRequests {
   readonly #options: NodeRequestsOptions;
 
   constructor(options: NodeRequestsOptions) {
     this.#options = options;
+    options.operations.addAll(
+      answering(detourRequest, ({ input: [node, operation, input], ...request }) =>
+        this.#send(node, { ...request, operation, input }),
+      ),
+    );
   }
 
-  /** The other nodes to which a link is currently up. */
+  /** The other nodes that requests can reach now, over a link or by a detour. */
   get peers(): NodeId[] {
-    return [...this.#options.links.upLinks()].map(({ identity }) => identity.id);
+    const { links, detours } = this.#options;
+    return [...[...links.upLinks()].map(({ identity }) => identity.id), ...detours.nodes];
   }
 
   /** Whether a node is this one, or one of `peers`. */
   reaches(node: NodeId): boolean {
-    return node === this.#options.self || this.#options.links.link(node) !== undefined;
+    const { self, links, detours } = this.#options;
+    return node === self || links.link(node) !== undefined || detours.via(node) !== undefined;
   }
 
   /**
@@ -62,11 +77,19 @@ export class NodeRequests {
     { timeoutMs, functionName = "", isWanted = () => true, principal, requester }: AskOptions,
   ): Promise<Answer> {
     const request = { operation, functionName, input, timeoutMs, isWanted, principal, requester };
-    const isOwn = node === this.#options.self;
-    const answer = isOwn
-      ? this.#respond(() => request)
-      : this.#send(node, request).then(decodeValue);
+    if (node === this.#options.self) return this.#respond(() => request) as Promise<Answer>;
+    const via = this.#options.detours.via(node);
+    const answer =
+      via === undefined
+        ? this.#send(node, request).then(decodeValue)
+        : this.#sendVia(via, node, request);
     return answer as Promise<Answer>;
+  }
+
+  /** Sends a request without input to a node by way of another, to see whether that works. */
+  probe<Answer>(node: NodeId, via: NodeId, operation: RequestName<null, Answer>): Promise<Answer> {
+    const request = { operation, functionName: "", input: null, isWanted: () => true };
+    return this.#sendVia(via, node, { ...request, timeoutMs: probeMs }) as Promise<Answer>;
   }
 
   /**
@@ -125,6 +148,12 @@ export class NodeRequests {
       this.#options.defects.note(error);
       throw new LatticeError("internal", `${this.#options.self} could not answer: see its log`);
     }
+  }
+
+  async #sendVia(via: NodeId, node: NodeId, request: NodeRequest): Promise<unknown> {
+    const input = [node, request.operation, request.input];
+    const answer = await this.#send(via, { ...request, operation: detourRequest, input });
+    return decodeValue(decodeValue(answer) as Uint8Array);
   }
 
   #send(node: NodeId, request: NodeRequest): Promise<Uint8Array> {

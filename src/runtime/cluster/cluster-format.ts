@@ -114,6 +114,11 @@ export class ClusterFormat {
     return (this.#options.links.link(node)?.data?.protocol ?? 0) >= protocol;
   }
 
+  /** Whether another node is linked with less than this protocol version. Without a link, nobody knows. */
+  isOlder(node: NodeId, protocol: number): boolean {
+    return (this.#options.links.link(node)?.data?.protocol ?? protocol) < protocol;
+  }
+
   /**
    * Merges a connecting node's progress in upgrading the cluster format into this node's own.
    * Returns a refusal if their formats are incompatible.

@@ -45,6 +45,8 @@ export interface TurnSettings extends Upkeep {
   readonly exposeErrors: boolean;
   /** Share of the traces started here that are marked as sampled, 0 … 1. */
   readonly traceShare: number;
+  /** Whether to check even the invariants that cost too much for production. */
+  readonly checksAll: boolean;
 }
 
 export const turnSettingsDefault: TurnSettings = {
@@ -53,6 +55,7 @@ export const turnSettingsDefault: TurnSettings = {
   hasDisk: false,
   exposeErrors: true,
   traceShare: 1,
+  checksAll: true,
   ...upkeepDefault,
 };
 

@@ -38,9 +38,10 @@ function answerTo({ received: [first] }: RawPeer): string | undefined {
   return first?.type === "refused" ? first.code : first?.type;
 }
 
-test("the last step leads to the newest format, protocol and log", () => {
+test("the last step leads to the newest format and log, and to a protocol that is spoken", () => {
   const { format, logVersion } = formatSteps.at(-1)!;
-  assert.deepEqual([format, format, logVersion], [newestFormat, protocolMax, formatVersion]);
+  assert.deepEqual([format, logVersion], [newestFormat, formatVersion]);
+  assert.ok(format <= protocolMax);
 });
 
 test("two nodes agree on their stage, and only a fresh one ever lowers its format", () => {

@@ -48,7 +48,7 @@ export class Doubt {
     }
   }
 
-  /** The living members without a link. Reads can reach them by a detour, but they cannot report. */
+  /** The living members that requests cannot reach. Reads may be forwarded to them, but they cannot report. */
   #cutOff(): NodeId[] {
     const runtime = this.#runtime;
     const isCutOff = (id: NodeId): boolean =>
