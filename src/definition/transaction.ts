@@ -16,8 +16,9 @@ export interface Transactional<C, A extends readonly unknown[], R, I = never> {
  * at all, as if nothing else ran meanwhile. Around a query, it reads several keys at one moment.
  *
  * Every function with state that takes part needs `whenSplit: "refuse"`. After a conflict the
- * handlers run again, so leave outside effects to `ctx.afterCommit` or a task. The full order of
- * wrappers is `internal(transaction(handler(schema, run)))`.
+ * handlers run again, so leave outside effects to `ctx.afterCommit` or a task. Await all that
+ * you begin, or the transaction fails with `invalid_argument`. The full order of wrappers is
+ * `internal(transaction(handler(schema, run)))`.
  * @throws LatticeError `invalid_argument` for anything but a function
  * @example
  * ```ts

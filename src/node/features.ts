@@ -25,6 +25,7 @@ import { splitRisksFeature } from "../features/split-risks/feature.ts";
 import { tasksFeature } from "../features/tasks/feature.ts";
 import { timersFeature } from "../features/timers/feature.ts";
 import { transactionsFeature } from "../features/transactions/feature.ts";
+import { openChangesFeature } from "../features/transactions/open-changes.ts";
 import { uniqueFeature } from "../features/unique/feature.ts";
 import { usageFeature } from "../features/usage/feature.ts";
 import { watchFeature } from "../features/watch/feature.ts";
@@ -51,6 +52,7 @@ export const allFeatures: readonly Feature[] = [
   broadcastFeature,
   watchFeature,
   documentsFeature,
+  openChangesFeature,
   searchFeature,
   rowsFeature,
   timersFeature,

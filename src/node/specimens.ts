@@ -16,6 +16,8 @@ import { Branch } from "../features/transactions/branch.ts";
 import { Delivery } from "../features/transactions/decisions.ts";
 import { HeldIntent } from "../features/transactions/intents.ts";
 import { LockedKey, Step } from "../features/transactions/locked-key.ts";
+import { OpenWork } from "../features/transactions/loose-work/open-work.ts";
+import { OpenChange } from "../features/transactions/open-changes.ts";
 import { Participant } from "../features/transactions/participant.ts";
 import { RootKeys } from "../features/transactions/root-keys.ts";
 import { TurnCalls } from "../features/transactions/turn-calls.ts";
@@ -82,6 +84,8 @@ const transient = [
   Participant,
   RootKeys,
   TurnCalls,
+  OpenWork,
+  OpenChange,
   TurnPromise,
   Slot,
   ForwardedCall,

@@ -22,6 +22,8 @@ export interface NodePlatform extends Platform {
   /** The heap limit in bytes. */
   readonly heapBytesMax: number;
   readonly memory: MemoryGauge;
+  /** Resolves once the process has reported the promises that are rejected and not handled by now. */
+  afterRejections(): Promise<void>;
 }
 
 export interface MemoryGauge {

@@ -7,6 +7,7 @@ import { assert } from "../model/assert.ts";
 import type { ErrorCode, LatticeError } from "../model/error.ts";
 import type { EntitySummary } from "../model/entity-summary.ts";
 import type { EntityName, NodeId, PartitionId } from "../model/ids.ts";
+import type { StateCommit } from "../state/commit.ts";
 import type { Entity } from "../state/entity.ts";
 import type { Message } from "../wire/messages.ts";
 import type { ConnectedClient } from "./clients/connected-client.ts";
@@ -53,6 +54,8 @@ export interface Transactor {
    * @throws LatticeError that the turn fails with
    */
   admits(turn: Turn, open: OpenEntity): boolean;
+  /** Sees the commits of a plain handler that has used `ctx.transact`, just before they are made. */
+  committing(commits: readonly StateCommit[]): void;
   /** The store of turns that are called within a transaction. It keeps their commits back. */
   readonly store: Store;
 }
@@ -250,7 +253,10 @@ type NodeChange =
   | { readonly type: "started" | "leaving" | "stopped" }
   /** Another cluster takes over once no node has `pendingWork` before "leave", so none should begin. */
   | { readonly type: "draining" }
-  /** A link to `node` is up. Messages sent from the hook arrive before any replication message. */
+  /**
+   * A link to `node` is up, or a detour. On a link, messages sent from the hook arrive before any
+   * replication message.
+   */
   | { readonly type: "linked"; readonly node: NodeId }
   | { readonly type: "unlinked"; readonly node: NodeId }
   /**

@@ -164,6 +164,7 @@ export class Draft<S extends Shape = Shape> {
   #view: View<S> | undefined;
   #envelope: EnvelopeDraft | undefined;
   #record: EndedCall | undefined;
+  #note: EndedCall | undefined;
   /** The expiry that this turn will write, in its stored form (`envelope/expiry.ts`). */
   #expiry: number | undefined;
   /**
@@ -196,6 +197,27 @@ export class Draft<S extends Shape = Shape> {
   get hasChanges(): boolean {
     const { isWritten, isDeleted } = this.#scope;
     return isWritten || isDeleted || this.#hasBroughtUpFields || this.hasOutput;
+  }
+
+  /** A number that rises with every write to the state. */
+  get writeCount(): number {
+    return this.#scope.writeCount;
+  }
+
+  /** Whether this turn has deleted the entity, even if it has written to it since. */
+  get isDeleted(): boolean {
+    return this.#scope.isDeleted;
+  }
+
+  /** Lets other code than the handler read `view`. What it does to its copies does not count as unsaved. */
+  peek<T>(read: () => T): T {
+    const { copies } = this.#scope;
+    this.#scope.copies = undefined;
+    try {
+      return read();
+    } finally {
+      this.#scope.copies = copies;
+    }
   }
 
   /** Whether this turn has sent a call or emitted an event. */
@@ -485,6 +507,11 @@ export class Draft<S extends Shape = Shape> {
     this.#record = call;
   }
 
+  /** Stores a second record beside the result, under another path. */
+  recordNote(note: EndedCall): void {
+    this.#note = note;
+  }
+
   /**
    * Makes a caller's deduplication records expire no later than `ended.until`, for all its calls
    * with numbers less than `ended.below`.
@@ -658,7 +685,7 @@ export class Draft<S extends Shape = Shape> {
     if (this.#scope.latentRemovals !== undefined) this.#collectLatent(this.#scope.latentRemovals);
     this.#scope.revoke();
     this.#envelope?.collect(gathered);
-    if (this.#record !== undefined) gathered.push({ type: "record", call: this.#record });
+    this.#collectRecords();
     if (gathered.count === 0 && incarnation === this.#incarnation && !this.#isMigrated)
       return undefined;
     this.#collectVersion(hasContent);
@@ -745,6 +772,11 @@ export class Draft<S extends Shape = Shape> {
   /** Adds removals that have seen nothing, and so take effect only after a rebase. */
   #collectLatent(paths: readonly Path[]): void {
     for (const path of paths) gathered.push({ type: "remove", path, seen: [], floors: [] });
+  }
+
+  #collectRecords(): void {
+    if (this.#record !== undefined) gathered.push({ type: "record", call: this.#record });
+    if (this.#note !== undefined) gathered.push({ type: "record", call: this.#note });
   }
 
   #collectHidden(): void {

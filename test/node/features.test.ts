@@ -77,6 +77,7 @@ test("a feature that lacks one which it uses says so when the node starts", asyn
 const dependents: Readonly<Record<string, readonly string[]>> = {
   migrationFeature: ["watchFeature", "searchFeature"],
   watchFeature: ["searchFeature"],
+  openChangesFeature: ["searchFeature", "transactionsFeature"],
   timersFeature: ["expiryFeature", "backupFeature", "bucketFeature"],
   backupFeature: ["bucketFeature"],
   eventsFeature: ["tasksFeature", "transactionsFeature", "connectorsFeature"],

@@ -5,19 +5,19 @@
 import type { HandleCall, HandleCallee } from "../../definition/calling/handle.ts";
 import { searcherOf } from "../../client/searcher.ts";
 import { invalid } from "../../definition/checks/options.ts";
-import { isFunctionDefinition, type AnyFunction } from "../../definition/function-definition.ts";
+import { isFunctionDefinition } from "../../definition/function-definition.ts";
 import { LatticeError } from "../../model/error.ts";
-import type { FunctionSearcher, LeftOut } from "../../definition/search.ts";
+import type { FunctionSearcher, LeftOut, SearchInput } from "../../definition/search.ts";
 import { limits } from "../../model/limits.ts";
-import { ask, passOnFailure, tooDeep } from "../../runtime/context/ask.ts";
+import { passOnFailure, tooDeep } from "../../runtime/context/ask.ts";
 import { chainFrom, readable } from "../../runtime/context/call-chain.ts";
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import { promiseOfRead } from "../../runtime/context/turn-promise.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
+import { locksKeys, pageLocked, queryManyLocked } from "./in-transactions.ts";
 import type { OwnSearches, Searching } from "./own-searches.ts";
 import { CursorError } from "./pages/cursor.ts";
-import { checkKey } from "../../model/names.ts";
 
 type Verb = keyof FunctionSearcher;
 type Method = (target: unknown, ...rest: unknown[]) => unknown;
@@ -43,7 +43,12 @@ export function searchContext(runtime: Runtime, own: OwnSearches): Record<Verb, 
       const { request, trace, deadlineAt, signal } = turn;
       const { principal, readTag } = request.metadata;
       const requester = { principal, chain, trace: trace.traceparent, readTag };
-      return searchDiscreetly(own, call, { requester, deadlineAt, signal });
+      const search = () => searchDiscreetly(own, call, { requester, deadlineAt, signal });
+      if (turn.part === undefined) return search();
+      if (locksKeys(call, runtime)) return pageLocked(turn, runtime, call, search);
+      if ((call.input as SearchInput).type !== "queryMany")
+        turn.part.calls.searched(call.functionName);
+      return search();
     };
   const lazy = (verb: Verb) => (turn: Turn) =>
     methodOf(runtime, verb, (call) => promised(turn, verb, () => callOf(turn)(call)));
@@ -55,28 +60,11 @@ export function searchContext(runtime: Runtime, own: OwnSearches): Record<Verb, 
       (...given) =>
         promised(turn, "queryMany", () => {
           const read = methodOf(runtime, "queryMany", callOf(turn));
-          return turn.part === undefined ? read(...given) : readLocked(turn, runtime, read, given);
+          return turn.part === undefined
+            ? read(...given)
+            : queryManyLocked(turn, runtime, read, given);
         }),
   };
-}
-
-/** Runs `queryMany` within a transaction, as one call for each key. */
-async function readLocked(
-  turn: Turn,
-  runtime: Runtime,
-  read: Method,
-  [target, keys, query, input, options]: readonly unknown[],
-): Promise<unknown> {
-  // This checks the arguments.
-  await read(target, Array.isArray(keys) ? [] : keys, query, input, options);
-  for (const key of keys as string[]) checkKey(key);
-  const functionName = runtime.registry.nameOf(target as AnyFunction);
-  const call = { functionName, operation: query as string, input, options: options ?? {} };
-  // Only a query at the root can read its own key, which then has no uncommitted change.
-  const mayReadItself = turn.operation.isQuery && turn.part!.isRoot;
-  return Promise.all(
-    (keys as string[]).map((key) => ask(turn, runtime, { ...call, key, mayReadItself })),
-  );
 }
 
 /** Runs a search, and takes out of its outcome the keys that the function's caller must not learn. */

@@ -32,6 +32,8 @@ export interface Reading extends Found {
   /** The requested partitions that this result does not cover. */
   readonly left: readonly PartitionId[];
   readonly isBuilding: boolean;
+  /** Whether a restore has yet to write some keys with the search's prefix. */
+  readonly isRestoring?: boolean;
 }
 
 /** Which of the requested partitions could be searched at one `#epoch`. */
@@ -49,6 +51,8 @@ export class FunctionIndex {
   readonly #onWork: (index: FunctionIndex) => void;
   /** The keys that have no row in `table`, with the reason as their only value. */
   readonly #failed = new IndexTable(["reason"]);
+  /** Those of them that a restore has yet to write, with their partitions. */
+  readonly #restoring = new Map<string, PartitionId>();
   readonly #led = new Map<PartitionId, PartitionIndex>();
   /** The partitions whose outdated rows are still to be removed. None of them is in `#led`. */
   readonly #lost = new Set<PartitionId>();
@@ -196,7 +200,9 @@ export class FunctionIndex {
         ? searchTable(this.table, query, scopeNow)
         : this.#searchTracked(query, scopeNow, tag);
       const leftOut = addLeftOut(found.leftOut, yield* this.#failures(query.prefix, scopeNow));
-      return { left, isBuilding, ...found, ...(leftOut && { leftOut }) };
+      if (leftOut === undefined) return { left, isBuilding, ...found };
+      const isRestoring = this.#isRestoring(query.prefix, partitions);
+      return { left, isBuilding, ...found, leftOut, isRestoring };
     } finally {
       this.#reading.splice(this.#reading.indexOf(coverage), 1);
     }
@@ -256,6 +262,15 @@ export class FunctionIndex {
     const { part, count = 0 } = yield* searchTable(this.#failed, query, scopeNow);
     const examples = (part as Page<Row>).items.map(({ key, values }) => ({ key, ...values }));
     return count === 0 ? undefined : { count, examples: examples as LeftOutKey[] };
+  }
+
+  #isRestoring(prefix: string, partitions: ReadonlySet<PartitionId>): boolean {
+    for (const [key, partition] of this.#restoring) {
+      // The key may have been written while another node led it.
+      if (this.#failed.byKey.get(key, key) === undefined) this.#restoring.delete(key);
+      else if (key.startsWith(prefix) && partitions.has(partition)) return true;
+    }
+    return false;
   }
 
   /** While nothing changes, searches pass the same array, and its partitions are checked once. */
@@ -325,8 +340,10 @@ export class FunctionIndex {
   #store(
     partition: PartitionId,
     key: string,
-    { values, unindexed, reason, error }: Computed,
+    { values, unindexed, reason, error, isRestoring }: Computed,
   ): void {
+    if (isRestoring === true) this.#restoring.set(key, partition);
+    else if (this.#restoring.size > 0) this.#restoring.delete(key);
     const rows = this.table.set(partition, key, values, unindexed);
     this.tracked.touch(rows);
     if (this.#failed.set(partition, key, reason && { reason }).length === 0) return;

@@ -8,6 +8,7 @@ import { checkValue } from "../../model/value-check.ts";
 import { Draft } from "../../state/draft.ts";
 import type { Excerpt } from "../../state/encoding/excerpt.ts";
 import type { Entity } from "../../state/entity.ts";
+import { loadMarkIn } from "../../state/whole-tables.ts";
 import { migrate, migrationSite } from "../migration/migration.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { isWordList, type Cell, type Row, type WordList } from "./query/row.ts";
@@ -33,6 +34,8 @@ export function wordNamesOf({ definition: { index = {} } }: RegisteredFunction):
 export interface Computed extends Partial<Omit<Row, "key">> {
   readonly reason?: LeftOutKey["reason"];
   readonly error?: unknown;
+  /** Whether the key is a placeholder that the second pass of a restore will fill. */
+  readonly isRestoring?: boolean;
 }
 
 /** Computes an entity's indexed values under the watchdog, and catches what users' code throws. */
@@ -41,7 +44,8 @@ export function computeValues(
   registered: RegisteredFunction,
   former?: FormerRow,
 ): Computed {
-  if (entity.isReserved) return { reason: "import" };
+  if (entity.isReserved)
+    return { reason: "import", isRestoring: loadMarkIn(entity.contents) === undefined };
   if (entity.stateBytes === 0) return {};
   const { shape, code, userCode } = registered;
   const draft = new Draft({ entity, shape, writer: 0, hybridTime: entity.hybridTime, code });
@@ -53,6 +57,16 @@ export function computeValues(
   } catch (error) {
     if (userCode.refusal(site) !== undefined) return { reason: "quarantine", error };
     return { reason: site.operation === "[index]" ? "index" : "migrate", error };
+  }
+}
+
+/** Like `computeValues`, for the state that a handler is about to commit. */
+export function valuesOfDraft(draft: Draft, registered: RegisteredFunction): Computed {
+  const site = { entity: draft.entity.name, operation: "[index]" } as const;
+  try {
+    return draft.peek(() => registered.userCode.run(site, () => valuesOf(draft, registered)));
+  } catch (error) {
+    return { reason: "index", error };
   }
 }
 

@@ -6,17 +6,23 @@ import { limits } from "../../model/limits.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { NodeRequest } from "../../runtime/operations.ts";
+import {
+  openChangesFeature,
+  type OpenChange,
+  type OpenChanges,
+} from "../transactions/open-changes.ts";
 import type { ReadTag } from "../watch/tracking/requests.ts";
 import { stepsOfWatches } from "../watch/tracking/steps.ts";
 import type { FunctionIndex, Reading } from "./function-index.ts";
 import type { Indexes } from "./indexes.ts";
+import { OpenMatches } from "./open-matches.ts";
 import { answerTo, pageLimit } from "./query/answer.ts";
 import { heldType, type ValueType } from "./query/expected-types.ts";
 import { shareOf } from "./query/page.ts";
 import { expectedTypesOf, type FindQuery, type Query, type TotalQuery } from "./query/query.ts";
 
-/** How long a search waits here for a build, at most and as a share of its timeout. */
-const buildWait = { maxMs: 1_000, share: 1 / 4, lookMs: 50 };
+/** How long a search waits here for a build or a transaction, at most and as a share of its timeout. */
+const wait = { maxMs: 1_000, share: 1 / 4, lookMs: 50 };
 
 export interface Scanned extends Reading {
   readonly version: number;
@@ -25,15 +31,21 @@ export interface Scanned extends Reading {
    * `heldType`).
    */
   readonly types: readonly (ValueType | null)[];
+  /** Whether some partitions are `left` because of a transaction that has not ended. */
+  readonly isUndecided?: boolean;
 }
 
 export class Scanner {
   readonly #runtime: Runtime;
   readonly #indexes: Indexes;
+  readonly #changes: OpenChanges;
+  readonly #open: OpenMatches;
 
   constructor(runtime: Runtime, indexes: Indexes) {
     this.#runtime = runtime;
     this.#indexes = indexes;
+    this.#changes = runtime.use(openChangesFeature).changes;
+    this.#open = new OpenMatches(runtime, indexes, this.#changes);
   }
 
   async scan(
@@ -42,8 +54,8 @@ export class Scanner {
     partitions: readonly PartitionId[],
     tag: ReadTag = "",
   ): Promise<Scanned> {
-    const { pacer, registry } = this.#runtime;
-    const { functionName, isWanted } = request;
+    const { registry } = this.#runtime;
+    const { functionName } = request;
     if (
       this.#mustWait(functionName, query, partitions) &&
       !(await this.#built(request, query, partitions))
@@ -57,8 +69,43 @@ export class Scanner {
         isBuilding: true,
       };
     }
-    const steps = this.#steps(functionName, query, partitions, tag);
-    const next = (): IteratorResult<void, Scanned> =>
+    const changes = this.#changes;
+    while (!changes.isComplete) await this.#run(request, changes.catchUp(), tag);
+    const read = (some: readonly PartitionId[]): Promise<Scanned> =>
+      this.#run(request, this.#steps(functionName, query, some, tag), tag);
+    // Later transactions cannot have led to this search, so steady ones do not starve it.
+    const [open, epoch] = [changes.of(functionName), changes.epoch];
+    const scanned = await read(partitions);
+    if (open.length === 0 && epoch === changes.epoch) return scanned;
+    const awaited = (
+      await this.#run(request, this.#open.affecting(open, query, scanned), tag)
+    ).filter(({ partition }) => partitions.includes(partition));
+    if (awaited.length === 0 && epoch === changes.epoch) return scanned;
+    await this.#ended(awaited, waitMsOf(request.timeoutMs));
+    const undecided = new Set(awaited.filter((one) => !one.isOver).map((one) => one.partition));
+    const isSure = (one: PartitionId): boolean =>
+      !undecided.has(one) && !changes.isNewer(one, epoch);
+    return readSure(partitions, isSure, read, undecided.size > 0);
+  }
+
+  /** Resolves when all these changes have ended, or after a time. */
+  #ended(changes: readonly OpenChange[], maxMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#runtime.scheduler.after(maxMs, resolve);
+      void Promise.all(changes.map(({ over }) => over)).then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+  }
+
+  async #run<T>(
+    { functionName, isWanted }: NodeRequest,
+    steps: Generator<void, T>,
+    tag: ReadTag,
+  ): Promise<T> {
+    const { pacer } = this.#runtime;
+    const next = (): IteratorResult<void, T> =>
       isWanted()
         ? steps.next()
         : steps.throw(new LatticeError("cancelled", "nobody waits for this search"));
@@ -83,9 +130,9 @@ export class Scanner {
     partitions: readonly PartitionId[],
   ): Promise<boolean> {
     const { platform, scheduler } = this.#runtime;
-    const untilAt = platform.clock.now() + Math.min(buildWait.maxMs, timeoutMs * buildWait.share);
+    const untilAt = platform.clock.now() + waitMsOf(timeoutMs);
     do {
-      await pause(scheduler, buildWait.lookMs);
+      await pause(scheduler, wait.lookMs);
       if (!this.#mustWait(functionName, query, partitions)) return true;
     } while (platform.clock.now() < untilAt && isWanted());
     return false;
@@ -133,5 +180,25 @@ export class Scanner {
     if (query.type === "total" || query.limit <= limits.pageItemsMax) return query;
     const share = shareOf(pageLimit(query), this.#runtime.routes.partitionCount / partitionCount);
     return { ...query, limit: Math.max(limits.pageItemsMax, share) };
+  }
+}
+
+function waitMsOf(timeoutMs: number): number {
+  return Math.min(wait.maxMs, timeoutMs * wait.share);
+}
+
+/** Reads the partitions whose open changes have all ended, and leaves the others for another request. */
+async function readSure(
+  partitions: readonly PartitionId[],
+  isSure: (partition: PartitionId) => boolean,
+  read: (some: readonly PartitionId[]) => Promise<Scanned>,
+  isUndecided: boolean,
+): Promise<Scanned> {
+  for (;;) {
+    const unsure = partitions.filter((partition) => !isSure(partition));
+    const sure = unsure.length === 0 ? partitions : partitions.filter(isSure);
+    const scanned = await read(sure);
+    // A partition may have moved here again while the search paused.
+    if (sure.every(isSure)) return { ...scanned, left: [...scanned.left, ...unsure], isUndecided };
   }
 }

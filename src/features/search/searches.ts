@@ -193,10 +193,7 @@ export class Searches {
       const scanned = await (node === this.#runtime.self
         ? this.#scanner.scan(request, query, partitions, request.requester?.readTag)
         : this.#send(request, share, timeoutMs));
-      const { left, isBuilding } = scanned;
-      if (left.length < partitions.length) gathering.answers.push(scanned);
-      if (isBuilding) gathering.problem = `${node} is building the index`;
-      return left;
+      return take(gathering, share, scanned);
     } catch (error) {
       // Other errors are retried: during a deploy, a node may lack the function or an indexed
       // value.
@@ -209,7 +206,7 @@ export class Searches {
   /** A node of protocol 11 refuses these conditions, which would be retried until the timeout. */
   #checkUnderstands(node: NodeId, { type, where }: Query): void {
     const { format } = this.#runtime;
-    if (format.speaks(node, 12) || !format.speaks(node, 11)) return;
+    if (!format.isOlder(node, 12)) return;
     const isNew = (wanted: unknown) => isRecord(wanted) && ("words" in wanted || "all" in wanted);
     if (!Object.values(where as object).some(isNew)) return;
     const what = `${node} is too old for the conditions \`words\` and \`all\``;
@@ -232,6 +229,30 @@ export class Searches {
     const scanned = digest === undefined ? null : await ask(digest);
     return scanned ?? (await ask(partitions))!;
   }
+}
+
+/** Adds a node's answer to the others, and returns the partitions that it does not cover. */
+function take(
+  gathering: Gathering,
+  { node, partitions }: Share,
+  scanned: Scanned,
+): readonly PartitionId[] {
+  const { left, isBuilding, isUndecided, isRestoring } = scanned;
+  // Restored sends, timers and tasks go on at once, and must not act on part of the keys.
+  if (isRestoring === true && isOfFunction(gathering.request)) {
+    gathering.problem = "some of its keys are still being restored";
+    return partitions;
+  }
+  if (left.length < partitions.length) gathering.answers.push(scanned);
+  if (isBuilding) gathering.problem = `${node} is building the index`;
+  else if (isUndecided === true)
+    gathering.problem = `on ${node}, a transaction that may change the result has not ended`;
+  return left;
+}
+
+/** Whether a handler, query or task makes the search, rather than a client. */
+export function isOfFunction({ requester }: Pick<NodeRequest, "requester">): boolean {
+  return requester !== undefined && requester.chain.length > 0;
 }
 
 function merged(query: Query, answers: readonly Scanned[]): Part {

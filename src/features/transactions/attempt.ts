@@ -1,24 +1,30 @@
 /**
  * One run of a transaction, on the node that coordinates it.
  *
- *     calling ─▶ preparing ─▶ decided
- *        └───────────┴──▶ aborted      after a conflict, a new attempt takes over the call
+ *     calling ─▶ preparing ─▶ prepared ─▶ deciding ─▶ decided
+ *        └───────────┴───────────┴───────────┴──▶ aborted
+ *
+ * After a conflict, a new attempt takes over the call. A retry that is answered from its call record
+ * runs no handler, and goes straight to `decided`.
  */
-import { majority, stricterAcks, type Acks } from "../../model/acks.ts";
+import { stricterAcks, type Acks } from "../../model/acks.ts";
+import { assert } from "../../model/assert.ts";
 import { noop } from "../../model/empty.ts";
-import { isCutShort, type LatticeError } from "../../model/error.ts";
+import { isCutShort } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { TransientMap } from "../../platform/transient-map.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { Confirmation } from "../../runtime/turns/ports.ts";
+import { answerMarginMs } from "../../runtime/turns/shedding.ts";
 import type { RootPart } from "../../runtime/turns/transaction-part.ts";
 import { mustNotWait } from "../../runtime/turns/turn-failures.ts";
+import { isUnattended } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Branch } from "./branch.ts";
-import { excess, locksLost } from "./failures.ts";
-import { betweenTurns, openLed, safeAcks } from "./led-keys.ts";
+import { excess, leftRunning, locksLost } from "./failures.ts";
+import { betweenTurns, isStillLed, openLed, safeAcks } from "./led-keys.ts";
 import type { LockedKey } from "./locked-key.ts";
 import {
   abortRequest,
@@ -31,6 +37,7 @@ import {
   type Ticket,
 } from "./messages.ts";
 import { commitAtOnce, fitsOneCommit } from "./one-commit.ts";
+import type { OpenChanges } from "./open-changes.ts";
 import { RootKeys } from "./root-keys.ts";
 import type { Services } from "./services.ts";
 import { TurnCalls, type CallingPart } from "./turn-calls.ts";
@@ -40,20 +47,38 @@ export interface Coordination extends Services {
   readonly running: TransientMap<string, Attempt>;
   /** For each key of a root that is preparing, the functions that resume the queries which wait for it. */
   readonly sealed: TransientMap<EntityName, (() => void)[]>;
+  readonly changes: OpenChanges;
   /** How many attempts have given way to an older one. */
   woundCount: number;
 }
 
 const abortTimeoutMs = 1_000;
 
+type Phase = "calling" | "preparing" | "prepared" | "deciding" | "decided" | "aborted";
+
+/** The order of a root's steps. Nothing follows its decision or its abort. */
+const nextPhases: Readonly<Record<Phase, readonly Phase[]>> = {
+  calling: ["preparing", "decided", "aborted"],
+  preparing: ["prepared", "aborted"],
+  prepared: ["deciding", "decided", "aborted"],
+  deciding: ["decided", "aborted"],
+  decided: [],
+  aborted: [],
+};
+
 export class Attempt implements RootPart, CallingPart {
   readonly isRoot = true;
   readonly path = "";
+  readonly isOfPage = false;
+  /** Even a synchronous handler may have begun work that only shows in a later microtask. */
+  readonly mayEndAtOnce = false;
   readonly ticket: Ticket;
   readonly calls: TurnCalls;
   readonly #host: Coordination;
   readonly #turn: Turn;
-  #phase: "calling" | "preparing" | "decided" | "aborted" = "calling";
+  /** The deadline of the call. Until the decision, the turn has an earlier one. */
+  readonly #deadlineAt: number;
+  #phase: Phase = "calling";
   /** The keys whose queries wait for the decision. */
   #sealed: readonly EntityName[] = [];
   #own: RootKeys | undefined = undefined;
@@ -66,9 +91,11 @@ export class Attempt implements RootPart, CallingPart {
   #together: { readonly branch: Branch; readonly keys: readonly LockedKey[] } | undefined =
     undefined;
 
-  constructor(host: Coordination, turn: Turn, ticket: Ticket) {
+  constructor(host: Coordination, turn: Turn, ticket: Ticket, deadlineAt: number) {
     this.#host = host;
     this.#turn = turn;
+    this.#deadlineAt = deadlineAt;
+    turn.deadlineAt = lastDecisionAt(turn, deadlineAt);
     this.ticket = ticket;
     this.calls = new TurnCalls(host, turn, this);
     turn.ageTime = ticket.ageTime;
@@ -117,8 +144,9 @@ export class Attempt implements RootPart, CallingPart {
 
   /** Returns whether the attempt goes on all the same. */
   giveWay(conflict: Conflict): boolean {
+    if (conflict === "loose") this.calls.doom(leftRunning());
     if (this.#isGivingWay) return false;
-    if (conflict === "poll" || this.#phase !== "calling") return true;
+    if (conflict === "poll" || conflict === "loose" || this.#phase !== "calling") return true;
     this.#isGivingWay = true;
     if (conflict === "wound") this.#host.woundCount += 1;
     const { runtime } = this.#host;
@@ -135,8 +163,8 @@ export class Attempt implements RootPart, CallingPart {
     const run = this.ticket.run + 1;
     const id = attemptIdOf(this.ticket.transaction, run);
     const isSerial = this.ticket.isSerial || isEntangled;
-    const next = new Attempt(this.#host, turn, { ...this.ticket, id, run, isSerial });
-
+    const ticket = { ...this.ticket, id, run, isSerial };
+    const next = new Attempt(this.#host, turn, ticket, this.#deadlineAt);
     if (!turn.operation.isQuery)
       next.#lockedFirst = this.#own?.keys.map(({ address }) => address) ?? [];
     return next;
@@ -145,16 +173,35 @@ export class Attempt implements RootPart, CallingPart {
   conclude(isSuccess: boolean): Promise<void> | undefined {
     // The turn is about to be aborted, and must not fail on its own first.
     if (this.#isGivingWay) return new Promise((resolve) => this.#turn.onRevoke(() => resolve()));
-    this.#phase = "preparing";
+    this.#enter("preparing");
+    const preparing = this.#prepareIfNeeded(isSuccess && !this.#turn.operation.isQuery);
+    if (preparing !== undefined) return this.#awaitPrepared(preparing);
+    this.#enter("prepared");
+    return undefined;
+  }
+
+  async #awaitPrepared(preparing: Promise<void>): Promise<void> {
+    try {
+      await preparing;
+    } catch (error) {
+      throw this.#turn.letPass(error);
+    }
+    if (this.#phase !== "aborted") this.#enter("prepared");
+  }
+
+  #enter(next: Phase): void {
+    if (!nextPhases[this.#phase].includes(next))
+      assert(false, `attempt ${this.ticket.id} is ${this.#phase}, and cannot become ${next}`);
+    this.#phase = next;
+  }
+
+  #prepareIfNeeded(commits: boolean): Promise<void> | undefined {
     const { branches, failure } = this.calls;
-    const commits = isSuccess && !this.#turn.operation.isQuery;
     if (commits && this.#own !== undefined) this.#detach(this.#own);
     if (branches.length === 0 || (failure !== undefined && isCutShort(failure))) return undefined;
-    if (commits && this.#findsOneCommit()) return undefined;
     // A refusal rests on what was read, like a result.
-    return (commits ? this.#prepare() : this.#validate()).catch((error: unknown) => {
-      throw this.#turn.letPass(error as LatticeError);
-    });
+    if (!commits) return this.#validate();
+    return this.#findsOneCommit() ? undefined : this.#prepare();
   }
 
   #detach(own: RootKeys): void {
@@ -181,14 +228,26 @@ export class Attempt implements RootPart, CallingPart {
   /** Stores all intents, and only then validates the reads. A lone branch does both in one trip. */
   async #prepare(): Promise<void> {
     const { branches } = this.calls;
-    const own = this.#own?.keys.map(({ address }) => address.name) ?? [];
-    if (!this.#turn.isStateless) this.#sealed = [this.ticket.root, ...own];
-    for (const name of this.#sealed) this.#host.sealed.set(name, []);
+    this.#seal();
     const isLone = branches.length === 1;
     const answers = await this.#askAll(branches, true, isLone ? "on disk" : "no");
     this.#written = answers.flatMap(({ written }) => written);
     const reading = branches.filter((_, at) => answers[at]!.keyCount > answers[at]!.written.length);
     if (!isLone && reading.length > 0) await this.#askAll(reading, false, "on disk");
+  }
+
+  /** Makes queries and searches wait for the root's own keys, before any read lock ends (rules T3, T9). */
+  #seal(): void {
+    const { sealed, changes } = this.#host;
+    const turn = this.#turn;
+    if (turn.isStateless) return;
+    const own = this.#own?.keys.map(({ address }) => address.name) ?? [];
+    this.#sealed = [this.ticket.root, ...own];
+    for (const name of this.#sealed) {
+      assert(sealed.get(name) === undefined, "T3: one root at a time prepares a key");
+      sealed.set(name, []);
+    }
+    for (const { draft } of [turn, ...(turn.joined ?? [])]) changes.drafted(draft!);
   }
 
   async #validate(): Promise<void> {
@@ -215,7 +274,7 @@ export class Attempt implements RootPart, CallingPart {
     let [keyCount, bytes] = [0, 0];
     for (const answer of answers) {
       this.#turn.noteSeen(answer.seen);
-      keyCount += answer.keyCount;
+      keyCount += answer.keyCount - (answer.pageKeyCount ?? 0);
       bytes += answer.bytes;
     }
     const error = excess(keyCount, bytes);
@@ -225,25 +284,33 @@ export class Attempt implements RootPart, CallingPart {
 
   decide(draft: Draft): Acks {
     const { runtime } = this.#host;
+    const turn = this.#turn;
+    const { address } = turn.request;
+    this.#enter("deciding");
+    assert(isStillLed(runtime, address, turn.leadership!), "T5: a root decides in its first term");
     if (this.calls.failure !== undefined) throw this.calls.failure;
     for (const key of this.#own?.keys ?? []) key.check(openLed(runtime, key.address));
-    if (this.#written.length > 0) {
-      draft.writeLedger(this.ticket.id, this.#written);
-      return safeAcks(runtime, this.#turn.request.address);
-    }
-    const acks = majority(runtime.settings.replicas);
+    if (this.#written.length > 0) draft.writeLedger(this.ticket.id, this.#written);
+    turn.deadlineAt = this.#deadlineAt;
+    const acks = safeAcks(runtime, address);
     if (this.#together === undefined) return acks;
     const { branch, keys } = this.#together;
-    if (branch.isDropped || !fitsOneCommit(runtime, this.#turn, keys)) throw locksLost();
+    if (branch.isDropped || !fitsOneCommit(runtime, turn, keys)) throw locksLost();
     for (const key of keys) key.check(openLed(runtime, key.address));
     return stricterAcks(acks, branch.acks);
   }
 
   commit(own: readonly StateCommit[], acks: Acks): boolean {
+    const { runtime, changes } = this.#host;
+    const turn = this.#turn;
+    const writesNothing = turn.answer!.fromDedupe || turn.operation.isQuery;
+    assert(this.#phase === "deciding" || writesNothing, "T5: a root commits only its decision");
+    if (!turn.isStateless) changes.committing(own);
     this.#close("decided");
     if (this.#together === undefined) return false;
     const { branch, keys } = this.#together;
-    const hasCommitted = commitAtOnce(this.#host.runtime, this.#turn, keys, { own, acks });
+    for (const key of keys) changes.committing(key.commits);
+    const hasCommitted = commitAtOnce(runtime, turn, keys, { own, acks });
     branch.drop();
     return hasCommitted;
   }
@@ -258,6 +325,7 @@ export class Attempt implements RootPart, CallingPart {
       for (const key of this.#together?.keys ?? []) key.runAfterCommit();
       return;
     }
+    assert(!confirmation.degraded, "T6: a decision is applied only once a majority holds it");
     const delivery = isRetry
       ? decisions.deliverAll(address)
       : decisions.deliver(address, this.ticket.id, this.#written);
@@ -280,14 +348,24 @@ export class Attempt implements RootPart, CallingPart {
   }
 
   #close(phase: "decided" | "aborted"): void {
-    const { running, sealed } = this.#host;
-    this.#phase = phase;
+    const { running, sealed, changes } = this.#host;
+    this.#enter(phase);
     running.delete(this.ticket.id);
     for (const name of this.#sealed) {
       const queries = sealed.get(name)!;
       sealed.delete(name);
+      changes.dropDraft(name);
       for (const resume of queries) resume();
     }
     this.#own?.release();
   }
+}
+
+/**
+ * The time by which a root must decide. It gives up a little before its caller does, who then learns
+ * that nothing took effect. Sends and timers have no caller who could tell the difference.
+ */
+function lastDecisionAt({ request, operation }: Turn, deadlineAt: number): number {
+  if (isUnattended(request) || operation.isQuery) return deadlineAt;
+  return deadlineAt - answerMarginMs(deadlineAt - request.arrivedAt) / 2;
 }

@@ -1,5 +1,6 @@
 /** All that one attempt holds on one node. Until it is prepared, the node may drop it at any time. */
 import { majority, stricterAcks, type Acks } from "../../model/acks.ts";
+import { assert } from "../../model/assert.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { newestPositions, type SeenPosition } from "../../model/log-position.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -33,6 +34,8 @@ export class Branch implements Contender {
   readonly name: BranchName;
   /** The locked keys, except those that have an intent. */
   readonly keys = new Map<EntityName, LockedKey>();
+  /** Those of the keys that only pages have read. They have a limit of their own. */
+  readonly pageKeys = new Set<LockedKey>();
   /** The calls that have not been answered. */
   readonly calls = new Set<{ abort(): void }>();
   /** The size of the commits, including those that were undone. */
@@ -49,6 +52,12 @@ export class Branch implements Contender {
     this.#host = host;
     this.rank = ticket;
     this.name = [host.runtime.self, id];
+  }
+
+  /** Whether the branch holds no lock, and only has calls that wait. Those end by their deadlines. */
+  get isOnlyWaiting(): boolean {
+    for (const { mode } of this.keys.values()) if (mode !== "none") return false;
+    return this.calls.size > 0;
   }
 
   /** @throws LatticeError that is worth a retry, if this node does not lead the key */
@@ -94,11 +103,14 @@ export class Branch implements Contender {
     const keys = [...this.keys.values()];
     const written = stores ? keys.filter((key) => key.isWritten) : [];
     if (written.length > 0) await Promise.all(written.map((key) => this.#store(key)));
+    const isStored = written.every(({ owner }) => owner === undefined);
+    assert(isStored, "T4: read locks end only after the intents are safe");
     const seen = inSession ? positionsOf(this.#host.runtime, keys) : [];
     if (validates !== "no" && keys.length > written.length)
       await this.#validate(validates === "on disk");
     const names = written.map(({ address }) => address.name);
-    return { written: names, keyCount: keys.length, bytes: this.bytes, seen };
+    const pageKeyCount = this.pageKeys.size;
+    return { written: names, keyCount: keys.length, pageKeyCount, bytes: this.bytes, seen };
   }
 
   #store(key: LockedKey): Promise<void> {

@@ -70,7 +70,8 @@ export class Branches implements BranchHost {
       const keys = [...branch.keys.values()];
       const isLed = keys.every((key) => isStillLed(runtime, key.address, key.leadership));
       if (!isLed || !runtime.requests.reaches(branch.rank.coordinator)) branch.drop();
-      else if (++branch.sweepCount % sweepsPerPoll === 0) branch.giveWay("poll");
+      else if (++branch.sweepCount % sweepsPerPoll === 0 && !branch.isOnlyWaiting)
+        branch.giveWay("poll");
     }
   }
 }

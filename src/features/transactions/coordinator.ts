@@ -1,4 +1,5 @@
 /** Begins transactions, answers for their roots, and makes other turns wait while they commit. */
+import { assert } from "../../model/assert.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -8,6 +9,7 @@ import type { Store } from "../../runtime/turns/ports.ts";
 import { notServed, turnError } from "../../runtime/turns/turn-failures.ts";
 import { isUnattended } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
+import type { StateCommit } from "../../state/commit.ts";
 import { decisionsOf, hasIntent } from "../../state/envelope/ledger.ts";
 import { Attempt, type Coordination } from "./attempt.ts";
 import type { Branches } from "./branches.ts";
@@ -15,6 +17,7 @@ import type { Decisions } from "./decisions.ts";
 import { servesSplit } from "./failures.ts";
 import { confirmedStep, isStillLed, safeAcks } from "./led-keys.ts";
 import { attemptIdOf } from "./messages.ts";
+import { openChangesFeature, type OpenChanges } from "./open-changes.ts";
 import { Participant } from "./participant.ts";
 import { pendingStore } from "./pending-store.ts";
 import type { Services } from "./services.ts";
@@ -23,6 +26,7 @@ export class Coordinator implements Transactor, Coordination {
   readonly runtime: Runtime;
   readonly branches: Branches;
   readonly decisions: Decisions;
+  readonly changes: OpenChanges;
   readonly store: Store;
   readonly running = new TransientMap<string, Attempt>();
   readonly sealed = new TransientMap<EntityName, (() => void)[]>();
@@ -35,6 +39,7 @@ export class Coordinator implements Transactor, Coordination {
     this.runtime = runtime;
     this.branches = branches;
     this.decisions = decisions;
+    this.changes = runtime.use(openChangesFeature).changes;
     this.store = pendingStore(runtime);
   }
 
@@ -43,6 +48,10 @@ export class Coordinator implements Transactor, Coordination {
 
   get holdsQueries(): boolean {
     return this.sealed.size > 0;
+  }
+
+  committing(commits: readonly StateCommit[]): void {
+    this.changes.committing(commits);
   }
 
   admits(turn: Turn, open: OpenEntity): boolean {
@@ -98,7 +107,7 @@ export class Coordinator implements Transactor, Coordination {
       isNested,
       isSerial: false,
     };
-    return new Attempt(this, turn, ticket);
+    return new Attempt(this, turn, ticket, turn.deadlineAt);
   }
 
   #check(turn: Turn): void {
@@ -124,6 +133,10 @@ export class Coordinator implements Transactor, Coordination {
       isDecided = decisionsOf(entity).has(attempt);
       runtime.store.confirmTerm(root, safeAcks(runtime, root), waiter);
     });
+    assert(
+      this.running.get(attempt) === undefined,
+      "T8: an attempt that has ended never runs again",
+    );
     return !isDecided;
   }
 }

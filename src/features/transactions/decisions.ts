@@ -1,4 +1,5 @@
 /** Brings the decisions of the roots that this node leads to their intents, and then removes them. */
+import { assert } from "../../model/assert.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -119,6 +120,8 @@ export class Decisions {
   }
 
   #remove(delivered: readonly Delivery[]): void {
+    const isTold = delivered.every(({ untold }) => untold.size === 0);
+    assert(isTold, "T6: a decision is kept until each key is rid of its intent");
     const change = (draft: Draft): void => {
       if (draft.entity.ledgerIfAny === undefined) return;
       for (const { attempt } of delivered) draft.writeLedger(attempt, undefined);

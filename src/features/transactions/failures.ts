@@ -2,6 +2,7 @@
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
+import { marginMs } from "../../runtime/turns/shedding.ts";
 import { nothing, withoutStack } from "../../runtime/turns/turn-failures.ts";
 
 export function notLed(name: EntityName): LatticeError {
@@ -30,6 +31,22 @@ export function usedBothWays(name: EntityName): LatticeError {
 export function notAwaited(): LatticeError {
   const why = "a transaction must wait for every handler that it calls";
   return new LatticeError("invalid_argument", `${why}; ${nothing}: write await ctx.get(…)`);
+}
+
+export function leftRunning(): LatticeError {
+  const why =
+    "a handler of this transaction has returned before all the work that it began had succeeded";
+  const advice =
+    "write await before each call and helper, use for…of instead of forEach, and " +
+    "Promise.allSettled instead of catching around Promise.all";
+  return new LatticeError("invalid_argument", `${why}; ${nothing}: ${advice}`);
+}
+
+/** @param leftMs the time left to the transaction. Its caller has a little more, and must not retry within that */
+export function tooManyWaiting(name: EntityName, leftMs: number): LatticeError {
+  const why = `the transaction cannot get ${name} in time, because others are ahead of it`;
+  const retryAfterMs = Math.ceil(Math.max(0, leftMs)) + marginMs.max;
+  return withoutStack(() => new LatticeError("overloaded", `${why}; ${nothing}`, { retryAfterMs }));
 }
 
 /** The error for a transaction that is above one of its limits, if it is. */

@@ -3,6 +3,7 @@ import type { Feature } from "../../runtime/feature.ts";
 import { answering } from "../../runtime/operations.ts";
 import { Coordinator } from "./coordinator.ts";
 import { keyOperation } from "./led-keys.ts";
+import { mayLoseDecisions } from "./lost-decisions.ts";
 import * as messages from "./messages.ts";
 import { serveRemoteCalls } from "./remote-call.ts";
 import { Sweeper } from "./sweeper.ts";
@@ -44,7 +45,10 @@ export const transactionsFeature: Feature = (runtime) => {
     status: () => {
       const { stuck } = sweeper;
       const advice = "bring back the nodes that are down; they then finish by themselves";
-      return stuck === undefined ? {} : { stuckTransactions: { ...stuck, advice } };
+      return {
+        ...(stuck && { stuckTransactions: { ...stuck, advice } }),
+        ...(mayLoseDecisions(runtime) && { mayLoseDecisions: true }),
+      };
     },
   };
 };

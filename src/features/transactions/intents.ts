@@ -2,6 +2,7 @@
  * The intents of the keys that this node leads. An intent locks its key until the root has it applied,
  * or says that the attempt will never commit. Time decides only when the key asks.
  */
+import { assert } from "../../model/assert.ts";
 import { noop } from "../../model/empty.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
@@ -70,6 +71,10 @@ export class Intents {
 
   /** Commits what an attempt has done to a key as its intent, which takes over the lock. */
   store(key: LockedKey, { id, root }: Ticket, open: OpenEntity, waiter: Confirmed): void {
+    const isHeld = this.#runtime.turns.locks.exclusiveOn(key.address.name) === key;
+    assert(isHeld, "T2: an intent is stored only under its lock");
+    assert(key.leadership === open.leadership, "T2: that lock has lasted in one term");
+    assert(!hasIntent(open.entity), "T3: a key has one intent at a time");
     const intent = { attempt: id, root, incarnation: key.incarnation, commits: key.commits };
     key.owner = undefined;
     this.#hold(key, intent);

@@ -1,18 +1,24 @@
 /** A key that an attempt locks, with the commits that its calls have made. Both are only in memory. */
+import { assert } from "../../model/assert.ts";
 import { noop } from "../../model/empty.ts";
+import type { LatticeError } from "../../model/error.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { EntityAddress, OpenEntity } from "../../runtime/turns/entity-address.ts";
 import type { Contender, Lock, LockMode } from "../../runtime/turns/transaction-part.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import type { Entity } from "../../state/entity.ts";
-import { locksLost } from "./failures.ts";
+import { locksLost, tooManyWaiting } from "./failures.ts";
 
 /** A call that needs the key. The calls of one attempt use it one at a time. */
 export interface KeyUser {
   readonly path: string;
   /** Whether the call waits for other keys. */
   readonly isCalling: boolean;
+  /** When the call times out, on the monotonic clock. */
+  readonly deadlineAt: number;
+  /** Fails the call while it waits for the lock. */
+  refuse(error: LatticeError): void;
 }
 
 /** What one call has done to the key. */
@@ -40,6 +46,8 @@ export class LockedKey implements Lock {
   /** The incarnation of the state that the first call found, or -1 before that. */
   incarnation = -1;
   grantedAt = Infinity;
+  wantedAt = Infinity;
+  deadlineAt = Infinity;
   readonly #runtime: Runtime;
   readonly #code: RegisteredFunction | undefined;
   #sequence = 0;
@@ -85,6 +93,11 @@ export class LockedKey implements Lock {
 
   /** Calls `begin` once the key is locked and the earlier calls have left it, possibly at once. */
   enter(user: KeyUser, mode: LockMode, begin: () => void = noop): Pick<Step, "afterCommit"> {
+    assert(this.owner !== undefined, "no call enters a key that has an intent");
+    if (this.#steps.length === 0 && this.mode === "none") {
+      this.wantedAt = this.#runtime.platform.clock.now();
+      this.deadlineAt = user.deadlineAt;
+    }
     const step = new Step(user, mode, begin);
     if (this.#steps.push(step) === this.#current + 1) this.granted();
     return step;
@@ -103,6 +116,11 @@ export class LockedKey implements Lock {
       return this.#runtime.turns.locks.want(this);
     if (this.grantedAt === Infinity) this.grantedAt = this.#runtime.expiryNow();
     step.begin();
+  }
+
+  shed(): void {
+    const leftMs = this.deadlineAt - this.#runtime.platform.clock.now();
+    this.user?.refuse(tooManyWaiting(this.address.name, leftMs));
   }
 
   release(): void {
@@ -137,7 +155,10 @@ export class LockedKey implements Lock {
   }
 
   add(commit: StateCommit): void {
-    this.#steps[this.#current]!.commit = commit;
+    const step = this.#steps[this.#current];
+    assert(this.mode === "exclusive", "only the sole holder of a key changes it");
+    assert(step !== undefined && step.commit === undefined, "each call commits once to its key");
+    step.commit = commit;
   }
 
   /** Discards what the calls below a path have done. Returns false if another call has seen it. */

@@ -25,6 +25,8 @@ export interface PartRequest extends Pick<AskRequest, "operation" | "input" | "t
   /** The call's place in the tree of its attempt, such as `2.1.`. It is a prefix of the calls below. */
   readonly path: string;
   readonly metadata: AskRequest["metadata"];
+  /** Marks the query of a page, with its conditions, and the queries that it calls, without any. */
+  readonly page: { readonly where?: unknown } | undefined;
 }
 
 /** Names what an attempt holds on a node. If the node loses that, a later branch has another id. */
@@ -34,6 +36,8 @@ export type PartAnswer = { readonly branches: readonly BranchName[] } & (
   | { readonly type: "ok"; readonly value: Uint8Array }
   /** After `refused`, the call has left no change. After `failed`, the attempt cannot commit. */
   | { readonly type: "refused" | "failed"; readonly error: LatticeError }
+  /** The query of a page has not run: the key no longer matches, or cannot be locked. */
+  | { readonly type: "gone" | "unlocked" }
 );
 
 export interface Preparation {
@@ -50,6 +54,8 @@ export interface Prepared {
   /** The keys that now have an intent. */
   readonly written: readonly EntityName[];
   readonly keyCount: number;
+  /** How many of those keys only pages have read. Nodes of protocol 12 leave it out. */
+  readonly pageKeyCount?: number;
   readonly bytes: number;
   readonly seen: readonly SeenPosition[];
 }
@@ -57,8 +63,9 @@ export interface Prepared {
 /**
  * Why a branch turns to its coordinator. See `Contender` for the first two. `entangled` means that
  * parallel calls of the attempt depend on each other, and `poll` only asks whether it still runs.
+ * `loose` reports that a called handler has left work running; it needs protocol 13.
  */
-export type Conflict = "wound" | "die" | "entangled" | "poll";
+export type Conflict = "wound" | "die" | "entangled" | "poll" | "loose";
 
 export const prepareRequest: RequestName<Preparation, Prepared> = "(tx-prepare)";
 /** Undoes the calls below a path, and returns whether that was possible. */

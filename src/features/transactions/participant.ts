@@ -1,5 +1,7 @@
 /** One call within a transaction, on the node that runs it: it locks its key, and then takes a turn. */
-import { LatticeError, refusalCodes } from "../../model/error.ts";
+import { noop } from "../../model/empty.ts";
+import { isCutShort, LatticeError, refusalCodes } from "../../model/error.ts";
+import { limits } from "../../model/limits.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { Ask, TurnOutcome } from "../../runtime/turns/ports.ts";
@@ -11,19 +13,29 @@ import type { Branch } from "./branch.ts";
 import { excess, locksLost, servesSplit, usedBothWays } from "./failures.ts";
 import { betweenTurns } from "./led-keys.ts";
 import type { KeyUser, LockedKey } from "./locked-key.ts";
-import { undoRequest, type PartAnswer, type PartRequest, type Ticket } from "./messages.ts";
+import {
+  conflictRequest,
+  undoRequest,
+  type PartAnswer,
+  type PartRequest,
+  type Ticket,
+} from "./messages.ts";
 import type { Services } from "./services.ts";
 import { TurnCalls, type CallingPart } from "./turn-calls.ts";
 
+const tellMs = 1_000;
+
 export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   readonly isRoot = false;
+  /** Most called handlers are synchronous. If one leaves work behind all the same, `cutOff` tells. */
+  readonly mayEndAtOnce = true;
   readonly ticket: Ticket;
   readonly path: string;
+  readonly deadlineAt: number;
   isCalling = false;
   readonly #services: Services;
   readonly #address: EntityAddress;
   readonly #request: PartRequest;
-  readonly #deadlineAt: number;
   #done: ((answer: PartAnswer) => void) | undefined;
   /** The attempt's branch on this node. A function without state needs none. */
   #branch: Branch | undefined = undefined;
@@ -35,6 +47,8 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   /** How many locks and turns must end before the next turn begins. */
   #awaitedCount = 0;
   #runsAgain = false;
+  #isSkipped = false;
+  #hasSucceeded = false;
 
   constructor(
     services: Services,
@@ -48,7 +62,7 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     this.#done = done;
     this.ticket = request.ticket;
     this.path = request.path;
-    this.#deadlineAt = services.runtime.platform.clock.now() + request.timeoutMs;
+    this.deadlineAt = services.runtime.platform.clock.now() + request.timeoutMs;
   }
 
   get calls(): TurnCalls {
@@ -59,21 +73,45 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     return this.#keys[0];
   }
 
+  get isOfPage(): boolean {
+    return this.#request.page !== undefined;
+  }
+
+  get where(): unknown {
+    return this.#request.page?.where;
+  }
+
   start(): this {
     try {
       const mode = this.#modeNeeded();
       this.#awaitedCount = 1;
-      if (mode !== "none") {
-        this.#branch = this.#services.branches.of(this.ticket);
-        this.#branch.calls.add(this);
-        this.#step = this.#enter(this.#branch.keyAt(this.#address), mode);
-      }
-      this.#goOn();
+      if (mode === "none" || this.#lock(mode)) this.#goOn();
+      else this.#answer({ type: "unlocked", branches: this.#branches() });
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
       this.#fail(error);
     }
     return this;
+  }
+
+  /** Asks for the lock of the called key. Returns false if a page must do without it. */
+  #lock(mode: LockMode): boolean {
+    const branch = (this.#branch = this.#services.branches.of(this.ticket));
+    branch.calls.add(this);
+    const known = branch.keys.get(this.#address.name);
+    const isRefused = known
+      ? this.#isUsedByCaller(known)
+      : branch.pageKeys.size >= limits.calledKeysMax;
+    if (this.isOfPage && isRefused) return false;
+    const key = branch.keyAt(this.#address);
+    if (this.isOfPage && known === undefined) branch.pageKeys.add(key);
+    this.#step = this.#enter(key, mode);
+    return true;
+  }
+
+  /** Whether a turn that waits for this call has the key, by `ctx.transact`. */
+  #isUsedByCaller({ user }: LockedKey): boolean {
+    return user !== undefined && this.path.startsWith(user.path);
   }
 
   #modeNeeded(): LockMode {
@@ -87,8 +125,8 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   }
 
   #enter(key: LockedKey, mode: LockMode): ReturnType<LockedKey["enter"]> {
-    if (key.user !== undefined && this.path.startsWith(key.user.path))
-      throw usedBothWays(key.address.name);
+    if (this.#isUsedByCaller(key)) throw usedBothWays(key.address.name);
+    if (!this.isOfPage) this.#branch!.pageKeys.delete(key);
     // The call that has the key may in turn be waiting for one of this call's callers.
     if (key.user?.isCalling === true) this.#branch!.giveWay("entangled");
     this.#keys.push(key);
@@ -108,7 +146,7 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
       input,
       metadata,
       arrivedAt: platform.clock.now(),
-      deadlineAt: this.#deadlineAt,
+      deadlineAt: this.deadlineAt,
       settle: (outcome) => this.#ended(outcome),
     });
     turns.submit(request, (turn) => {
@@ -143,6 +181,19 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     return false;
   }
 
+  skip(): void {
+    this.#isSkipped = true;
+  }
+
+  /** Makes the attempt fail, unless its root has decided before it hears of this. */
+  cutOff(): void {
+    if (!this.#hasSucceeded) return;
+    const { requests, format, self } = this.#services.runtime;
+    const { coordinator, id } = this.ticket;
+    if (coordinator !== self && format.isOlder(coordinator, 13)) return;
+    requests.ask(coordinator, conflictRequest, [id, "loose"], { timeoutMs: tellMs }).catch(noop);
+  }
+
   afterCommit(run: () => void): void {
     this.#step!.afterCommit = run;
   }
@@ -152,7 +203,9 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     if (outcome.type === "ok") return this.#succeed(outcome.value);
     const calls = this.#calls;
     const error = ownTurnError(outcome);
-    const isRefusal = refusalCodes.some((code) => code === error.code);
+    const isRefusal = this.isOfPage
+      ? !isCutShort(error)
+      : refusalCodes.some((code) => code === error.code);
     if (!(isRefusal || this.#runsAgain) || calls === undefined || calls.failure !== undefined)
       this.#fail(error);
     else if (calls.isEmpty) this.#undone(error);
@@ -165,15 +218,19 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   }
 
   #succeed(value: Uint8Array): void {
-    const error = this.#branch && excess(this.#branch.keys.size, this.#branch.bytes);
-    if (error === undefined) this.#answer({ type: "ok", value, branches: this.#branches() });
+    const branch = this.#branch;
+    const error = branch && excess(branch.keys.size - branch.pageKeys.size, branch.bytes);
+    const branches = this.#branches();
+    this.#hasSucceeded = error === undefined;
+    if (error === undefined)
+      this.#answer(this.#isSkipped ? { type: "gone", branches } : { type: "ok", value, branches });
     else this.#fail(error);
   }
 
   /** Undoes what a call has called, before it is refused or runs again. */
   async #undo(error: LatticeError): Promise<void> {
     const { runtime } = this.#services;
-    const timeoutMs = this.#deadlineAt - runtime.platform.clock.now();
+    const timeoutMs = this.deadlineAt - runtime.platform.clock.now();
     const answers = await Promise.all(
       this.calls.branches.map(([node]) =>
         runtime.requests
@@ -207,6 +264,10 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     // A call that fails while it waits for a lock cannot pass the key on.
     if (this.#awaitedCount === 1) for (const key of this.#keys) key.leave();
     else betweenTurns(this.#services.runtime, () => this.#branch?.drop());
+  }
+
+  refuse(error: LatticeError): void {
+    this.cancel(error);
   }
 
   /** Ends the call because its caller has given up, and so has its attempt. */

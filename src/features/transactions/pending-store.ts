@@ -1,11 +1,13 @@
 /** The store of calls within transactions. They see their attempt's commits, and nobody else does. */
 import type { Acks } from "../../model/acks.ts";
+import { assert } from "../../model/assert.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Confirmation, Confirmed, Store } from "../../runtime/turns/ports.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import type { Branch } from "./branch.ts";
 import { openLed } from "./led-keys.ts";
 import type { LockedKey } from "./locked-key.ts";
+import { hasIntent } from "../../state/envelope/ledger.ts";
 
 /** Nothing waits for copies here, because the attempt confirms all its keys at its end. */
 const atOnce: Confirmation = { type: "ok", copies: 1, synced: false, degraded: false };
@@ -24,6 +26,7 @@ export function pendingStore(runtime: Runtime): Store {
   return {
     open: (address) => {
       const open = openLed(runtime, address);
+      assert(!hasIntent(open.entity), "T3: no call of a transaction passes an intent");
       return keyOf(address.name)?.withCommits(open) ?? open;
     },
     commit: (_, commit, acks, turn) => keep([commit], acks, turn),

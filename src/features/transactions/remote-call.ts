@@ -29,10 +29,15 @@ type RequestTuple = readonly [
   path: string,
   operation: string,
   input: Uint8Array,
+  page?: { readonly where?: Value },
 ];
 
 type ErrorTuple = readonly [ErrorCode, message: string, ErrorDetails];
-type AnswerTuple = readonly [PartAnswer["type"], readonly BranchName[], Uint8Array | ErrorTuple];
+type AnswerTuple = readonly [
+  PartAnswer["type"],
+  readonly BranchName[],
+  Uint8Array | ErrorTuple | null,
+];
 
 export function callRemotely(
   { caller, values }: Runtime,
@@ -88,8 +93,7 @@ export function serveRemoteCalls(services: Services): InternalOperation {
       let isOver = false as boolean;
       const served = services.serve(address, request, (answer) => {
         isOver = true;
-        const result = answer.type === "ok" ? answer.value : tupleOfError(answer.error);
-        const value = values.encode([answer.type, answer.branches, result]);
+        const value = values.encode([answer.type, answer.branches, resultOf(answer)]);
         origin.done(id);
         origin.answer({ ...emptyReply(id, self), value });
       });
@@ -101,25 +105,31 @@ export function serveRemoteCalls(services: Services): InternalOperation {
   };
 }
 
-function tupleOf({ ticket, metadata, path, operation, input }: PartRequest): RequestTuple {
-  return [
+function tupleOf({ ticket, metadata, path, operation, input, page }: PartRequest): Value {
+  const tuple = [
     [ticket.transaction, ticket.run, ticket.coordinator, ticket.root],
     [ticket.isNested, ticket.isSerial],
     [metadata.caller, metadata.number, metadata.path],
     path,
     operation,
     input,
-  ];
+  ] as const satisfies RequestTuple;
+  return page === undefined ? tuple : [...tuple, page as Value];
 }
 
 function requestOf(tuple: RequestTuple, call: CallMessage): PartRequest {
-  const [[transaction, run, coordinator, root], flags, name, path, operation, input] = tuple;
+  const [[transaction, run, coordinator, root], flags, name, path, operation, input, page] = tuple;
   const [isNested, isSerial] = flags;
   const metadata = { ...call.metadata, caller: name[0], number: name[1], path: name[2] };
   const { ageTime, ageId } = metadata;
   const id = attemptIdOf(transaction, run);
   const ticket = { id, transaction, run, coordinator, root, ageTime, ageId, isNested, isSerial };
-  return { ticket, path, operation, input, metadata, timeoutMs: call.timeoutMs };
+  return { ticket, path, operation, input, metadata, timeoutMs: call.timeoutMs, page };
+}
+
+function resultOf(answer: PartAnswer): Value {
+  if (answer.type === "ok") return answer.value;
+  return "error" in answer ? tupleOfError(answer.error) : null;
 }
 
 function tupleOfError(error: LatticeError): Value {
@@ -130,5 +140,6 @@ function tupleOfError(error: LatticeError): Value {
 
 function answerOf([type, branches, result]: AnswerTuple): PartAnswer {
   if (type === "ok") return { type, branches, value: result as Uint8Array };
+  if (type === "gone" || type === "unlocked") return { type, branches };
   return { type, branches, error: new LatticeError(...(result as ErrorTuple)) };
 }

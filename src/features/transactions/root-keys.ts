@@ -3,12 +3,13 @@
  * `ctx.transact`. The latter commit with the root, so they stay locked until then and need no intent.
  */
 import { noop } from "../../model/empty.ts";
+import type { LatticeError } from "../../model/error.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { LockMode } from "../../runtime/turns/transaction-part.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Branch } from "./branch.ts";
 import { locksLost, usedBothWays } from "./failures.ts";
-import { openLed } from "./led-keys.ts";
+import { betweenTurns, openLed } from "./led-keys.ts";
 import type { KeyUser, LockedKey } from "./locked-key.ts";
 import type { Services } from "./services.ts";
 
@@ -32,10 +33,15 @@ export class RootKeys implements KeyUser {
     branch.calls.add(this);
   }
 
+  get deadlineAt(): number {
+    return this.#turn.deadlineAt;
+  }
+
   /** Asks for a lock, and returns whether the root now has all that it has asked for. */
   lock(address: EntityAddress, mode: LockMode): boolean {
     if (this.branch.isDropped) throw locksLost();
     const key = this.branch.keyAt(address);
+    this.branch.pageKeys.delete(key);
     if (!this.keys.includes(key)) {
       if (key.isWritten || key.user !== undefined) throw usedBothWays(address.name);
       this.keys.push(key);
@@ -48,6 +54,11 @@ export class RootKeys implements KeyUser {
     if (this.#awaitedCount > 0) return false;
     key.withCommits(openLed(this.#services.runtime, address));
     return true;
+  }
+
+  refuse(error: LatticeError): void {
+    const { runtime } = this.#services;
+    betweenTurns(runtime, () => runtime.turns.abort(this.#turn, error));
   }
 
   /** Fails a root that waits for a lock of a dropped branch. */

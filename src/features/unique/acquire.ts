@@ -81,7 +81,11 @@ async function contest(
   turn.checkActive();
   const chain = chainFrom(turn);
   if (chain.includes(rival.candidate)) {
-    // The rival is waiting for this very call. The review gets its turn before the retry does.
+    // The rival is waiting for this very call, so a retry would find its claim again.
+    const asked = request(askingFor(turn, runtime), rival.candidate, "(claim-pending)", id);
+    // A node of protocol 12 cannot tell.
+    if (await asked.catch(() => false)) return "held";
+    // The review gets its turn before the retry does.
     review(runtime, id, rival);
     throw contended();
   }

@@ -2,6 +2,7 @@
 import { expireOperation } from "../../definition/expiry.ts";
 import { noBytes } from "../../model/empty.ts";
 import type { LatticeError } from "../../model/error.ts";
+import type { EntityName } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import { nothing, turnError } from "../../runtime/turns/turn-failures.ts";
@@ -15,7 +16,11 @@ import { standingOf, type Standing } from "./rules.ts";
 import type { Confirmation } from "../../runtime/turns/ports.ts";
 import { claimsField } from "../../state/crdt/field-tag.ts";
 
-export function candidateOperations(runtime: Runtime): Record<string, TurnOperation> {
+/** @param isClaiming whether the running handler of a key has asked for a claim */
+export function candidateOperations(
+  runtime: Runtime,
+  isClaiming: (candidate: EntityName, id: string) => boolean,
+): Record<string, TurnOperation> {
   const { registry, values, expiryNow } = runtime;
   const peek = ({ entity, claims }: Draft, { request, operation }: Turn): Standing =>
     standingOf({
@@ -34,7 +39,12 @@ export function candidateOperations(runtime: Runtime): Record<string, TurnOperat
     draft.delete();
     return "free";
   };
+  const pending = (_: Draft, { name, request }: Turn): boolean => {
+    const id = values.decode(request.input) as string;
+    return isClaiming(name, id) || isChangedUnderLock(runtime, name, id);
+  };
   return {
+    "(claim-pending)": draftOperation(registry, pending, { isQuery: true }),
     "(claim-peek)": draftOperation(registry, peek, { isQuery: true }),
     "(claim-check)": draftOperation(registry, check, { isUpkeep: true }),
     "(claim-locked)": draftOperation(registry, (_, turn) => checkLocked(turn, runtime), {
@@ -51,12 +61,7 @@ export function candidateOperations(runtime: Runtime): Record<string, TurnOperat
 async function checkLocked(turn: Turn, runtime: Runtime): Promise<Standing> {
   const { address, input } = turn.request;
   const id = runtime.values.decode(input) as string;
-  const pending = runtime.turns.locks
-    .exclusiveOn(turn.name)!
-    .commits.flatMap(({ operations }) => operations);
-  const isPending = pending.some(
-    (one) => "path" in one && one.path[0] === claimsField && one.path[1] === id,
-  );
+  const isPending = isChangedUnderLock(runtime, turn.name, id);
   if (isPending || id in claimsIn(runtime.store.open(address)!.entity)) return "held";
   awaitDisks(turn, runtime);
   const { type } = await new Promise<Confirmation>((confirmed) =>
@@ -64,6 +69,13 @@ async function checkLocked(turn: Turn, runtime: Runtime): Promise<Standing> {
   );
   if (type !== "ok") throw needsMajority(turn);
   return "free";
+}
+
+/** Whether the transaction that has locked a key has claimed or freed a value for it. */
+function isChangedUnderLock({ turns }: Runtime, name: EntityName, id: string): boolean {
+  return (turns.locks.exclusiveOn(name)?.commits ?? [])
+    .flatMap(({ operations }) => operations)
+    .some((one) => "path" in one && one.path[0] === claimsField && one.path[1] === id);
 }
 
 /**

@@ -1,6 +1,8 @@
 /** Unique values: `ctx.claim` and `holderOf`. */
 import type { AnyFunction } from "../../definition/function-definition.ts";
+import type { EntityName } from "../../model/ids.ts";
 import { holderOperation } from "../../model/readings.ts";
+import { TransientMap } from "../../platform/transient-map.ts";
 import { active, checkEnd, writing } from "../../runtime/context/member-checks.ts";
 import type { Feature } from "../../runtime/feature.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
@@ -12,15 +14,22 @@ import { TurnClaims } from "./turn-claims.ts";
 
 export const uniqueFeature: Feature = (runtime) => {
   const claiming = new WeakMap<Turn, TurnClaims>();
+  /** The claims of the handlers that are running, by their keys. */
+  const running = new TransientMap<EntityName, TurnClaims>();
+  const begin = (turn: Turn): TurnClaims => {
+    const claims = new TurnClaims(turn, runtime);
+    claiming.set(turn, claims);
+    running.set(turn.name, claims);
+    turn.onRevoke(() => running.get(turn.name) === claims && running.delete(turn.name));
+    return claims;
+  };
   return {
     context: {
       claim:
         (turn) =>
         (name: string, value: unknown, ...extra: unknown[]) => {
           checkEnd("claim", value, extra, "pass several values as an array");
-          const claims = claiming.get(writing(turn, "claim")) ?? new TurnClaims(turn, runtime);
-          claiming.set(turn, claims);
-          return claims.claim(name, value);
+          return (claiming.get(writing(turn, "claim")) ?? begin(turn)).claim(name, value);
         },
       holderOf: (turn) => (definition: AnyFunction, name: string, value: unknown) => {
         const id = claimIdOf(runtime.registry.nameOf(definition), name, value);
@@ -29,7 +38,7 @@ export const uniqueFeature: Feature = (runtime) => {
     },
     operations: {
       ...claimKeyOperations(runtime),
-      ...candidateOperations(runtime),
+      ...candidateOperations(runtime, (key, id) => running.get(key)?.includes(id) === true),
       [holderOperation]: lookupOperation(runtime),
     },
     beforeCommit: (turn) => {

@@ -18,6 +18,8 @@ export interface Requests {
   "(claim-settle)": (input: { readonly ticket: string; readonly isFree: boolean }) => null;
   /** Asks a candidate about the id of a claim, without waiting for its handlers. */
   "(claim-peek)": (id: string) => Standing;
+  /** Asks whether a running handler or a transaction is about to commit a claim on the candidate. */
+  "(claim-pending)": (id: string) => boolean;
   /** Asks a candidate while none of its handlers runs. */
   "(claim-check)": (id: string) => Standing;
   /** Like `(claim-check)`, but frees an expired candidate by deleting it. */

@@ -16,6 +16,8 @@ export class TurnClaims {
   /** The claims that were being awaited when another failed. `Promise.all` leaves those behind. */
   readonly #leftBehind = new Set<TurnPromise<void>>();
   readonly #failed: TurnPromise<void>[] = [];
+  /** The values of the claims that are under way, by name. */
+  readonly #wanted = new Map<string, Claims>();
 
   constructor(turn: Turn, runtime: Runtime) {
     this.#turn = turn;
@@ -33,6 +35,12 @@ export class TurnClaims {
     if (Object.keys(claims).length > 0) return this.#acquire(name, claims);
     this.#write(name, claims);
     return Promise.resolve();
+  }
+
+  /** Whether the turn has claimed a value, or is claiming it. */
+  includes(id: string): boolean {
+    const isWanted = [...this.#open.keys()].some((name) => id in this.#wanted.get(name)!);
+    return isWanted || this.#turn.draft!.claims.has(id);
   }
 
   /** Fails a turn that would commit without knowing that its claims have succeeded. */
@@ -61,6 +69,7 @@ export class TurnClaims {
         });
     });
     this.#open.set(name, promise);
+    this.#wanted.set(name, claims);
     return promise;
   }
 

@@ -19,6 +19,7 @@ import type {
   Timers,
   TraceIds,
 } from "../platform.ts";
+import { afterRejections } from "../node/rejections.ts";
 import { SteadyLogger } from "../steady-logger.ts";
 import { traceIdsFrom } from "../trace-ids.ts";
 import { VirtualMemory } from "./virtual-memory.ts";
@@ -36,6 +37,7 @@ export interface NodeSchedule {
   /** Schedules a callback that runs even while the node is paused or busy. */
   scheduleWake(delayMs: number, run: () => void): void;
   defer(node: VirtualNode, run: () => void): void;
+  standStill(promise: Promise<void>): Promise<void>;
 }
 
 export interface VirtualNodeOptions {
@@ -110,6 +112,8 @@ export class VirtualNode implements NodePlatform {
     this.input = this.#timers(true);
     this.ids = { unique: () => this.#uniqueId() };
   }
+
+  readonly afterRejections = (): Promise<void> => this.#time.standStill(afterRejections());
 
   get state(): "running" | "paused" | "stopped" {
     return this.#state;

@@ -235,6 +235,9 @@ export class VirtualTime {
     scheduleWake(delayMs: number, run: () => void): void {
       this.time.#push(undefined, delayMs, run, false);
     },
+    standStill(promise: Promise<void>): Promise<void> {
+      return this.time.standStill(promise);
+    },
     defer(node: VirtualNode, run: () => void): void {
       this.time.#deferred.push({ node, run });
     },

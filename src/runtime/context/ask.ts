@@ -15,7 +15,7 @@ import type { Value } from "../../model/value.ts";
 import { chainFrom, entityOf, readable } from "./call-chain.ts";
 import { isInternalName } from "../registry/internal-name.ts";
 import { resultOf } from "../turns/plain-result.ts";
-import type { AskRequest } from "../turns/ports.ts";
+import type { AskRequest, PageRead } from "../turns/ports.ts";
 import { isUnattended, isWatched } from "../turns/turn-request.ts";
 import type { Turn } from "../turns/turn.ts";
 import { TurnPromise } from "./turn-promise.ts";
@@ -28,8 +28,9 @@ export interface TurnAsk {
   /** The input as the handler passed it, not yet validated. */
   readonly input: unknown;
   readonly options: AskOptions;
-  /** Whether a query may call its own key. */
-  readonly mayReadItself?: boolean;
+  /** The keys of the call chain that the query may read: only the caller's own, or all. */
+  readonly mayRead?: "itself" | "chain" | undefined;
+  readonly ofPage?: PageRead | undefined;
 }
 
 /**
@@ -106,8 +107,7 @@ function requestOf(turn: Turn, services: TurnServices, call: TurnAsk): AskReques
   turn.checkActive();
   const { functionName, key, operation, options } = call;
   const input = checkOptionalValue(call.input, "input");
-  const links = chainFrom(turn);
-  const chain = call.mayReadItself === true ? links.with(-1, readable(links.at(-1)!)) : links;
+  const chain = chainOf(turn, call);
   checkChain(turn, call, chain);
   giveAge(turn, services);
   const name = nameOfAsk(turn, services, call);
@@ -124,7 +124,14 @@ function requestOf(turn: Turn, services: TurnServices, call: TurnAsk): AskReques
     timeoutMs: Math.min(options.timeoutMs ?? remainingMs, remainingMs),
     signal: options.signal,
     noteSeen: turn.request.metadata.inSession ? noteSeenBy(turn) : undefined,
+    ofPage: call.ofPage,
   };
+}
+
+function chainOf(turn: Turn, { mayRead }: TurnAsk): readonly string[] {
+  const links = chainFrom(turn);
+  if (mayRead === undefined) return links;
+  return mayRead === "chain" ? links.map(readable) : links.with(-1, readable(links.at(-1)!));
 }
 
 function noteSeenBy(turn: Turn): AskRequest["noteSeen"] {

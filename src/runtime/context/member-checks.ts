@@ -48,7 +48,8 @@ export function ofHandler(turn: Turn, member: string): Turn {
  * `turn` if so, and throws otherwise.
  */
 export function writing(turn: Turn, member: string): Turn {
-  return ofHandler(withState(turn, member), member);
+  ofHandler(withState(turn, member), member).part?.calls.work?.changed();
+  return turn;
 }
 
 /** Checks that `ctx[member]` received no extra arguments, which would be lost. @throws DataError */

@@ -18,16 +18,20 @@ export function sleep(turn: Turn, platform: TurnServices["platform"], ms: number
       `it takes milliseconds, 0 … ${limits.deadlineMsMax}`,
     );
   }
-  return new TurnPromise<undefined>({ turn, platform, what: "ctx.sleep" }, (resolve, reject) => {
+  const origin = { turn, platform, what: "ctx.sleep" };
+  const run = (resolve: (value: undefined) => void, reject: (error: unknown) => void): void => {
     const forget = turn.onRevoke((reason) => {
       timer.cancel();
       reject(reason());
     });
-    const timer = platform.timers.after(ms, () => {
-      turn.resume(() => {
-        forget();
-        resolve(undefined);
-      });
-    });
-  });
+    const wake = (): void => {
+      timer.cancel();
+      ended?.();
+      forget();
+      resolve(undefined);
+    };
+    const ended = turn.part?.calls.work?.sleeps(wake);
+    const timer = platform.timers.after(ms, () => turn.resume(wake));
+  };
+  return new TurnPromise(origin, run, "sleep");
 }

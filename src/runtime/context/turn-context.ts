@@ -110,7 +110,8 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
   }
 
   get signal(): AbortSignal {
-    return active(this.#turn).signal;
+    this.#turn.checkActive(false);
+    return this.#turn.signal;
   }
 
   get log(): Log {
@@ -193,7 +194,8 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
   get fail(): Fail {
     // JavaScript may leave the message out.
     return (code, message: string | undefined, data) => {
-      const turn = active(this.#turn);
+      const turn = this.#turn;
+      turn.checkActive(false);
       checkRefusalCode("ctx.fail", code);
       throw turn.refuse(
         deliberate(

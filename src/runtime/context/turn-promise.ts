@@ -28,16 +28,28 @@ export class TurnPromise<T> extends Promise<T> {
   readonly #origin: Origin;
   #isAwaited = false;
 
-  constructor(origin: Origin, run: (resolve: (value: T) => void, reject: Reject) => void) {
+  /** @param kind a `chained` promise comes from `then`, and a `sleep` tells a transaction of itself */
+  constructor(
+    origin: Origin,
+    run: (resolve: (value: T) => void, reject: Reject) => void,
+    kind: "work" | "chained" | "sleep" = "work",
+  ) {
     let resolve!: (value: T) => void;
     let reject!: (error: unknown) => void;
     super((...settle) => ([resolve, reject] = settle));
     this.#origin = origin;
+    const work = origin.turn.part?.calls.work;
     const fail: Reject = (error, options) => {
       void super.then(undefined, () => undefined);
       reject(error);
+      work?.threw(error, kind === "chained" ? this : undefined);
       if (options?.isHarmless !== true) this.#failed(error);
     };
+    if (work !== undefined && kind === "work") {
+      work.count(1);
+      const ended = (): void => work.count(-1);
+      void super.then(ended, ended);
+    }
     try {
       run(resolve, fail);
     } catch (error) {
@@ -57,7 +69,11 @@ export class TurnPromise<T> extends Promise<T> {
     const next = super.then(fulfilled, rejected);
     if (typeof rejected === "function") return next;
     // A failure propagates to the derived promise, which may also go unawaited.
-    return new TurnPromise(this.#origin, (resolve, reject) => void next.then(resolve, reject));
+    return new TurnPromise(
+      this.#origin,
+      (resolve, reject) => void next.then(resolve, reject),
+      "chained",
+    );
   }
 
   #failed(error: unknown): void {

@@ -9,6 +9,7 @@ import type { EntityName } from "../../model/ids.ts";
 import { isYounger, type Age } from "./age.ts";
 import type { Turn } from "./turn.ts";
 import type { Lock } from "./transaction-part.ts";
+import type { KeyShedding } from "./key-shedding.ts";
 
 interface Locks {
   readonly held: Lock[];
@@ -16,6 +17,8 @@ interface Locks {
   readonly wanted: Lock[];
   /** Whether the last readers went on to write. The next then get the key alone, or all but one would run again. */
   expectsWrites: boolean;
+  /** Is present once a lock has had to wait. */
+  shedding: KeyShedding | undefined;
 }
 
 export class EntityQueue {
@@ -24,6 +27,10 @@ export class EntityQueue {
   running: Turn | undefined = undefined;
   /** Is present while transactions hold the entity or wait for it (`key-locks.ts`). */
   locks: Locks | undefined = undefined;
+  /** Is present once the root of a transaction has had to wait here. */
+  shedding: KeyShedding | undefined = undefined;
+  /** How many of the waiting turns run users' code. */
+  callCount = 0;
   readonly #all = new Line();
   /**
    * The queued turns that were called from other handlers. To prevent deadlock, such a turn may
@@ -37,6 +44,11 @@ export class EntityQueue {
 
   get waitingCount(): number {
     return this.#all.count;
+  }
+
+  /** The waiting turns, in their order. */
+  get waiting(): Turn[] {
+    return this.#all.values();
   }
 
   /** Whether a turn or a transaction has the entity. */
@@ -61,6 +73,7 @@ export class EntityQueue {
 
   push(turn: Turn): void {
     turn.isQueued = true;
+    if (!turn.operation.isInternal) this.callCount += 1;
     if (turn.operation.isUrgent === true) this.#all.pushFirst(turn);
     else this.#all.push(turn);
     if (turn.isNested) this.#nested.push(turn);
@@ -69,6 +82,7 @@ export class EntityQueue {
   /** Puts a turn that was about to run back at the front of the queue. */
   pushFirst(turn: Turn): void {
     turn.isQueued = true;
+    if (!turn.operation.isInternal) this.callCount += 1;
     this.#all.pushFirst(turn);
     if (turn.isNested) this.#nested.pushFirst(turn);
   }
@@ -84,6 +98,7 @@ export class EntityQueue {
   drop(turn: Turn): void {
     if (!turn.isQueued) return;
     turn.isQueued = false;
+    if (!turn.operation.isInternal) this.callCount -= 1;
     this.#all.left();
     if (turn.isNested) this.#nested.left();
   }
@@ -135,6 +150,10 @@ export class Line {
     this.count += 1;
   }
 
+  values(): Turn[] {
+    return this.#turns.slice(this.#head).filter((turn) => turn.isQueued);
+  }
+
   first(): Turn | undefined {
     while (this.#turns[this.#head]?.isQueued === false) this.#head += 1;
     return this.#turns[this.#head];
@@ -153,7 +172,7 @@ export class Line {
       this.#head = 0;
     }
     if (this.#turns.length <= unusedMax + 2 * this.count) return;
-    this.#turns = this.#turns.slice(this.#head).filter((turn) => turn.isQueued);
+    this.#turns = this.values();
     this.#head = 0;
   }
 }

@@ -6,10 +6,12 @@
  * and so do the transactions that they call. The youngest chain in a cycle would wait for an older
  * one and have an older one waiting for it. One of the two rules ends it, so there is no deadlock.
  */
+import { assert } from "../../model/assert.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { TransientMap } from "../../platform/transient-map.ts";
 import { isYounger, type Age } from "./age.ts";
 import { EntityQueue } from "./entity-queue.ts";
+import { allowedOf, KeyShedding } from "./key-shedding.ts";
 import type { Contender, Lock, Rank } from "./transaction-part.ts";
 import type { Turn } from "./turn.ts";
 
@@ -18,6 +20,9 @@ interface Queues {
   readonly all: TransientMap<EntityName, EntityQueue>;
   /** The age of a turn's chain. One that has none yet counts from its arrival. */
   ageOf(turn: Turn): Age;
+  now(): number;
+  /** Whether to check the invariants that cost a pass over a key's locks. */
+  readonly checksAll: boolean;
   /** Fails a nested call that must not wait. */
   refuse(turn: Turn): void;
   /** Reviews a queue that has lost a lock, and runs its next turn if it is free. */
@@ -36,11 +41,15 @@ export class KeyLocks {
   /** Asks for a lock, or for a higher mode. It may be granted before this returns. */
   want(lock: Lock): void {
     const queue = this.#queueOf(lock);
-    const { wanted } = queue.locks!;
+    const { wanted, shedding } = queue.locks!;
     const { rank } = lock.owner!;
     if (lock.mode === "shared") queue.locks!.expectsWrites = true;
-    wanted.splice(wanted.findLastIndex(({ owner }) => !precedes(rank, owner!.rank)) + 1, 0, lock);
+    const aheadCount = wanted.findLastIndex(({ owner }) => !precedes(rank, owner!.rank)) + 1;
+    if (lock.mode === "none" && shedding?.isHopeless(allowedOf(lock), aheadCount) === true)
+      return lock.shed();
+    wanted.splice(aheadCount, 0, lock);
     this.review(queue);
+    if (queue.locks?.wanted[0] !== undefined) queue.locks.shedding ??= new KeyShedding();
   }
 
   /** Adds the lock of an intent that an earlier primary has stored. */
@@ -51,7 +60,9 @@ export class KeyLocks {
   /** Ends a lock, or the wait for it. */
   release(lock: Lock): void {
     const queue = this.#queueOf(lock);
-    const { held, wanted } = queue.locks!;
+    const { held, wanted, shedding } = queue.locks!;
+    if (lock.mode !== "none")
+      shedding?.noteReleased(lock.deadlineAt, allowedOf(lock), this.#queues.now());
     remove(held, lock);
     if (lock.mode === "exclusive") queue.locks!.expectsWrites &&= lock.wanted === "exclusive";
     else if (lock.mode !== lock.wanted) remove(wanted, lock);
@@ -70,6 +81,7 @@ export class KeyLocks {
     if (queue.locks === undefined && queue.running?.part === undefined) return;
     for (let lock = this.#grant(queue); lock !== undefined; lock = this.#grant(queue))
       lock.granted();
+    if (this.#queues.checksAll) check(queue);
     const { held, wanted } = queue.locks ?? noLocks;
     if (wanted.length > 0 || queue.oldestNested !== undefined)
       this.#endConflicts(queue, held, wanted);
@@ -99,20 +111,29 @@ export class KeyLocks {
     return nested.filter(({ owner }) => ages.some((age) => isYounger(owner!.rank, age)));
   }
 
+  /** Refuses the locks that come too late, and returns the next one that can be granted, if any. */
   #grant(queue: EntityQueue): Lock | undefined {
+    const late = queue.locks?.shedding?.takeLateLocks(queue.locks.wanted, this.#queues.now());
+    if (late !== undefined) for (const lock of late) lock.shed();
     const lock = queue.locks?.wanted[0];
-    if (lock === undefined || queue.running !== undefined) return undefined;
-    const { held, wanted, expectsWrites } = queue.locks!;
+    if (lock === undefined || queue.running !== undefined || !this.#admit(lock, queue))
+      return undefined;
+    return queue.locks!.wanted.shift();
+  }
+
+  #admit(lock: Lock, queue: EntityQueue): boolean {
+    const { held, expectsWrites, shedding } = queue.locks!;
     const mode = expectsWrites ? "exclusive" : lock.wanted;
     const other = held[0] === lock ? held[1] : held[0];
-    if (other !== undefined && (other.mode === "exclusive" || mode === "exclusive"))
-      return undefined;
+    if (other !== undefined && (other.mode === "exclusive" || mode === "exclusive")) return false;
     if (lock.mode === "none") {
-      if (this.#comesAfterTurns(lock.owner!.rank, queue)) return undefined;
+      if (this.#comesAfterTurns(lock.owner!.rank, queue)) return false;
       held.push(lock);
+      shedding?.noteGranted(this.#queues.now());
     }
+    assert(mode !== "exclusive" || held.length === 1, "an exclusive lock has no other beside it");
     lock.mode = mode;
-    return wanted.shift();
+    return true;
   }
 
   #comesAfterTurns(rank: Rank, queue: EntityQueue): boolean {
@@ -124,9 +145,21 @@ export class KeyLocks {
   #queueOf({ address: { name } }: Lock): EntityQueue {
     let queue = this.#queues.all.get(name);
     if (queue === undefined) this.#queues.all.set(name, (queue = new EntityQueue(name)));
-    queue.locks ??= { held: [], wanted: [], expectsWrites: false };
+    queue.locks ??= { held: [], wanted: [], expectsWrites: false, shedding: undefined };
     return queue;
   }
+}
+
+/** Asserts who may hold a key, and in which order the others wait. */
+function check({ locks }: EntityQueue): void {
+  const { held, wanted } = locks ?? noLocks;
+  const byAttempts = held.filter(({ owner }) => owner !== undefined);
+  // The locks of an earlier term are swept a moment after an inherited intent has got its own.
+  const isShared = byAttempts.length < 2 || byAttempts.every(({ mode }) => mode === "shared");
+  assert(isShared, "only readers share a key");
+  const isInOrder = (lock: Lock, at: number): boolean =>
+    at === 0 || !precedes(lock.owner!.rank, wanted[at - 1]!.owner!.rank);
+  assert(wanted.every(isInOrder), "T1: transactions wait in the order of their age");
 }
 
 /** Whether `a` goes before `b`. A later attempt goes before what is left of an earlier one. */

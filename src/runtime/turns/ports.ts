@@ -162,6 +162,15 @@ export interface AskRequest {
   readonly signal: AbortSignal | undefined;
   /** Receives the log positions that the call has seen. It is `undefined` outside a session. */
   readonly noteSeen: ((seen: readonly SeenPosition[]) => void) | undefined;
+  readonly ofPage?: PageRead | undefined;
+}
+
+/** Marks a call as the query of a page, which a transaction runs under the key's lock. */
+export interface PageRead {
+  /** The conditions that the key must meet. */
+  readonly where: unknown;
+  /** Is called before the call ends without a result: the key no longer matches, or cannot be locked. */
+  skipped(why: "gone" | "unlocked"): void;
 }
 
 /** How a call ended. */

@@ -7,13 +7,13 @@ import { LatticeError } from "../../model/error.ts";
 import type { RegisteredOperation } from "../registry/registry.ts";
 import type { Store } from "./ports.ts";
 import { isPartOfCall, isUnattended } from "./turn-request.ts";
-import { dedupeName } from "./turn-runner.ts";
+import { dedupeName } from "./call-records.ts";
 import type { Turn } from "./turn.ts";
 
 /** The bounds of the time that is kept for a call's answer or refusal to reach its caller. */
-const marginMs = { min: 30, max: 1_000 } as const;
+export const marginMs = { min: 30, max: 1_000 } as const;
 /** Under lasting overload, a call is let in if it is expected to begin in this share of its time. */
-const admittedShare = 0.7;
+export const admittedShare = 0.7;
 
 /** What an operation's calls need, as learned from those that began too late to end in time. */
 interface Need {
@@ -87,8 +87,11 @@ function allowedMs({ deadlineAt, request }: Turn): number {
   return deadlineAt - request.arrivedAt;
 }
 
-/** A tenth of a call's time, within `marginMs`, but never more than a fifth. */
 function marginOf(turn: Turn): number {
-  const ms = allowedMs(turn);
-  return Math.min(Math.max(ms / 10, marginMs.min), marginMs.max, ms / 5);
+  return answerMarginMs(allowedMs(turn));
+}
+
+/** A tenth of a call's time, within `marginMs`, but never more than a fifth. */
+export function answerMarginMs(allowed: number): number {
+  return Math.min(Math.max(allowed / 10, marginMs.min), marginMs.max, allowed / 5);
 }

@@ -32,6 +32,27 @@ export interface PartCalls extends Calls {
   expect(promise: { readonly isAwaited: boolean }): void;
   /** Makes the whole transaction fail with this error, even if the handler catches it. */
   doom(error: unknown): void;
+  /** What the handler has begun with `ctx`. It is absent for a query, which leaves nothing half done. */
+  readonly work: PartWork | undefined;
+  /** Notes a search that locks nothing. */
+  searched(functionName: string): void;
+  /** Is called when the turn's `ctx` is used although its run is over. */
+  usedTooLate(): void;
+}
+
+/** Follows a handler's work, so that its transaction does not commit without some of it. */
+export interface PartWork {
+  /** Counts a promise of `ctx` from its creation (1) until it is settled (−1). */
+  count(by: 1 | -1): void;
+  /** Notes a sleep that `wake` ends early. Returns the function to call when it has ended. */
+  sleeps(wake: () => void): () => void;
+  /**
+   * Notes an error that `ctx` has thrown into the handler, which some code must catch.
+   * @param chained the promise that the handler has made with `then`, if the error has rejected one
+   */
+  threw(error: unknown, chained?: { readonly isAwaited: boolean }): void;
+  /** Notes a change other than a write to the state, such as a send. */
+  changed(): void;
 }
 
 interface Part {
@@ -60,6 +81,12 @@ export interface CalledPart extends Part {
   readonly isRoot: false;
   /** The lock of the turn's key, unless its function has no state. */
   readonly lock: Lock | undefined;
+  /** Whether the turn runs the query of a page, or one that such a query has called. */
+  readonly isOfPage: boolean;
+  /** The conditions of the page, if the turn runs its query. */
+  readonly where: unknown;
+  /** Notes that the key does not meet `where`, so that the query does not run. */
+  skip(): void;
   afterCommit(run: () => void): void;
 }
 
@@ -80,5 +107,11 @@ export interface Lock {
   readonly grantedAt: number;
   /** What the attempt has done to the key so far. */
   readonly commits: readonly StateCommit[];
+  /** When the call that waits for the lock, or has first got it, times out on the monotonic clock. */
+  readonly deadlineAt: number;
+  /** When that call asked for the lock. */
+  readonly wantedAt: number;
   granted(): void;
+  /** Is called instead of `granted` if the call could not end in time. */
+  shed(): void;
 }

@@ -102,6 +102,7 @@ export class Transactions {
   }
 
   commit(turn: Turn, commits: readonly StateCommit[], acks: Acks): void {
+    if (turn.part === undefined) this.#hooks.transactor?.committing(commits);
     this.#services.store.commitAll(turn.request.address, commits, acks, turn);
     for (const standIn of turn.joined!)
       this.#hooks.of(standIn.operation.function).afterTurn(standIn);
@@ -151,7 +152,7 @@ export class Transactions {
     const admission = admissionOf(standIn, open, this.#hooks);
     if (admission?.type === "refused") throw admission.error;
     if (admission?.type === "prelude") throw isHeld(standIn);
-    standIn.phase = "running";
+    standIn.enter("running");
     const start = { hybridTime: store.hybridTime(now), isEmpty: admission !== undefined };
     standIn.draft = draftOf(standIn, open, this.#services, start);
     this.#hooks.of(standIn.operation.function).beforeHandler(standIn, open.entity);

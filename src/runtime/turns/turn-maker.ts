@@ -45,7 +45,7 @@ export class TurnMaker {
     return new Turn(
       request,
       operation,
-      { deadlineAt, acks: this.#acksOf(request, operation) },
+      { deadlineAt, acks: acksOf(request, operation, this.#services.settings) },
       this.#watcher,
     );
   }
@@ -83,12 +83,8 @@ export class TurnMaker {
     const next = this.operationOf(request);
     if (next instanceof LatticeError || !isAdmittedAlike(old, next)) return false;
     turn.operation = next;
-    turn.acks = this.#acksOf(request, next);
+    turn.acks = acksOf(request, next, this.#services.settings);
     return true;
-  }
-
-  #acksOf({ metadata }: TurnRequest, { function: { settings } }: RegisteredOperation): Acks {
-    return acksFor(metadata, settings.acks ?? this.#services.settings.acksDefault);
   }
 
   /**
@@ -113,6 +109,15 @@ function deadlineOf(request: TurnRequest, deadlineMs: number): number {
   const lastStartAt = deadlineAt - deadlineMs;
   if (isUnattended(request) && lastStartAt > arrivedAt) return lastStartAt;
   return Math.min(deadlineAt, arrivedAt + deadlineMs);
+}
+
+/** The acknowledgments that a call, its function or else the node asks for. */
+export function acksOf(
+  { metadata }: TurnRequest,
+  { function: { settings } }: RegisteredOperation,
+  { acksDefault }: TurnServices["settings"],
+): Acks {
+  return acksFor(metadata, settings.acks ?? acksDefault);
 }
 
 export function runsReplacedCode({ operation }: Turn): boolean {

@@ -8,6 +8,7 @@
 import { applySchema } from "../../definition/handler.ts";
 import { noBytes } from "../../model/empty.ts";
 import { majority, stricterAcks, type Acks } from "../../model/acks.ts";
+import { acksOf } from "./turn-maker.ts";
 import { isThenable } from "../../model/any-realm.ts";
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError, withDetails } from "../../model/error.ts";
@@ -27,7 +28,8 @@ import { isLocalRefusal, markIfDeliberate } from "./deliberate-refusal.ts";
 import type { OpenEntity } from "./entity-address.ts";
 import { plainBytes } from "./plain-result.ts";
 import type { Confirmation, TurnOutcome } from "./ports.ts";
-import { comesUntil, failsUntil } from "./retention.ts";
+import { acksRecordOf, dedupeName, recordedAcks, recordOf } from "./call-records.ts";
+import { failsUntil } from "./retention.ts";
 import { isHeld, type Change, type Transactions } from "./transaction.ts";
 import { admissionOf, draftOf, openFor, refusalTo } from "./turn-opening.ts";
 import { isUnattended, isWatched } from "./turn-request.ts";
@@ -88,7 +90,7 @@ export class TurnRunner {
    * @param now the time on the monotonic clock
    */
   begin(turn: Turn, now: number): Promise<unknown> | undefined {
-    turn.phase = "running";
+    turn.enter("running");
     try {
       const { store } = this.#services;
       const open = openFor(turn, this.#services);
@@ -251,6 +253,8 @@ export class TurnRunner {
     open.keepFirstRun?.({ ...turn.request.metadata, caller: dedupeName(turn) });
     if (outcome.type === "ok") {
       if (outcome.seen !== undefined) turn.noteSeen(outcome.seen);
+      const acks = recordedAcks(turn, open.entity, this.#services.values);
+      if (acks !== undefined) turn.acks = stricterAcks(turn.acks, acks);
       this.#answerWhenConfirmed(turn, outcome.value, undefined, true);
       return;
     }
@@ -319,11 +323,7 @@ export class TurnRunner {
     try {
       if (turn.part?.isRoot === true) this.#decide(turn, turn.part);
       const draft = turn.draft!;
-      if (turn.isProtected) {
-        // The answer to an outbox carries no value, so none is kept for its retries.
-        const kept = turn.request.metadata.outbox ? noBytes : value;
-        draft.recordResult(recordOf(turn, okOutcome(kept, turn.seenByAsks)));
-      }
+      if (turn.isProtected) this.#record(turn, draft, value);
       this.#hooks.of(operation.function).beforeCommit(turn, value);
       const own = draft.finish(this.#services.settings);
       commit = turn.joined === undefined ? own : this.transactions.finish(turn, own);
@@ -332,6 +332,25 @@ export class TurnRunner {
     }
     turn.revoke();
     this.#answerWhenConfirmed(turn, value, commit, false);
+  }
+
+  /** Adds to the draft what a retry of the call needs. */
+  #record(turn: Turn, draft: Draft, value: Uint8Array): void {
+    // The answer to an outbox carries no value, so none is kept for its retries.
+    const { outbox } = turn.request.metadata;
+    draft.recordResult(recordOf(turn, okOutcome(outbox ? noBytes : value, turn.seenByAsks)));
+    if (!outbox && this.#hasAcksOfOthers(turn))
+      draft.recordNote(acksRecordOf(turn, this.#services.values));
+  }
+
+  /** Whether other keys in a turn's commit make it wait for more than a retry would by itself. */
+  #hasAcksOfOthers({ joined, part, acks, request, operation }: Turn): boolean {
+    if (joined === undefined && part === undefined) return false;
+    const { settings } = this.#services;
+    // The retry of a transaction always waits for a majority, and for its disks.
+    if (part !== undefined && (acks === "durable" || acks === majority(settings.replicas)))
+      return false;
+    return acks !== acksOf(request, operation, settings);
   }
 
   /** Adds the decision of a transaction to the draft of its root. */
@@ -440,7 +459,7 @@ export class TurnRunner {
       this.#ends.settle(turn, failed(failures.stopped(turn)));
       return;
     }
-    turn.phase = "confirming";
+    turn.enter("confirming");
     turn.request.batch?.ran(turn.answer!.error);
     try {
       if (!this.#commitsWithOthers(turn, commit)) this.#commitOrConfirm(turn, commit);
@@ -636,26 +655,6 @@ function refusalOf(turn: Turn, error: unknown): unknown {
   // The refusal of a send is stored with the key, and its sender has no use for a schema's issues.
   const { outbox, path } = turn.request.metadata;
   return turn.refuse(outbox && path === "" ? withDetails(error, { data: undefined }) : error);
-}
-
-function recordOf(turn: Turn, outcome: Outcome): Parameters<Draft["recordResult"]>[0] {
-  const { request } = turn;
-  const { received, settled, operation, input, metadata } = request;
-  const { number, path } = metadata;
-  const caller = dedupeName(turn);
-  const digest = callDigest(operation, input, metadata.principal);
-  const until = comesUntil(metadata);
-  return { caller, number, path, received, settled, until, digest, outcome };
-}
-
-/**
- * Returns the name under which a call is deduplicated: its caller id or its idempotency key. Keys
- * are prefixed so that they collide neither with caller ids nor with other principals' keys.
- */
-export function dedupeName({ request }: Turn): string {
-  const { caller, number, principal } = request.metadata;
-  if (number !== 0) return caller;
-  return principal === "" ? `=${caller}` : `=${principal}\n${caller}`;
 }
 
 /** Checks a turn's phase without type narrowing, since any call may have changed the phase. */

@@ -1,14 +1,15 @@
 /**
  * One call on this node, from its arrival to its answer.
  *
- *     waiting ─▶ running ─▶ confirming ─▶ settled
- *        └──────────┴─── cut off ───────────▲
+ *     waiting ◀─▶ running ─▶ confirming ─▶ settled
+ *        └───────────┴─── cut off ───────────▲
  *
  * It waits for its entity, runs its operation, and is confirmed once enough copies hold what it did
  * or saw. An aborted turn settles at once, and its context is revoked: the handler cannot be
  * stopped, but can change nothing any more.
  */
 import { stricterAcks, type Acks } from "../../model/acks.ts";
+import { assert } from "../../model/assert.ts";
 import type { Trace } from "../../definition/contexts.ts";
 import { callId, type EntityName } from "../../model/ids.ts";
 import { isCutShort, LatticeError } from "../../model/error.ts";
@@ -26,6 +27,14 @@ import type { RecordedSpan } from "./turn-span.ts";
 import type { TransactionPart } from "./transaction-part.ts";
 
 export type TurnPhase = "waiting" | "running" | "confirming" | "settled";
+
+/** A turn commits at most once, only while it runs, and is answered once. */
+function mayFollow(phase: TurnPhase, next: TurnPhase): boolean {
+  if (next === "settled") return phase !== "settled";
+  if (next === "confirming") return phase === "running";
+  // A turn that was about to run may be sent back to wait.
+  return phase === "waiting" || (phase === "running" && next === "waiting");
+}
 
 /** The result of a turn while it waits for replication. */
 export interface ConfirmingAnswer {
@@ -94,7 +103,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
    */
   deadlineAt: number;
   readonly #watcher: TurnWatcher;
-  phase: TurnPhase = "waiting";
+  #phase: TurnPhase = "waiting";
   /** The turn's key in the node's map of open turns, or 0 if it was never added. */
   openId = 0;
   /** Whether the turn is waiting in its entity's queue. */
@@ -156,6 +165,17 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     this.#watcher = watcher;
     this.ageTime = request.metadata.ageTime;
     this.ageId = request.metadata.ageId;
+  }
+
+  get phase(): TurnPhase {
+    return this.#phase;
+  }
+
+  /** Moves the turn to its next phase. */
+  enter(next: TurnPhase): void {
+    if (!mayFollow(this.#phase, next))
+      assert(false, `${this.label} is ${this.#phase}, and cannot become ${next}`);
+    this.#phase = next;
   }
 
   get name(): EntityName {
@@ -274,7 +294,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
 
   /** Returns the turn to waiting while another turn, requested by a hook, runs first. */
   waitForPrelude(): void {
-    this.phase = "waiting";
+    this.enter("waiting");
     this.#open().hadPrelude = true;
   }
 
@@ -343,10 +363,12 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
 
   /**
    * Checks that the turn's context may still be used.
+   * @param isWork whether a transaction is incomplete without this use. A late timeout is not
    * @throws LatticeError `cancelled` once the turn has finished running or was aborted.
    */
-  checkActive(): void {
+  checkActive(isWork = true): void {
     if (!this.#isRevoked) return;
+    if (isWork) this.part?.calls.usedTooLate();
     const { functionName, key } = this.request.address;
     const why = this.#extras?.endedBecause?.message ?? "its run is over";
     throw new LatticeError(
@@ -454,6 +476,11 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     if (!this.#isRevoked) this.#open().changingAskCount += by;
   }
 
+  /** How many calls the turn has made, plus the keys that it has used with `ctx.transact`. */
+  get reachedCount(): number {
+    return (this.#extras?.askNumber ?? 0) + (this.joined?.length ?? 0);
+  }
+
   /**
    * Returns the sequence number of the turn's next nested call. Numbering starts at 1 and is the
    * same in every retry.
@@ -489,6 +516,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
    */
   refuse(refusal: LatticeError): LatticeError {
     this.#open().refusal = refusal;
+    if (!this.#isRevoked) this.part?.calls.work?.threw(refusal);
     return refusal;
   }
 

@@ -53,6 +53,7 @@ import { RecordedSpan, spanBelow } from "./turn-span.ts";
 import { TurnRunner, type TurnEnds } from "./turn-runner.ts";
 import type { TurnServices } from "./turn-services.ts";
 import { KeyLocks } from "./key-locks.ts";
+import { isWaitingRoot, KeyShedding } from "./key-shedding.ts";
 import type { TransactionPart } from "./transaction-part.ts";
 
 /** How long a node with a full backlog works without yielding before it refuses clients' calls. */
@@ -113,6 +114,8 @@ export class Turns implements TurnWatcher, TurnEnds {
         turn.ageTime > 0
           ? turn
           : { ageTime: services.store.timeAt(turn.request.arrivedAt), ageId: "" },
+      now: () => this.#now(),
+      checksAll: services.settings.checksAll,
       refuse: (turn) => this.abort(turn, this.#letGo(turn)),
       release: (queue, functionName) => {
         this.#release(queue, functionName);
@@ -210,7 +213,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     if (partOf !== undefined) turn.part = partOf(turn);
     const refusal = this.#admission(turn);
     if (refusal !== undefined) {
-      turn.phase = "settled";
+      turn.enter("settled");
       request.settle(named(turn, failed(refusal)));
       return turn;
     }
@@ -323,7 +326,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   park(turn: Turn): () => void {
     const now = this.#now();
     this.meter.pause(turn, now);
-    turn.phase = "waiting";
+    turn.enter("waiting");
     this.#open.watch(turn, now);
     return () => {
       this.#backlog.addRest(turn, () => {
@@ -527,6 +530,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   #overdue(turn: Turn, now: number): LatticeError {
     if (!mayShed(turn)) return failures.expired(turn);
     this.#backlog.noteOverdue(turn);
+    this.#queues.get(turn.queueName)?.shedding?.noteLate();
     return this.#shed(turn, now);
   }
 
@@ -578,6 +582,11 @@ export class Turns implements TurnWatcher, TurnEnds {
   #waitRefusal(turn: Turn, queue: EntityQueue): LatticeError | undefined {
     if (turn.operation.isInternal && !turn.isNested) return undefined;
     if (queue.waitingCount >= limits.entityQueueMax) return failures.entityOverloaded(turn);
+    if (isWaitingRoot(turn)) {
+      const allowedMs = turn.deadlineAt - turn.request.arrivedAt;
+      if ((queue.shedding ??= new KeyShedding()).isHopeless(allowedMs, queue.callCount))
+        return this.#shed(turn, this.#now());
+    }
     return queue.mustNotWait(turn) ? this.#letGo(turn) : undefined;
   }
 
@@ -695,6 +704,11 @@ export class Turns implements TurnWatcher, TurnEnds {
     const queue = this.#queues.get(turn.queueName);
     if (queue?.running !== turn) return;
     queue.running = undefined;
+    queue.shedding?.noteReleased(
+      turn.deadlineAt,
+      turn.deadlineAt - turn.request.arrivedAt,
+      this.#now(),
+    );
     this.#release(queue, turn.request.address.functionName);
   }
 
@@ -713,13 +727,18 @@ export class Turns implements TurnWatcher, TurnEnds {
   #runQueue(queue: EntityQueue, now: number): void {
     this.locks.review(queue);
     if (queue.isHeld) return;
+    if (queue.shedding !== undefined)
+      for (const late of queue.shedding.lateRoots(queue, now))
+        this.#cutOff(late, this.#shed(late, now));
     const turn = queue.shift();
     if (turn === undefined) {
       this.#forget(queue);
       return;
     }
-    if (now < this.#shedding.lastStartAt(turn)) this.#beginUnlessMoving(turn, queue, now);
-    else this.settle(turn, failed(this.#overdue(turn, now)));
+    if (now < this.#shedding.lastStartAt(turn)) {
+      if (!turn.operation.isInternal) queue.shedding?.noteGranted(now);
+      this.#beginUnlessMoving(turn, queue, now);
+    } else this.settle(turn, failed(this.#overdue(turn, now)));
     this.#release(queue, turn.request.address.functionName);
   }
 
@@ -746,7 +765,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   #report(turn: Turn, outcome: TurnOutcome): void {
-    turn.phase = "settled";
+    turn.enter("settled");
     this.#inFlightCount -= 1;
     if (turn.openId > 0) this.#open.delete(turn);
     turn.span?.end(outcome);

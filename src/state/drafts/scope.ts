@@ -35,6 +35,7 @@ export class Scope {
   isDeleted = false;
   /** Whether this turn has begun a write to a field. */
   isWritten = false;
+  writeCount = 0;
   /** In degraded service, the entity without the unconfirmed commits that a merge may drop. */
   confirmed: Entity | undefined = undefined;
   /** The removals that find nothing now, but will if unconfirmed commits are dropped. */
@@ -99,8 +100,11 @@ export class Scope {
    */
   checkWritable(isWritable: boolean): void {
     this.checkReadable();
-    this.isWritten ||= isWritable;
-    if (isWritable) return;
+    if (isWritable) {
+      this.isWritten = true;
+      this.writeCount += 1;
+      return;
+    }
     const problem = "queries cannot write; change state in a handler";
     throw new DataError("invalid_argument", this.entity.name, problem);
   }

@@ -122,7 +122,7 @@ test("a misuse of words or all is refused with its remedy", async () => {
 
 test("words and all are refused while a node of the last release leads a partition", async (t) => {
   await using cluster = await filled();
-  t.mock.method(ClusterFormat.prototype, "speaks", (_: string, protocol: number) => protocol < 12);
+  t.mock.method(ClusterFormat.prototype, "isOlder", (_: string, protocol: number) => protocol > 11);
   const total = async (where: object) => cluster.client.total("post", { where });
   for (const where of [{ text: { words: "a" } }, { likes: { all: [1] } }])
     await assert.rejects(total(where), { code: "failed_precondition", message: /upgrade every/ });

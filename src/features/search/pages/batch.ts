@@ -19,6 +19,7 @@ import type {
   SubmittedTurn,
   TurnRequest,
 } from "../../../runtime/turns/turn-request.ts";
+import type { TransactionPart } from "../../../runtime/turns/transaction-part.ts";
 import type { Turn } from "../../../runtime/turns/turn.ts";
 import { copyOf } from "../../../state/drafts/copies.ts";
 import type { Entity } from "../../../state/entity.ts";
@@ -67,13 +68,7 @@ export function answerBatch(runtime: Runtime, request: NodeRequest<Batch>): Prom
   const { keys, query, where } = batch;
   // During a deploy, the name may be that of a handler here.
   const registered = checkQuery(runtime.registry, functionName, query);
-  const origin =
-    where === undefined
-      ? undefined
-      : {
-          search: queryOf(registered, { type: "find", where, options: {} }),
-          isCurrent: () => false,
-        };
+  const origin = originFrom(registered, where);
   const addresses = keys.map((key) => runtime.addresses.of(functionName, key));
   return new BatchRun(runtime, request, batch, origin).run(addresses);
 }
@@ -200,12 +195,25 @@ export function skipUnlessMatching(
   { expiryNow }: Runtime,
   indexes: Indexes,
 ): void {
-  const { request } = turn;
-  if (!(request instanceof KeyQuery) || request.origin === undefined) return;
+  const { request, part } = turn;
+  const origin = request instanceof KeyQuery ? request.origin : part && originOf(turn, part);
+  if (origin === undefined) return;
   const hasExpired = entity.expireAt !== undefined && entity.hasExpired(expiryNow());
-  if (entity.stateBytes > 0 && !hasExpired && isMatching(turn, request.origin, indexes)) return;
-  request.outcome = { type: "gone" };
+  if (entity.stateBytes > 0 && !hasExpired && isMatching(turn, origin, indexes)) return;
+  if (request instanceof KeyQuery) request.outcome = { type: "gone" };
+  else if (part?.isRoot === false) part.skip();
   turn.relayed = { from: turn.name, input: undefined };
+}
+
+/** The search of the page whose query a transaction runs in this turn, if it does. */
+function originOf({ operation }: Turn, part: TransactionPart): Origin | undefined {
+  return part.isRoot ? undefined : originFrom(operation.function, part.where);
+}
+
+function originFrom(registered: RegisteredFunction, where: unknown): Origin | undefined {
+  if (where === undefined) return undefined;
+  const search = queryOf(registered, { type: "find", where, options: {} });
+  return { search, isCurrent: () => false };
 }
 
 function isMatching(

@@ -13,7 +13,7 @@ import type { KeyRing } from "../cursor-keys/key-ring.ts";
 import { queryOf } from "../query-of.ts";
 import type { FindQuery } from "../query/query.ts";
 import type { Row } from "../query/row.ts";
-import type { Searches } from "../searches.ts";
+import { isOfFunction, type Searches } from "../searches.ts";
 import { checkMayList } from "../../../model/principal.ts";
 import { checkMayRead } from "./access.ts";
 import { checkQuery, type Batch, type Origin } from "./batch.ts";
@@ -192,9 +192,8 @@ export class Pages {
   }
 
   /** Encrypts the cursor of a function's search, which its caller may not be allowed to read. */
-  #cursorFor({ requester }: PageRequest, cursor: string): string | Promise<string> {
-    const isOfFunction = requester !== undefined && requester.chain.length > 0;
-    return isOfFunction ? this.#keyRing.seal(cursor) : cursor;
+  #cursorFor(request: PageRequest, cursor: string): string | Promise<string> {
+    return isOfFunction(request) ? this.#keyRing.seal(cursor) : cursor;
   }
 
   async #plain(cursor: string): Promise<string> {

@@ -1,0 +1,94 @@
+/** The searches of a turn within a transaction, which lock the keys that they query. */
+import type { HandleCall } from "../../definition/calling/handle.ts";
+import type { AnyFunction } from "../../definition/function-definition.ts";
+import type { Page, SearchInput } from "../../definition/search.ts";
+import { checkKey } from "../../model/names.ts";
+import { ask, type TurnAsk } from "../../runtime/context/ask.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import { runsQuery } from "./pages/pages.ts";
+
+/** How often a page is searched for. After that it may be short, as any page may. */
+const searchesMax = 100;
+
+type Item = { readonly key: string; readonly result?: unknown };
+
+/**
+ * Runs `queryMany` as one call for each key.
+ * @param read runs it as outside a transaction
+ */
+export async function queryManyLocked(
+  turn: Turn,
+  runtime: Runtime,
+  read: (target: unknown, ...rest: unknown[]) => unknown,
+  [target, keys, query, input, options]: readonly unknown[],
+): Promise<unknown> {
+  // This checks the arguments.
+  await read(target, Array.isArray(keys) ? [] : keys, query, input, options);
+  for (const key of keys as string[]) checkKey(key);
+  const functionName = runtime.registry.nameOf(target as AnyFunction);
+  const call = { functionName, operation: query as string, input, options: options ?? {} };
+  const mayRead = readableBy(turn);
+  return Promise.all(
+    (keys as string[]).map((key) => ask(turn, runtime, { ...call, key, mayRead })),
+  );
+}
+
+function readableBy({ part, operation }: Turn): TurnAsk["mayRead"] {
+  if (!part!.isRoot) return part!.isOfPage ? "chain" : undefined;
+  // Only a query at the root can read its own key, which then has no uncommitted change.
+  return operation.isQuery ? "itself" : undefined;
+}
+
+/** Whether a search is a page whose keys can be locked. A node of protocol 12 would check no conditions. */
+export function locksKeys({ functionName, input }: HandleCall, runtime: Runtime): boolean {
+  const { registry, requests, format } = runtime;
+  const search = input as SearchInput;
+  if (search.type !== "page" || !runsQuery(search)) return false;
+  if (registry.find(functionName).settings.whenSplit !== "refuse") return false;
+  return !requests.peers.some((node) => format.isOlder(node, 13));
+}
+
+/**
+ * Reads a page as outside a transaction, and then runs its query again under each key's lock. The
+ * first result stands for a key that cannot be locked.
+ */
+export async function pageLocked(
+  turn: Turn,
+  runtime: Runtime,
+  call: HandleCall,
+  search: () => Promise<unknown>,
+): Promise<Page<Item>> {
+  const gone = new Set<string>();
+  for (let searchCount = 1; ; searchCount++) {
+    const page = (await search()) as Page<Item>;
+    const goneCount = gone.size;
+    const locked = await Promise.all(
+      page.items.map((item) => readAgain(turn, runtime, call, item)),
+    );
+    for (const [at, { key }] of page.items.entries()) if (!locked[at]) gone.add(key);
+    // Whoever had those keys before has changed them, so later matches move up into this page.
+    const isOutdated = gone.size > goneCount || page.items.length === 0;
+    if (!isOutdated || page.cursor === undefined || searchCount === searchesMax)
+      return { ...page, items: locked.filter((item) => item !== undefined) };
+  }
+}
+
+/** Returns an item with the result under its key's lock, or `undefined` if the key no longer matches. */
+async function readAgain(
+  turn: Turn,
+  runtime: Runtime,
+  { functionName, input: search, options }: HandleCall,
+  item: Item,
+): Promise<Item | undefined> {
+  const { where = {}, read } = search as SearchInput;
+  const { query: operation, input } = read as { readonly query: string; readonly input?: unknown };
+  let skipped: "gone" | "unlocked" | undefined;
+  const ofPage = { where, skipped: (why: typeof skipped) => void (skipped = why) };
+  const { timeoutMs, signal } = options;
+  const call = { functionName, key: item.key, operation, input, options: { timeoutMs, signal } };
+  const result = await ask(turn, runtime, { ...call, mayRead: "chain", ofPage });
+  if (skipped !== undefined) return skipped === "gone" ? undefined : item;
+  const { result: _, ...rest } = item;
+  return result === undefined ? rest : { ...rest, result };
+}

@@ -1,0 +1,111 @@
+/**
+ * What a handler has begun with `ctx`, and whether it has left some of that unfinished.
+ *
+ * A callback of `forEach` looks just like the loser of a `Promise.race`, until it goes on. So the work
+ * that is left when the handler returns goes on, and is judged by what it does next. It may read. If it
+ * calls a handler, or a refusal in it is never caught, the transaction fails. A sleep ends early for
+ * this, because it may be a long timeout. Whatever follows such a sleep must change nothing at all.
+ */
+import { noop } from "../../../model/empty.ts";
+import { RejectionWatch } from "../../../platform/node/rejections.ts";
+import type { Runtime } from "../../../runtime/feature.ts";
+import type { PartWork } from "../../../runtime/turns/transaction-part.ts";
+import type { Turn } from "../../../runtime/turns/turn.ts";
+
+/** Work that goes to sleep again this often does not end by itself. */
+const wakesMax = 16;
+
+export class OpenWork implements PartWork {
+  readonly #platform: Runtime["platform"];
+  readonly #turn: Turn;
+  #openCount = 0;
+  #changeCount = 0;
+  /** The number of changes that the turn had made when it had to stop making any. */
+  #finalCount: number | undefined = undefined;
+  #sleeps: Set<() => void> | undefined = undefined;
+  #rejections: RejectionWatch | undefined = undefined;
+  /** The promises that the handler has made with `then`, and that have been rejected. */
+  readonly #rejected: { readonly isAwaited: boolean }[] = [];
+  #onIdle = noop;
+
+  constructor(platform: Runtime["platform"], turn: Turn) {
+    this.#platform = platform;
+    this.#turn = turn;
+  }
+
+  /** Whether nothing is known that could go on, or could have gone unnoticed. */
+  get isEmpty(): boolean {
+    return this.#openCount === 0 && this.#sleeps === undefined && this.#rejections === undefined;
+  }
+
+  /** Whether the turn has changed anything since it had to stop. */
+  get hasChangedLate(): boolean {
+    return this.#finalCount !== undefined && this.#finalCount !== this.#changesSoFar;
+  }
+
+  get #changesSoFar(): number {
+    const { draft, joined = [] } = this.#turn;
+    const own = this.#changeCount + draft!.writeCount;
+    return joined.reduce((sum, other) => sum + other.draft!.writeCount, own);
+  }
+
+  count(by: 1 | -1): void {
+    this.#openCount += by;
+    if (this.#openCount === 0) this.#onIdle();
+  }
+
+  sleeps(wake: () => void): () => void {
+    const sleeps = (this.#sleeps ??= new Set()).add(wake);
+    return () => sleeps.delete(wake);
+  }
+
+  threw(error: unknown, chained?: { readonly isAwaited: boolean }): void {
+    if (this.#turn.isRevoked) return;
+    if (chained !== undefined) this.#rejected.push(chained);
+    if (typeof error !== "object" || error === null) return;
+    if (this.#rejections === undefined) {
+      const watch = (this.#rejections = new RejectionWatch());
+      this.#turn.onRevoke(() => watch.stop());
+    }
+    this.#rejections.add(error);
+  }
+
+  changed(): void {
+    this.#changeCount += 1;
+  }
+
+  /** Lets the work end that the handler has left behind, and resolves with whether nothing is amiss. */
+  async finish(): Promise<boolean> {
+    if (!(await this.#runOut())) return false;
+    if (this.#rejections === undefined) return !this.hasChangedLate;
+    await this.#platform.afterRejections();
+    const isCaught = this.#rejected.every(({ isAwaited }) => isAwaited);
+    return isCaught && this.#rejections.unhandledCount === 0 && !this.hasChangedLate;
+  }
+
+  /** Resolves with whether all work has come to its end. */
+  async #runOut(): Promise<boolean> {
+    for (let wakeCount = 0; wakeCount <= wakesMax; wakeCount++) {
+      do await this.#nextRest();
+      while (this.#openCount > 0 && !this.#turn.isRevoked);
+      if (this.#turn.isRevoked) break;
+      this.#finalCount ??= this.#changesSoFar;
+      const sleeps = [...(this.#sleeps ?? [])];
+      if (sleeps.length === 0) return true;
+      for (const wake of sleeps) wake();
+    }
+    return false;
+  }
+
+  /** Resolves once no promise of `ctx` is open, and the code that waited for them has gone on. */
+  #nextRest(): Promise<void> {
+    return new Promise((resolve) => {
+      const rest = (): void => {
+        this.#onIdle = noop;
+        this.#platform.timers.defer(resolve);
+      };
+      if (this.#openCount === 0) rest();
+      else this.#onIdle = rest;
+    });
+  }
+}

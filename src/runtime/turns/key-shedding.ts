@@ -1,0 +1,100 @@
+/**
+ * Decides which of the transactions that wait for one key are refused as `overloaded`. The oldest gets
+ * the lock first, so under overload each would get it just before its deadline, and die holding it.
+ * The rules are those of `shedding.ts`: a burst that fits its timeouts is served whole, and
+ * transactions are refused on arrival only after some have in fact come too late.
+ */
+import type { EntityQueue } from "./entity-queue.ts";
+import { admittedShare, answerMarginMs, mayShed } from "./shedding.ts";
+import type { Lock } from "./transaction-part.ts";
+import type { Turn } from "./turn.ts";
+
+/** The weight of the newest interval in the pace. */
+const newestShare = 1 / 8;
+const none: readonly never[] = [];
+
+/** Exists from when a transaction has to wait in a key's line, of locks or of turns, until that is empty. */
+export class KeyShedding {
+  /** The average time between two transactions that get the key after a wait. */
+  #paceMs = 0;
+  #grantedAt = -Infinity;
+  /** How long a transaction needs the key, as learned from those that got it too late. */
+  #needMs = 0;
+  #isOverloaded = false;
+  /** Whether one has come too late since the last pass over the line. */
+  #isPassDue = false;
+
+  /** Removes and returns the waiting locks that cannot be used in time. */
+  takeLateLocks(wanted: Lock[], now: number): readonly Lock[] {
+    // A transaction that has the key already, and asks for a higher mode, is never refused.
+    const lastAtOf = (lock: Lock): number =>
+      lock.mode === "none" ? this.#lastAt(lock.deadlineAt, allowedOf(lock)) : Infinity;
+    if (wanted[0] !== undefined && now > lastAtOf(wanted[0])) this.noteLate();
+    if (!this.#isPassDue) return none;
+    return this.#sift(wanted.splice(0), wanted, lastAtOf, now);
+  }
+
+  /** Returns the roots in a key's queue that cannot begin in time. */
+  lateRoots(queue: EntityQueue, now: number): readonly Turn[] {
+    if (!this.#isPassDue) return none;
+    const lastAtOf = (turn: Turn): number =>
+      isWaitingRoot(turn)
+        ? this.#lastAt(turn.deadlineAt, turn.deadlineAt - turn.request.arrivedAt)
+        : Infinity;
+    // Internal turns, such as the removal of a decision, take no time.
+    const line = queue.waiting.filter(({ operation }) => !operation.isInternal);
+    return this.#sift(line, [], lastAtOf, now);
+  }
+
+  /** Whether to refuse a transaction on arrival, given its time and how many are ahead of it. */
+  isHopeless(allowedMs: number, aheadCount: number): boolean {
+    if (!this.#isOverloaded || aheadCount === 0) return false;
+    return aheadCount * this.#paceMs > admittedShare * allowedMs - this.#needOf(allowedMs);
+  }
+
+  /** Notes that a transaction has waited in vain. */
+  noteLate(): void {
+    this.#isOverloaded = this.#isPassDue = true;
+  }
+
+  noteGranted(now: number): void {
+    const intervalMs = now - this.#grantedAt;
+    if (intervalMs < Infinity)
+      this.#paceMs += (intervalMs - this.#paceMs) * (this.#paceMs === 0 ? 1 : newestShare);
+    this.#grantedAt = now;
+  }
+
+  /** Learns from a transaction that gives up the key, if its time was all but over. */
+  noteReleased(deadlineAt: number, allowedMs: number, now: number): void {
+    const heldMs = now - this.#grantedAt;
+    if (now <= deadlineAt - answerMarginMs(allowedMs) / 2 || heldMs > allowedMs / 2) return;
+    this.#needMs = Math.max(this.#needMs, heldMs);
+    this.noteLate();
+  }
+
+  /** Adds to `kept` those of a line that will get the key in time at its pace, and returns the others. */
+  #sift<T>(line: readonly T[], kept: T[], lastAtOf: (one: T) => number, now: number): T[] {
+    this.#isPassDue = false;
+    const late: T[] = [];
+    for (const one of line)
+      (now + kept.length * this.#paceMs > lastAtOf(one) ? late : kept).push(one);
+    return late;
+  }
+
+  #lastAt(deadlineAt: number, allowedMs: number): number {
+    return deadlineAt - answerMarginMs(allowedMs) - this.#needOf(allowedMs);
+  }
+
+  #needOf(allowedMs: number): number {
+    return Math.min(this.#needMs, allowedMs / 2);
+  }
+}
+
+export function allowedOf({ deadlineAt, wantedAt }: Lock): number {
+  return deadlineAt - wantedAt;
+}
+
+/** Whether a turn is a transaction from outside that has not begun. */
+export function isWaitingRoot(turn: Turn): boolean {
+  return turn.operation.isTransaction === true && turn.part === undefined && mayShed(turn);
+}
