@@ -76,6 +76,7 @@ import { writeState, type WriteOptions, type Writing } from "../features/backup/
 import { whereIs, type KeyPlace } from "./where-is.ts";
 import { SessionPositions } from "../routing/session-positions.ts";
 import { assembleNode } from "./wiring/assemble-node.ts";
+import { lostDecisionsWarning } from "../views/lost-decisions.ts";
 
 const readyPollMs = 20;
 const leavePollMs = 50;
@@ -332,7 +333,10 @@ export class LatticeNode {
 
   /** Declares another node permanently gone. @throws LatticeError as `Membership.forget` does */
   forget(node: NodeId): void {
+    const { mayLoseDecisions } = this.status();
     this.#parts.cluster.forget(node);
+    if (mayLoseDecisions)
+      this.#parts.foundation.platform.logger.warn(lostDecisionsWarning, { forgotten: node });
   }
 
   /**

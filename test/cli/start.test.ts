@@ -78,12 +78,34 @@ test("a node that its cluster has forgotten ends with an error", async () => {
   await first.said(/members: dead/);
   const forgot = await runCli(["forget", "b", "--yes", "--node", address]);
   assert.equal(forgot.how, 0, forgot.stderr);
+  assert.doesNotMatch(forgot.stderr, /transaction/);
   second.signal("SIGCONT");
   const { how, stderr } = await second.ended;
   assert.equal(how, 1, stderr);
   assert.match(stderr, /✖ failed_precondition/);
   first.signal("SIGKILL");
   await first.ended;
+});
+
+test("forget warns before it may leave a transaction half done", async () => {
+  const main = pathToFileURL(path.join(import.meta.dirname, "../../dist/entry/main.js"));
+  const file = await moduleWith(
+    "paying.mjs",
+    `import { defineFunction, transaction } from "${main.href}";
+export const desk = defineFunction({ handlers: { pay: transaction(() => 1) } });`,
+  );
+  const first = new CliProcess(["start", file, "--port", "0"]);
+  const [, address = ""] = await first.said(/(ws:\S+) {2}cluster/);
+  const second = new CliProcess(["start", file, "--port", "0", "--id", "b", "--join", address]);
+  await second.said(/cluster "default"/);
+  await first.said(/partitions changed hands/);
+  second.signal("SIGSTOP");
+  await first.said(/members: dead/);
+  const { how, stderr } = await runCli(["forget", "b", "--node", address]);
+  assert.equal(how, 2, stderr);
+  assert.match(stderr, /may be left half done[^]*add --yes/);
+  for (const node of [first, second]) node.signal("SIGKILL");
+  await Promise.all([first.ended, second.ended]);
 });
 
 test("--allowed-origins admits the pages of those sites only", async () => {
