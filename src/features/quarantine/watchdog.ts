@@ -8,6 +8,7 @@
  *     a run ends the process ─▶ warn once
  */
 import { isFinal } from "../../membership/member.ts";
+import { limits } from "../../model/limits.ts";
 import type { Logger } from "../../platform/platform.ts";
 import type {
   ProcessExit,
@@ -36,6 +37,8 @@ const warnAfterMs = 500;
  * follows a long garbage collection, or runs among many others.
  */
 const samplesMin = 4;
+/** A run that keeps making calls may block the node this much longer for each, up to their limit. */
+const msPerCall = 0.5;
 /** A run that is absent from this many consecutive stack samples no longer blocks the node. */
 const missesMax = 10;
 const warnEveryMs = 1_000;
@@ -67,6 +70,8 @@ interface Suspect {
   readonly firstMs: number;
   sampleCount: number;
   missCount: number;
+  /** How many calls the run had made at the last sample. */
+  callCount: number;
   /** The most recently sampled stack trace that contained user code. */
   stack: readonly string[] | undefined;
   /**
@@ -167,6 +172,7 @@ export class Watchdog implements StallWatcher {
       firstMs: this.#hasSamples ? stalledMs : 0,
       sampleCount: 0,
       missCount: 0,
+      callCount: 0,
       stack: undefined,
       record: undefined,
       isHeard: false,
@@ -176,7 +182,8 @@ export class Watchdog implements StallWatcher {
     suspect.sampleCount += 1;
     const stack = sample.stack();
     if (!isOwnCode(stack)) suspect.stack = stack;
-    const isLong = suspect.sampleCount >= samplesMin && stalledMs >= warnAfterMs;
+    const blockedMs = stalledMs - excusedMs(run, suspect);
+    const isLong = suspect.sampleCount >= samplesMin && blockedMs >= warnAfterMs;
     // A process that is running out of memory may not live to see another sample.
     const isUrgent = isFillingMemory && suspect.stack !== undefined;
     if (isLong || isUrgent) this.#judge(run, suspect, sample);
@@ -327,4 +334,15 @@ export class Watchdog implements StallWatcher {
       this.#logger.error("onStall failed", { error });
     }
   }
+}
+
+/**
+ * The part of a stall that a run has needed to make its calls, of which a transaction may have
+ * thousands. Nothing is excused once it has stopped making them.
+ */
+function excusedMs(run: CodeRun, suspect: Suspect): number {
+  const before = suspect.callCount;
+  suspect.callCount = run instanceof Turn ? run.reachedCount : 0;
+  const isCalling = suspect.callCount > before && suspect.callCount <= limits.calledKeysMax;
+  return isCalling ? suspect.callCount * msPerCall : 0;
 }

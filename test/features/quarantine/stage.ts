@@ -149,6 +149,16 @@ export function ledgerWith(onRun: (key: string) => void, version = 1) {
         ctx.state.total.add(1);
         return ctx.state.total.value;
       },
+      /** Makes calls in four rounds, and lets the test act after each. */
+      async spread(ctx, countPerRound: number): Promise<void> {
+        const calls = [];
+        for (let round = 0; round < 4; round++) {
+          for (let at = 0; at < countPerRound; at++)
+            calls.push(ctx.get(ledger, `k${at % 8}`).add());
+          onRun(ctx.key);
+        }
+        await Promise.all(calls);
+      },
       async slowly(ctx): Promise<void> {
         await ctx.sleep(ctx.state.total.value === 0 ? 60_000 : 1);
       },

@@ -132,3 +132,19 @@ test("only nodes that have others to warn load the code for that ahead of a stal
     await stage.cluster.end();
   }
 });
+
+test("the time that a run needs for its calls raises no alarm, unless it has few", async () => {
+  for (const [countPerRound, expected] of [
+    [200, ""],
+    [2, "began ended"],
+  ] as const) {
+    const phases: Stall["phase"][] = [];
+    const onStall = ({ phase }: Stall): void => void phases.push(phase);
+    const stage = await Stage.form(["a"], { onStall });
+    let stalledMs = 400;
+    stage.onRun = () => stage.stall("a", { fromMs: (stalledMs += 100), toMs: stalledMs });
+    await stage.cluster.settled(stage.get("a", "root").spread(countPerRound));
+    await stage.cluster.end();
+    assert.equal(phases.join(" "), expected);
+  }
+});
