@@ -1,5 +1,6 @@
 /** A simulated bank whose nodes have a bucket, and a check of its money in any saved instant. */
 import assert from "node:assert/strict";
+import { searcherOf } from "../../../src/client/searcher.ts";
 import { decodeValue } from "../../../src/codec/value-bytes.ts";
 import { crdt, defineFunction, type Functions } from "../../../src/entry/main.ts";
 import { Archive } from "../../../src/features/bucket/archive.ts";
@@ -8,6 +9,7 @@ import { decodeHead, type Head } from "../../../src/features/bucket/format/head.
 import { instantNameOf } from "../../../src/features/bucket/format/instant.ts";
 import { readKey } from "../../../src/features/bucket/past/read-key.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
+import type { Logger } from "../../../src/platform/platform.ts";
 import { silentLogger } from "../../../src/platform/silent-logger.ts";
 import { partitionOf } from "../../../src/ring/partition.ts";
 import { outboxCaller } from "../../../src/runtime/outbox/outbox-caller.ts";
@@ -52,12 +54,13 @@ export async function openBank(
 ) {
   const logs: string[] = [];
   const say = (text: string): void => void logs.push(text);
+  const logger: Logger = { ...silentLogger, info: say, warn: say, error: say, child: () => logger };
   const cluster = await SimulatedCluster.create({
     functions: { account, ...functions },
     seed: 1,
     partitionCount,
     verifyFrames: false,
-    logger: () => ({ ...silentLogger, info: say, warn: say, error: say }),
+    logger: () => logger,
     ...options,
   });
   const { time, bucket } = cluster;
@@ -90,6 +93,8 @@ export async function openBank(
     logs,
     node,
     get,
+    /** The searches of a node's own process. */
+    searcher: <F>(id?: string) => searcherOf<F, true>(node(id).searches),
     until,
     begin,
     isReady,

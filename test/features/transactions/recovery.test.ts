@@ -2,13 +2,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction, event, on, transaction } from "../../../src/entry/main.ts";
-import type { ImageEntry } from "../../../src/features/backup/state-entry.ts";
 import { doctorOf } from "../../../src/gateway/views/doctor.ts";
 import { overviewOf } from "../../../src/gateway/views/overview.ts";
 import { anybody } from "../../../src/runtime/clients/access.ts";
 import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
-import { collect } from "../../support/collect.ts";
 import { openBank, prod } from "../bucket/bank.ts";
+import { takeBackup } from "./backups.ts";
 import { stall } from "./stall.ts";
 import { openWallets, outcomeOf, payment, wallet } from "./wallets.ts";
 
@@ -30,6 +29,7 @@ const thing = defineFunction({
       ctx.send(wallet, "sent").add(1);
       ctx.schedule("ring", { inMs: 1 });
     },
+    name: (ctx, name: string) => ctx.claim("name", name),
     ring: (ctx) => ctx.send(wallet, "rung").add(1),
     erase: (ctx) => ctx.delete(),
   },
@@ -50,6 +50,7 @@ const editor = defineFunction({
       for (const key of ["gone", "reborn"]) await ctx.get(thing, key).erase();
       for (const key of ["old", "new", "reborn"])
         for (const word of "bc") await ctx.get(thing, key).note(word);
+      await ctx.get(thing, "new").name("ann");
     }),
   },
 });
@@ -77,17 +78,9 @@ const endings: Record<string, (bank: Started) => Promise<Started>> = {
     await bank.start(["d"], { from: prod });
     return bank;
   },
-  async "a restore whose steps are repeated"({ run, node, cluster }) {
-    const { id } = await run(node().backups.takeCut());
-    const options = { functions: undefined, after: "", form: "images", cut: id } as const;
-    const entries: ImageEntry[] = [];
-    for (let at = 0; at < cluster.partitionCount; at++) {
-      const primary = node(node().parts.routes.primaryOf(at));
-      entries.push(
-        ...((await run(collect(primary.readPartition(at, options)))).flat() as ImageEntry[]),
-      );
-    }
-    entries.sort((a, b) => b.function.localeCompare(a.function));
+  async "a restore whose steps are repeated"(bank) {
+    const { id, entries: all } = await takeBackup(bank);
+    const entries = all.toSorted((a, b) => b.function.localeCompare(a.function));
     const target = await started({ partitionCount: 4, seed: 2 });
     for (const step of ["reserve", "fill"] as const) {
       for (const entry of entries.flatMap((each) => [each, each])) {
@@ -122,9 +115,34 @@ for (const [ending, end] of Object.entries(endings)) {
         ]),
       );
       assert.deepEqual(found, expected[step]);
+      const holder = await bank.run(
+        bank.searcher<typeof functions>().holderOf("thing", "name", "ann"),
+      );
+      assert.equal(holder, step === "decided" ? "new" : undefined);
       bank.assertNoDefects();
     });
   }
+}
+
+for (const step of ["prepared", "decided"] as const) {
+  test(`the past of a key shows a transaction that was ${step} as a restore would`, async () => {
+    const { run, get, time, node, cluster } = await started();
+    for (const key of ["old", "gone"]) await run(get("thing", key).note("a"));
+    await time.sleep(15_000);
+    const before = Math.floor(time.wallNow);
+    await run(stall(cluster.running(), step, () => get("editor", "e").edit()));
+    await time.sleep(15_000);
+    const past = (key: string) => ({ functionName: "thing", key, time: Math.floor(time.wallNow) });
+    const texts = await run(
+      Promise.all(["old", "new", "gone"].map((key) => node().bucket.stateAt(past(key)))),
+    );
+    assert.deepEqual(
+      texts.map(({ entry }) => entry?.state["text"]),
+      step === "decided" ? ["cba", "cb", undefined] : ["a", undefined, "a"],
+    );
+    const { at } = await run(node().bucket.lastChange(past("old")));
+    assert.equal(at > before, step === "decided");
+  });
 }
 
 test("a key waits for a root that is down, however long, and says so", async () => {
