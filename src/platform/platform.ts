@@ -22,8 +22,11 @@ export interface NodePlatform extends Platform {
   /** The heap limit in bytes. */
   readonly heapBytesMax: number;
   readonly memory: MemoryGauge;
-  /** Resolves once the process has reported the promises that are rejected and not handled by now. */
-  afterRejections(): Promise<void>;
+  /**
+   * Resolves once the process has reported the promises that are rejected and not handled by now.
+   * @param step runs just before that, with the event loop to itself. It must not throw
+   */
+  afterRejections(step?: () => void): Promise<void>;
 }
 
 export interface MemoryGauge {

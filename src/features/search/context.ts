@@ -43,12 +43,13 @@ export function searchContext(runtime: Runtime, own: OwnSearches): Record<Verb, 
       const { request, trace, deadlineAt, signal } = turn;
       const { principal, readTag } = request.metadata;
       const requester = { principal, chain, trace: trace.traceparent, readTag };
-      const search = () => searchDiscreetly(own, call, { requester, deadlineAt, signal });
-      if (turn.part === undefined) return search();
+      const search = (some: HandleCall) =>
+        searchDiscreetly(own, some, { requester, deadlineAt, signal });
+      if (turn.part === undefined) return search(call);
       if (locksKeys(call, runtime)) return pageLocked(turn, runtime, call, search);
       if ((call.input as SearchInput).type !== "queryMany")
         turn.part.calls.searched(call.functionName);
-      return search();
+      return search(call);
     };
   const lazy = (verb: Verb) => (turn: Turn) =>
     methodOf(runtime, verb, (call) => promised(turn, verb, () => callOf(turn)(call)));

@@ -56,22 +56,30 @@ export function locksKeys({ functionName, input }: HandleCall, runtime: Runtime)
 export async function pageLocked(
   turn: Turn,
   runtime: Runtime,
-  call: HandleCall,
-  search: () => Promise<unknown>,
+  first: HandleCall,
+  search: (call: HandleCall) => Promise<unknown>,
 ): Promise<Page<Item>> {
   const gone = new Set<string>();
-  for (let searchCount = 1; ; searchCount++) {
-    const page = (await search()) as Page<Item>;
+  for (let call = first, searchCount = 1; ; searchCount++) {
+    const page = (await search(call)) as Page<Item>;
     const goneCount = gone.size;
     const locked = await Promise.all(
-      page.items.map((item) => readAgain(turn, runtime, call, item)),
+      page.items.map((item) => readAgain(turn, runtime, first, item)),
     );
     for (const [at, { key }] of page.items.entries()) if (!locked[at]) gone.add(key);
-    // Whoever had those keys before has changed them, so later matches move up into this page.
-    const isOutdated = gone.size > goneCount || page.items.length === 0;
-    if (!isOutdated || page.cursor === undefined || searchCount === searchesMax)
-      return { ...page, items: locked.filter((item) => item !== undefined) };
+    const items = locked.filter((item) => item !== undefined);
+    const isFinal = gone.size === goneCount && items.length > 0;
+    if (isFinal || page.cursor === undefined || searchCount === searchesMax)
+      return { ...page, items };
+    // If others have changed those keys, later matches move up into the page. If this transaction
+    // has, the search finds the same keys again, and must go on behind them.
+    if (gone.size === goneCount) call = behind(call, page.cursor);
   }
+}
+
+function behind(call: HandleCall, cursor: string): HandleCall {
+  const input = call.input as SearchInput;
+  return { ...call, input: { ...input, read: { ...(input.read as object), cursor } } };
 }
 
 /** Returns an item with the result under its key's lock, or `undefined` if the key no longer matches. */

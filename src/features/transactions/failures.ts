@@ -30,15 +30,18 @@ export function usedBothWays(name: EntityName): LatticeError {
 
 export function notAwaited(): LatticeError {
   const why = "a transaction must wait for every handler that it calls";
-  return new LatticeError("invalid_argument", `${why}; ${nothing}: write await ctx.get(…)`);
+  return new LatticeError(
+    "invalid_argument",
+    `${why}; ${nothing}: write await ctx.get(…), and do not leave it behind in a race`,
+  );
 }
 
 export function leftRunning(): LatticeError {
   const why =
     "a handler of this transaction has returned before all the work that it began had succeeded";
   const advice =
-    "write await before each call and helper, use for…of instead of forEach, and " +
-    "Promise.allSettled instead of catching around Promise.all";
+    "await each call and helper, use for…of instead of forEach and Promise.allSettled instead of " +
+    "catching around Promise.all, and stop whatever loses a Promise.race";
   return new LatticeError("invalid_argument", `${why}; ${nothing}: ${advice}`);
 }
 

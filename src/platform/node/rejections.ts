@@ -4,15 +4,18 @@
  * rejection stays as it is.
  */
 import process from "node:process";
+import { noop } from "../../model/empty.ts";
 import { setImmediate } from "./unfaked.ts";
 
 /** The watches that have not been stopped, by their errors. */
 const watches = new Map<unknown, RejectionWatch>();
 /** The watched promises that were reported as unhandled. They may still get a handler. */
 const reported = new WeakMap<object, RejectionWatch>();
+/** The watch whose code has the event loop to itself, so that any rejection is its own. */
+let alone: RejectionWatch | undefined;
 
 export class RejectionWatch {
-  /** How many promises are rejected with one of the errors, and have no handler. */
+  /** How many promises are rejected with one of the errors, or with one that it has caused, and have no handler. */
   unhandledCount = 0;
   readonly #errors: object[] = [];
 
@@ -20,6 +23,17 @@ export class RejectionWatch {
     if (watches.size === 0) listen();
     watches.set(error, this);
     this.#errors.push(error);
+  }
+
+  /** Counts every unhandled rejection from now until `endAlone`. Use it in a step of `afterRejections`. */
+  beginAlone(): void {
+    if (!watches.has(this)) this.add(this);
+    // eslint-disable-next-line @typescript-eslint/no-this-alias -- the process has one listener for all watches
+    alone = this;
+  }
+
+  endAlone(): void {
+    if (alone === this) alone = undefined;
   }
 
   stop(): void {
@@ -30,8 +44,12 @@ export class RejectionWatch {
   }
 }
 
-/** Node.js reports unhandled rejections before its event loop goes on. */
-export function afterRejections(): Promise<void> {
+/**
+ * Node.js reports unhandled rejections after each callback of its event loop. So those between
+ * `step` and the end of this promise come from `step`.
+ */
+export function afterRejections(step = noop): Promise<void> {
+  setImmediate(step);
   return new Promise((resolve) => setImmediate(resolve));
 }
 
@@ -43,7 +61,7 @@ function listen(): void {
 }
 
 function onUnhandled(error: unknown, origin: unknown): void {
-  const watch = watches.get(error);
+  const watch = watches.get(error) ?? watches.get((error as Error | undefined)?.cause) ?? alone;
   if (watch === undefined) return;
   watch.unhandledCount += 1;
   if (typeof origin === "object" && origin !== null) reported.set(origin, watch);

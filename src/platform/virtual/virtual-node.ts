@@ -113,7 +113,8 @@ export class VirtualNode implements NodePlatform {
     this.ids = { unique: () => this.#uniqueId() };
   }
 
-  readonly afterRejections = (): Promise<void> => this.#time.standStill(afterRejections());
+  readonly afterRejections = (step?: () => void): Promise<void> =>
+    this.#time.standStill(afterRejections(step));
 
   get state(): "running" | "paused" | "stopped" {
     return this.#state;

@@ -289,7 +289,7 @@ export class NodeCall
     this.cancel(
       new LatticeError(
         "deadline_exceeded",
-        `${this.#name}: no answer in ${this.#request.timeoutMs} ms${last}`,
+        `${this.#name}: no answer in ${Math.round(this.#request.timeoutMs)} ms${last}`,
         {
           indeterminate: isIndeterminate(this.attemptsSoFar(), sent),
           function: this.functionName,

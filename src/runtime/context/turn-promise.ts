@@ -4,6 +4,7 @@
  * chance to await it.
  */
 import type { LatticeError } from "../../model/error.ts";
+import type { PartWork } from "../turns/transaction-part.ts";
 import type { Turn } from "../turns/turn.ts";
 import { logThrown } from "../turns/turn-failures.ts";
 import { turnLogger } from "../turns/turn-log.ts";
@@ -66,7 +67,11 @@ export class TurnPromise<T> extends Promise<T> {
     rejected?: ((error: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
     this.#isAwaited = true;
-    const next = super.then(fulfilled, rejected);
+    const work = this.#origin.turn.part?.calls.work;
+    const next =
+      work === undefined
+        ? super.then(fulfilled, rejected)
+        : super.then(resumedBy(work, fulfilled), resumedBy(work, rejected));
     if (typeof rejected === "function") return next;
     // A failure propagates to the derived promise, which may also go unawaited.
     return new TurnPromise(
@@ -90,6 +95,13 @@ export class TurnPromise<T> extends Promise<T> {
     if (turn.isRevoked) reportSoon();
     else turn.onRevoke(reportSoon);
   }
+}
+
+function resumedBy<V, R>(
+  work: PartWork,
+  code: ((value: V) => R | PromiseLike<R>) | null | undefined,
+): typeof code {
+  return typeof code === "function" ? (value) => work.resume(() => code(value)) : code;
 }
 
 /**

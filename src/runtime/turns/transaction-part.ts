@@ -51,6 +51,8 @@ export interface PartWork {
    * @param chained the promise that the handler has made with `then`, if the error has rejected one
    */
   threw(error: unknown, chained?: { readonly isAwaited: boolean }): void;
+  /** Runs the code that has waited for a promise of `ctx`, and returns its result or a promise of that. */
+  resume<T>(code: () => T | PromiseLike<T>): T | PromiseLike<T>;
   /** Notes a change other than a write to the state, such as a send. */
   changed(): void;
 }

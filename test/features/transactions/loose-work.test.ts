@@ -31,6 +31,16 @@ const cutOff: Record<string, Body> = {
   },
   "a helper that refuses after the handler has returned": (ctx) =>
     void (async () => ctx.fail("not_found", await ctx.get(seat, "to").guest()))(),
+  "a bug after the handler has returned": (ctx) =>
+    void (async () => assert.fail(await ctx.get(seat, "to").guest()))(),
+  "a bug after a sleep": (ctx) => void (async () => (await ctx.sleep(5), assert.fail("a bug")))(),
+  "a refusal that a helper wraps in its own error": async (ctx) => {
+    void ctx
+      .get(seat, "to")
+      .refuse()
+      .catch((cause: unknown) => Promise.reject(new Error("no", { cause })));
+    await ctx.sleep(100);
+  },
   "a write after a sleep": (ctx) => {
     const { price } = ctx.state;
     void ctx.sleep(5).then(() => price.add(1));
@@ -54,6 +64,8 @@ const whole: Record<string, Body> = {
   },
   "a timeout that would refuse": (ctx) =>
     Promise.race([credit(ctx), ctx.sleep(200_000).then(() => ctx.fail("not_found", "too slow"))]),
+  "a timeout that would throw": (ctx) =>
+    Promise.race([credit(ctx), (async () => (await ctx.sleep(9_000), assert.fail("too slow")))()]),
   "calls beside a refusal that is caught": (ctx) =>
     Promise.all([ctx.get(seat, "p").refuse(), ctx.get(seat, "q").refuse(), credit(ctx)]).catch(
       noop,
@@ -114,6 +126,17 @@ for (const nodeCount of [1, 3]) {
 
     it("fails it if it is cut off in another way", async (t) => {
       allAre(await endsOf(t, cutOff), "invalid_argument 0,0");
+    });
+
+    it("is not blamed for the bugs of other transactions", async (t) => {
+      outliveRejections(t);
+      const { run, atDesk } = await openSeats(nodeCount);
+      const leave = (isBuggy: boolean) =>
+        atDesk((ctx) => void (async () => assert.ok(!(await ctx.total(seat), isBuggy)))());
+      const ends = await run(
+        Promise.all([true, false, true, false].map((one) => outcomeOf(leave(one)))),
+      );
+      assert.deepEqual(ends, ["invalid_argument", "ok", "invalid_argument", "ok"]);
     });
 
     it("is logged if it goes on after the commit", async () => {

@@ -94,8 +94,9 @@ for (const nodeCount of [1, 3]) {
       await ctx.get(seat, items[0]!.key).give(ctx.key);
       return items[0]!.key;
     };
-    const got = await run(Promise.all(Array.from("123456", () => atDesk(checkIn))));
-    assert.equal(got.sort().join(""), "ABCDEF");
+    const forTwo = async (ctx: Context) => [await checkIn(ctx), await checkIn(ctx)];
+    const got = await run(Promise.all([checkIn, forTwo, checkIn, forTwo].map(atDesk)));
+    assert.equal(got.flat().sort().join(""), "ABCDEF");
   });
 
   test(`a page shows its transaction's changes, and reads what cannot be locked, on ${nodeCount} node(s)`, async () => {

@@ -3,7 +3,7 @@
  *
  * A callback of `forEach` looks just like the loser of a `Promise.race`, until it goes on. So the work
  * that is left when the handler returns goes on, and is judged by what it does next. It may read. If it
- * calls a handler, or a refusal in it is never caught, the transaction fails. A sleep ends early for
+ * calls a handler, or an error in it is never caught, the transaction fails. A sleep ends early for
  * this, because it may be a long timeout. Whatever follows such a sleep must change nothing at all.
  */
 import { noop } from "../../../model/empty.ts";
@@ -27,6 +27,8 @@ export class OpenWork implements PartWork {
   /** The promises that the handler has made with `then`, and that have been rejected. */
   readonly #rejected: { readonly isAwaited: boolean }[] = [];
   #onIdle = noop;
+  /** Whether the handler has returned, so that all code that goes on has been left behind. */
+  #isLeft = false;
 
   constructor(platform: Runtime["platform"], turn: Turn) {
     this.#platform = platform;
@@ -62,12 +64,35 @@ export class OpenWork implements PartWork {
   threw(error: unknown, chained?: { readonly isAwaited: boolean }): void {
     if (this.#turn.isRevoked) return;
     if (chained !== undefined) this.#rejected.push(chained);
-    if (typeof error !== "object" || error === null) return;
-    if (this.#rejections === undefined) {
-      const watch = (this.#rejections = new RejectionWatch());
-      this.#turn.onRevoke(() => watch.stop());
-    }
-    this.#rejections.add(error);
+    if (typeof error === "object" && error !== null) this.#watch().add(error);
+  }
+
+  resume<T>(code: () => T | PromiseLike<T>): T | PromiseLike<T> {
+    return this.#isLeft && !this.#turn.isRevoked ? this.#resumeAlone(code) : code();
+  }
+
+  /** Runs code while no other does, which shows whether it throws an error that nothing catches. */
+  #resumeAlone<T>(code: () => T | PromiseLike<T>): Promise<T> {
+    const watch = this.#watch();
+    this.count(1);
+    let begin = noop;
+    const result = new Promise<void>((resolve) => (begin = resolve)).then(code);
+    const step = (): void => {
+      if (!this.#turn.isRevoked) watch.beginAlone();
+      begin();
+    };
+    void this.#platform.afterRejections(step).then(() => {
+      watch.endAlone();
+      this.count(-1);
+    });
+    return result;
+  }
+
+  #watch(): RejectionWatch {
+    if (this.#rejections !== undefined) return this.#rejections;
+    const watch = (this.#rejections = new RejectionWatch());
+    this.#turn.onRevoke(() => watch.stop());
+    return watch;
   }
 
   changed(): void {
@@ -76,6 +101,7 @@ export class OpenWork implements PartWork {
 
   /** Lets the work end that the handler has left behind, and resolves with whether nothing is amiss. */
   async finish(): Promise<boolean> {
+    this.#isLeft = true;
     if (!(await this.#runOut())) return false;
     if (this.#rejections === undefined) return !this.hasChangedLate;
     await this.#platform.afterRejections();
