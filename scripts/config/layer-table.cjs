@@ -142,7 +142,11 @@ exports.layers = {
   "features/watch/subscriptions": { imports: [], ...pure },
   views: { imports: [], ...pure },
   node: {
-    imports: [...allBelowNode, "features/search/cursor-keys/key-store"],
+    imports: [
+      ...allBelowNode,
+      "features/search/cursor-keys/key-store",
+      "features/transactions/loose-work",
+    ],
     globals: ["Buffer"],
     builtins: ["*"],
   },

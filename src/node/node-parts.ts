@@ -27,7 +27,8 @@ import { HookLists, type Hooks } from "../runtime/hooks.ts";
 import { Attempts } from "../runtime/calls/attempts.ts";
 import { CallServer } from "../runtime/calls/call-server.ts";
 import { NodeCaller, type NodeCallerOptions } from "../runtime/calls/node-caller.ts";
-import type { Detours } from "../runtime/calls/detours.ts";
+import { Detours, leadsRequest } from "../runtime/calls/detours.ts";
+import { answering } from "../runtime/operations.ts";
 import { NodeRequests } from "../runtime/calls/node-requests.ts";
 import { OutboxDriver } from "../runtime/outbox/outbox-driver.ts";
 import { Bootstrap } from "../runtime/cluster/bootstrap.ts";
@@ -64,7 +65,6 @@ import type { DiskEvents } from "../runtime/disk/node-disk.ts";
 import { Pacer } from "../runtime/scheduler/pacer.ts";
 import { Scheduler } from "../runtime/scheduler/scheduler.ts";
 import { underReplicated } from "./under-replicated.ts";
-import { detoursOf } from "./wiring/detours.ts";
 
 /**
  * Membership changes are batched before they are written to disk. The delay is this many
@@ -223,7 +223,7 @@ export class NodeParts {
     const { defects } = foundation;
     const { operations } = hooks;
     const self = identity.id;
-    const detours = (this.detours = detoursOf(this));
+    const detours = (this.detours = this.#makeDetours());
     this.requests = new NodeRequests({
       self,
       timers,
@@ -520,6 +520,26 @@ export class NodeParts {
       changed: (partition) => {
         this.clients.tableChanged();
         this.calls.partitionChanged(partition);
+      },
+    });
+  }
+
+  #makeDetours(): Detours {
+    const { identity, platform } = this.foundation;
+    const { primaries, routes, hooks } = this;
+    hooks.operations.addAll(answering(leadsRequest, () => primaries.all().entries));
+    return new Detours({
+      self: identity.id,
+      logger: platform.logger,
+      links: this.links,
+      members: () => this.cluster.members.values(),
+      probe: (node, via) => this.requests.probe(node, via, leadsRequest),
+      heard: (node, all) => {
+        const entries = all.filter(({ partition }) => routes.primaryOf(partition) !== node);
+        primaries.receive(node, { type: "primaries", entries });
+      },
+      changed: (node, isReached) => {
+        if (!this.isStopped) hooks.tellNode({ type: isReached ? "linked" : "unlinked", node });
       },
     });
   }

@@ -22,11 +22,6 @@ export interface NodePlatform extends Platform {
   /** The heap limit in bytes. */
   readonly heapBytesMax: number;
   readonly memory: MemoryGauge;
-  /**
-   * Resolves once the process has reported the promises that are rejected and not handled by now.
-   * @param step runs just before that, with the event loop to itself. It must not throw
-   */
-  afterRejections(step?: () => void): Promise<void>;
 }
 
 export interface MemoryGauge {
@@ -59,6 +54,8 @@ export interface Timers {
   defer(run: () => void): void;
   /** Calls `run` after pending I/O has been read (`setImmediate`). */
   afterPoll(run: () => void): void;
+  /** Keeps a virtual clock from moving until a promise from outside it has settled. Real timers need not have this. */
+  standStill?(promise: Promise<void>): Promise<void>;
 }
 
 export interface Ids {

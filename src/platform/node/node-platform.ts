@@ -6,7 +6,6 @@ import { ownOldSpaceMax } from "./heap-limit.ts";
 import { NodeLoopDelay } from "./node-loop-delay.ts";
 import { nodeMemory } from "./node-memory.ts";
 import { pinoLogger } from "./pino-logger.ts";
-import { afterRejections } from "./rejections.ts";
 
 export interface NodePlatformOptions {
   /** The lowest level that is logged. @default "info" */
@@ -31,7 +30,6 @@ export function nodePlatform(options: NodePlatformOptions = {}): RealPlatform {
     traceIds: traceIdsFrom(randomFromSystem()),
     heapBytesMax,
     memory: nodeMemory(heapBytesMax),
-    afterRejections,
     close() {
       loopDelay.close();
     },

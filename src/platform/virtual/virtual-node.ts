@@ -19,7 +19,6 @@ import type {
   Timers,
   TraceIds,
 } from "../platform.ts";
-import { afterRejections } from "../node/rejections.ts";
 import { SteadyLogger } from "../steady-logger.ts";
 import { traceIdsFrom } from "../trace-ids.ts";
 import { VirtualMemory } from "./virtual-memory.ts";
@@ -37,7 +36,7 @@ export interface NodeSchedule {
   /** Schedules a callback that runs even while the node is paused or busy. */
   scheduleWake(delayMs: number, run: () => void): void;
   defer(node: VirtualNode, run: () => void): void;
-  standStill(promise: Promise<void>): Promise<void>;
+  standStill?(promise: Promise<void>): Promise<void>;
 }
 
 export interface VirtualNodeOptions {
@@ -112,9 +111,6 @@ export class VirtualNode implements NodePlatform {
     this.input = this.#timers(true);
     this.ids = { unique: () => this.#uniqueId() };
   }
-
-  readonly afterRejections = (step?: () => void): Promise<void> =>
-    this.#time.standStill(afterRejections(step));
 
   get state(): "running" | "paused" | "stopped" {
     return this.#state;
@@ -239,6 +235,7 @@ export class VirtualNode implements NodePlatform {
       afterPoll: (run) => {
         this.#schedule(0, run, true);
       },
+      standStill: (promise) => this.#time.standStill?.(promise) ?? promise,
     };
   }
 

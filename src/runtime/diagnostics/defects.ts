@@ -105,6 +105,7 @@ export class Defects {
       afterPoll: (run) => {
         timers.afterPoll(entered(run));
       },
+      standStill: (promise) => timers.standStill?.(promise) ?? promise,
     };
   }
 

@@ -4,7 +4,6 @@
  * The rules are those of `shedding.ts`: a burst that fits its timeouts is served whole, and
  * transactions are refused on arrival only after some have in fact come too late.
  */
-import type { EntityQueue } from "./entity-queue.ts";
 import { admittedShare, answerMarginMs, mayShed } from "./shedding.ts";
 import type { Lock } from "./transaction-part.ts";
 import type { Turn } from "./turn.ts";
@@ -35,7 +34,7 @@ export class KeyShedding {
   }
 
   /** Returns the roots in a key's queue that cannot begin in time. */
-  lateRoots(queue: EntityQueue, now: number): readonly Turn[] {
+  lateRoots(queue: { readonly waiting: readonly Turn[] }, now: number): readonly Turn[] {
     if (!this.#isPassDue) return none;
     const lastAtOf = (turn: Turn): number =>
       isWaitingRoot(turn)

@@ -7,7 +7,7 @@
  * this, because it may be a long timeout. Whatever follows such a sleep must change nothing at all.
  */
 import { noop } from "../../../model/empty.ts";
-import { RejectionWatch } from "../../../platform/node/rejections.ts";
+import { afterRejections, RejectionWatch } from "../../../platform/node/rejections.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { PartWork } from "../../../runtime/turns/transaction-part.ts";
 import type { Turn } from "../../../runtime/turns/turn.ts";
@@ -81,11 +81,16 @@ export class OpenWork implements PartWork {
       if (!this.#turn.isRevoked) watch.beginAlone();
       begin();
     };
-    void this.#platform.afterRejections(step).then(() => {
+    void this.#afterRejections(step).then(() => {
       watch.endAlone();
       this.count(-1);
     });
     return result;
+  }
+
+  #afterRejections(step?: () => void): Promise<void> {
+    const reported = afterRejections(step);
+    return this.#platform.timers.standStill?.(reported) ?? reported;
   }
 
   #watch(): RejectionWatch {
@@ -104,7 +109,7 @@ export class OpenWork implements PartWork {
     this.#isLeft = true;
     if (!(await this.#runOut())) return false;
     if (this.#rejections === undefined) return !this.hasChangedLate;
-    await this.#platform.afterRejections();
+    await this.#afterRejections();
     const isCaught = this.#rejected.every(({ isAwaited }) => isAwaited);
     return isCaught && this.#rejections.unhandledCount === 0 && !this.hasChangedLate;
   }

@@ -28,7 +28,7 @@ const state = {
 };
 type Context = Pick<HandlerContext<typeof state>, "get" | "find" | "total" | "sleep" | "fail">;
 
-export const cell = define({
+const cell = define({
   state,
   index: { count: ({ count }) => count.value, group: ({ group }) => group.value },
   handlers: {
@@ -62,7 +62,7 @@ export const cell = define({
   },
 });
 
-export const desk = define({
+const desk = define({
   handlers: {
     run: transaction(async (ctx, program: Program): Promise<void> => {
       const guard = ctx.get(cell, `${program.room}:${guardName}`);
@@ -78,7 +78,7 @@ async function countsIn(ctx: Pick<Context, "find">, room: string): Promise<Recor
 }
 
 /** Begins work in each possible way. That work searches the room, and reports what it finds. */
-export const post = define({
+const post = define({
   state: {},
   events: { posted: event<string>() },
   tasks: {
@@ -102,7 +102,7 @@ export const post = define({
   },
 });
 
-export const witness = define({
+const witness = define({
   state: { log: crdt.table<Entry, number>() },
   follows: [on(post.events.posted, (_, key) => roomOf(key), "look")],
   handlers: {

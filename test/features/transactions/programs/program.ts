@@ -6,7 +6,7 @@ import type { Random } from "../../../../src/model/random.ts";
 
 export const guardName = "guard";
 export const cellNames = ["a", "b", "c", "d"];
-export const groups = ["red", "blue"];
+const groups = ["red", "blue"];
 export const values = ["x", "y", "z"];
 
 export type Pause = "query" | "search" | "sleep";
