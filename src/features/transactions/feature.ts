@@ -34,8 +34,10 @@ export const transactionsFeature: Feature = (runtime) => {
           coordinator.running.get(attempt)?.giveWay(conflict) ?? false,
       ),
     },
-    onCommit: (_, entity, cause) => {
-      if (cause !== "fork") sweeper.committed(entity);
+    onCommit: (partition, entity, cause) => {
+      if (cause === "fork") return;
+      sweeper.committed(entity);
+      coordinator.changes.committed(partition, entity);
     },
     // Intents and decisions move with their partitions, so a leaving node need not wait for them.
     pendingWork: (goal) =>

@@ -144,7 +144,10 @@ export class OpenChanges {
 
   /** Follows the committed state of a key that this node leads. */
   committed(partition: PartitionId, entity: Entity): void {
-    if (this.#byKey.size === 0 && entity.ledgerIfAny === undefined) return;
+    if (this.#byKey.size > 0 || entity.ledgerIfAny !== undefined) this.#follow(partition, entity);
+  }
+
+  #follow(partition: PartitionId, entity: Entity): void {
     const { name } = entity;
     const attempt = attemptOfIntent(entity);
     this.#end(name, ({ source }) =>
@@ -183,14 +186,11 @@ export class OpenChanges {
   }
 }
 
-/** Searches and transactions share this feature, so it comes before both. */
+/** Searches and transactions share this feature, so it comes before both. Transactions tell it of commits. */
 export const openChangesFeature = ({ partitions }: Runtime) => {
   const changes = new OpenChanges(partitions);
   return {
     changes,
-    onCommit: (partition, entity, cause) => {
-      if (cause !== "fork") changes.committed(partition, entity);
-    },
     onPartition: (partition, leads) => changes.reset(partition, leads),
     pendingWork: (goal) =>
       goal === "quiesce" && !changes.isEmpty ? "has changes that searches wait for" : undefined,

@@ -339,18 +339,16 @@ export class TurnRunner {
     // The answer to an outbox carries no value, so none is kept for its retries.
     const { outbox } = turn.request.metadata;
     draft.recordResult(recordOf(turn, okOutcome(outbox ? noBytes : value, turn.seenByAsks)));
-    if (!outbox && this.#hasAcksOfOthers(turn))
-      draft.recordNote(acksRecordOf(turn, this.#services.values));
+    if (turn.hasOtherKeys && !outbox) this.#recordAcks(turn, draft);
   }
 
-  /** Whether other keys in a turn's commit make it wait for more than a retry would by itself. */
-  #hasAcksOfOthers({ joined, part, acks, request, operation }: Turn): boolean {
-    if (joined === undefined && part === undefined) return false;
-    const { settings } = this.#services;
+  /** Records a turn's `acks` if other keys have made them stricter than a retry would wait for. */
+  #recordAcks(turn: Turn, draft: Draft): void {
+    const { settings, values } = this.#services;
+    const { part, acks, request, operation } = turn;
     // The retry of a transaction always waits for a majority, and for its disks.
-    if (part !== undefined && (acks === "durable" || acks === majority(settings.replicas)))
-      return false;
-    return acks !== acksOf(request, operation, settings);
+    if (part !== undefined && (acks === "durable" || acks === majority(settings.replicas))) return;
+    if (acks !== acksOf(request, operation, settings)) draft.recordNote(acksRecordOf(turn, values));
   }
 
   /** Adds the decision of a transaction to the draft of its root. */

@@ -173,9 +173,12 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
 
   /** Moves the turn to its next phase. */
   enter(next: TurnPhase): void {
-    if (!mayFollow(this.#phase, next))
-      assert(false, `${this.label} is ${this.#phase}, and cannot become ${next}`);
+    if (!mayFollow(this.#phase, next)) this.#refusePhase(next);
     this.#phase = next;
+  }
+
+  #refusePhase(next: TurnPhase): void {
+    assert(false, `${this.label} is ${this.#phase}, and cannot become ${next}`);
   }
 
   get name(): EntityName {
@@ -304,6 +307,11 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
    */
   get joined(): readonly Turn[] | undefined {
     return this.#extras?.joined;
+  }
+
+  /** Whether other keys may commit with this turn. */
+  get hasOtherKeys(): boolean {
+    return this.#extras !== undefined && (this.joined ?? this.part) !== undefined;
   }
 
   addJoined(other: Turn): void {

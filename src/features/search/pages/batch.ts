@@ -192,14 +192,26 @@ export function checkQuery(
 export function skipUnlessMatching(
   turn: Turn,
   entity: Entity,
-  { expiryNow }: Runtime,
+  runtime: Runtime,
   indexes: Indexes,
 ): void {
   const { request, part } = turn;
   const origin = request instanceof KeyQuery ? request.origin : part && originOf(turn, part);
-  if (origin === undefined) return;
-  const hasExpired = entity.expireAt !== undefined && entity.hasExpired(expiryNow());
-  if (entity.stateBytes > 0 && !hasExpired && isMatching(turn, origin, indexes)) return;
+  if (origin !== undefined && !stillMatches(turn, entity, origin, { runtime, indexes })) skip(turn);
+}
+
+function stillMatches(
+  turn: Turn,
+  entity: Entity,
+  origin: Origin,
+  { runtime, indexes }: { readonly runtime: Runtime; readonly indexes: Indexes },
+): boolean {
+  const hasExpired = entity.expireAt !== undefined && entity.hasExpired(runtime.expiryNow());
+  return entity.stateBytes > 0 && !hasExpired && isMatching(turn, origin, indexes);
+}
+
+function skip(turn: Turn): void {
+  const { request, part } = turn;
   if (request instanceof KeyQuery) request.outcome = { type: "gone" };
   else if (part?.isRoot === false) part.skip();
   turn.relayed = { from: turn.name, input: undefined };
