@@ -4,9 +4,10 @@ import { isDeepStrictEqual } from "node:util";
 import type { LatticeError } from "../../../../src/entry/main.ts";
 import { dateOf } from "../../../../src/features/bucket/format/dating.ts";
 import { instantNameOf } from "../../../../src/features/bucket/format/instant.ts";
+import { saveRequest } from "../../../../src/features/bucket/requests.ts";
 import type { Random } from "../../../../src/model/random.ts";
 import { seededRandom } from "../../../../src/platform/seeded-random.ts";
-import { openBank, prod, type Bank } from "../../bucket/bank.ts";
+import { openBank, type Bank } from "../../bucket/bank.ts";
 import { restoreCut, takeBackup } from "../backups.ts";
 import { functions, type Entry } from "./functions.ts";
 import {
@@ -23,6 +24,7 @@ import {
 
 const rooms = ["r0", "r1", "r2", "r3"];
 const keys = [guardName, ...cellNames];
+const instantCount = 5;
 
 export interface Setting {
   readonly seed: number;
@@ -62,7 +64,7 @@ export class World {
       functions,
     );
     bank.time.jump(Math.max(0, notBefore - bank.time.wallNow));
-    await bank.start(this.#ids, { bucket: { url: prod, everyMs: 1_000 } });
+    await bank.start(this.#ids);
     await bank.time.sleep(3_000);
     return bank;
   }
@@ -74,7 +76,7 @@ export class World {
     this.#mayFail = true;
     await this.#whileBusy(async () => {
       for (const id of down) cluster.powerOff(id);
-      await start(down, { join: this.#ids, bucket: { url: prod, everyMs: 1_000 } });
+      await start(down, { join: this.#ids });
     });
     this.#mayFail = false;
     await this.#judge("after a crash");
@@ -102,23 +104,36 @@ export class World {
     await this.#judge("after a restore");
   }
 
-  /** Rewinds all keys to an instant in the middle of programs. Nothing can follow this. */
+  /** Rewinds all keys to several instants in the middle of programs. Nothing can follow this. */
   async rewind(): Promise<void> {
-    const bank = this.#bank;
-    const { time, node } = bank;
-    const saved = bank.head().instant;
-    await this.#whileBusy(() => bank.until("an instant", () => bank.head().instant !== saved));
-    const at = dateOf(instantNameOf(bank.head().instant!)!);
+    const { time, node } = this.#bank;
+    const instants = await this.#whileBusy(async () => {
+      const saved: number[] = [];
+      while (saved.length < instantCount) saved.push(await this.#saveInstant());
+      return saved;
+    });
     await this.#judge("beside a bucket");
-    const names = rooms.flatMap((room) => keys.map((key) => `${room}:${key}`));
-    await time.settled(Promise.all(names.map((key) => this.#get("cell", key).erase())));
-    const rewind = (key: string) =>
-      node()
-        .bucket.rewind({ functionName: "cell", key, time: at })
-        .catch((error: unknown) => assert.equal((error as LatticeError).code, "not_found"));
-    await time.settled(Promise.all(names.map(rewind)));
     this.#answers.clear();
-    await this.#judge("after a rewind", { hasFollowers: false });
+    const names = rooms.flatMap((room) => keys.map((key) => `${room}:${key}`));
+    for (const at of instants) {
+      await time.settled(Promise.all(names.map((key) => this.#get("cell", key).erase())));
+      const rewind = (key: string) =>
+        node()
+          .bucket.rewind({ functionName: "cell", key, time: at })
+          .catch((error: unknown) => assert.equal((error as LatticeError).code, "not_found"));
+      await time.settled(Promise.all(names.map(rewind)));
+      await this.#judge("after a rewind", { hasFollowers: false });
+    }
+  }
+
+  async #saveInstant(): Promise<number> {
+    const { time, node, head } = this.#bank;
+    const { requests, routes } = node().parts;
+    const options = { timeoutMs: 10_000 };
+    await time.settled(
+      requests.ask(routes.primaryOf(0), saveRequest, { mayBeAside: false }, options),
+    );
+    return dateOf(instantNameOf(head().instant!)!);
   }
 
   #pick<T>(all: readonly T[]): T {
