@@ -92,7 +92,7 @@ test("forget warns before it may leave a transaction half done", async () => {
   const file = await moduleWith(
     "paying.mjs",
     `import { defineFunction, transaction } from "${main.href}";
-export const desk = defineFunction({ handlers: { pay: transaction(() => 1) } });`,
+export const functions = { desk: defineFunction({ handlers: { pay: transaction(() => 1) } }) };`,
   );
   const first = new CliProcess(["start", file, "--port", "0"]);
   const [, address = ""] = await first.said(/(ws:\S+) {2}cluster/);
@@ -102,10 +102,10 @@ export const desk = defineFunction({ handlers: { pay: transaction(() => 1) } });
   second.signal("SIGSTOP");
   await first.said(/members: dead/);
   const { how, stderr } = await runCli(["forget", "b", "--node", address]);
-  assert.equal(how, 2, stderr);
-  assert.match(stderr, /may be left half done[^]*add --yes/);
   for (const node of [first, second]) node.signal("SIGKILL");
   await Promise.all([first.ended, second.ended]);
+  assert.equal(how, 2, stderr);
+  assert.match(stderr, /may be left half done[^]*add --yes/);
 });
 
 test("--allowed-origins admits the pages of those sites only", async () => {
