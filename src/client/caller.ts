@@ -281,6 +281,8 @@ export class Caller implements CallOwner {
     this.#leave(call, answered);
     const slot = link === undefined ? -1 : this.#links.slotOf(link);
     const decision = this.#engine.failed(call, slot < 0 ? undefined : slot, failure, now);
+    const lacksMajority = failure.code === "unavailable" || failure.code === "degraded_offered";
+    if (lacksMajority && decision.type !== "elsewhere") this.#links.dialUnlisted();
     switch (decision.type) {
       case "settle":
         this.#settle(call, true);

@@ -119,10 +119,24 @@ export class NodeLinks implements LinkOwner {
     return link;
   }
 
-  /** Whether `route` would find an owner that was not tried yet and is not known to be down. */
+  /**
+   * Whether `route` would find a node that is worth trying: an owner that was not tried yet and is
+   * not known to be down, or a connected node that the routing table lacks.
+   */
   hasOther(partition: PartitionId, tried: readonly number[]): boolean {
     if (!this.direct) return this.anyReady(tried) !== undefined;
-    return chooseTarget(this.#options.table, partition, this.#standing, tried) >= 0;
+    if (chooseTarget(this.#options.table, partition, this.#standing, tried) >= 0) return true;
+    const link = this.anyReady(tried);
+    return link?.isHealthy === true && this.slotOf(link) < 0;
+  }
+
+  /**
+   * Dials the join addresses that the routing table lacks. Called when no owner could serve a call,
+   * because the table may come from a node that is cut off from the majority.
+   */
+  dialUnlisted(): void {
+    if (!this.direct) return;
+    for (const link of this.#byAddress.values()) if (!this.#boots.has(link.address)) link.dial();
   }
 
   slotOf(link: NodeLink): number {

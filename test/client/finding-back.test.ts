@@ -161,3 +161,18 @@ for (const direct of [true, false]) {
     }
   });
 }
+
+test("a client that asked a node on the small side of a split finds the majority", async () => {
+  const strict = defineFunction({
+    whenSplit: "refuse",
+    state: { sum: crdt.counter() },
+    handlers: { add: ({ state }) => state.sum.add(1) },
+  });
+  await using cluster = await createTestCluster({ functions: { strict }, partitions: 8 });
+  const clients = await Promise.all(Array.from({ length: 9 }, () => cluster.connect()));
+  cluster.split(["node-1"], ["node-2", "node-3"]);
+  await cluster.advance(30_000);
+  clients.push(...(await Promise.all(Array.from({ length: 9 }, () => cluster.connect()))));
+  for (const client of clients) await client.get("strict", "a").add();
+  await Promise.all(clients.map((client) => client.close()));
+});
