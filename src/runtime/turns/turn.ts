@@ -387,6 +387,17 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   }
 
   /**
+   * Notes that the turn is being aborted, and returns false if that has begun already. An abort
+   * cancels the turn's calls, which may end its transaction and so cancel the turn itself.
+   */
+  beginCutOff(): boolean {
+    const extras = this.#open();
+    if (extras.isCutOff) return false;
+    extras.isCutOff = true;
+    return true;
+  }
+
+  /**
    * Makes the handler's context unusable.
    * @param reason why the turn was aborted; omitted if the handler ended by itself
    */
@@ -636,6 +647,7 @@ export class TurnExtras {
   onRevoke: Set<(reason: () => LatticeError) => void> | undefined = undefined;
   afterCommit: (() => void | Promise<void>)[] | undefined = undefined;
   endedBecause: LatticeError | undefined = undefined;
+  isCutOff = false;
   rollback: Rollback | undefined = undefined;
   hadPrelude = false;
   readCount = 0;

@@ -744,6 +744,7 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   /** Aborts a waiting or running turn. The handler may keep running, but its context is revoked. */
   #cutOff(turn: Turn, error: LatticeError): void {
+    if (!turn.beginCutOff()) return;
     this.#queues.get(turn.queueName)?.drop(turn);
     this.#backlog.remove(turn);
     turn.revoke(error);

@@ -202,3 +202,14 @@ test("a value that a waiting caller has claimed is taken, at once", async () => 
   assert.equal((failure as LatticeError).code, "already_exists");
   assert.ok(time.now - beganAt < 500);
 });
+
+test("a call that expires while it waits for another on its node is answered once", async () => {
+  const { get, run, time, node, keyOn } = await openSeats(3);
+  const [outer, inner] = [keyOn("b", "outer"), keyOn("b", "inner")];
+  const sleep = code((ctx) => ctx.sleep(5_000));
+  const passOn = code((ctx) => ctx.get(seat, inner).plainly(sleep));
+  const root = code((ctx) => ctx.get(seat, outer).with({ timeoutMs: 500 }).plainly(passOn));
+  assert.equal(await run(outcomeOf(get(keyOn("a"), "a").atomically(root))), "deadline_exceeded");
+  await time.sleep(10_000);
+  assert.equal(node("b").status().counters.defects, 0);
+});
