@@ -98,7 +98,9 @@ export class Caller implements CallOwner {
     const { clock, random } = platform;
     this.id = links.caller;
     this.#engine = new CallEngine(random, ({ isStateless, partition, tried }) =>
-      isStateless ? links.anyReady(tried) !== undefined : links.hasOther(partition, tried),
+      isStateless
+        ? links.anyReady(tried) !== undefined
+        : links.hasOther(partition, tried) || links.hasUnlisted(tried),
     );
     this.#dispatch = new CallDispatch({
       clock,

@@ -119,13 +119,17 @@ export class NodeLinks implements LinkOwner {
     return link;
   }
 
-  /**
-   * Whether `route` would find a node that is worth trying: an owner that was not tried yet and is
-   * not known to be down, or a connected node that the routing table lacks.
-   */
+  /** Whether `route` would find an owner that was not tried yet and is not known to be down. */
   hasOther(partition: PartitionId, tried: readonly number[]): boolean {
     if (!this.direct) return this.anyReady(tried) !== undefined;
-    if (chooseTarget(this.#options.table, partition, this.#standing, tried) >= 0) return true;
+    return chooseTarget(this.#options.table, partition, this.#standing, tried) >= 0;
+  }
+
+  /**
+   * Whether `route`, with no owner left, would find a node that the routing table lacks. Such a node
+   * has no slot and is never in `tried`, so the caller must limit its attempts.
+   */
+  hasUnlisted(tried: readonly number[]): boolean {
     const link = this.anyReady(tried);
     return link?.isHealthy === true && this.slotOf(link) < 0;
   }
