@@ -38,7 +38,9 @@ import {
   checkDefaults,
   checkFunctionOptions,
   checkStatelessOptions,
+  strictDefaults,
   withDefaults,
+  type FunctionDefaults,
   type FunctionOptions,
   type StatefulOption,
 } from "./function-options.ts";
@@ -189,7 +191,7 @@ export interface DefineFunction extends Omittable<{
    * const likes = define({ whenSplit: "serve", state: { count: crdt.counter() } });
    * ```
    */
-  with(defaults: FunctionOptions): DefineFunction;
+  with(defaults: FunctionDefaults): DefineFunction;
 }> {
   /**
    * Defines a function without state: any node that receives a call runs it at once, concurrently
@@ -279,9 +281,7 @@ export interface DefineFunction extends Omittable<{
 }
 
 /** Defines a function: its state, the handlers that change it and the queries that read it. */
-export const defineFunction = /* @__PURE__ */ Object.assign(define, {
-  with: (defaults: FunctionOptions) => definerWith(defaults, {}),
-}) as DefineFunction;
+export const defineFunction = /* @__PURE__ */ definerWith({});
 
 function define(
   parts: FunctionOptions & {
@@ -297,6 +297,7 @@ function define(
     readonly onEdit?: unknown;
     readonly tasks?: unknown;
   },
+  strict: boolean,
 ): unknown {
   const given: unknown = parts;
   if (!isPlainObject(given)) {
@@ -332,22 +333,25 @@ function define(
     follows: checkFollows(handlers, parts.follows),
     documents: checkDocuments(state as Shape, parts),
     tasks: checkTasks(parts.tasks),
-    settings: Object.freeze(settings),
+    settings: Object.freeze(strict ? { ...settings, strict } : settings),
     servesByDefault: !isStateless && parts.whenSplit === undefined,
   };
   return Object.freeze(definition);
 }
 
-function definerWith(given: FunctionOptions, earlier: FunctionOptions): DefineFunction {
-  checkDefaults(given);
-  const defaults = withDefaults(given, earlier, true);
+function definerWith(defaults: FunctionDefaults): DefineFunction {
+  const { strict = false, ...options } = defaults;
+  const inForce = strict ? withDefaults(options, strictDefaults, true) : options;
   const definer = (parts: unknown): unknown => {
     const all = isPlainObject(parts)
-      ? withDefaults(parts, defaults, parts["state"] !== undefined)
+      ? withDefaults(parts, inForce, parts["state"] !== undefined)
       : parts;
-    return define(all as never);
+    return define(all as never, strict);
   };
-  definer.with = (more: FunctionOptions) => definerWith(more, defaults);
+  definer.with = (more: FunctionDefaults) => {
+    checkDefaults(more);
+    return definerWith(withDefaults(more, defaults, true));
+  };
   return definer as DefineFunction;
 }
 

@@ -72,6 +72,20 @@ export interface FunctionOptions {
   readonly description?: string | undefined;
 }
 
+/** The argument of `defineFunction.with`. */
+export interface FunctionDefaults extends FunctionOptions {
+  /**
+   * Chooses the safe defaults, and refuses common mistakes. A strict function
+   * - has `whenSplit: "refuse"` and `watchReads: true`, unless it sets them;
+   * - fails a call that changes a copy of its state without writing it back, or stores a field
+   *   instead of its value;
+   * - searches only with cursors that the cluster has encrypted;
+   * - does not compile if its state, inputs or results contain a `Date`, a `Map` or the like.
+   * @default false
+   */
+  readonly strict?: boolean | undefined;
+}
+
 /** A function's validated options, with defaults filled in. */
 export interface FunctionSettings {
   /**
@@ -97,6 +111,8 @@ export interface FunctionSettings {
   readonly eventsKeptMs?: number | undefined;
   readonly version: number;
   readonly description: string;
+  /** Whether the function was defined with `strict`; false if absent. */
+  readonly strict?: boolean | undefined;
 }
 
 /** The highest numeric `acks`. It is sent as one byte, in which 0 and 255 are reserved. */
@@ -194,6 +210,10 @@ export function checkFunctionOptions(options: FunctionOptions): FunctionSettings
     const what = `${early} is not available in this version of latticework: leave it out`;
     throw invalid("defineFunction", what);
   }
+  if ("strict" in options && options.strict !== undefined) {
+    const what = "strict is an option of with: use defineFunction.with({ strict: true })({ … })";
+    throw invalid("defineFunction", what);
+  }
   const checked = checkOptions(
     "defineFunction",
     options,
@@ -208,9 +228,12 @@ export function checkFunctionOptions(options: FunctionOptions): FunctionSettings
  * Validates the argument of `defineFunction.with`.
  * @throws LatticeError `invalid_argument`
  */
-export function checkDefaults(defaults: FunctionOptions): void {
-  checkOptions("defineFunction.with", defaults, rules, '{ whenSplit: "refuse" }');
+export function checkDefaults(defaults: FunctionDefaults): void {
+  checkOptions("defineFunction.with", defaults, { strict: boolean, ...rules }, "{ strict: true }");
 }
+
+/** The options that a strict function has unless it, or its `defineFunction.with`, sets them. */
+export const strictDefaults: FunctionOptions = { whenSplit: "refuse", watchReads: true };
 
 /** The options that only `undefined` turns off, so that it must override their defaults. */
 const lifetimes = ["ttlMs", "eventsKeptMs"];

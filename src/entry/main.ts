@@ -67,6 +67,7 @@ export type {
   Stateless,
 } from "../definition/function-definition.ts";
 export type {
+  FunctionDefaults,
   FunctionOptions,
   FunctionSettings,
   StatefulOption,
