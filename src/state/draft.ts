@@ -185,6 +185,7 @@ export class Draft<S extends Shape = Shape> {
   constructor(options: DraftOptions<S>) {
     this.#scope = new Scope(options.entity, options.writer, options.hasExpired ?? false);
     this.#scope.confirmed = options.confirmed;
+    this.#scope.isStrict = options.code?.isStrict === true;
     this.#hybridTime = options.hybridTime;
     this.#incarnation = options.entity.incarnation;
     this.#usedUp = options.usedUp ?? 0;
@@ -311,6 +312,7 @@ export class Draft<S extends Shape = Shape> {
     const writer = this.#claimFormat11 ? migrationWriter(entity, version) : readersWriter;
     const draft = new Draft({ entity, shape, writer, hybridTime: entity.hybridTime });
     draft.#scope.tableBudget.allowMigration();
+    draft.#scope.isStrict = this.#scope.isStrict;
     return draft;
   }
 

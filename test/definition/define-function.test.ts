@@ -53,6 +53,24 @@ test("defaults fill in what a function leaves out, as far as it can have them", 
     refuses(() => defineFunction.with(wrong as never), "invalid_argument", /^defineFunction\.with/);
 });
 
+test("strict chooses the safe defaults, which a function or a later with can change", () => {
+  const optionsOf = ({ settings: { strict, whenSplit, watchReads } }: AnyFunction) =>
+    [strict, whenSplit, watchReads].join();
+  const strict = defineFunction.with({ strict: true });
+  const state = {};
+  assert.equal(optionsOf(strict.with({ acks: 1 })({ state })), "true,refuse,true");
+  assert.equal(
+    optionsOf(strict({ state, whenSplit: "serve", watchReads: false })),
+    "true,serve,false",
+  );
+  assert.equal(optionsOf(strict({ handlers })), "true,serve,");
+  assert.equal(optionsOf(strict.with({ strict: false })({ state })), ",serve,");
+  const serving = defineFunction.with({ whenSplit: "serve" });
+  assert.equal(optionsOf(serving.with({ strict: true })({ state })), "true,serve,true");
+  const misplaced = () => defineFunction({ state, strict: true } as never);
+  refuses(misplaced, "invalid_argument", /use defineFunction\.with/);
+});
+
 test("only a definition that names no state is without one, and has no options about it", () => {
   const isStateless = (parts: object): boolean =>
     (define({ handlers, ...parts }) as { readonly isStateless: boolean }).isStateless;

@@ -81,7 +81,7 @@ export function tryMigration(entity: Entity, registered: Migrated) {
   const from = draft.outdatedSince;
   if (from === undefined) return undefined;
   const repeated = migrate(draft, entity, registered);
-  const unsaved = draft.unsaved?.find(({ isStored }) => isStored);
+  const unsaved = draft.unsaved?.find(({ isRefused }) => isRefused);
   if (unsaved !== undefined) throw unsavedRefusal(unsaved);
   const migrated = entity.clone();
   migrated.apply(draft.finish()!);

@@ -438,7 +438,7 @@ function register(
     shape: definition.state,
     isStateless: definition.isStateless,
     settings: definition.settings,
-    code: codeOf(definition),
+    code: { ...codeOf(definition), isStrict: definition.settings.strict === true },
     isReplaced: false,
     hookChoice: -1,
     definition,

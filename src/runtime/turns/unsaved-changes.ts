@@ -15,16 +15,15 @@ const advice = "write it back, or make a copy if the change is not meant for the
 const warned = new WeakSet<RegisteredOperation>();
 
 /**
- * Fails a call that mutated a value read from a register, set or map without writing it back.
- * Mutating a temporary copy only logs a warning, because code such as `list.toArray().sort()` is
- * legitimate.
+ * Fails a call that mutated a value read from its state without writing it back. Unless the
+ * function is strict, mutating a temporary copy, such as that of a list, only logs a warning.
  * @throws DataError `invalid_argument`
  */
 export function checkUnsaved(turn: Turn, { platform }: TurnServices): void {
   const changes = turn.draft!.unsaved;
   if (changes === undefined) return;
-  for (const { place, isStored } of changes) {
-    if (isStored) throw unsavedRefusal({ place });
+  for (const { place, isRefused } of changes) {
+    if (isRefused) throw unsavedRefusal({ place });
     if (warned.has(turn.operation)) continue;
     warned.add(turn.operation);
     turnLogger(turn, platform.logger).warn(`${problem}; ${advice}`, { field: place.label });

@@ -102,15 +102,17 @@ export class RegisterHandle implements Register<Value> {
     const stored = this.#draft.stored();
     if (typeof stored !== "object" || stored === null) return stored;
     if (!this.#isWritable) return copyOf(stored);
-    return place.copies.ofStored(place, "", stored, () => this.#draft.stored());
+    return place.copies.ofStored(place, undefined, stored, () => this.#draft.stored());
   }
 
   set(value: Value, ...extra: unknown[]): void {
-    const { scope, label } = this.#draft.place;
+    const { scope, label, path } = this.#draft.place;
     scope.checkWritable(this.#isWritable);
     if (losesArguments(value, extra))
       throw tooManyArguments(label, "a register holds one value: for keys, use crdt.map()");
-    this.#draft.write(storeValue(value, label));
+    const stored = storeValue(value, label);
+    this.#draft.write(stored);
+    scope.copies?.noteWrite?.(path, value, stored);
   }
 
   toJSON(): Value {

@@ -7,10 +7,18 @@ import { sameValue } from "../../codec/same-value.ts";
 import type { Value } from "../../model/value.ts";
 
 /** The field or entry that a value was read from. */
-interface Place {
+export interface CopyPlace {
+  readonly kind: { readonly kind: string };
+  readonly path: Steps;
   readonly label: string;
   refusal(problem: string): Error;
 }
+
+/** The keys and indexes that lead to a part of a value. */
+export type Steps = readonly (string | number)[];
+
+/** The last step of the path that stands for a deletion from a list. */
+export const anyItem = -1;
 
 /**
  * This is a class because V8 may come to allocate a literal in the old generation. Every copy that a
@@ -37,21 +45,39 @@ export class Copy {
 
 /** A change that a handler made to a value read from state, without writing the value back. */
 export interface UnsavedChange {
-  readonly place: Place;
-  readonly isStored: boolean;
+  readonly place: CopyPlace;
+  /** Whether the call must fail. Otherwise the change is only logged. */
+  readonly isRefused: boolean;
 }
 
-export class Copies {
+/** Makes the copies of one turn, and finds those that were changed and not written back. */
+export interface CopyTracker {
+  /**
+   * Copies a stored value: that of a register, or that of `key` in a collection. Repeated reads
+   * share the copy until the value is replaced.
+   */
+  ofStored(place: CopyPlace, key: string | undefined, original: Value, read: Copy["read"]): Value;
+  /** Copies a value that is rebuilt on each read, such as part of a document. */
+  ofComposed(place: CopyPlace, steps: Steps, original: Value, read: Copy["read"]): Value;
+  /** Copies all fields of a record. */
+  ofRecord(place: CopyPlace, fields: Value, read: Copy["read"]): Value;
+  /** Notes that the handler has replaced or removed all that is at a path of the state. */
+  noteWrite?(path: Steps, given?: unknown, stored?: Value): void;
+  unsaved(): readonly UnsavedChange[];
+}
+
+/**
+ * The tracker of functions that are not strict. It refuses only changes to stored values, because
+ * released programs contain code such as `list.toArray().sort()`.
+ */
+export class Copies implements CopyTracker {
   /**
    * The copies of state values given to the handler, by field and key. Only one copy is tracked for
    * each, so that reading in a loop does not accumulate copies.
    */
-  readonly #byPlace = new Map<Place, Map<string, Copy>>();
+  readonly #byPlace = new Map<CopyPlace, Map<string | undefined, Copy>>();
 
-  /**
-   * Copies a stored value for a handler. Repeated reads share the copy until the value is replaced.
-   */
-  ofStored(place: Place, key: string, original: Value, read: Copy["read"]): Value {
+  ofStored(place: CopyPlace, key: string | undefined, original: Value, read: Copy["read"]): Value {
     const copies = this.#at(place);
     const earlier = copies.get(key);
     if (earlier?.original === original) return earlier.value;
@@ -60,11 +86,8 @@ export class Copies {
     return copy.value;
   }
 
-  /**
-   * Returns a mutable copy of a value that is rebuilt on each read, such as part of a document, and
-   * tracks it to detect unsaved changes.
-   */
-  ofComposed(place: Place, key: string, original: Value, read: Copy["read"]): Value {
+  ofComposed(place: CopyPlace, steps: Steps, original: Value, read: Copy["read"]): Value {
+    const key = steps.length === 0 ? undefined : steps.join("\0");
     const copies = this.#at(place);
     const earlier = copies.get(key);
     const copy = new Copy(original, read, false);
@@ -72,24 +95,40 @@ export class Copies {
     return copy.value;
   }
 
+  ofRecord(place: CopyPlace, fields: Value, read: Copy["read"]): Value {
+    const original = fields as Fields;
+    // A write to one field does not save what the handler has changed in another.
+    const isLost = (name: string): boolean =>
+      copy[name] !== undefined &&
+      !sameValue(original[name]!, copy[name]) &&
+      sameValue(original[name]!, (read() as Fields)[name]);
+    const copy = this.ofComposed(place, [], original, () =>
+      Object.keys(original).some(isLost) ? original : undefined,
+    ) as Fields;
+    return copy;
+  }
+
   unsaved(): readonly UnsavedChange[] {
     const changes: UnsavedChange[] = [];
     for (const [place, copies] of this.#byPlace) {
       for (const copy of copies.values()) {
         if (!isUnsaved(copy)) continue;
-        changes.push({ place, isStored: copy.isStored });
+        changes.push({ place, isRefused: copy.isStored });
         break;
       }
     }
     return changes;
   }
 
-  #at(place: Place): Map<string, Copy> {
+  #at(place: CopyPlace): Map<string | undefined, Copy> {
     let copies = this.#byPlace.get(place);
-    if (copies === undefined) this.#byPlace.set(place, (copies = new Map<string, Copy>()));
+    if (copies === undefined)
+      this.#byPlace.set(place, (copies = new Map<string | undefined, Copy>()));
     return copies;
   }
 }
+
+type Fields = Readonly<Record<string, Value>>;
 
 /** A deep copy that can be changed. */
 export function copyOf(value: Value): Value {

@@ -10,11 +10,12 @@ import { unpairedSurrogateAt } from "../../model/names.ts";
 import { typeOf } from "../../model/shown.ts";
 import type { Value } from "../../model/value.ts";
 import { utf8Length } from "../../codec/utf8.ts";
-import { Copies } from "./copies.ts";
+import { Copies, type CopyTracker } from "./copies.ts";
 import type { StateNode } from "../crdt/dict-node.ts";
 import type { Path } from "../operation.ts";
 import type { OperationList } from "./operation-list.ts";
 import type { Scope } from "./scope.ts";
+import { StrictCopies } from "./strict-copies.ts";
 
 export type AnyKind = Kind<unknown, unknown, unknown>;
 
@@ -64,8 +65,8 @@ export class Place {
   }
 
   /** Tracks the copies of state values that the handler has read in this turn. */
-  get copies(): Copies {
-    return (this.scope.copies ??= new Copies());
+  get copies(): CopyTracker {
+    return (this.scope.copies ??= this.scope.isStrict ? new StrictCopies() : new Copies());
   }
 
   /** The field's name and the map keys, joined by dots, for error messages. */

@@ -281,9 +281,12 @@ export class ValueMapHandle implements ValueMap<Value> {
   }
 
   set(key: string, value: Value): void {
-    this.#draft.place.scope.checkWritable(this.#isWritable);
+    const { scope, label, path } = this.#draft.place;
+    scope.checkWritable(this.#isWritable);
     this.#draft.place.checkKey(key);
-    this.#draft.write(key, storeValue(value, `${this.#draft.place.label}.${key}`));
+    const stored = storeValue(value, `${label}.${key}`);
+    this.#draft.write(key, stored);
+    scope.copies?.noteWrite?.([...path, key], value, stored);
   }
 
   delete(key: string): void {

@@ -34,6 +34,23 @@ export function guardHandles(
 }
 
 /**
+ * Prepares a handle for user code. It has no properties of its own, so `{ ...handle }` would
+ * silently be empty. In a strict function it gets one, which refuses to be read.
+ */
+export function handedOut<T>(handle: T, { isStrict }: { readonly isStrict: boolean }): T {
+  return isStrict ? Object.defineProperty(handle, "(a field of the state)", tripwire) : handle;
+}
+
+const tripwire: PropertyDescriptor = {
+  enumerable: true,
+  get() {
+    const advice =
+      "read it first, as in { ...ctx.state.profile.value } or ctx.state.items.entries()";
+    throw new DataError("invalid_argument", "a field of the state", `it is not a value; ${advice}`);
+  },
+};
+
+/**
  * The prototype that makes `ctx.state` and its fields printable. It also tags them, so that
  * `checkValue` can tell them from plain values.
  */

@@ -7,7 +7,7 @@ import { copyOf } from "./copies.ts";
 import { winner } from "../crdt/cell-entry.ts";
 import { asCell, asDict, isPresent, type DictNode, type StateNode } from "../crdt/dict-node.ts";
 import { Place, type AnyKind, type Container, type DraftNode } from "./draft-node.ts";
-import { guardHandles } from "./field-handle.ts";
+import { guardHandles, handedOut } from "./field-handle.ts";
 import type { RemoveOperation } from "../operation.ts";
 import type { OperationList } from "./operation-list.ts";
 import { plainOfNode, recordOf } from "../crdt/plain-node.ts";
@@ -73,7 +73,7 @@ export class MapDraft implements DraftNode, Container {
     const plain = this.get(key);
     if (typeof plain !== "object") return plain;
     if (!isWritable) return copyOf(plain);
-    return this.place.copies.ofComposed(this.place, key, plain, () => this.get(key));
+    return this.place.copies.ofComposed(this.place, [key], plain, () => this.get(key));
   }
 
   /** Iterates over the committed keys first, then over the keys that this turn added. */
@@ -192,7 +192,7 @@ export class MapHandle implements MapOf<unknown, Value | undefined> {
   at(key: string): unknown {
     this.#draft.place.scope.checkReadable();
     this.#draft.place.checkKey(key);
-    return this.#draft.at(key).handle(this.#isWritable);
+    return handedOut(this.#draft.at(key).handle(this.#isWritable), this.#draft.place.scope);
   }
 
   delete(key: string): void {

@@ -2,7 +2,6 @@
  * A record as handlers and queries see it. It is stored as a map of plain values, which has an
  * entry for each field that has been written.
  */
-import { sameValue } from "../../codec/same-value.ts";
 import { didYouMean, quote } from "../../definition/checks/known-names.ts";
 import type { RecordOf } from "../../definition/kinds.ts";
 import { isPlainObject } from "../../model/any-realm.ts";
@@ -33,16 +32,7 @@ export class RecordHandle implements RecordOf<RecordFields> {
   get value(): RecordFields {
     if (!this.#isWritable) return this.toJSON();
     const { place } = this.#draft;
-    const original = this.#fields();
-    // A write to one field does not save what the handler has changed in another.
-    const isLost = (name: string): boolean =>
-      copy[name] !== undefined &&
-      !sameValue(original[name]!, copy[name]) &&
-      sameValue(original[name]!, this.#draft.fields()[name]);
-    const copy = place.copies.ofComposed(place, "", original, () =>
-      Object.keys(original).some(isLost) ? original : undefined,
-    ) as RecordFields;
-    return copy;
+    return place.copies.ofRecord(place, this.#fields(), () => this.#draft.fields()) as RecordFields;
   }
 
   get(name: string): Value {
@@ -51,7 +41,7 @@ export class RecordHandle implements RecordOf<RecordFields> {
     this.#checkName(name, fields);
     const stored = fields[name] ?? null;
     if (!this.#isWritable || typeof stored !== "object" || stored === null) return copyOf(stored);
-    return place.copies.ofComposed(place, name, stored, () => this.#draft.fields()[name]);
+    return place.copies.ofComposed(place, [name], stored, () => this.#draft.fields()[name]);
   }
 
   update(changes: unknown): void {
@@ -62,7 +52,14 @@ export class RecordHandle implements RecordOf<RecordFields> {
       throw place.refusal(`update takes an object of the fields to change, not ${typeOf(changes)}`);
     const fields = Object.entries(checked as RecordFields);
     for (const [name] of fields) this.#checkName(name, initialFields(place.kind));
-    for (const [name, value] of fields) this.#draft.write(name, value);
+    for (const [name, value] of fields) {
+      this.#draft.write(name, value);
+      place.scope.copies?.noteWrite?.(
+        [...place.path, name],
+        (changes as RecordFields)[name],
+        value,
+      );
+    }
   }
 
   /** Plain JavaScript has no compiler to point out this mistake. */

@@ -5,7 +5,7 @@
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { WriterId } from "../../model/ids.ts";
-import type { Copies } from "./copies.ts";
+import type { CopyTracker } from "./copies.ts";
 import { isPresent, type StateNode } from "../crdt/dict-node.ts";
 import type { DocumentDraft } from "./document-draft.ts";
 import type { Entity } from "../entity.ts";
@@ -24,7 +24,9 @@ export class Scope {
    * Tracks the copies of state values that were given to the handler. Created when the handler
    * first reads an object, array or bytes.
    */
-  copies: Copies | undefined;
+  copies: CopyTracker | undefined;
+  /** Whether the code that uses this scope belongs to a strict function. */
+  isStrict = false;
   /** The size of this turn's changes to tables; made when first needed. */
   tableBudgetIfAny: TableBudget | undefined;
   /** Describes the first bound on a table in this turn that had the wrong type. */
@@ -60,6 +62,7 @@ export class Scope {
 
   /** Notes that the handler has asked to remove a place, or one key of it. */
   noteRemoval(place: Path, key?: string): void {
+    this.copies?.noteWrite?.(key === undefined ? place : [...place, key]);
     if (this.confirmed === undefined) return;
     const path = key === undefined ? place : [...place, key];
     if (isPresent(this.confirmed.contents.at(path)) && !isPresent(this.entity.contents.at(path)))

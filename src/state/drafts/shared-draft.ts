@@ -10,17 +10,16 @@ import { sharedTypes, type SharedKindName } from "../../model/documents.ts";
 import { typeOf } from "../../model/shown.ts";
 import { checkValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
+import { anyItem, copyOf, type Steps } from "./copies.ts";
 import { DocumentDraft } from "./document-draft.ts";
 import { DocumentSection } from "../documents/document-section.ts";
 import { deleteText, insertText } from "../documents/text.ts";
 import { deleteAll, rootOf } from "../documents/tree.ts";
 import { isEmpty, plainOfElement, plainOfRoot, toShared, toStored } from "../documents/values.ts";
 import type { DraftNode, Place } from "./draft-node.ts";
-import { guardHandles } from "./field-handle.ts";
+import { guardHandles, handedOut } from "./field-handle.ts";
 import type { Scope } from "./scope.ts";
 import { loadedYjs, requireYjs } from "../yjs.ts";
-
-type Steps = readonly (string | number)[];
 
 interface Shared {
   readonly text: Yjs.Text;
@@ -120,7 +119,17 @@ class Location {
     };
     const plain = read();
     if (typeof plain !== "object" || !this.#isWritable) return plain;
-    return this.#place.copies.ofComposed(this.#place, JSON.stringify(this.#steps), plain, read);
+    return this.#place.copies.ofComposed(this.#place, this.#steps, plain, read);
+  }
+
+  /** Notes that the handler has replaced or removed all that was here. */
+  noteWrite(given?: unknown, checked?: Value): void {
+    const { scope, path } = this.#place;
+    scope.copies?.noteWrite?.([...path, ...this.#steps], given, checked && copyOf(checked));
+  }
+
+  handOut<T>(handle: T): T {
+    return handedOut(handle, this.#place.scope);
   }
 
   /**
@@ -157,7 +166,8 @@ class Location {
     if (typeof step === "number") {
       parent.checkRange("list", step, 1);
       parent.open("list").delete(step);
-      if (element !== undefined) parent.open("list").insert(step, [element]);
+      if (element === undefined) parent.below([anyItem]).noteWrite();
+      else parent.open("list").insert(step, [element]);
     } else if (element === undefined) parent.open("document").delete(step);
     else parent.open("document").set(step, element);
   }
@@ -283,6 +293,8 @@ class ListHandle<T> implements List<T> {
 
   delete(index: number, count = 1): void {
     this.#at.checkRange("list", index, count);
+    if (count === this.length) this.#at.noteWrite();
+    else this.#at.below([anyItem]).noteWrite();
     if (count > 0) this.#at.open("list").delete(index, count);
   }
 
@@ -309,7 +321,9 @@ class DocumentHandle implements Document<Value> {
 
   set(path: DocumentPath, value: unknown): void {
     const at = this.#at.below(path);
-    at.put(toShared(at.checked(value)));
+    const checked = at.checked(value);
+    at.put(toShared(checked));
+    at.noteWrite(value, checked);
   }
 
   delete(path: DocumentPath): void {
@@ -317,11 +331,11 @@ class DocumentHandle implements Document<Value> {
   }
 
   text(path: DocumentPath): Text {
-    return new TextHandle(this.#at.below(path));
+    return this.#at.handOut(new TextHandle(this.#at.below(path)));
   }
 
   list<T>(path: DocumentPath): List<T> {
-    return new ListHandle(this.#at.below(path), toShared);
+    return this.#at.handOut(new ListHandle(this.#at.below(path), toShared));
   }
 
   toJSON(): Value {

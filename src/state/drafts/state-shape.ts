@@ -10,7 +10,7 @@ import { CellDraft } from "./cell-draft.ts";
 import { CounterDraft } from "./counter-draft.ts";
 import { Place, type AnyKind, type DraftNode } from "./draft-node.ts";
 import { ElementsDraft } from "./elements-draft.ts";
-import { printing } from "./field-handle.ts";
+import { handedOut, printing } from "./field-handle.ts";
 import { fieldKey, tagOf } from "../crdt/field-tag.ts";
 import { MapDraft } from "./map-draft.ts";
 import type { Path } from "../operation.ts";
@@ -161,8 +161,9 @@ export class State {
   }
 
   static field(state: State, index: number): unknown {
-    state.#nodes.scope.checkReadable();
-    return state.#nodes.at(index).handle(state.#isWritable);
+    const { scope } = state.#nodes;
+    scope.checkReadable();
+    return handedOut(state.#nodes.at(index).handle(state.#isWritable), scope);
   }
 
   toJSON(): Value {

@@ -310,7 +310,10 @@ export class TableHandle implements Table<Value> {
   set(key: RowKey, value: Value, extra?: unknown): void {
     if (extra !== undefined)
       throw tableRefusal(this.#name, "set takes a row key and a value; write set([a, b], value)");
-    this.#writable().change(encodeRowKey(key, this.#name), storeValue(value, this.#name));
+    const draft = this.#writable();
+    const [row, stored] = [encodeRowKey(key, this.#name), storeValue(value, this.#name)];
+    draft.change(row, stored);
+    draft.place.scope.copies?.noteWrite?.([...draft.place.path, row], value, stored);
   }
 
   delete(key: RowKey): void {

@@ -25,6 +25,8 @@ import type { Operation, WriteOperation } from "../operation.ts";
 export interface Code {
   readonly version: number;
   readonly migrates: boolean;
+  /** Whether the function is strict; false if absent. */
+  readonly isStrict?: boolean;
 }
 
 type Stamped = Pick<EntityParts, "contents" | "context">;
