@@ -53,7 +53,21 @@ const report = defineFunction({
   },
   handlers: { start: (ctx) => ctx.start("run") },
 });
-const functions = { order, gate, shop, report };
+const refund = defineFunction({
+  state: { cents: crdt.register(0) },
+  index: { cents: ({ cents }) => cents.value },
+  handlers: { set: (ctx, cents: number) => ctx.state.cents.set(cents) },
+});
+type Ranking = Paging & { readonly ofRefunds?: boolean; readonly descending?: boolean };
+const auction = defineFunction.with({ strict: true })({
+  queries: {
+    page: async (ctx, { cursor, ofRefunds, descending }: Ranking) =>
+      ctx
+        .find(ofRefunds ? refund : order, {}, { order: "cents", limit: 1, descending })
+        .page({ cursor }),
+  },
+});
+const functions = { order, gate, shop, report, refund, auction };
 
 const three = ["a", "b", "c"];
 const keys = ["ann", "bob@example.com", "cy"];
@@ -132,7 +146,33 @@ test("cursors show neither key, value nor length, and are equal on all nodes", a
   assertNoDefects();
 });
 
-test("plain and encrypted cursors work in every search", async () => {
+test("a strict function takes only encrypted cursors of the same function and order", async () => {
+  const { fill, run, node, page: lenientPage } = await started(three);
+  await fill();
+  for (const key of ["x", "y"]) await run(node().get<typeof refund>("refund", key).set(1));
+  const page = (ranking: Ranking, id?: string) =>
+    run(node(id).get<typeof auction>("auction", "lot").page(ranking));
+  const first = (await page({})).cursor!;
+  const second = await page({ cursor: first }, "b");
+  assert.deepEqual(keysOf(second), [keys[1]]);
+  assert.deepEqual(keysOf(await page({ cursor: spanOf(first, second.cursor!) }, "c")), [keys[1]]);
+  assert.deepEqual(keysOf(await page({ cursor: (await lenientPage()).cursor })), [keys[1]]);
+  const forged = Buffer.from('["cents",false,"",4712,"order"]').toString("base64url");
+  const ofRefunds = (await page({ ofRefunds: true })).cursor;
+  const ofOtherOrder = (await page({ descending: true })).cursor;
+  for (const cursor of [forged, spanOf(first, forged), spanOf(forged, ""), ofRefunds, ofOtherOrder])
+    await assert.rejects(page({ cursor }), { code: "invalid_argument", message: /earlier page/ });
+});
+
+test("before format 12, a strict function takes the plain cursors that it makes", async () => {
+  const { fill, run, node } = await started(["a"], { buggify: { format: 11 } });
+  await fill();
+  const lot = node().get<typeof auction>("auction", "lot");
+  const { cursor } = await run(lot.page({}));
+  assert.deepEqual(keysOf(await run(lot.page({ cursor }))), [keys[1]]);
+});
+
+test("plain and encrypted cursors work in every other search", async () => {
   const { fill, page, run, node } = await started(["a"]);
   await fill();
   const own = searcherOf<typeof functions>(node().searches);

@@ -35,12 +35,16 @@ export class KeyRing {
     return [...this.#ciphers.keys()];
   }
 
+  /** Whether the cluster's format lets `seal` encrypt. */
+  get seals(): boolean {
+    return this.#runtime.format.current >= sealedFormat;
+  }
+
   /** Encrypts a plain cursor, unless the cluster's format is too old. It never fails. */
   async seal(cursor: string): Promise<string> {
-    const { format } = this.#runtime;
-    if (format.current < sealedFormat) return cursor;
+    if (!this.seals) return cursor;
     // A lone node stays free to join an older cluster, but its cursors must reveal nothing either.
-    format.claim(sealedFormat, false);
+    this.#runtime.format.claim(sealedFormat, false);
     if (this.#ciphers.size === 0) await this.#obtain();
     const [cipher] = this.#ciphers.values();
     const json = Buffer.from(cursor, "base64url");
@@ -61,8 +65,7 @@ export class KeyRing {
       for (const cipher of this.#ciphers.values()) plain ??= cipher.decrypt(bytes);
       return plain !== undefined;
     };
-    const mayAsk = this.#runtime.format.current >= sealedFormat;
-    if (!isOpened() && mayAsk && !(await this.#learn(isOpened, null))) {
+    if (!isOpened() && this.seals && !(await this.#learn(isOpened, null))) {
       const message = "page: the cursor cannot be read now, because its key has no majority";
       throw new LatticeError("unavailable", message, { retryAfterMs: patienceMs });
     }
@@ -102,8 +105,8 @@ export class KeyRing {
   }
 
   #keepStoring(): void {
-    const { scheduler, format } = this.#runtime;
-    if (format.current < sealedFormat) return;
+    const { scheduler } = this.#runtime;
+    if (!this.seals) return;
     exchange(this.#runtime, [this.#secrets, null], storeAgainMs).then(
       (secrets) => this.#add(secrets),
       () => scheduler.after(storeAgainMs, () => this.#keepStoring()),

@@ -23,6 +23,16 @@ export function cursorAfter(row: Row, { order = "", descending }: FindQuery): st
   );
 }
 
+/** Adds the name of the searched function to a plain cursor. Nodes of 0.5.0 ignore it. */
+export function boundTo(functionName: string, cursor: string): string {
+  return Buffer.from(JSON.stringify([...partsOf(cursor), functionName])).toString("base64url");
+}
+
+/** Whether a plain cursor has come from `boundTo` with this name. */
+export function isBoundTo(functionName: string, cursor: string): boolean {
+  return partsOf(cursor)[4] === functionName;
+}
+
 /** Returns the `after` option that a cursor stands for. */
 export function positionOf(cursor: string, { order = "", descending }: FindQuery): Row {
   const [name, isDescending, key, value = null] = partsOf(cursor);

@@ -5,8 +5,10 @@ import type { Page, SearchInput, SearchPage } from "../../../definition/search.t
 import { plainMetadata } from "../../../model/call-metadata.ts";
 import { endsOf, spanGrowth } from "../../../model/cursor-span.ts";
 import { noBytes } from "../../../model/empty.ts";
+import { splitEntityName } from "../../../model/ids.ts";
 import { limits } from "../../../model/limits.ts";
 import type { Value } from "../../../model/value.ts";
+import { entityOf } from "../../../runtime/context/call-chain.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { NodeRequest } from "../../../runtime/operations.ts";
 import type { KeyRing } from "../cursor-keys/key-ring.ts";
@@ -17,7 +19,7 @@ import { isOfFunction, type Searches } from "../searches.ts";
 import { checkMayList } from "../../../model/principal.ts";
 import { checkMayRead } from "./access.ts";
 import { checkQuery, type Batch, type Origin } from "./batch.ts";
-import { cursorAfter, CursorError, cutToSpan, positionOf } from "./cursor.ts";
+import { boundTo, cursorAfter, CursorError, cutToSpan, isBoundTo, positionOf } from "./cursor.ts";
 import { gatherResults, type Results } from "./gather-results.ts";
 
 const limitDefault = 100;
@@ -175,8 +177,8 @@ export class Pages {
     { cursor, count }: { readonly cursor: string | null | undefined; readonly count: boolean },
   ): Promise<SearchPage<Row> & Pick<KeyPage, "count">> {
     const ends = endsOf(cursor ?? "");
-    const from = ends.from && (await this.#plain(ends.from));
-    const to = ends.to && (await this.#plain(ends.to));
+    const from = ends.from && (await this.#plain(request, ends.from));
+    const to = ends.to && (await this.#plain(request, ends.to));
     const limit = request.input.options.limit ?? limitDefault;
     const query: FindQuery = {
       ...search,
@@ -193,13 +195,25 @@ export class Pages {
 
   /** Encrypts the cursor of a function's search, which its caller may not be allowed to read. */
   #cursorFor(request: PageRequest, cursor: string): string | Promise<string> {
-    return isOfFunction(request) ? this.#keyRing.seal(cursor) : cursor;
+    if (!isOfFunction(request) || !this.#keyRing.seals) return cursor;
+    return this.#keyRing.seal(boundTo(request.functionName, cursor));
   }
 
-  async #plain(cursor: string): Promise<string> {
+  async #plain(request: PageRequest, cursor: string): Promise<string> {
     const plain = await this.#keyRing.open(cursor);
-    if (plain !== undefined) return plain;
-    throw new CursorError("of this cluster, and this one is damaged or from another");
+    if (plain === undefined)
+      throw new CursorError("of this cluster, and this one is damaged or from another");
+    const isOwn = plain !== cursor && isBoundTo(request.functionName, plain);
+    if (isOwn || !this.#keyRing.seals || !this.#isOfStrictFunction(request)) return plain;
+    throw new CursorError("that a function has read in the same search");
+  }
+
+  #isOfStrictFunction({ requester }: PageRequest): boolean {
+    const searcher = requester?.chain.at(-1);
+    if (searcher === undefined) return false;
+    const { registry } = this.#runtime;
+    const { functionName } = splitEntityName(entityOf(searcher));
+    return registry.has(functionName) && registry.find(functionName).settings.strict === true;
   }
 
   #batchOf(request: PageRequest, query: string, input: Value | undefined): Omit<Batch, "keys"> {
