@@ -15,6 +15,7 @@ import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import { promiseOfRead } from "../../runtime/context/turn-promise.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
+import { adviseOnUnfollowed } from "../watch/unfollowed-reads.ts";
 import { locksKeys, pageLocked, queryManyLocked } from "./in-transactions.ts";
 import type { OwnSearches, Searching } from "./own-searches.ts";
 import { CursorError } from "./pages/cursor.ts";
@@ -43,6 +44,7 @@ export function searchContext(runtime: Runtime, own: OwnSearches): Record<Verb, 
       const { request, trace, deadlineAt, signal } = turn;
       const { principal, readTag } = request.metadata;
       const requester = { principal, chain, trace: trace.traceparent, readTag };
+      adviseOnUnfollowed(runtime, requester);
       const search = (some: HandleCall) =>
         searchDiscreetly(own, some, { requester, deadlineAt, signal });
       if (turn.part === undefined) return search(call);

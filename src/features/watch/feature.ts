@@ -17,6 +17,7 @@ import {
   unfollowed,
 } from "./tracking/requests.ts";
 import { servesDegraded } from "./confirm-primary.ts";
+import { adviseOnUnfollowed } from "./unfollowed-reads.ts";
 import { WatchServer } from "./watch-server.ts";
 import { forgetPrincipalReads } from "./watcher-metadata.ts";
 
@@ -48,7 +49,9 @@ export const watchFeature = (runtime: Runtime) => {
       const { metadata } = turn.request;
       if (metadata.readTag === "") return undefined;
       forgetPrincipalReads(metadata);
-      if (metadata.readTag !== unfollowed && !turn.isStateless) keys.read(metadata.readTag, entity);
+      if (turn.isStateless) return undefined;
+      if (metadata.readTag === unfollowed) adviseOnUnfollowed(runtime, metadata);
+      else keys.read(metadata.readTag, entity);
       return undefined;
     },
     onSettled: (turn, outcome) => {
