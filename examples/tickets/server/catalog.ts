@@ -1,6 +1,7 @@
 /** The list of shows. It has no state of its own, so any key will do. */
-import { defineFunction, handler } from "latticework";
+import { handler } from "latticework";
 import { z } from "zod";
+import { define } from "@/server/define";
 import { show } from "@/server/show";
 
 const filter = z.object({ search: z.string(), cursor: z.string().optional() });
@@ -14,8 +15,7 @@ const samples = {
   swans: { title: "Swan Lake", venue: "Harbor Theater", price: 60, hue: 245 },
 };
 
-export const catalog = defineFunction({
-  deadlineMs: 30_000,
+export const catalog = define({
   handlers: {
     /** Only the operator may call this. Calling it again moves the dates, and keeps the seats. */
     async addSamples(ctx) {

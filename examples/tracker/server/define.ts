@@ -1,7 +1,7 @@
 /**
- * The guarantees of all functions. While the network is split, only the side with most of a key's
- * copies serves it. Otherwise two people could take one username, or a removed member could write.
+ * Defines all functions as strict, which gives them the safe defaults. Without those, two people
+ * could take one username while the network is split, and lists would not stay current.
  */
 import { defineFunction } from "latticework";
 
-export const define = defineFunction.with({ whenSplit: "refuse" });
+export const define = defineFunction.with({ strict: true });

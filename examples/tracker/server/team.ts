@@ -27,7 +27,6 @@ const state = {
 type Context = QueryContext<typeof state>;
 
 export const team = define({
-  watchReads: true, // watched queries also follow the issues and users that they read
   state,
   index: { name: ({ name }) => name.value, member: ({ members }) => [...members.values()] },
   handlers: {

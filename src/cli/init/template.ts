@@ -19,11 +19,11 @@ export interface Template {
 export const functionsFile = `/** Each key, such as cart/alice, has a state of its own, which lives beside this code. */
 import { crdt, defineFunction } from "latticework";
 
-// If the network splits, only the side with most of a key's copies serves it.
-const define = defineFunction.with({ whenSplit: "refuse" });
+// Strict functions have the safe defaults, and refuse common mistakes.
+const define = defineFunction.with({ strict: true });
 
 export const cart = define({
-  whenSplit: "serve", // additions merge, so both sides can take them
+  whenSplit: "serve", // additions merge, so both sides of a split network can take them
   state: { items: crdt.map(crdt.counter()) },
   handlers: {
     add(ctx, item = "tea") {
