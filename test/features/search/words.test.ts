@@ -13,7 +13,7 @@ import { matches, parseQuery, type FindQuery } from "../../../src/features/searc
 import type { Row } from "../../../src/features/search/query/row.ts";
 import { SortedList } from "../../../src/features/search/query/sorted-list.ts";
 import { searchTable } from "../../../src/features/search/query/table-search.ts";
-import { wordsOf } from "../../../src/features/search/query/words.ts";
+import { termsOf, wordLimits, wordsOf } from "../../../src/features/search/query/words.ts";
 import { randomBelow } from "../../../src/model/random.ts";
 import { seededRandom } from "../../../src/platform/seeded-random.ts";
 import { slowTest } from "../../support/is-thorough.ts";
@@ -51,28 +51,42 @@ function search(table: IndexTable, query: FindQuery, inPause?: () => void) {
 
 /** For Latin letters only: what stands between the spaces of a text, split at punctuation. */
 function chunksOf(text: string): string[][] {
-  const plain = text.replaceAll("½", " 1 2").normalize("NFKD").toLowerCase().replace(/\p{M}/gu, "");
+  const plain = text.normalize("NFKD").toLowerCase().replace(/\p{M}/gu, "");
   return plain
-    .split(/\s|(?<=\d)[\p{P}\p{S}](?=\d\d?(?:\D|$))/u)
+    .split(/\s/)
     .map((chunk) => chunk.split(/[\p{P}\p{S}]/u).filter(Boolean))
     .filter(({ length }) => length > 0);
 }
 
+/** Every sequence of neighbouring parts, as one word. */
+const spansOf = (parts: readonly string[]) =>
+  parts.flatMap((_, first) =>
+    parts.slice(first).map((__, more) => ({
+      first,
+      last: first + more,
+      word: parts.slice(first, first + more + 1).join(""),
+    })),
+  );
+
 const lineOf = (text: string): string =>
   ` ${chunksOf(text)
-    .flatMap((parts) => [...parts, parts.join("")])
+    .flatMap((parts) => spansOf(parts).map(({ word }) => word))
     .join(" ")} `;
 
-/** A plain filter for the results of `lineOf`, which shares no code with the index. */
+/**
+ * A plain filter for the results of `lineOf`, which shares no code with the index. It holds for runs
+ * of up to eight parts, without punctuated numbers or initials.
+ */
 function filterOf(typed: string): (line: string) => boolean {
-  const chunks = chunksOf(typed).map((parts, at, all) => {
-    const end = at === all.length - 1 ? "" : " ";
-    return { joined: ` ${parts.join("")}${end}`, apart: ` ${parts.join(" | ")}${end}`.split("|") };
-  });
-  return (line) =>
-    chunks.every(
-      ({ joined, apart }) => line.includes(joined) || apart.every((part) => line.includes(part)),
+  const choices = chunksOf(typed).flatMap((parts, chunk, { length }) => {
+    const isEnd = (last: number): boolean => chunk === length - 1 && last === parts.length - 1;
+    return parts.map((_, at) =>
+      spansOf(parts)
+        .filter(({ first, last }) => first <= at && at <= last)
+        .map(({ word, last }) => (isEnd(last) ? ` ${word}` : ` ${word} `)),
     );
+  });
+  return (line) => choices.every((words) => words.some((word) => line.includes(word)));
 }
 
 /** A text, what finds it, and what does not. */
@@ -86,6 +100,25 @@ const examples = [
   ["Spider Man", "spider-man|spider-m", "spider-woman"],
   ["Spider-Man™", "spiderman|man spider", "tm"],
   ["20,000 Leagues, v1.5, 8½", "20000 l|20.000|v1.5|8 1/2", "v15|81|200 l"],
+  ["O'Brien's pub", "obrien pub|obriens pub|o-brien pub|brien pub", "obrie pub|obrienspub"],
+  ["OBriens pub", "O'Brien's/pub", "O'Brien pub"],
+  ["Men's/Women's shoes", "womens shoes|mens womens s", "omens|mens-boys"],
+  ["Wait—don't go", "dont go|wait dont", "ont"],
+  ["Wi-Fi-Router", "wifi router|wifi-router|wifirouter", "wif router"],
+  ["WiFi/Bluetooth adapter", "wi-fi adapter|wi-fi/blue-tooth adapter", "wi fi"],
+  ["AB-12-34 A1-2", "ab1234|ab 1234 a12|AB12-34|ab.12.34|ab/1234", "ab123 a12|ab34"],
+  ["AB1234", "ab-12-34|AB-1234|ab-12-3|AB/12/34", "ab-12-35"],
+  ["ISBN:978-3-16-148410-0,978-0-306-40615-7", "9783161484100 9780306406157 isbn|97831", "97832"],
+  ["ISBN 9783161484100", "978-3-16-148410-0|isbn:978-3-16-148410-0|978-3", "978-3-16-148410-1"],
+  ["+1 (555) 123-4567", "5551234567|15551234567|555.123.4567|1234567", "5554567"],
+  ["0612345678", "06.12.34.56.78|06 12 34 56 78|06/12-34-56-78", "06 12"],
+  ["030/12-34-56 00:1A:22:33:4B:5C", "030123456 001a22334b5c|123456", "0304"],
+  ["2026-1-5 Lotus 1-2-3", "202615|lotus 123", "15|23"],
+  ["1.5-liter 1/2-inch 3-4pm 7,5", "1.5 liter|1/2 inch|3-4", "15|12|34|75"],
+  ["15 12 34 1999 1030 123", "15", "1.5|1,5|1/2|3-4|19.99|19٫99|10:30|1.2.3"],
+  ["1.5-2.5, 1,234.56, v1.2.3, 15/16", "2.5|1234.56", "52|1525|123456|v12|1516"],
+  ["$1,500,000/year in 2019 2020", "1500000 year", "500000|1500 year|20192020"],
+  ["a-b-c-d-e-f-g-h-i-j-k", "bcdefghi a|abcdefghijk a|abcdefghij", "bcdefghij|ac"],
   ["Straße", "STRASSE|STRAẞE|stras", "strase"],
   ["İstanbul ILIK", "istanbul ılık|ISTANBUL", "stanbul"],
   ["Οδυσσεύς", "ΟΔΥΣ|οδυσσευσ", "δυσ"],
@@ -123,7 +156,7 @@ test("every version of Node.js folds every character in the same way", () => {
     const block = Array.from({ length: 0x1000 }, (_, at) => String.fromCodePoint(from + at));
     hash.update(fold(block.join(" ")));
   }
-  assert.equal(hash.digest("hex").slice(0, 16), "498e9a29ce8ecf8a");
+  assert.equal(hash.digest("hex").slice(0, 16), "9d7387a629c090fe");
   // Unicode 15 gave the first of these a decomposition, and Unicode 16 the second a lower case.
   assert.equal(fold("\u{1e030}\ua7cb"), "\u{1e030}\ua7cb");
 });
@@ -146,11 +179,57 @@ test("any text is found at each step of typing it, and in either normal form", (
   );
 });
 
+test("two texts that differ only in their punctuation find each other", () => {
+  const mark = fc.constantFrom("", "", "-", "'", "/", "—", "_", "’-", "&");
+  const part = fc.stringMatching(/^(?:[a-c]{1,3}|\d{3}|[a-c]\d[a-c])$/);
+  const parts = fc.array(fc.tuple(part, mark, mark), { minLength: 1, maxLength: 8 });
+  fc.assert(
+    fc.property(parts, (all) => {
+      const written = (side: 1 | 2): string => all.map((each) => each[0] + each[side]).join("");
+      assert.ok(finds(`${written(1)} end`, `see/the ${written(2)} end`));
+    }),
+    { numRuns: 500 },
+  );
+});
+
+test("whatever surrounds them, the parts of a run are found in any order, and joined between numbers", () => {
+  const part = fc.stringMatching(/^[ab12]{1,4}$/);
+  const gap = fc.constantFrom(" ", "-", "-", ".", ",", "/", ":", "'", "--", ") ");
+  const texts = fc.array(fc.tuple(part, gap), { minLength: 1, maxLength: 40, size: "max" });
+  fc.assert(
+    fc.property(texts, (pieces) => {
+      const text = pieces.flat().join("");
+      const row = rowOf(text);
+      const runs = text.split(/ |(?<=\d)\W(?=\d(?!\d\d))/).filter((run) => /\w/.test(run));
+      for (const run of runs) {
+        const [joined, parts] = [run.replace(/\W/g, ""), run.match(/\w+/g)!.toReversed()];
+        for (const typed of [joined, parts.join(" "), parts.join("--")])
+          assert.ok(matches(queryOf(`${typed} ${joined}`), row), typed);
+      }
+      assert.ok(finds(text, runs.map((run) => run.replace(/\W/g, "")).join(" ")));
+    }),
+    { numRuns: 200 },
+  );
+});
+
+test("joins keep the index linear in a long run, and count toward no limit", () => {
+  const { indexWordsMax, searchTermsMax } = wordLimits;
+  const run = (length: number): string => Array.from({ length }, (_, at) => `p${at}`).join("-");
+  assert.ok(wordsOf(run(1_000))!.length <= 8 * 1_000);
+  const longest = wordsOf(run(indexWordsMax))!;
+  assert.ok(longest.length <= 3 * indexWordsMax + 1);
+  assert.ok(longest.includes("p49998p49999"));
+  assert.equal(wordsOf(run(indexWordsMax + 1)), undefined);
+  const random = seededRandom(seed, "repeats");
+  const repeats = Array.from({ length: 2_000 }, () => "abc"[randomBelow(random, 3)]).join("-");
+  assert.ok(termsOf(repeats).length <= searchTermsMax);
+});
+
 test("pages, counts and watches agree with a plain filter while texts change", () => {
   const random = seededRandom(seed, "words");
   const { pick, some } = drawsOf(random);
   const draw = (most: number): string =>
-    some(most, () => pick(["a", "A", "b", "é", "e", "1", " ", " ", "-", "'"])).join("");
+    some(most, () => pick(["a", "A", "b", "é", "e", "c", " ", " ", "-", "'"])).join("");
   const texts = Array.from({ length: 1_500 }, () => draw(16));
   const [table, lines] = [tableOf(texts), texts.map(lineOf)];
   for (let round = 0; round < 200; round++) {
@@ -187,7 +266,7 @@ slowTest("searches of real titles and names agree with a plain filter", () => {
     ...new Set(column(JSON.parse(read("movies.json")), "Director")),
     ...new Set(column(JSON.parse(read("football.json")), "home_team")),
     ...column(parse(read("airports.csv"), { columns: true }), "name"),
-  ];
+  ].filter((text) => !/\d\P{L}+\d|\b\w\.\w\.\w/u.test(text));
   const [table, lines] = [tableOf(texts), texts.map(lineOf)];
   const random = seededRandom(seed, "titles");
   for (const text of texts.filter((each) => /[^ -~]/.test(each) || random() < 0.02)) {

@@ -1,11 +1,15 @@
 /** Removes from a text the differences that a search by words ignores, such as case and accents. */
 import { ignored, punctuation, spaces, stable } from "./characters.ts";
 
+/** The punctuation of a folded text, as the inside of a `[…]`. All but the hyphen occur in numbers. */
+export const marks = ".,:/\\-";
+
 /** Runs are bounded, because normalizing takes quadratic time on a pile of accents. */
 const stableRun = new RegExp(`[${stable}]{1,256}`, "gu");
 const ignorable = new RegExp(`[${ignored}]`, "gu");
 const space = new RegExp(`[${spaces}]`, "gu");
-const sign = new RegExp(`[${punctuation}]`, "gu");
+const otherSign = new RegExp(`(?![${marks}])[${punctuation}]`, "gu");
+const respellSigns = replacer("٫=. ·=. ⁄=/");
 /** Apostrophes that would count as letters or spaces, and symbols that would become whole words. */
 const disguisedSign = /[´ʹ-ʿ℠™\u3300-\u3357\ufdfa\ufdfb]/g;
 const fraction = /[¼-¾⅐-⅞]/g;
@@ -28,15 +32,16 @@ export const asKeystrokes = replacer(`
   ᆶ=ㄹㅎ ᆷ=ㅁ ᆸ=ㅂ ᆹ=ㅂㅅ ᆺ=ㅅ ᆻ=ㅆ ᆼ=ㅇ ᆽ=ㅈ ᆾ=ㅊ ᆿ=ㅋ ᇀ=ㅌ ᇁ=ㅍ ᇂ=ㅎ
 `);
 
-/** Returns a text in plain lowercase letters, with " " for any space and "-" for any punctuation. */
+/** Returns a text in plain lowercase letters, with " " for any space and "-" for any sign but `marks`. */
 export function fold(text: string): string {
-  const plain = text
+  const decomposed = text
     .replace(space, " ")
     .replace(disguisedSign, "-")
     .replace(fraction, " $&")
     .replace(stableRun, (run) => run.normalize("NFKD").toLowerCase())
-    .replace(ignorable, "")
-    .replace(sign, "-")
+    .replace(ignorable, "");
+  const plain = respellSigns(decomposed)
+    .replace(otherSign, "-")
     .replace(arabicDigit, (digit) => String(digit.charCodeAt(0) % 16))
     .replace(katakana, (kana) => String.fromCharCode(kana.charCodeAt(0) + katakanaToHiragana));
   return respell(plain);

@@ -2,12 +2,13 @@
  * Splits a text into the words that an index holds, and what a person has typed into terms to look up.
  *
  * - Words that only punctuation separates count both apart and joined, so "Spider-Man" finds
- *   "spider man" and "spiderman", and they find it.
+ *   "spider man" and "spiderman", and they find it. `joins.ts` decides which parts are joined.
  * - In a script without spaces, a word may begin anywhere. So the index holds a *window* of a few
  *   characters from each position, like a suffix array of bounded depth.
  */
 import { unspaced } from "./characters.ts";
-import { asKeystrokes, fold } from "./folding.ts";
+import { asKeystrokes, fold, marks } from "./folding.ts";
+import { joinedPartsMax, joinsOf, mainJoins, runOf, type Join, type Run } from "./joins.ts";
 import { sortTexts } from "./order.ts";
 
 /** These are not in `model/limits.ts`, which every browser loads. */
@@ -25,10 +26,16 @@ const windowLength = 6;
 /** V8 copies a shorter slice of a string. A longer one keeps the whole string in memory. */
 const sharedSliceMin = 13;
 
-/** A stretch of unspaced script with any gaps in it, or else words with punctuation between them. */
-const piece = new RegExp(`([${unspaced}][${unspaced} -]*)|[^${unspaced} -][^${unspaced} ]*`, "gu");
-/** The punctuation of "1.5" and "1/2" does not join, whereas that of "20,000" does. */
-const betweenNumbers = /(?<=\d)-(?=\d)(?!\d{3})/g;
+/** The most joins in one text besides its main ones. All pairs and triples of any text fit. */
+const joinsMax = 2 * wordLimits.indexWordsMax;
+
+/** A stretch of unspaced script with any gaps in it, or else a run (`joins.ts`). */
+const piece = new RegExp(
+  `([${unspaced}][${unspaced} ${marks}]*)|` +
+    `[^${unspaced} ${marks}](?:[^${unspaced} ]|(?<=\\d-?) (?=-?\\d))*`,
+  "gu",
+);
+const unspacedPart = new RegExp(`[^ ${marks}]+`, "g");
 const withinSyllable = /[\u1160-\u11ff]/;
 
 export interface Spelling {
@@ -43,39 +50,80 @@ export type Term = readonly Spelling[];
 /** Returns the distinct words of a text in order, or `undefined` if the text has too many. */
 export function wordsOf(text: string): readonly string[] | undefined {
   const words = new Set<string>();
+  const longRuns: Run[] = [];
   let count = 0;
-  for (const { parts, isUnspaced } of piecesOf(text)) {
-    const joined = parts.join("");
-    if (!isUnspaced && parts.length > 1) words.add(cut(joined));
-    for (const word of isUnspaced ? windowsOf(joined) : parts) {
+  for (const [written, stretch] of fold(text).matchAll(piece)) {
+    const run = stretch === undefined ? runOf(written) : undefined;
+    for (const word of run?.parts ?? windowsOf(written.match(unspacedPart)!.join(""))) {
       if (++count > wordLimits.indexWordsMax) return undefined;
       words.add(cut(word));
     }
+    if (run === undefined || run.parts.length === 1) continue;
+    longRuns.push(run);
+    for (const join of mainJoins(run)) words.add(wordOf(run, join));
+  }
+  let joinCount = 0;
+  for (const [run, join] of allJoins(longRuns)) {
+    if (++joinCount > joinsMax) break;
+    words.add(wordOf(run, join));
   }
   return sortTexts([...words]);
 }
 
 /** Returns the distinct terms of a typed text. The longest, which tend to be rare, come first. */
 export function termsOf(typed: string): readonly Term[] {
-  const terms = [...piecesOf(typed)].flatMap(({ parts, isUnspaced }, at, { length }) =>
-    isUnspaced ? parts.flatMap(unspacedTerms) : spacedTerms(parts, at === length - 1),
-  );
+  const folded = fold(typed);
+  // Joins multiply the spellings to look up, and make a repeated part a new term in each place.
+  // So a text that could exceed the limit of terms gets only its main joins.
+  const isShort = folded.length <= wordLimits.searchTermsMax;
+  const terms = [...folded.matchAll(piece)].flatMap(([written, stretch], at, { length }) => {
+    if (stretch !== undefined) return written.match(unspacedPart)!.flatMap(unspacedTerms);
+    const run = runOf(written);
+    const others = isShort ? Array.from(allJoins([run]), ([, join]) => join) : [];
+    return spacedTerms(run, [...mainJoins(run), ...others], at === length - 1);
+  });
   const distinct = new Map(terms.map((term) => [JSON.stringify(term), term]));
   return [...distinct.values()].sort(([a], [b]) => b!.text.length - a!.text.length);
 }
 
-function* piecesOf(text: string): Generator<{ parts: string[]; isUnspaced: boolean }> {
-  for (const match of fold(text).replace(betweenNumbers, " ").matchAll(piece))
-    yield { parts: match[0].match(/[^ -]+/g)!, isUnspaced: match[1] !== undefined };
+/** Yields the joins of some runs, those of fewer parts first. */
+function* allJoins(runs: readonly Run[]): Generator<readonly [Run, Join]> {
+  for (let partCount = 2; partCount <= joinedPartsMax; partCount++) {
+    for (const run of runs) {
+      if (run.parts.length < partCount) continue;
+      for (const join of joinsOf(run, partCount)) yield [run, join];
+    }
+  }
 }
 
-function spacedTerms(parts: readonly string[], isUnfinished: boolean): Term[] {
-  const joined = { text: cut(parts.join("")), isPrefix: isUnfinished };
-  return parts.map(cut).map((text, at) => {
-    const part = { text, isPrefix: isUnfinished && at === parts.length - 1 };
-    const coversJoined = part.isPrefix ? joined.text.startsWith(text) : joined.text === text;
-    return coversJoined ? [part] : [part, joined];
+function wordOf({ parts }: Run, [first, last]: Join): string {
+  let word = "";
+  // A code point takes at most two units, so the parts beyond that would be cut off.
+  for (let at = first; at <= last && word.length < 2 * wordLengthMax; at++) word += parts[at]!;
+  return cut(word);
+}
+
+/** Each part is a term, which is met by the part itself or by any join that contains it. */
+function spacedTerms(run: Run, joins: Iterable<Join>, isUnfinished: boolean): Term[] {
+  const spellingOf = (join: Join): Spelling => ({
+    text: wordOf(run, join),
+    isPrefix: isUnfinished && join[1] === run.parts.length - 1,
   });
+  const terms = run.parts.map((_, at) => [spellingOf([at, at])]);
+  for (const join of joins) {
+    const spelling = spellingOf(join);
+    for (let at = join[0]; at <= join[1]; at++) {
+      if (terms[at]!.some((known) => covers(known, spelling))) continue;
+      terms[at] = [...terms[at]!.filter((known) => !covers(spelling, known)), spelling];
+    }
+  }
+  return terms;
+}
+
+/** Whether every word that fits `narrow` also fits `wide`. */
+function covers(wide: Spelling, narrow: Spelling): boolean {
+  if (wide.isPrefix) return narrow.text.startsWith(wide.text);
+  return !narrow.isPrefix && narrow.text === wide.text;
 }
 
 /** The last windows are left out, since each only repeats the end of the one before. */
