@@ -2,11 +2,11 @@
 import type { MapKind, Plain, Shape } from "../definition/kinds.ts";
 import { isSharedKind, sharedTypes } from "../model/documents.ts";
 import type { Value } from "../model/value.ts";
-import { isPresent } from "./crdt/dict-node.ts";
+import { isPresent, presentIn, type StateNode } from "./crdt/dict-node.ts";
 import { isEmpty, plainOfRoot } from "./documents/values.ts";
 import type { Entity } from "./entity.ts";
 import { kindOf, sharedFieldKey } from "./crdt/field-tag.ts";
-import { plainOfNode, recordOf } from "./crdt/plain-node.ts";
+import { plainOfNode, recordOf, type RecordFields } from "./crdt/plain-node.ts";
 import type { AnyKind } from "./drafts/draft-node.ts";
 import { stateShape, type FieldShape } from "./drafts/state-shape.ts";
 
@@ -23,29 +23,38 @@ export function plainOf<S extends Shape>(entity: Entity, shape: S): Plain<S> {
 }
 
 /**
- * An entity's state as plain values, without the fields that are unwritten or empty.
- * @param shape the state definition; if `undefined`, the fields are inferred from what is stored
+ * An entity's state as plain values, without the fields that are unwritten, empty or not declared.
+ * @param shape the state definition; if `undefined`, all that is stored is shown
  */
 export function writtenOf(
   entity: Entity,
   shape: Shape | undefined,
 ): Readonly<Record<string, Value>> {
   const fields = shape === undefined ? storedFields(entity) : stateShape(shape).fields;
-  const written: [string, Value | undefined][] = [];
+  const written = new Map<string, Value | undefined>();
   for (const field of fields) {
-    const isShared = isSharedKind(field.kind.kind);
-    if (!isShared && !isPresent(entity.contents.get(field.path[0]!))) continue;
-    const value = plainOfField(entity, { ...field, kind: asStored(field.kind) });
-    if (!isShared || !isEmpty(value!)) written.push([field.name, value]);
+    const { kind, name, path } = field;
+    const node = entity.contents.get(path[0]!);
+    const isShared = isSharedKind(kind.kind);
+    if (!isShared && !isPresent(node)) continue;
+    const value = isShared ? plainOfField(entity, field) : writtenOfNode(kind, node);
+    // A field whose kind has changed is stored twice, and then its key tells the two apart.
+    if (!isShared || !isEmpty(value!)) written.set(written.has(name) ? path[0]! : name, value);
   }
   return recordOf(written) as Readonly<Record<string, Value>>;
 }
 
-/** Reads records as the maps that store them, so that unwritten fields keep following their initial values. */
-function asStored(kind: AnyKind): AnyKind {
-  if (kind.kind === "record") return { kind: "value-map" };
-  if (kind.kind !== "map") return kind;
-  return { ...kind, of: asStored((kind as MapKind<unknown, unknown>).of) } as AnyKind;
+/** Leaves out the unwritten fields of records, so that they keep following their initial values. */
+function writtenOfNode(kind: AnyKind, node: StateNode | undefined): Value | undefined {
+  if (kind.kind === "map") {
+    const { of } = kind as MapKind<unknown, unknown>;
+    return recordOf(presentIn(node).map(([key, child]) => [key, writtenOfNode(of, child)]));
+  }
+  if (kind.kind !== "record") return plainOfNode(kind, node);
+  const all = plainOfNode(kind, node) as RecordFields;
+  const written = presentIn(node).filter(([name]) => Object.hasOwn(all, name));
+  // An import would drop an empty record, and with it an entry of a map that handlers see.
+  return written.length === 0 ? all : recordOf(written.map(([name]) => [name, all[name]]));
 }
 
 function storedFields({ contents, documents }: Entity): readonly FieldShape[] {

@@ -11,7 +11,6 @@ import type { Value } from "../../model/value.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import type { Draft } from "../../state/draft.ts";
-import type { Entity } from "../../state/entity.ts";
 import {
   claimsField,
   expiryField,
@@ -19,6 +18,7 @@ import {
   isTableField,
   timersField,
 } from "../../state/crdt/field-tag.ts";
+import { withUndeclared } from "../../state/undeclared-fields.ts";
 import type { Adoption, WholeState } from "../../state/whole-state.ts";
 import { followAgain } from "../events/pump.ts";
 import { acquire } from "../unique/acquire.ts";
@@ -75,7 +75,7 @@ export function adoptionOperation(
     const isTaken = entity.stateBytes > 0 && !entity.hasExpired(services.expiryNow());
     if (input.isOnlyIfEmpty === true && isTaken && !entity.isReserved) return "later";
     try {
-      const state = replacingExpired(input.state, entity, services);
+      const state = replacing(input.state, turn, services);
       const { isDryRun, load } = input;
       const before = isTaken ? input.before : cutoffForAbsent(turn, input, services);
       const adoption = adoptState(draft, state, { before, isDryRun, load });
@@ -115,10 +115,13 @@ function isLive({ fields, load }: WholeState, now: number): boolean {
 
 /**
  * Makes an imported state replace all fields of an expired entity. A live entity keeps the fields
- * that the import does not cover.
+ * that the import does not cover, also within records.
  */
-function replacingExpired(state: WholeState, entity: Entity, services: Runtime): WholeState {
-  if (state.about === undefined || !entity.hasExpired(services.expiryNow())) return state;
+function replacing(state: WholeState, { draft, operation }: Turn, services: Runtime): WholeState {
+  const { entity } = draft!;
+  if (state.about === undefined) return state;
+  if (!entity.hasExpired(services.expiryNow()))
+    return { ...state, fields: withUndeclared(state.fields, entity, operation.function.shape) };
   const held = Array.from(entity.contents.entries(false), ([field]) => field);
   return { ...state, about: [...state.about, ...held] };
 }

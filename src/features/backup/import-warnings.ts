@@ -41,7 +41,7 @@ function typeWarnings(kind: AnyKind, value: unknown, path: string): string[] {
   return valueWarnings((kind as RegisterKind<unknown>).default, value, path);
 }
 
-/** An export has the fields of a record that other versions of the code declare, so those are kept. */
+/** A line may come from another version of the code, so the fields that a record lacks are stored too. */
 function fieldWarnings(initial: RecordFields, given: object, path: string): string[] {
   return Object.entries(given).flatMap(([name, value]) => {
     if (Object.hasOwn(initial, name)) return valueWarnings(initial[name], value, `${path}.${name}`);

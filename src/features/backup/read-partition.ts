@@ -18,6 +18,7 @@ import type { Entity } from "../../state/entity.ts";
 import { writtenOf } from "../../state/plain.ts";
 import type { EntityTimer } from "../../state/envelope/timers.ts";
 import { tablesOf } from "../../state/whole-tables.ts";
+import { hasUndeclaredInRecords } from "../../state/undeclared-fields.ts";
 import { loadedYjs, loadYjs } from "../../state/yjs.ts";
 import type { RegisteredFunction, Registry } from "../../runtime/registry/registry.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -226,7 +227,9 @@ function versionOf(
   let version = versionIn(asCell(entity.contents.get(versionField)), entity.context, 0);
   if (definition !== undefined && version > definition.code.version) {
     const stored = Object.keys(writtenOf(entity, undefined));
-    if (stored.some((name) => !(name in definition.shape))) version = definition.code.version;
+    const { shape, code } = definition;
+    if (stored.some((name) => !(name in shape)) || hasUndeclaredInRecords(entity, shape))
+      version = code.version;
   }
   return version > 1 ? { version } : {};
 }

@@ -236,3 +236,8 @@ function mixed(expected: string, node: StateNode): LatticeError {
     `state is damaged: a ${node.type} where ${expected} was expected`,
   );
 }
+
+/** The entries of a map, set or record that hold something. */
+export function presentIn(node: StateNode | undefined): (readonly [string, StateNode])[] {
+  return [...(asDict(node)?.children ?? [])].filter(([, child]) => isPresent(child));
+}
