@@ -1,6 +1,9 @@
 /** `migrate`, `each` and `state delete` against real nodes. */
 import assert from "node:assert/strict";
 import { hash } from "node:crypto";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
 import { test, type TestContext } from "node:test";
 import { crdt, defineFunction } from "latticework";
 import { startNode, tokenAuth } from "latticework/node";
@@ -96,6 +99,22 @@ test("an interrupted job is resumed, but only with its own id, input and keys", 
   assert.match(await run(`each account add 20 ${resume}`), /^1: .*another job/);
   assert.match(await run(`each account add 10 ${resume}`), /^0: .*has run on 20 keys/s);
   assert.deepEqual(new Set(await euros()), new Set([11]));
+});
+
+test("a job is not resumed in a restored cluster, which cannot tell its keys from later ones", async (t) => {
+  const { node, run } = await start(t);
+  const [resume] = /--resume \S+/.exec(await run("each account add 10"))!;
+  await node.get("account", "later").add(1);
+  const folder = mkdtempSync(path.join(tmpdir(), "jobs-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const backup = path.join(folder, "backup");
+  await runCli(["state", "backup", backup, "--node", node.address]);
+  await using restored = await startNode(options);
+  const there = (...words: string[]) => runCli([...words, "--node", restored.address]);
+  await there("state", "restore", backup);
+  const { how, stderr } = await there("each", "account", "add", "10", ...resume.split(" "));
+  assert.match(`${how}: ${stderr}`, /^1: .*not part of a backup.*start a new job/);
+  assert.deepEqual(await restored.queryMany("account", ["k0", "later"], "euros"), [11, 1]);
 });
 
 test("mistakes are refused, and change nothing", async (t) => {

@@ -61,7 +61,9 @@ export function planOf(cluster: Cluster, job: Job): Promise<JobPlan> {
 /** Has the nodes note which keys exist. For a job that is resumed, they keep what they have noted. */
 export function listKeys(cluster: Cluster, job: Job, { id }: JobPlan): Promise<JobListing> {
   const body = JSON.stringify({ ...job, id });
-  return patiently(cluster, () => cluster.nextOfNewest().send("job/list", body, listingMs));
+  // Older nodes ignore this parameter, whereas they would refuse a new field in the body.
+  const page = job.id === undefined ? "job/list" : "job/list?resumed";
+  return patiently(cluster, () => cluster.nextOfNewest().send(page, body, listingMs));
 }
 
 async function patiently<T>(cluster: Cluster, ask: () => Promise<T>): Promise<T> {

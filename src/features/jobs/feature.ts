@@ -23,13 +23,13 @@ declare module "../../runtime/hooks.ts" {
 }
 
 interface Jobs extends Hooks {
-  readonly listKeys: (job: AdmittedJob) => ReturnType<typeof listKeys>;
+  readonly listKeys: (job: AdmittedJob, isResumed: boolean) => ReturnType<typeof listKeys>;
 }
 
 export function jobsFeature(runtime: Runtime): Jobs {
   const { registry } = runtime;
   return {
-    listKeys: (job) => listKeys(runtime, job),
+    listKeys: (job, isResumed) => listKeys(runtime, job, isResumed),
     operations: {
       ...listOperations(runtime),
       ...answering(listOperation, ({ input }) => listPartition(runtime, input)),

@@ -7,6 +7,7 @@
  * written last, and shows that the listing is over.
  *
  * A partition that is in no list has all its keys visited. That happens where a node of 0.4.0 led it.
+ * Backups lack the lists, which fit only their cluster's partitions, so no job is resumed after a restore.
  */
 import { hash53 } from "../../codec/hash53.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -32,18 +33,32 @@ const listingMs = 60_000;
 /**
  * Lists a job's keys in all partitions, unless that has been done. It is safe to repeat.
  * @returns false if a node of an older release leads a partition, and so may visit newer keys
- * @throws LatticeError `unavailable`
+ * @throws LatticeError `unavailable`; `failed_precondition` if a resumed job has lost its lists
  */
-export async function listKeys(runtime: Runtime, job: ListedJob): Promise<boolean> {
+export async function listKeys(
+  runtime: Runtime,
+  job: ListedJob,
+  isResumed: boolean,
+): Promise<boolean> {
   const { routes } = runtime;
   const all = Array.from({ length: routes.partitionCount }, (_, partition) => partition);
   const listable = all.filter((partition) => !isOlder(runtime, routes.primaryOf(partition)));
   const name = emptyListOf(runtime, job);
   if (name === undefined || (await readList(runtime, name)) === undefined) {
+    // Before format 12, the job may have begun among nodes that keep no lists.
+    if (isResumed && runtime.format.current >= 12) throw listsLost();
     const empty = await listPartitions(runtime, job, listable);
     if (name !== undefined) await writeList(runtime, name, empty);
   }
   return listable.length === all.length;
+}
+
+function listsLost(): LatticeError {
+  const why =
+    "this cluster does not know which keys existed when the job started: that list lasts 24 hours, " +
+    "and is not part of a backup or an export";
+  const way = "start a new job, with a handler that skips the keys that are done";
+  return new LatticeError("failed_precondition", `${why}; ${way}`);
 }
 
 /** Returns the partitions that have no keys. */

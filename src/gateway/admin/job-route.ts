@@ -2,7 +2,8 @@
  * The requests with which the command line runs a job (`model/job.ts`). Any node answers them.
  *
  *   POST /admin/job        checks the `Job` in the body, and returns its `JobPlan`
- *   POST /admin/job/list   notes which keys exist, so that a handler runs only on those
+ *   POST /admin/job/list   notes which keys exist, so that a handler runs only on those;
+ *                          with `?resumed`, it checks that they are still noted
  *   POST /admin/job/step   has a partition's primary run a step; the body is a `Job` and a `JobStep`
  */
 import { encodeValue } from "../../codec/value-bytes.ts";
@@ -85,7 +86,9 @@ export async function answerJob(
     const same = "the same function, handler, input, prefix and principal";
     throw invalid("job", `this id is mistyped, or belongs to another job: resume it with ${same}`);
   }
-  if (isListing) return { isListed: await node.parts.feature(jobsFeature)!.listKeys(job) };
+  const isResumed = new URLSearchParams(request.query).has("resumed");
+  if (isListing)
+    return { isListed: await node.parts.feature(jobsFeature)!.listKeys(job, isResumed) };
   return isStep ? forward(node, job) : planOf(node, job, seal);
 }
 

@@ -108,8 +108,8 @@ async function stage(ids: readonly string[], options: Partial<SimulatedClusterOp
   ];
   const run = (job: Parameters<typeof walk>[0] = {}) => time.settled(walk(job));
   const upgrade = () => node.reload({ item: withRows, tally });
-  const list = (job: Partial<AdmittedJob>) =>
-    time.settled(node.parts.feature(jobsFeature)!.listKeys({ ...plainStep, ...job }));
+  const list = (job: Partial<AdmittedJob>, isResumed = false) =>
+    time.settled(node.parts.feature(jobsFeature)!.listKeys({ ...plainStep, ...job }, isResumed));
   return { cluster, time, node, client, walk, run, list, counts, upgrade };
 }
 
@@ -147,7 +147,7 @@ test("a handler runs on the keys that existed at the start, whatever has happene
   assert.equal((await run(job)).changed, 100);
   await time.sleep(5_000);
   // As a resumed job does, now that all copies exist.
-  await list(job);
+  await list(job, true);
   assert.deepEqual(await run(job), { keys: 100, changed: 0, failed: 0, expired: 0 });
   assert.deepEqual(await counts(), [3]);
 });
