@@ -75,6 +75,14 @@ test("what can be read in two ways is refused with its place, and a flag resolve
   }
 });
 
+test("a day is read as midnight UTC, but a time of day needs its zone", async () => {
+  const timeIn = async (cell: string) =>
+    (await read(`id,balance\na,${cell}`, { column: ["balance=time"] }))[0];
+  assert.deepEqual(await timeIn("2026-12-29"), user("a", { balance: Date.UTC(2026, 11, 29) }));
+  for (const cell of ["2026-12-29 10:00", "2026-02-30", "12/01/2026"])
+    assert.match((await timeIn(cell)) as string, /is not a time with its zone/);
+});
+
 test("--nullable reads a missing value as null, and only in its column", async () => {
   const rows = [
     { key: "a", zip: null, balance: null, active: null },

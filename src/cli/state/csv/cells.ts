@@ -105,10 +105,14 @@ function booleanOf(text: string): boolean {
   throw refusal(text, "is not true or false, t or f, yes or no, 1 or 0");
 }
 
+/** A day begins at midnight UTC, as for `Date.parse`. A time of day could be that of any zone. */
 function timeOf(text: string): number {
-  const time = parseIsoTime(text);
+  const time = parseIsoTime(text) ?? parseIsoTime(`${text}T00:00Z`);
   if (time !== undefined) return time;
-  throw refusal(text, "is not a time with its zone, such as 2026-12-24 18:40+01:00");
+  throw refusal(
+    text,
+    "is not a time with its zone, such as 2026-12-24 18:40+01:00, or a day, such as 2026-12-24",
+  );
 }
 
 function jsonOf(text: string): unknown {
