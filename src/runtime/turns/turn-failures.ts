@@ -240,7 +240,10 @@ export function handlerError(turn: Turn, thrown: unknown, exposeErrors: boolean)
   const message = exposeErrors
     ? `${what} threw: ${messageOf(thrown)}`
     : `${what} failed; the log of its node says why (exposeErrors tells callers)`;
-  return turnError(turn, "handler_error", message, exposeErrors ? { cause: thrown } : {});
+  const advice = refusalCodes.some((refusal) => refusal === codeOf(thrown))
+    ? "; an uncaught refusal stays private: to pass it on, catch it and call ctx.fail"
+    : "";
+  return turnError(turn, "handler_error", message + advice, exposeErrors ? { cause: thrown } : {});
 }
 
 /** Returns the log message for an exception thrown by a handler. */

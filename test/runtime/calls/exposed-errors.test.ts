@@ -30,6 +30,9 @@ const vault = defineFunction({
     send(ctx) {
       ctx.send(vault, "inner").unlock();
     },
+    async askInVain(ctx): Promise<void> {
+      await ctx.get(vault, "inner").refuse();
+    },
     refuse(ctx) {
       return ctx.fail("permission_denied", "not for you");
     },
@@ -42,7 +45,7 @@ const vault = defineFunction({
 });
 const functions = { vault };
 
-type Failing = "unlock" | "ask" | "look" | "refuse";
+type Failing = "unlock" | "ask" | "askInVain" | "look" | "refuse";
 
 /** A logger that keeps what it is told. */
 function keptLog(): { readonly logger: Logger; readonly logged: readonly string[] } {
@@ -95,6 +98,14 @@ for (const caller of ["client", "node"] as const) {
     });
   }
 }
+
+test("an uncaught refusal of a nested call keeps its reason private, and names the cure", async () => {
+  const { error } = await failure("askInVain");
+  assert.equal(error.code, "handler_error");
+  assert.match(error.message, /catch it and call ctx\.fail/);
+  assert.doesNotMatch(inspect(error, { depth: 8 }), /not for you|permission_denied/);
+  assert.doesNotMatch((await failure("unlock")).error.message, /ctx\.fail/);
+});
 
 test("a handler that asks learns no more than any caller of what the other one threw", async () => {
   for (const exposeErrors of [false, true]) {
