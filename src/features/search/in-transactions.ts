@@ -3,7 +3,7 @@ import type { HandleCall } from "../../definition/calling/handle.ts";
 import type { AnyFunction } from "../../definition/function-definition.ts";
 import type { Page, SearchInput } from "../../definition/search.ts";
 import { checkKey } from "../../model/names.ts";
-import { ask, type TurnAsk } from "../../runtime/context/ask.ts";
+import { ask } from "../../runtime/context/ask.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { runsQuery } from "./pages/pages.ts";
@@ -28,16 +28,10 @@ export async function queryManyLocked(
   for (const key of keys as string[]) checkKey(key);
   const functionName = runtime.registry.nameOf(target as AnyFunction);
   const call = { functionName, operation: query as string, input, options: options ?? {} };
-  const mayRead = readableBy(turn);
+  const mayRead = turn.part?.isRoot === false && turn.part.isOfPage ? "chain" : undefined;
   return Promise.all(
     (keys as string[]).map((key) => ask(turn, runtime, { ...call, key, mayRead })),
   );
-}
-
-function readableBy({ part, operation }: Turn): TurnAsk["mayRead"] {
-  if (!part!.isRoot) return part!.isOfPage ? "chain" : undefined;
-  // Only a query at the root can read its own key, which then has no uncommitted change.
-  return operation.isQuery ? "itself" : undefined;
 }
 
 /** Whether a search is a page whose keys can be locked. A node of protocol 12 would check no conditions. */

@@ -28,8 +28,8 @@ export interface TurnAsk {
   /** The input as the handler passed it, not yet validated. */
   readonly input: unknown;
   readonly options: AskOptions;
-  /** The keys of the call chain that the query may read: only the caller's own, or all. */
-  readonly mayRead?: "itself" | "chain" | undefined;
+  /** Set if the query may read all keys of the call chain. */
+  readonly mayRead?: "chain" | undefined;
   readonly ofPage?: PageRead | undefined;
 }
 
@@ -130,8 +130,10 @@ function requestOf(turn: Turn, services: TurnServices, call: TurnAsk): AskReques
 
 function chainOf(turn: Turn, { mayRead }: TurnAsk): readonly string[] {
   const links = chainFrom(turn);
-  if (mayRead === undefined) return links;
-  return mayRead === "chain" ? links.map(readable) : links.with(-1, readable(links.at(-1)!));
+  if (mayRead === "chain") return links.map(readable);
+  // A transaction that a query begins changes nothing, and shares its lock on the query's key.
+  const isReadingRoot = turn.part?.isRoot === true && turn.operation.isQuery;
+  return isReadingRoot ? links.with(-1, readable(links.at(-1)!)) : links;
 }
 
 function noteSeenBy(turn: Turn): AskRequest["noteSeen"] {
@@ -186,7 +188,7 @@ export function reentry(name: string, chain: readonly string[]): LatticeError {
   return new LatticeError(
     "invalid_argument",
     `${name} is already held by this chain of calls (${chain.map(entityOf).join(" → ")}): it would wait for ` +
-      `itself; use ctx.send, or move the work into one handler`,
+      `itself; pass what the call needs from that key in its input, use ctx.send, or move the work into one handler`,
   );
 }
 

@@ -45,8 +45,8 @@ export function entityOf(link: string): EntityName {
 }
 
 /**
- * Marks an entry for the queries that a search runs. They may meet any key of the chain, which is
- * harmless, because queries wait for no lock and can call only queries.
+ * Marks an entry that queries may enter again: those that a search runs, and those of a transaction
+ * that only reads. That is harmless, because they wait for no lock of the chain and can call only queries.
  */
 export function readable(link: string): string {
   return isMarked(link) ? link : mayBeRead + link;

@@ -19,9 +19,17 @@ const user = defineFunction({
   queries: {
     text: (ctx) => ctx.state.text.value,
     own: transaction((ctx): Promise<string[]> => ctx.queryMany(user, [ctx.key], "text")),
+    textOf: (ctx, key: string): Promise<string> => ctx.get(user, key).text(),
+    ownThrough: transaction((ctx, key: string): Promise<string> =>
+      ctx.get(user, key).textOf(ctx.key),
+    ),
   },
   onExpire: (ctx) => ctx.send(wallet, "expired").add(1),
   handlers: {
+    write: (ctx, text: string) => ctx.state.text.set(text),
+    rereadThrough: transaction((ctx, key: string): Promise<string> =>
+      ctx.get(user, key).textOf(ctx.key),
+    ),
     take: (ctx, name: string) => ctx.claim("name", name),
     greet: (ctx) => ctx.afterCommit(() => void effects.push(ctx.key)),
     fill: (ctx) => ctx.state.text.set("x".repeat(1_000_000)),
@@ -114,6 +122,20 @@ test("queryMany does not show a transaction its own key without its changes", as
   const ann = (await open(1)).client.get("user", "ann");
   assert.deepEqual(await ann.own(), [""]);
   await assert.rejects(ann.reread(), /wait for itself/);
+});
+
+test("a transaction that a query begins can read that query's key again, also while it is written", async () => {
+  const ann = (await open()).client.get("user", "ann");
+  await ann.write("Ann");
+  const others = ["b", "c", "d", "e", "f"];
+  const texts = others.map(
+    async (key) => (await Promise.all([ann.ownThrough(key), ann.write("Ann")]))[0],
+  );
+  assert.deepEqual(new Set(await Promise.all(texts)), new Set(["Ann"]));
+  await assert.rejects(
+    ann.rereadThrough("b"),
+    /pass what the call needs from that key in its input/,
+  );
 });
 
 test("a timer's transaction is kept as failed if a handler that it calls refuses", async () => {
