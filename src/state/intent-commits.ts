@@ -60,7 +60,7 @@ function operationsOf(
   const others: Operation[] = [];
   for (const operation of original.operations) {
     if (operation.type === "park") {
-      // A handler parks only the sends of its own commit.
+      // The parked send belongs to this same commit, so its number moves with the commit's sequence.
       const number = operation.number + (dot.sequence - original.sequence) * sendsPerCommitMax;
       others.push({ ...operation, writer: dot.writer, number });
     } else if ("path" in operation && operation.path[0] === feedField) ofFeed.push(operation);

@@ -27,7 +27,7 @@ interface Settings {
 export interface OwnBucket {
   readonly archive: Archive;
   readonly everyMs: number;
-  /** It is `undefined` unless the node was given the option. */
+  /** How long past instants are kept, if the node was given that option. */
   readonly keepMs?: number | undefined;
   readonly takeOver?: boolean | undefined;
   readonly force?: boolean | undefined;
@@ -44,7 +44,7 @@ export interface Buckets extends Pick<Settings, "cluster" | "acceptDeploys"> {
   readonly source: { readonly archive: Archive; readonly at: number | undefined } | undefined;
   /** Whether `from` names the node's own bucket, which permits loading it in doubtful cases. */
   readonly isLoadForced: boolean;
-  /** That bucket as `from` reaches it. With other credentials, it may prove to be another. */
+  /** The node's own bucket, opened with the settings of `from`. Other credentials may lead to a different one. */
   readonly namesake: Archive | undefined;
   /** The own bucket's head when the node started, if it could be read. */
   firstHead: Head | undefined;

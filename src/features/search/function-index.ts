@@ -51,7 +51,7 @@ export class FunctionIndex {
   readonly #onWork: (index: FunctionIndex) => void;
   /** The keys that have no row in `table`, with the reason as their only value. */
   readonly #failed = new IndexTable(["reason"]);
-  /** Those of them that a restore has yet to write, with their partitions. */
+  /** The keys in `#failed` that a restore has yet to write, with their partitions. */
   readonly #restoring = new Map<string, PartitionId>();
   readonly #led = new Map<PartitionId, PartitionIndex>();
   /** The partitions whose outdated rows are still to be removed. None of them is in `#led`. */

@@ -28,7 +28,7 @@ export interface TimerTask {
    * Whether the handler failed with a final error, so the timer must be dropped rather than fired.
    */
   readonly isRefused: boolean;
-  /** That error, if it was an accident rather than a refusal with `ctx.fail`. */
+  /** The handler's final error, unless it was a refusal with `ctx.fail`. */
   readonly accident: LatticeError | undefined;
 }
 

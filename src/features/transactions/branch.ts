@@ -34,7 +34,7 @@ export class Branch implements Contender {
   readonly name: BranchName;
   /** The locked keys, except those that have an intent. */
   readonly keys = new Map<EntityName, LockedKey>();
-  /** Those of the keys that only pages have read. They have a limit of their own. */
+  /** The locked keys that only pages have read. They have a limit of their own. */
   readonly pageKeys = new Set<LockedKey>();
   /** The calls that have not been answered. */
   readonly calls = new Set<{ abort(): void }>();

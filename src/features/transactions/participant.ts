@@ -127,7 +127,8 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   #enter(key: LockedKey, mode: LockMode): ReturnType<LockedKey["enter"]> {
     if (this.#isUsedByCaller(key)) throw usedBothWays(key.address.name);
     if (!this.isOfPage) this.#branch!.pageKeys.delete(key);
-    // The call that has the key may in turn be waiting for one of this call's callers.
+    // Another call of this transaction holds the key, and awaits calls of its own. If one of those
+    // needs a key that this call's callers hold, both would wait forever.
     if (key.user?.isCalling === true) this.#branch!.giveWay("entangled");
     this.#keys.push(key);
     this.#awaitedCount += 1;

@@ -384,8 +384,9 @@ function endOfFirst(end: LatticeError | undefined): BatchAnswer {
 }
 
 /**
- * A target without state would run a lingering call again after a failover. Internal calls, such as
- * events, and redelivered ones have windows of their own, in which others wait for their places.
+ * Whether a delivered call may stay in the outbox a little longer, to be removed together with others.
+ * A call to a target without state may not, because a failover would run it again. Nor may an event
+ * or a redelivered call: only so many of them fit into the outbox, and the next is waiting for room.
  */
 function mayLinger(entry: OutboxEntry, { registry }: OutboxDriverOptions): boolean {
   const { functionName, operation, wasParked } = entry;

@@ -20,7 +20,7 @@ const visitBytes = 128 * 1024;
 const idleVisitsMax = 16;
 /** A leaving node spends at most this long on its checkpoint. */
 const leaveMsMax = 3_000;
-/** It pauses while this much waits for the disk, because the stop has to wait for all of it. */
+/** A leaving node's checkpoint pauses while this many bytes wait for the disk, since the stop must wait for them. */
 const backlogBytesMax = 4 * 1024 * 1024;
 
 interface CheckpointOptions extends Pick<KeyBudgetOptions, "disk" | "isBusy"> {

@@ -31,7 +31,7 @@ import { SendQueue, type OutgoingEntry } from "./send-queue.ts";
  * reader never fills.
  */
 const largePerFlush = 32;
-/** So many entities in pieces count as one more batch, because each may need a read from disk. */
+/** When a copy is sent in pieces, every this many entities count as a batch, because each may need a read from disk. */
 const entitiesPerBatch = 8;
 /** A snapshot waits at most this long for a node that is behind, so that copies still get repaired. */
 export const pauseMsMax = 5_000;

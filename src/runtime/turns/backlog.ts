@@ -267,7 +267,7 @@ class Share implements QueueItem {
   readonly released = new LinkedList<Work>();
   readonly lines = new Map<CallerId, CallerLine>();
   readonly #rotation = new LinkedList<CallerLine>();
-  /** Which of released keys (0), callers (1) and background work (2) had the last turn. */
+  /** The kind of work that was served last: released keys (0), callers (1) or background work (2). */
   #lastKind = 2;
   workCount = 0;
   holdCount = 0;

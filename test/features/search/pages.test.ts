@@ -275,14 +275,20 @@ test("a waiting page drops a removed key also after a deploy has removed the ind
 test("a page drops a key whose unconfirmed change no longer matches", async () => {
   await using cluster = await clusterWith(12, 3);
   const node = cluster.node("node-1");
+  let droppedCount = 0;
   for (const at of upTo(12)) {
     const prefix = `{${at}}`;
     await node.get("post", prefix).set(1);
+    await node.get("post", `${prefix}stays`).set(1);
     const change = node.get("post", prefix).set(2);
-    const page = node.find("post", { rank: 1 }, { prefix }).page({ query: "rank" });
-    assert.ok(!resultsOf(await page).includes(2), prefix);
+    const page = await node.find("post", { rank: 1 }, { prefix }).page({ query: "rank" });
+    // The page may come before or after the change, but never shows a key that does not match.
+    assert.deepEqual(new Set(resultsOf(page)), new Set([1]), prefix);
+    assert.equal(page.items.at(-1)?.key, `${prefix}stays`);
+    droppedCount += 2 - page.items.length;
     await change;
   }
+  assert.ok(droppedCount > 0, "no page has met a change");
 });
 
 test("each node answers its part of a page in one pass, without replication", async (t) => {

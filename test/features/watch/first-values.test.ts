@@ -66,7 +66,7 @@ for (const way of ["at the primary", "through another node", "over HTTP"] as con
     assert.deepEqual([await text(), await hour()], ["gone", 1]);
   });
 
-  test(`a new watch ${way} does not get what a rate limit has left the others with`, async () => {
+  test(`a new watch ${way} gets the current result, although a rate limit has held it back from older watches`, async () => {
     const { cluster, ways } = await started();
     await using _ = cluster;
     const first = await ways[way]("views", 1);

@@ -42,7 +42,7 @@ export class Ownership {
   /** The nodes that this process has been linked with, and the stamp with which each began to leave. */
   readonly #met = new Map<NodeId, Stamp | undefined>();
   #stampCount = 0;
-  /** The stamps, as JSON, for which `#awaitOriginal` has waited, so that it waits only once. */
+  /** The owner's stamps, as JSON, when `#awaitOriginal` last waited. It does not wait again for these. */
   #awaited = "";
 
   readonly operations = {

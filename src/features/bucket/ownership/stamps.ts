@@ -11,7 +11,7 @@ import type { Stamp } from "../../../runtime/keeper.ts";
 export interface FolderPast {
   /** The last stamp of each of the latest processes that made any, oldest first. */
   readonly stamps: readonly Stamp[];
-  /** It is `undefined` for a new folder, and for one that was damaged. */
+  /** The start of the node that last wrote the data folder; `undefined` if the folder is new or was damaged. */
   readonly previousBoot: BootId | undefined;
 }
 

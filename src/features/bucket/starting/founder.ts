@@ -54,7 +54,7 @@ export class Founder {
   heldDate: number | undefined;
   readonly #runtime: Runtime;
   readonly #buckets: Buckets;
-  /** It is `undefined` for a copy without a bucket of its own. */
+  /** Writes the bucket's head; `undefined` for a copy without a bucket of its own. */
   readonly #heads: HeadKeeper | undefined;
   readonly #rendezvous: Rendezvous | undefined;
   readonly #stopping = new AbortController();

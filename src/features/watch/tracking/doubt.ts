@@ -1,6 +1,6 @@
 /**
- * Notices on which nodes a host cannot rely to report changes, so that it must repeat the runs that
- * have read from them.
+ * Finds the nodes that may have failed to report a change: those whose link has broken, or that have
+ * lost a partition. The node that runs a watched query repeats it if it has read from one of them.
  */
 import type { NodeId } from "../../../model/ids.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
@@ -16,7 +16,7 @@ export class Doubt {
     this.#runtime = runtime;
   }
 
-  /** Whether something has happened. A new primary counts, because the old one may not know. */
+  /** Whether a node has come into doubt, or a primary may have been replaced without knowing it. */
   get isRaised(): boolean {
     return this.#raised.size > 0 || this.#epoch !== this.#runtime.routes.epoch;
   }
