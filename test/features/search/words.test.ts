@@ -186,7 +186,7 @@ test("two texts that differ only in their punctuation find each other", () => {
   fc.assert(
     fc.property(parts, (all) => {
       const written = (side: 1 | 2): string => all.map((each) => each[0] + each[side]).join("");
-      assert.ok(finds(`${written(1)} end`, `see/the ${written(2)} end`));
+      assert.ok(finds(`${written(1)} end`, `see/${written(2)}/the end`));
     }),
     { numRuns: 500 },
   );
