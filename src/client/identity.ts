@@ -1,6 +1,7 @@
 /**
  * Keeps track of the user for whom a client acts. Each connection is authenticated anew, and by
- * then `auth` or a cookie may stand for somebody else.
+ * then `auth` or a cookie may stand for somebody else. Both clients, the stores and the hooks decide
+ * by `isSameUser` whether that has happened.
  */
 import { LatticeError } from "../model/error.ts";
 import { noCookiesFeature, principalProtocol, type WelcomeMessage } from "../wire/messages.ts";
@@ -30,6 +31,34 @@ export function loginOf(token = "", { protocol, principal, features }: WelcomeMe
   return { user, soleCredential };
 }
 
+/** A user, or just the principal's id: `null` if nobody is signed in, and `undefined` if unknown. */
+export type Who = User | string | null | undefined;
+
+/** Whether two users are the same. They are, unless something that is known of both differs. */
+export function isSameUser(first: Who, second: Who): boolean {
+  const [a, b] = [factsOf(first), factsOf(second)];
+  if (a.isAnonymous === true && b.isAnonymous === true) return true;
+  if (a.id !== undefined && b.id !== undefined) return a.id === b.id;
+  return a.subject === undefined || b.subject === undefined || a.subject === b.subject;
+}
+
+function factsOf(who: Who): Omit<User, "id"> & { readonly id?: string | null | undefined } {
+  return typeof who === "object" && who !== null ? who : { id: who };
+}
+
+/** Whether two logins are of the same user. */
+export function isSameLogin(a: Login, b: Login): boolean {
+  return isSameCredential(a.soleCredential, b.soleCredential) || isSameUser(a.user, b.user);
+}
+
+/**
+ * Some applications make up a guest's id for each connection. So the same credentials always mean
+ * the same user, whatever the id.
+ */
+function isSameCredential(a: string | undefined, b: string | undefined): boolean {
+  return a !== undefined && a === b;
+}
+
 /** If this many connections in a row each have another user, ids do not stand for people. */
 const strangersMax = 3;
 
@@ -54,13 +83,13 @@ export class Identity {
   }
 
   /**
-   * Takes note of the user of a new connection. Some applications make up a guest's id for each
-   * connection. So the same credentials always mean the same user, whatever the id. Where a cookie
-   * leaves that open, another user beside an open connection counts only when seen twice.
+   * Takes note of the user of a new connection. A guest with a cookie may get a new id each time, so
+   * another user beside an open connection counts only when seen twice.
    * @returns `unsure` if the connection must be opened again
    */
-  meet({ user, soleCredential }: Login, isConnected: boolean): "kept" | "changed" | "unsure" {
-    if (soleCredential !== undefined && soleCredential === this.#soleCredential) return "kept";
+  meet(login: Login, isConnected: boolean): "kept" | "changed" | "unsure" {
+    const { user, soleCredential } = login;
+    if (isSameCredential(soleCredential, this.#soleCredential)) return "kept";
     this.isConfirmed = true;
     const isKept = this.mayBe(user);
     if (!isKept && isConnected) {
@@ -87,12 +116,6 @@ export class Identity {
   assume(token: string | undefined): void {
     if (!this.isConfirmed) Object.assign(this.user, userOfToken(token));
   }
-}
-
-function isSameUser(a: User, b: User): boolean {
-  if (a.isAnonymous === true && b.isAnonymous === true) return true;
-  if (a.id !== undefined && b.id !== undefined) return a.id === b.id;
-  return a.subject === undefined || b.subject === undefined || a.subject === b.subject;
 }
 
 /** Returns what a token says about its user. It is not verified, and never decides about access. */

@@ -18,6 +18,7 @@ import { connectionStore } from "../stores/connection-store.ts";
 import type { Guess } from "../stores/guess.ts";
 import { loading } from "../stores/guessed-value.ts";
 import type { LivePage } from "../stores/page-items.ts";
+import { watchName } from "../stores/watch-name.ts";
 import {
   isAborted,
   pagesStore,
@@ -30,6 +31,8 @@ import {
   type WatchState,
   type WatchStore,
 } from "../stores/watch-store.ts";
+import { fingerprintOf } from "./fingerprint.ts";
+import { isOfSameClient, tieOf, type Rendered, type Tie } from "./initial-values.ts";
 import { checkReact, useInsertionEffect, useSyncExternalStore } from "./newer-hooks.ts";
 import {
   Provider,
@@ -42,7 +45,10 @@ import {
 export interface WatchOptions<T> {
   /** Keeps the last value while the watch for a new input is `loading`. @default false */
   readonly keepPrevious?: boolean | undefined;
-  /** The value on the server, and while the watch that it came with is `loading`. */
+  /**
+   * The value to show on the server, and until the watch is live. It belongs to the user and the
+   * watch that it first came with: after either has changed, only a value with other contents shows.
+   */
   readonly initial?: T | undefined;
 }
 
@@ -56,12 +62,12 @@ export type PagesResult<P extends LivePage> = WatchResult<P> & {
   readonly items: readonly P["items"][number][];
   readonly hasMore: boolean;
   readonly isLoadingMore: boolean;
-  /** Adds a page, unless one is loading or there is none. */
+  /** Loads the next page. Does nothing while a page is loading, or at the end of the list. */
   readonly loadMore: () => void;
 };
 
 export interface CallResult<A extends unknown[], R> extends CallState {
-  /** Makes the call. It rejects on failure, which need not be handled, as `error` has it. */
+  /** Makes the call. If it fails, the promise rejects and `error` is set, so you need not catch it. */
   readonly call: (...args: A) => Promise<R>;
   /** Clears `error`. Pending calls go on. */
   readonly reset: () => void;
@@ -125,13 +131,14 @@ export function createHooks<F>(): Hooks<F> {
     useWatch<T>(source: WatchSource<F, T>, options?: WatchOptions<T>) {
       const provided = useProvided();
       const { client } = provided;
-      return useWatchState<T, F>(provided, useStable(client, watchStore(client, source)), options);
+      const store = useStable(client, watchStore(client, source));
+      return useWatchState<T, F>(provided, store, source, options);
     },
     usePages(source, options) {
       const provided = useProvided();
       const { client } = provided;
       const store = useStable(client, pagesStore(client, source));
-      const state = useWatchState(provided, store, options);
+      const state = useWatchState(provided, store, source, options);
       return {
         ...state,
         items: state.value?.items ?? noItems,
@@ -159,12 +166,12 @@ function useConnectionState<F>({ client, error }: Current<F>): ConnectionResult 
 }
 
 /**
- * Returns the store of an earlier render if it shows the same. It remembers its value, because
+ * Returns the store of an earlier render if that is of the same watch. The store remembers its value, because
  * `<Activity>` unsubscribes what it hides.
  */
 function useStable<S extends WatchStore<unknown>>(client: unknown, store: S): S {
   const kept = useMemo(() => ({ store: remembering(store) }), [client, store.id]);
-  // A new signal matters only once one of the two is aborted.
+  // A component may pass a new signal in each render. That needs a new store only if one is aborted.
   if (isAborted(kept.store) !== isAborted(store)) kept.store = remembering(store);
   return kept.store;
 }
@@ -172,22 +179,23 @@ function useStable<S extends WatchStore<unknown>>(client: unknown, store: S): S 
 function useWatchState<T, F>(
   provided: Current<F>,
   store: WatchStore<PagesState<T>>,
-  { keepPrevious = false, initial: given }: WatchOptions<T> = {},
+  source: PagesSource<F, T>,
+  { keepPrevious = false, initial }: WatchOptions<T> = {},
 ): PagesState<T> & WatchResult<T> {
-  const { client, user, initials } = provided;
-  const initial = initials.for(user, given);
+  const { client } = provided;
   let state = useSyncExternalStore(store.subscribe, store.get, () => loading as PagesState<T>);
+  const now = { client, principal: client?.status().principal, id: store.id, status: state.status };
+  const own = useOwnInitial(provided, now, source, initial);
   const shown = useRef<Shown<T>>(undefined);
   const last = shown.current;
-  const now = { client, principal: client?.status().principal, id: store.id, initial };
   const mayStandIn = state.status === "loading" && !hasUserLeft(provided);
-  const seed = mayStandIn ? seedOf(now, last) : undefined;
+  const seed = mayStandIn ? own : undefined;
   if (mayStandIn && state.value === undefined) {
-    const isKept = keepPrevious && seed === undefined && isOfSameUser(now, last);
-    state = { ...state, value: isKept ? last?.value : seed } as PagesState<T>;
+    const isKept = keepPrevious && seed === undefined;
+    state = { ...state, value: isKept ? previousValue(now, last) : seed } as PagesState<T>;
   }
   useInsertionEffect(() => {
-    shown.current = { ...now, seed, value: state.value };
+    shown.current = { ...now, value: state.value };
   });
   useEffect(() => {
     if (seed !== undefined) store.seed(seed);
@@ -195,35 +203,41 @@ function useWatchState<T, F>(
   return { ...state, retry: store.retry };
 }
 
+type Shown<T> = Rendered & { readonly value: T | undefined };
+
+/** Returns what the last render has shown to the same user. Without a client, that was their `initial`. */
+function previousValue<T>(now: Rendered, last: Shown<T> | undefined): T | undefined {
+  return last && (!last.client || isOfSameClient(now, last)) ? last.value : undefined;
+}
+
+/** Returns `initial`, unless it belongs to another user or another watch. */
+function useOwnInitial<T, F>(
+  { user, initials, kept }: Current<F>,
+  now: Rendered,
+  source: PagesSource<F, T>,
+  initial: T | undefined,
+): T | undefined {
+  const last = useRef<{ readonly tie: Tie; readonly value: T }>(undefined);
+  const print = initial === undefined ? undefined : fingerprintOf(initial);
+  const { tie, value } = last.current ?? {};
+  const next = print && {
+    tie: tieOf(tie, print.exact, now, () => watchName(source)),
+    // An inline object is new in each render, and would make the effects run again.
+    value: tie?.contents === print.exact ? value! : initial!,
+  };
+  useInsertionEffect(() => {
+    last.current = next;
+  });
+  if (next === undefined) return undefined;
+  // A part of the page that hydrates late is not given the client yet.
+  const principal = now.principal ?? kept.get().client?.status().principal;
+  const isOwn = initials.claim(user === undefined ? principal : user, print!);
+  return isOwn && next.tie.holds ? next.value : undefined;
+}
+
 /** Whether the page was rendered for a user whom the nodes do not admit from this browser. */
 function hasUserLeft<F>({ user, error }: Current<F>): boolean {
   return typeof user === "string" && error?.code === "unauthenticated";
-}
-
-/** One render of a component's watch. */
-interface Shown<T> {
-  readonly client: unknown;
-  readonly principal: string | undefined;
-  readonly id: string;
-  readonly initial: T | undefined;
-  /** The `initial` that belongs to this watch, while it is loading. */
-  readonly seed?: T | undefined;
-  readonly value?: T | undefined;
-}
-
-function isOfSameUser<T>(now: Shown<T>, last: Shown<T> | undefined): boolean {
-  return last !== undefined && last.client === now.client && last.principal === now.principal;
-}
-
-/** An `initial` belongs to the watch that it came with or, without a client, to the next one. */
-function seedOf<T>(now: Shown<T>, last: Shown<T> | undefined): T | undefined {
-  const { client, id, initial } = now;
-  if (last === undefined) return initial;
-  if (client && isOfSameUser(now, last) && last.id === id) return last.seed;
-  // An inline object is new in each render, so the contents decide.
-  if (initial !== last.initial && JSON.stringify(initial) !== JSON.stringify(last.initial))
-    return initial;
-  return last.client ? undefined : last.seed;
 }
 
 /** Puts off a `loadMore()` of a list that shows rows before it is live. */

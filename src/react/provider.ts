@@ -14,7 +14,7 @@ import { LatticeError } from "../model/error.ts";
 import { ClientKeeper, type KeeperOptions, type Kept } from "../stores/client-keeper.ts";
 import { FirstClient } from "../stores/first-client.ts";
 import { Writable, type Store } from "../stores/store.ts";
-import { InitialValues } from "./initial-values.ts";
+import { InitialOwners } from "./initial-values.ts";
 import { useInsertionEffect, useSyncExternalStore } from "./newer-hooks.ts";
 
 export interface ClientProviderProps<F> {
@@ -26,7 +26,8 @@ export interface ClientProviderProps<F> {
   readonly connect?: (() => PromiseLike<Client<F>>) | undefined;
   /**
    * The id of the principal for whom the page is rendered, or `null` if nobody is signed in. When it
-   * changes, the children mount anew. With an id, they get no client of `connect` that is another's.
+   * changes, the children mount anew. If `connect` signs in as anyone but this id, the provider closes
+   * that client, and the status is `signed-out`.
    */
   readonly user?: string | null | undefined;
   /** Called when `connect` finds that the user has signed in or out, or is now somebody else. */
@@ -47,7 +48,7 @@ export interface Provided<F> {
   readonly kept: Store<Kept<F>>;
   readonly first: FirstClient<F>;
   readonly user: string | null | undefined;
-  readonly initials: InitialValues;
+  readonly initials: InitialOwners;
 }
 
 /** What a provider gives, with its present client or error. */
@@ -66,7 +67,7 @@ type UserProps<F> = Props<F> & Pick<Provided<F>, "initials"> & Pick<KeeperOption
 
 export function Provider<F>(props: Props<F>): ReactElement {
   checkProps(props);
-  const [initials] = useState(() => new InitialValues());
+  const [initials] = useState(() => new InitialOwners());
   const { user } = props;
   const [lastUser, setLastUser] = useState<string>();
   if (typeof user === "string" && user !== lastUser) setLastUser(user);
@@ -89,7 +90,7 @@ function UserProvider<F>(props: UserProps<F>): ReactElement {
   const client = props.client ?? undefined;
   const [first] = useState(() => new FirstClient(client));
   const { kept, lost } = useKept(props, first);
-  // Strict mode does not rehearse this kind of effect, so its cleanup is the real end.
+  // Strict mode does not run this kind of effect twice, so its cleanup means that the provider is gone.
   useInsertionEffect(() => {
     const why = "the provider's user has changed, or it was removed; the call did not run";
     return () => first.refuse(new LatticeError("cancelled", why));
@@ -118,7 +119,7 @@ function useKept<F>(props: UserProps<F>, first: FirstClient<F>) {
       connect: () => latest.current.connect!(),
       onUserChange: () => latest.current.onUserChange?.(),
       onChange(next) {
-        // A call that waited on could run as whoever signs in next.
+        // If the calls kept waiting, they could run as whoever signs in next.
         if (next.error?.retryable === false) first.refuse(next.error);
         const { client } = kept.get();
         if (client) setLost(client);

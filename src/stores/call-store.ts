@@ -1,5 +1,6 @@
 /** The store for calls with optimistic updates. */
 import type { Client } from "../client/client.ts";
+import { isSameUser } from "../client/identity.ts";
 import { LatticeError } from "../model/error.ts";
 import { connectionStore } from "./connection-store.ts";
 import { changesOf, type Guess } from "./guess.ts";
@@ -53,7 +54,7 @@ export function callStoreOf<F>(
     stopFollowing?.();
     if (user === undefined) return;
     stopFollowing = connectionStore(client).subscribe(() => {
-      if ((client.status().principal ?? user) !== user) count(0);
+      if (!isSameUser(client.status().principal, user)) count(0);
     });
   };
   return {

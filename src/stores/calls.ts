@@ -1,5 +1,6 @@
 /** Makes the optimistic calls of a client, tells its watches how each goes, and pauses a stream of them. */
 import type { Client } from "../client/client.ts";
+import { isSameUser } from "../client/identity.ts";
 import type { Gate } from "../client/store-controls.ts";
 import type { Timer } from "../platform/platform.ts";
 import type { FeedTimers } from "./feed.ts";
@@ -35,7 +36,7 @@ export class Calls implements Stream {
   /** The calls of the current user that some watch may not include yet. */
   get open(): readonly OptimisticCall[] {
     return [...this.#open]
-      .filter(([, user]) => user === undefined || user === this.#client.status().principal)
+      .filter(([, user]) => isSameUser(user, this.#client.status().principal))
       .map(([call]) => call);
   }
 
@@ -91,7 +92,7 @@ export class Calls implements Stream {
     if (this.#lagging.delete(value) && this.#lagging.size === 0) this.#resume(pauseMsMax);
   }
 
-  /** A single call is no stream, and holds up nothing. */
+  /** Pauses calls if a value lags behind several of them. A single call ends without a pause. */
   #pauseIfNeeded(): void {
     if (this.#lagging.size === 0 || this.#open.size < 2) return;
     for (const value of this.#overdue) this.#lagging.add(value);

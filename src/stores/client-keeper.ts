@@ -1,9 +1,10 @@
 /**
- * Keeps a page connected as its user. It has one tool: it connects, and looks at whom the nodes
- * admit. That makes the first client, retries, and checks whether somebody else has signed in,
- * whether by a token or by a cookie that scripts cannot see.
+ * Keeps a page connected as its user. To learn whether somebody else has signed in, it opens
+ * another connection and sees whom the nodes admit, because scripts may not be able to read the
+ * cookie. The first connection and its retries take the same way.
  */
 import type { Client } from "../client/client.ts";
+import { isSameUser } from "../client/identity.ts";
 import { clientDialBackOff, equalJitterMs } from "../model/back-off.ts";
 import { LatticeError } from "../model/error.ts";
 import { connectionStore } from "./connection-store.ts";
@@ -52,7 +53,7 @@ export class ClientKeeper<F> {
     // A visitor who is signed out may be admitted under any id.
     this.#seen = options.user ?? undefined;
     this.#tabs = openTabs((user) => {
-      if (user !== this.#seen) this.#check();
+      if (this.#seen === undefined || !isSameUser(user as string | null, this.#seen)) this.#check();
     });
     this.#stops = [
       onPage("focus", this.#check),
@@ -105,18 +106,21 @@ export class ClientKeeper<F> {
     if (this.#client === undefined) return client;
     if (client === this.#client) return undefined;
     const { principal } = client.status();
-    if (principal !== this.#seen && typeof user === "string" && principal) return client;
+    const isSame = isSameUser(principal, this.#seen ?? null);
+    if (!isSame && typeof user === "string") return client;
     void client.close();
-    if (principal === this.#seen || principal === undefined) return undefined;
+    if (isSame) return undefined;
     // Another user counts when seen twice, as some sites make up a guest's id for each connection.
     const second = await connect();
-    return second.status().principal === principal ? second : void second.close();
+    return isSameUser(second.status().principal, principal) ? second : void second.close();
   }
 
   #admitted(client: Client<F>): void {
     const { user, lastUser } = this.#options;
     const { principal } = client.status();
-    const isWrong = user === null ? principal === lastUser : principal !== (user ?? principal);
+    // A guest may be admitted under any id but that of the user who has signed out.
+    const isWrong =
+      user === null ? isSameUser(principal, lastUser ?? null) : !isSameUser(principal, user);
     if (principal !== undefined && isWrong) {
       void client.close();
       const message = `the page is for ${user ?? "a guest"}, but the nodes admit it as ${principal}`;
@@ -131,10 +135,11 @@ export class ClientKeeper<F> {
 
   /** Notices when the client itself meets another user or a refusal, as it renews its token. */
   #follow(client: Client<F>): void {
-    const first = client.status().principal;
-    this.#stopFollowing = connectionStore(client).subscribe(({ principal = first, refusal }) => {
-      if (principal !== first) this.#keep({});
-      if (principal !== first || refusal !== undefined) this.#check();
+    const first = client.status().principal ?? null;
+    this.#stopFollowing = connectionStore(client).subscribe(({ principal, refusal }) => {
+      const isSame = isSameUser(principal, first);
+      if (!isSame) this.#keep({});
+      if (!isSame || refusal !== undefined) this.#check();
     });
   }
 
@@ -164,7 +169,7 @@ export class ClientKeeper<F> {
   }
 
   #see(user: string | null): void {
-    const isChange = this.#seen !== undefined && user !== this.#seen;
+    const isChange = !isSameUser(user, this.#seen);
     if (isChange || !this.#hasToldTabs) this.#tabs?.postMessage(user);
     this.#hasToldTabs = true;
     this.#seen = user;

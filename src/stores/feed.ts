@@ -56,7 +56,7 @@ export class WatchFeed<T> implements Feed {
     }
   }
 
-  /** If the node does not confirm in time, or is too old to, any new value has to do. */
+  /** Asks a few times. If the node is slow to confirm, or too old to, any new value counts as confirmation. */
   async sync(): Promise<void> {
     const count = this.#valueCount;
     for (let attempt = 0; attempt < syncAttemptsMax && count === this.#valueCount; attempt++) {

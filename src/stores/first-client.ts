@@ -15,7 +15,7 @@ export class FirstClient<F> {
     this.#client = client;
   }
 
-  /** Whether a call for `client` is one for the first client, which may not be known yet. */
+  /** Whether `client` is the first client, or there has been none yet. */
   mayBe(client: Client<F> | undefined): boolean {
     return this.#client === undefined || this.#client === client;
   }

@@ -206,7 +206,7 @@ export class GuessedValue {
     this.#advance(this.#latest);
   }
 
-  /** Inspects the calls in doubt until the wait is over. */
+  /** While a value waits, keeps asking the nodes whether its unanswered calls have had an effect. */
   async #catchUp(wait: Wait): Promise<void> {
     wait.isLagging = true;
     this.#options.stream.lags(this);
@@ -223,7 +223,7 @@ export class GuessedValue {
     }
   }
 
-  /** Takes what an unanswered call may have done for its whole effect, unless more is known soon. */
+  /** Drops the guess of a call that may have had an effect, unless the call is answered soon. */
   async #giveWay(call: OptimisticCall, guess: Guess): Promise<void> {
     const { lastWithout } = guess;
     guess.isGivingWay = true;

@@ -3,6 +3,7 @@
  * every render. Stores with equal watches share a `SharedWatch` while they have subscribers.
  */
 import type { Client } from "../client/client.ts";
+import { isSameUser } from "../client/identity.ts";
 import type { Watch, WatchRequest } from "../definition/calling/watch.ts";
 import { invalid } from "../definition/checks/options.ts";
 import { isError } from "../model/any-realm.ts";
@@ -38,16 +39,16 @@ export type WatchState<T> =
 export type PagesState<P> = WatchState<P> & { readonly isLoadingMore?: boolean };
 
 export interface WatchStore<S> extends Store<S> {
-  /** Equal for those stores of a client that show the same. */
+  /** Identifies the watch. Two stores of one client have the same id if they watch the same thing. */
   readonly id: string;
   /** Starts again after an error. */
   readonly retry: () => void;
-  /** Gives a subscribed watch that has no value one to show, with guesses, while it is `loading`. */
+  /** Sets a value to show while the watch is `loading`. Does nothing without a subscriber, or if there is a value. */
   readonly seed: (value: S extends { value: infer T } ? T : never) => void;
 }
 
 export interface PagesStore<P> extends WatchStore<PagesState<P>> {
-  /** Adds a page, unless one is loading or there is none. */
+  /** Loads the next page. Does nothing while a page is loading, or at the end of the list. */
   readonly loadMore: () => void;
 }
 
@@ -144,7 +145,7 @@ function sharedStore<F, T>(
   const whyNoValue = (): string => controls.whyNoValue(request);
   let memory: Memory | undefined;
   const recall = (): Memory | undefined =>
-    memory && memory.principal === client.status().principal ? memory : undefined;
+    memory && isSameUser(client.status().principal, memory.principal ?? null) ? memory : undefined;
   const store: PagesStore<T> = {
     id,
     get() {

@@ -189,6 +189,28 @@ test("what the server rendered for the former user is not shown to the next", as
   assert.doesNotMatch(tab.shown.join(), /ann/);
 });
 
+test("without a user, an initial value belongs to the principal of the client", async (t) => {
+  const { mount, useWatch, cluster } = await browser(t);
+  const [ann, bob] = [
+    await cluster.connect({ auth: "ann" }),
+    await cluster.connect({ auth: "bob" }),
+  ];
+  let initial: string | undefined = "ann's";
+  const view = mount(
+    () => useWatch((client) => client.get("log", "a").watch("read"), { initial }),
+    {
+      hasClient: false,
+    },
+  );
+  view.render(ann);
+  assert.equal(view.now().value, "ann's");
+  initial = undefined;
+  view.render(bob);
+  initial = "ann's";
+  view.render(bob);
+  assert.equal(view.now().value, undefined);
+});
+
 test("without a user, it follows whoever is signed in when the window gets the focus", async (t) => {
   const { open, world } = await browser(t);
   world.cookie = null;

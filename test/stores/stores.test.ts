@@ -68,7 +68,7 @@ test("a plain call does not overtake the ordered calls that a pause has queued",
   assert.equal((await truth()).join(), "slow,held,a,b,c,d,during,after");
 });
 
-test("a held call keeps its time, and can be cancelled", async (t) => {
+test("a call that a pause holds back can be cancelled, and the pause does not use up its timeout", async (t) => {
   const { cluster, ann, client, truth } = await paused(t);
   const end = new AbortController();
   const cancelled = roomOf(ann).with({ signal: end.signal }).say(["cancelled"]);

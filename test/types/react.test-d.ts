@@ -1,4 +1,5 @@
 /** The hooks take their types from the functions. */
+import type { QueriesOf, Result } from "../../src/entry/main.ts";
 import { createHooks } from "../../src/entry/react.ts";
 import type { Functions } from "../react/functions.ts";
 
@@ -9,6 +10,9 @@ const log = useWatch((client) => id && client.get("log", id).watch("read"));
 if (log.status === "live") log.value satisfies string;
 // @ts-expect-error -- it may be loading
 log.value satisfies string;
+declare const initial: Result<QueriesOf<Functions["log"]>["read"]>;
+initial satisfies string;
+useWatch((client) => client.get("log", "a").watch("read"), { initial });
 // @ts-expect-error -- the initial value has another type
 useWatch((client) => client.get("log", "a").watch("read"), { initial: 1 });
 // @ts-expect-error -- a call is not a watch
