@@ -18,6 +18,8 @@ const rows = [
 const unshared = [
   // This test shows what happens before anything has loaded Yjs.
   "test/state/document.test.ts",
+  // This test replaces the global timers.
+  "test/client/http/timing.test.ts",
   // This test causes unhandled rejections.
   "test/features/transactions/loose-work.test.ts",
 ];

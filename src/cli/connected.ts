@@ -46,7 +46,9 @@ async function wayToAll(invocation: Invocation): Promise<Way> {
     const { status, nodes } = await allNodes(entry, checkTimeoutMs);
     const reached = nodes.flatMap(({ reached }) => reached?.operator.address ?? []);
     const isOpen = nodes.every(({ member }) => reached.includes(member.address));
-    return { nodes: reached, cluster: status.cluster, direct: isOpen ? undefined : false };
+    // The entry is among the given addresses, where it has its login.
+    const others = reached.filter((address) => address !== entry.address);
+    return { nodes: others, cluster: status.cluster, direct: isOpen ? undefined : false };
   } catch {
     // A token for calls may lack the grant `observe`. Any other failure is reported when
     // connecting.

@@ -2,6 +2,7 @@
  * Reads the user's token from `LATTICEWORK_TOKEN`, or the file named by `LATTICEWORK_TOKEN_FILE`.
  * There is no flag, because other users of the machine can read command lines.
  */
+import { nodeAuthorizationHeader, withLogin, withoutLogin } from "../model/address-login.ts";
 import { readTextFile } from "./text-file.ts";
 import { UsageError } from "./usage-error.ts";
 
@@ -24,10 +25,26 @@ export function tokenFromEnvironment(): string | undefined {
 }
 
 /**
+ * Sends a request to the node at a `ws:` or `wss:` address, with the user's token and the address's login.
+ * @throws UsageError at once, for a token that no header can carry
+ */
+export function fetchFromNode(
+  address: string,
+  path: string,
+  init: Omit<RequestInit, "headers"> & { readonly headers?: Readonly<Record<string, string>> },
+): Promise<Response> {
+  const headers = withLogin({ ...authorizationHeaders(), ...init.headers }, address);
+  // `fetch` keeps only the standard headers of authorization from another origin.
+  const redirect = nodeAuthorizationHeader in headers ? "manual" : "follow";
+  const url = `${withoutLogin(address).replace(/^ws/, "http")}/${path}`;
+  return fetch(url, { ...init, headers, redirect });
+}
+
+/**
  * The HTTP headers that carry the user's token, if any.
  * @throws UsageError for a token that no header can carry
  */
-export function authorizationHeaders(): Readonly<Record<string, string>> {
+function authorizationHeaders(): Readonly<Record<string, string>> {
   const token = tokenFromEnvironment();
   if (token === undefined) return {};
   if (/^[ -~\u00A0-\u00FF]+$/.test(token)) return { authorization: `Bearer ${token}` };

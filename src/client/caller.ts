@@ -8,6 +8,7 @@ import type { HandleCall } from "../definition/calling/handle.ts";
 import type { Reply } from "../definition/calling/reply.ts";
 import { chainDeadlineMs } from "../definition/calling/pipe.ts";
 import { assert } from "../model/assert.ts";
+import { withoutLogin } from "../model/address-login.ts";
 import { LatticeError, withDetails } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
 import type { SeenPosition } from "../model/log-position.ts";
@@ -269,7 +270,7 @@ export class Caller implements CallOwner {
     for (const call of this.#engine.open().filter((candidate) => candidate.link === link)) {
       const code = call.isSent ? "link_lost" : "not_sent";
       if (this.#retry(call, { code, indeterminate: false, retryAfterMs: 0 }, false)) continue;
-      call.reject(linkError(call, code, `${link.address}: ${link.problem}`));
+      call.reject(linkError(call, code, `${withoutLogin(link.address)}: ${link.problem}`));
     }
   }
 

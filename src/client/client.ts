@@ -17,6 +17,7 @@ import {
 } from "../definition/calling/handle.ts";
 import type { WatchRequest } from "../definition/calling/watch.ts";
 import type { Searcher } from "../definition/search.ts";
+import { withoutLogin } from "../model/address-login.ts";
 import { checkKey } from "../model/names.ts";
 import { LatticeError } from "../model/error.ts";
 import { asyncDisposable } from "../platform/async-disposable.ts";
@@ -469,7 +470,9 @@ export class Connection implements NodeLinksEvents {
   #giveUpIfHopeless(): void {
     const { nodes } = this.#settings;
     if (!nodes.every((address) => this.#misfits.has(address))) return;
-    const why = nodes.map((address) => `${address}: ${this.#misfits.get(address) ?? ""}`);
+    const why = nodes.map(
+      (address) => `${withoutLogin(address)}: ${this.#misfits.get(address) ?? ""}`,
+    );
     this.#openFailed(new LatticeError("incompatible", `connect: ${why.join("; ")}`));
   }
 
@@ -480,7 +483,7 @@ export class Connection implements NodeLinksEvents {
       : ["answered in", "start a node there, or give the address of a running one"];
     return new LatticeError(
       "unavailable",
-      `connect: none of ${nodes.join(", ")} ${outcome} ${timeoutMs} ms ` +
+      `connect: none of ${nodes.map(withoutLogin).join(", ")} ${outcome} ${timeoutMs} ms ` +
         `(${this.links.problem()}); ${advice}`,
       { retryAfterMs: timeoutMs },
     );

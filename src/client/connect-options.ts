@@ -147,11 +147,18 @@ function hasPath(address: string): boolean {
   return address.indexOf("/", "wss://".length) > 0;
 }
 
+const addressForm = /^(ws|http)s?:\/\/[^\s/?#]+(\/[^\s?#]*)?$/;
+/** A password with a slash looks like a port that is no number, followed by a path with an @. */
+const slashInLogin = /^\w+:\/\/[^/@[:]*:(?!\d+\/)[^/@]*\/.*@/;
+
 function checkAddress(address: unknown, where: string): string {
-  if (typeof address === "string" && /^(ws|http)s?:\/\/[^\s/?#]+(\/[^\s?#]*)?$/.test(address)) {
+  if (typeof address === "string" && addressForm.test(address) && !slashInLogin.test(address)) {
     // A path stays as it is: a proxy may serve /grid/ and not /grid.
     return address.replace(/^http(s?):/, "ws$1:").replace(/(\/\/[^/]+)\/$/, "$1");
   }
-  const shown = typeof address === "string" ? `'${address.slice(0, 128)}'` : typeof address;
-  throw invalid(where, `${shown} is not the address of a node; write ws://host:port`);
+  // The form is unknown, so anything before an @ may be a password.
+  const text = typeof address === "string" ? address.replace(/^(\w+:\/\/)?.*@/s, "$1…@") : "";
+  const shown = typeof address === "string" ? `'${text.slice(0, 128)}'` : typeof address;
+  const advice = text.includes("@") ? ", and percent-encode a password" : "";
+  throw invalid(where, `${shown} is not the address of a node; write ws://host:port${advice}`);
 }

@@ -8,6 +8,7 @@
  * ```
  */
 import { utf8Length } from "../codec/utf8.ts";
+import { withoutLogin } from "../model/address-login.ts";
 import type { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
 import type { NodeId } from "../model/ids.ts";
@@ -483,5 +484,5 @@ export class NodeLink {
 }
 
 function describe(code: number, reason: CloseReason): string {
-  return reason.message === "" ? `code ${code}` : reason.message;
+  return reason.message === "" ? `code ${code}` : withoutLogin(reason.message);
 }

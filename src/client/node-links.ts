@@ -2,6 +2,7 @@
  * Manages a client's links to its join addresses and to the members in its routing table. Keeps one
  * link open at all times, and opens others on demand. Tracks each node's reachability for routing.
  */
+import { withoutLogin } from "../model/address-login.ts";
 import type { PartitionId } from "../model/ids.ts";
 import { randomBelow, type Random } from "../model/random.ts";
 import type { Platform } from "../platform/platform.ts";
@@ -176,7 +177,7 @@ export class NodeLinks implements LinkOwner {
   problem(): string {
     return [...this.#byAddress.values()]
       .filter((link) => link.problem !== "")
-      .map((link) => `${link.address}: ${link.problem}`)
+      .map((link) => `${withoutLogin(link.address)}: ${link.problem}`)
       .slice(0, maxProblemsTold)
       .join("; ");
   }

@@ -1,4 +1,5 @@
 /** Authenticates and authorizes HTTP requests. */
+import { nodeAuthorizationHeader } from "../model/address-login.ts";
 import { denial, isGranted, type Permission, type Principal } from "../model/principal.ts";
 import { anybody, type Access } from "../runtime/clients/access.ts";
 import type { HttpRequest } from "../transport/http.ts";
@@ -23,7 +24,8 @@ export function principalOf(access: Access, http: HttpRequest): Principal | Prom
 }
 
 export function tokenIn(headers: HttpRequest["headers"]): string | undefined {
-  return /^Bearer +(\S+) *$/i.exec(String(headers["authorization"]))?.[1];
+  const authorization = headers[nodeAuthorizationHeader] ?? headers["authorization"];
+  return /^Bearer +(\S+) *$/i.exec(String(authorization))?.[1];
 }
 
 /**

@@ -24,10 +24,10 @@ import { checkKey } from "../model/names.ts";
 import { checkValue } from "../model/value-check.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import { sha256 } from "../platform/node/sha256.ts";
+import type { Timers } from "../platform/platform.ts";
 import type { HttpAnswer } from "../transport/http.ts";
 import {
   callerOfHash,
-  httpCallType,
   type CallTerms,
   type HttpAttempt,
   type HttpOutcome,
@@ -36,15 +36,17 @@ import type { CallMessage, CatalogueEntry } from "../wire/messages.ts";
 import type { AdmittedRequest } from "./authorization.ts";
 import type { HangUps } from "./hang-ups.ts";
 import { checkMethod } from "./router.ts";
+import { answerWithBeats } from "./slow-answer.ts";
 
 /** The largest input, and room for the rest of an attempt. */
 const bodyBytesMax = limits.clientPayloadBytesMax + 8 * 1024;
-const headers = { "content-type": httpCallType, "cache-control": "no-store" };
+const beatMsMin = 50;
 
 export async function answerClient(
   node: LatticeNode,
   request: AdmittedRequest,
   hangUps: HangUps,
+  timers: Timers,
 ): Promise<HttpAnswer> {
   checkMethod(request, "POST");
   const { http, principal } = request;
@@ -59,16 +61,20 @@ export async function answerClient(
   if (entry.stateless) checkStatelessCall(functionName, options);
   const isAgreed = attempt.kind === terms.kind && attempt.deadlineMs === terms.deadlineMs;
   const serve = () => clients.serveOne(callOf(attempt, options, principal.id), principal);
-  const outcome: HttpOutcome = {
-    answer: isAgreed
-      ? wellFormed(await hangUps.limit(calls, { http, path: [functionName] }, serve))
-      : undefined,
-    terms,
-    whenSplit: entry.whenSplit,
-    time: calls.knowsTime ? calls.endAfter(0) : 0,
-    principal: principal.id,
+  const encoded = (answer?: HttpOutcome["answer"]): Uint8Array => {
+    const outcome: HttpOutcome = {
+      answer: answer && wellFormed(answer),
+      terms,
+      whenSplit: entry.whenSplit,
+      time: calls.knowsTime ? calls.endAfter(0) : 0,
+      principal: principal.id,
+    };
+    return encodeValue(checkValue(outcome, "answer"));
   };
-  return { status: 200, headers, body: encodeValue(checkValue(outcome, "answer")) };
+  const answer = isAgreed
+    ? hangUps.limit(calls, { http, path: [functionName] }, serve)
+    : Promise.resolve(undefined);
+  return answerWithBeats(timers, answer.then(encoded), attempt.beatMs);
 }
 
 /** Replaces half a character in a failure's message, as the encoding for a WebSocket does. */
@@ -122,6 +128,7 @@ const id: OptionRule = {
   accepts: (value) => typeof value === "string" && /^[\w+/]{0,64}$/.test(value),
 };
 const whole = integer(0, Number.MAX_SAFE_INTEGER);
+const beat = integer(beatMsMin, limits.deadlineMsMax);
 const rules = Object.entries<OptionRule>({
   kind: text,
   deadlineMs: milliseconds(limits.deadlineMsMax),
@@ -138,7 +145,8 @@ const rules = Object.entries<OptionRule>({
   ageId: id,
   retry: boolean,
   degradedAllowed: boolean,
-} satisfies Record<keyof HttpAttempt, OptionRule>);
+  beatMs: { wanted: beat.wanted, accepts: (value) => value === undefined || beat.accepts(value) },
+} satisfies Record<Exclude<keyof HttpAttempt, "nonce">, OptionRule>);
 
 /** Decodes and validates an attempt. Unknown fields are ignored, so that later clients can add some. */
 function attemptOf(body: Uint8Array): HttpAttempt {

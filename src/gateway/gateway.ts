@@ -11,7 +11,7 @@ import { answerExchange } from "../transport/node/http-exchange.ts";
 import type { RequestHandler } from "../transport/node/websocket-listener.ts";
 import type { SocketRoute } from "../transport/node/websocket-transport.ts";
 import { AllowedOrigins } from "../transport/origins.ts";
-import { httpCallPath } from "../wire/http-call.ts";
+import { httpCallPath, movedTokenSegment } from "../wire/http-call.ts";
 import { demand, principalOf, type AdmittedRequest } from "./authorization.ts";
 import { answerAdmin, permissionFor } from "./admin/admin-route.ts";
 import { answerExports } from "./admin/forwarded-export.ts";
@@ -55,8 +55,9 @@ export class Gateway {
     const hangUps = new HangUps();
     this.#add("fn", (node, request) => {
       const { length } = request.path;
-      if (length === 1 && request.path[0] === httpCallPath)
-        return answerClient(node, request, hangUps);
+      const [first, second = movedTokenSegment] = request.path;
+      if (first === httpCallPath && second === movedTokenSegment && length <= 2)
+        return answerClient(node, request, hangUps, platform.timers);
       if (isSearch(request)) return answerSearch(node, request);
       if (length !== 2 && length !== 3) {
         const form = "/fn/{function}/{key}/{handler}, with / in a key written as %2F";

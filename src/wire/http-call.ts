@@ -8,7 +8,14 @@ import type { FailureMessage, ReplyMessage } from "./messages.ts";
 
 /** The path below `/fn/`. No function can have this name. */
 export const httpCallPath = ":call";
+/**
+ * Follows that path if the token is in `Lattice-Authorization`. Nodes before 0.6.0 ignore that header,
+ * so they must refuse the request, or they would run the call as a guest's.
+ */
+export const movedTokenSegment = "token";
 export const httpCallType = "application/vnd.latticework.call";
+/** The type of an answer that has taken longer than `beatMs`: spaces, then the outcome in base64. */
+export const slowAnswerType = "application/vnd.latticework.slow-answer";
 
 /** What a caller must know about an operation to time and retry its calls. */
 export interface CallTerms {
@@ -35,6 +42,10 @@ export interface HttpAttempt extends CallTerms {
   readonly ageId: string;
   readonly retry: boolean;
   readonly degradedAllowed: boolean;
+  /** How often the node is to show that it is still working. Nodes before 0.6.0 never do. */
+  readonly beatMs?: number | undefined;
+  /** Differs in every request, so that no cache has an answer for it. Nodes ignore it. */
+  readonly nonce?: string;
 }
 
 /**

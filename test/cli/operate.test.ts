@@ -104,3 +104,27 @@ test("where nobody listens the exit code says unreachable", async () => {
   assert.equal(how, 3);
   assert.match(stderr, /no node answers at .*ECONNREFUSED/);
 });
+
+test("a password in a node's address is sent, and never printed", async () => {
+  const logins = new Set<string | undefined>();
+  await using node = await startNode({
+    ...options,
+    auth: ({ token, headers }) => {
+      logins.add(`${token} ${String(headers["authorization"])}`);
+      return { id: "ann", grants: [{ may: ["call", "query", "list", "observe"] }] };
+    },
+  });
+  const address = node.address.replace("//", "//ann:hush@");
+  const run = (verb: string[], path = "") =>
+    runCli([...verb, "--node", address + path], { env: { LATTICEWORK_TOKEN: "token" } });
+  for (const verb of [["functions"], ["keys", "cart"]]) {
+    const [found, lost] = await Promise.all([run(verb), run(verb, ":1")]);
+    assert.equal(found.how, 0, found.stderr);
+    assert.notEqual(lost.how, 0);
+    assert.doesNotMatch(
+      JSON.stringify([found, lost].map((one) => one.stdout + one.stderr)),
+      /hush/,
+    );
+  }
+  assert.deepEqual([...logins], [`token Basic ${btoa("ann:hush")}`]);
+});

@@ -1,4 +1,4 @@
-/** The configurations of `docs/proxies.md`, run by nginx and Caddy in front of a node. */
+/** The configurations of `docs/proxies.md`, run by nginx and Caddy in front of nodes. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -11,11 +11,14 @@ import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import { connect } from "../../src/entry/client.ts";
+import { httpClient } from "../../src/entry/http.ts";
 import { startNode, type Principal } from "../../src/entry/node.ts";
+import type { Shop } from "../client/http/shop.ts";
 import { tallyOptions, type TallyFunctions } from "../gateway/support/tally.ts";
 import { makeCertificates } from "../support/make-certificate.ts";
 import { strangerHost, visitPage } from "../support/open-page.ts";
 import { pickPorts } from "../support/pick-ports.ts";
+import { RealCluster, smokeCluster } from "../support/real-cluster.ts";
 import { requires } from "../support/requires.ts";
 import { yjsClient } from "../support/yjs-client.ts";
 
@@ -35,7 +38,7 @@ function blockOf(language: string, changes: Readonly<Record<string, string>>): s
 
 /** Each writes its configuration into a folder, and returns its arguments. */
 const proxies = {
-  async nginx(folder: string, port: number, upstream: string): Promise<string[]> {
+  async nginx(folder: string, port: number, upstreams: string[]): Promise<string[]> {
     const certificates = await makeCertificates();
     const pair = await certificates.make("app", ["DNS:app.example.org"]);
     await writeFile(path.join(folder, "app.pem"), [
@@ -44,7 +47,7 @@ const proxies = {
     ]);
     await certificates.remove();
     const site = blockOf("nginx", {
-      "127.0.0.1:7400": upstream,
+      "127.0.0.1:7400": upstreams.join("; server "),
       "443 ssl": `127.0.0.1:${port}`,
       "/etc/ssl/app.crt": "app.pem",
       "/etc/ssl/app.key": "app.pem",
@@ -58,9 +61,9 @@ const proxies = {
     );
     return ["-p", folder, "-c", "nginx.conf", "-e", "stderr"];
   },
-  async caddy(folder: string, port: number, upstream: string): Promise<string[]> {
+  async caddy(folder: string, port: number, upstreams: string[]): Promise<string[]> {
     const site = blockOf("caddyfile", {
-      "127.0.0.1:7400": upstream,
+      "127.0.0.1:7400": upstreams.join(" "),
       "app.example.org {": `http://:${port} {\n\tbind 127.0.0.1`,
     });
     await writeFile(path.join(folder, "Caddyfile"), `{\n\tadmin off\n\tauto_https off\n}\n${site}`);
@@ -68,10 +71,11 @@ const proxies = {
   },
 };
 
-async function startBehind(name: keyof typeof proxies) {
+/** @param upstreams the nodes' `host:port`; by default, that of the node which `start` starts */
+async function startBehind(name: keyof typeof proxies, upstreams?: string[]) {
   const [port = 0, nodePort = 0] = await pickPorts(2);
   const folder = await mkdtemp(path.join(tmpdir(), "proxy-"));
-  const words = await proxies[name](folder, port, `127.0.0.1:${nodePort}`);
+  const words = await proxies[name](folder, port, upstreams ?? [`127.0.0.1:${nodePort}`]);
   const env = { ...process.env, XDG_CONFIG_HOME: folder, XDG_DATA_HOME: folder };
   const proxy = spawn(name, words, { cwd: folder, env, stdio: ["ignore", "ignore", "pipe"] });
   const exited = once(proxy, "close");
@@ -162,3 +166,46 @@ for (const name of ["nginx", "caddy"] as const) {
     },
   );
 }
+
+test(
+  "behind nginx, every query and protected call gets past a paused node, and counts once",
+  requires("nginx", "openssl"),
+  async (t) => {
+    const functionsFile = "test/client/http/functions.ts";
+    const cluster = await RealCluster.start({ ...smokeCluster, nodes: 3, functionsFile });
+    t.after(() => cluster.close());
+    await cluster.balanced();
+    const upstreams = cluster.addresses.map((address) => new URL(address).host);
+    await using proxy = await startBehind("nginx", upstreams);
+    const led = await Promise.all(cluster.nodes.map((one) => cluster.keysLedBy(one, "counter", 4)));
+    const counters = led
+      .flat()
+      .map((key) => httpClient<Shop>({ nodes: [proxy.base] }).get("counter", key));
+    for (const counter of counters) assert.equal(await counter.add(1), 1);
+    let longestMs = 0;
+    const timed = async (call: Promise<number>): Promise<number> => {
+      const startedAt = performance.now();
+      const result = await call;
+      longestMs = Math.max(longestMs, performance.now() - startedAt);
+      return result;
+    };
+    const paused = cluster.nodes[1]!;
+    paused.signal("SIGSTOP");
+    try {
+      await Promise.all(
+        counters.map(async (counter) => {
+          for (let count = 2; count <= 6; count++) {
+            assert.equal(await timed(counter.add(1)), count);
+            assert.equal(await timed(counter.count()), count);
+          }
+        }),
+      );
+    } finally {
+      paused.signal("SIGCONT");
+    }
+    t.diagnostic(`the longest answer took ${Math.round(longestMs)} ms`);
+    // The node now reads the requests that it was given while paused.
+    await soon(() => cluster.isWhole());
+    for (const counter of counters) assert.equal(await counter.count(), 6);
+  },
+);

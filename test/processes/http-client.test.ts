@@ -59,14 +59,17 @@ test("a call counts once when its primary is killed before the answer arrives", 
   const [key = ""] = await cluster.keysLedBy(primary, "counter", 1);
   let killed: Promise<unknown> | undefined;
   using proxy = await startProxy(primary.address, async (attempt) => {
-    if (attempt?.kind !== "protected") return undefined;
+    if (attempt.kind !== "protected") return undefined;
     await (killed ??= primary.kill());
     return "drop";
   });
   const nodes = [proxy.url, ...cluster.addresses.slice(1)];
-  const counts = Array.from({ length: 30 }, (_, index) => index + 1);
   const add = () => httpClient<Shop>({ nodes }).get("counter", key).add(1);
-  assert.deepEqual(new Set(await Promise.all(counts.map(add))), new Set(counts));
-  assert.ok(killed);
-  assert.equal(await add(), counts.length + 1);
+  let total = 0;
+  // On a busy machine, the calls may avoid the proxy for a while.
+  do {
+    const counts = Array.from({ length: 30 }, () => ++total);
+    assert.deepEqual(new Set(await Promise.all(counts.map(add))), new Set(counts));
+  } while (killed === undefined);
+  assert.equal(await add(), total + 1);
 });

@@ -1,7 +1,7 @@
 /** Guards a request that makes a node run new code, which may block the node forever. */
 import { setTimeout as pause } from "node:timers/promises";
 import { LatticeError } from "latticework";
-import { Operator } from "../operate/operator.ts";
+import type { Operator } from "../operate/operator.ts";
 
 /**
  * How long a node may be unresponsive during a deploy. Loading a bundle can block the node, so this
@@ -12,17 +12,18 @@ const pollMs = 500;
 
 /** Polls a node's status while `request` runs, and fails if the node stops answering. */
 export async function whileAlive<T>(
-  { address }: Operator,
+  operator: Operator,
   request: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
+  const pinned = operator.pinned();
   const over = new AbortController();
   const { signal } = over;
   const watch = async (): Promise<never> => {
     for (;;) {
       await pause(pollMs, undefined, { signal });
-      await new Operator(address).status(silenceMsMax).catch((error: unknown) => {
+      await pinned.status(silenceMsMax).catch((error: unknown) => {
         if (!(error instanceof LatticeError) || error.code !== "unavailable") return;
-        const message = `${address} has stopped answering, perhaps because of the code: restart it`;
+        const message = `${pinned.address} has stopped answering, perhaps because of the code: restart it`;
         throw new LatticeError("unavailable", message);
       });
     }

@@ -2,10 +2,11 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { LatticeError, type ErrorCode } from "latticework";
 import type { MemberState, NodeStatus } from "latticework/node";
+import { withoutLogin } from "../../model/address-login.ts";
 import { clockHeader, instantText } from "../../views/bucket-views.ts";
 import type { Views } from "../../views/views.ts";
 import { entrancesOf, restartWaitMs } from "../addresses.ts";
-import { authorizationHeaders } from "../credentials.ts";
+import { fetchFromNode } from "../credentials.ts";
 import type { Invocation } from "../verb.ts";
 
 /** The timeout for requests that a node can answer at once. */
@@ -38,9 +39,14 @@ export class Operator {
     this.#address = address;
   }
 
-  /** The node's address, such as `ws://host:port`. */
+  /** The node's address, such as `ws://host:port`. It may be printed, as it has no login. */
   get address(): string {
-    return this.#address;
+    return withoutLogin(this.#address);
+  }
+
+  /** Returns a client for the same node that never turns to another. */
+  pinned(): Operator {
+    return new Operator(this.#address);
   }
 
   /**
@@ -189,12 +195,10 @@ export class Operator {
     page: string,
     { timeoutMs, signal, body }: Sending = {},
   ): Promise<Response> {
-    // `ws:` becomes `http:`, and `wss:` `https:`.
-    const url = `${this.address.replace(/^ws/, "http")}/admin/${page}`;
     const until = timeoutMs === undefined ? signal : AbortSignal.timeout(timeoutMs);
-    const response = await fetch(url, {
+    const response = await fetchFromNode(this.#address, `admin/${page}`, {
       method,
-      headers: { ...authorizationHeaders(), [clockHeader]: instantText(Date.now()) },
+      headers: { [clockHeader]: instantText(Date.now()) },
       ...(body === undefined ? {} : { body }),
       ...(until === undefined ? {} : { signal: until }),
     }).catch((error: unknown) => {
@@ -238,7 +242,7 @@ async function firstToAnswer(
       try {
         const found = (await new Operator(address).status(timeoutMs)).cluster;
         if (found === (cluster ?? found)) return { address, cluster: found };
-        failures.push(`${address} belongs to another cluster, "${found}"`);
+        failures.push(`${withoutLogin(address)} belongs to another cluster, "${found}"`);
       } catch (error) {
         if (!isUnavailable(error)) throw error;
         failures.push(error.message);
@@ -274,7 +278,7 @@ export interface AllNodes {
  */
 export async function allNodes(entry: Operator, timeoutMs = answerTimeoutMs): Promise<AllNodes> {
   const status = await entry.status();
-  const self = { operator: new Operator(entry.address), status };
+  const self = { operator: entry.pinned(), status };
   const present = status.members.filter(({ status }) => status !== "left" && status !== "gone");
   const nodes = (await withBoots(present, entry)).map(async (member) => {
     const isSelf = member.id === status.node;

@@ -4,7 +4,7 @@
  */
 import { migrationHeader, unmigratedText } from "../../views/left-out-text.ts";
 import { entrancesOf } from "../addresses.ts";
-import { authorizationHeaders } from "../credentials.ts";
+import { fetchFromNode } from "../credentials.ts";
 import { targetOf } from "../target.ts";
 import type { Terminal } from "../terminal.ts";
 import type { Invocation } from "../verb.ts";
@@ -20,10 +20,9 @@ export async function warnIfUnmigrated(
   const path = ["fn", functionName, key].map(encodeURIComponent).join("/");
   const done = new AbortController();
   const timer = setTimeout(() => done.abort(), timeoutMs);
-  const options = { headers: authorizationHeaders(), signal: done.signal };
   const asked = entrancesOf(invocation).addresses.map(async (address) => {
-    const { ok, headers } = await fetch(`${address.replace(/^ws/, "http")}/${path}`, options);
-    if (!ok) throw new Error(`${address} does not show the state`);
+    const { ok, headers } = await fetchFromNode(address, path, { signal: done.signal });
+    if (!ok) throw new Error("the node does not show the state");
     return headers.has(migrationHeader);
   });
   const hasFailed = await Promise.any(asked).catch(() => false);

@@ -1,59 +1,105 @@
-/** Sends one request with `fetch`, and tells from what comes back whether the call may have run. */
-import { decodeValue } from "../../codec/value-bytes.ts";
-import { errorCodes, LatticeError, type ErrorCode } from "../../model/error.ts";
-import { shortened } from "../../model/shown.ts";
-import { httpCallPath, httpCallType, type HttpOutcome } from "../../wire/http-call.ts";
+/** Sends one request with `fetch`, and follows its redirects as the Fetch standard does. */
+import { nodeAuthorizationHeader, withLogin, withoutLogin } from "../../model/address-login.ts";
+import { noBytes, noop } from "../../model/empty.ts";
+import { httpCallPath, movedTokenSegment } from "../../wire/http-call.ts";
+import { readFailure, readResponse, type Exchange } from "./responses.ts";
 
 export interface Sender {
   readonly fetch: ((request: Request) => Response | Promise<Response>) | undefined;
-  readonly headers: Headers;
+  /** The headers of every request, with names in lowercase. */
+  readonly headers: Readonly<Record<string, string>>;
+  /** Each node's address as it was given, by that address without its login. */
+  readonly addresses: ReadonlyMap<string, string>;
 }
 
-export type Exchange =
-  | { readonly type: "outcome"; readonly outcome: HttpOutcome }
-  /** A node or a proxy has turned the request away. */
-  | { readonly type: "refused"; readonly error: LatticeError }
-  /** `misfit`: what answers at the address does not have the route. */
-  | { readonly type: "not_sent" | "link_lost" | "misfit"; readonly problem: string };
+interface Sending {
+  readonly body: Uint8Array;
+  readonly signal: AbortSignal;
+  /** Called whenever a node shows that it is working on the request. */
+  readonly heard: () => void;
+}
 
-/** The codes with which Node.js and Bun report that no connection was made, or its TLS handshake failed. */
-const unconnected =
-  /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT|ConnectionRefused|ERR_INVALID_URL|ERR_TLS_CERT_ALTNAME_INVALID|CERT_HAS_EXPIRED|\w*SELF_SIGNED_CERT\w*|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$/;
-/** Plain text came instead of TLS. That usually ends the handshake, but it may follow a request. */
-export const noTls: Exchange = { type: "link_lost", problem: "it does not speak TLS" };
-const proxyRefusals: Readonly<Record<number, ErrorCode>> = {
-  401: "unauthenticated",
-  403: "permission_denied",
-  413: "too_large",
-  429: "overloaded",
-  431: "too_large",
-};
+/** The limit of the Fetch standard. */
+const redirectsMax = 20;
+const redirectsToGet = [301, 302, 303];
+const redirectStatuses = [...redirectsToGet, 307, 308];
 
 /** Rejects only with what a framework throws from `fetch` to steer its rendering. */
-export async function exchange(
-  { fetch: ownFetch, headers }: Sender,
-  node: string,
-  body: Uint8Array,
-  signal: AbortSignal,
-): Promise<Exchange> {
-  const url = `${node}/fn/${httpCallPath}`;
-  const init = {
-    method: "POST",
-    headers,
-    body: body as Uint8Array<ArrayBuffer>,
-    signal,
-    redirect: "manual",
-    ...(privacy ??= supportedPrivacy()),
-  } as const;
+export async function exchange(sender: Sender, node: string, sending: Sending): Promise<Exchange> {
   try {
-    return await read(await (ownFetch ? ownFetch(new Request(url, init)) : fetch(url, init)));
+    return await following(sender, node, sending);
   } catch (error) {
-    const thrown = Object(error) as Record<string, unknown>;
-    if (isControlFlow(thrown)) throw error;
-    const { code = "", message = "" } = (thrown["cause"] ?? thrown) as Record<string, string>;
-    if (code === "ERR_SSL_WRONG_VERSION_NUMBER") return noTls;
-    return { type: unconnected.test(code) ? "not_sent" : "link_lost", problem: message || code };
+    if (isControlFlow(Object(error) as Record<string, unknown>)) throw error;
+    return readFailure(error);
   }
+}
+
+async function following(sender: Sender, node: string, sending: Sending): Promise<Exchange> {
+  let headers = withLogin(sender.headers, sender.addresses.get(node)!);
+  const suffix = nodeAuthorizationHeader in headers ? `/${movedTokenSegment}` : "";
+  let url = `${node}/fn/${httpCallPath}${suffix}`;
+  for (let count = 0; count <= redirectsMax; count++) {
+    const response = await post(sender, url, { ...sending, headers, redirect: "manual" });
+    const { status, type } = response;
+    if (type !== "opaqueredirect" && !redirectStatuses.includes(status))
+      return readResponse(response, sending.heard);
+    const target = targetOf(await locationOf(response, sender, url, sending.signal), url);
+    if (target === undefined) return misfit("it redirects, but to no address that can be used");
+    // The query is left out, because that of a sign-in page may hold secrets.
+    const redirects = `it redirects to ${target.origin}${target.pathname}`;
+    if (redirectsToGet.includes(status))
+      return misfit(`${redirects} with status ${status}, which drops the call's body`);
+    if (target.origin !== new URL(url).origin) {
+      // Without them, the call would run as a guest's.
+      if ("authorization" in sender.headers || "cookie" in sender.headers)
+        return misfit(`${redirects}, and tokens and cookies are not sent on to another origin`);
+      const { "proxy-authorization": _, ...others } = sender.headers;
+      headers = others;
+    }
+    url = withoutLogin(target.href);
+  }
+  return misfit(`it redirects more than ${redirectsMax} times`);
+}
+
+function post(
+  { fetch: ownFetch }: Sender,
+  url: string,
+  {
+    body,
+    signal,
+    headers,
+    redirect,
+  }: Omit<Sending, "heard"> & Pick<RequestInit, "headers" | "redirect">,
+): Response | Promise<Response> {
+  privacy ??= supportedPrivacy();
+  const init = { method: "POST", body, signal, headers, redirect, ...privacy } as RequestInit;
+  return ownFetch ? ownFetch(new Request(url, init)) : fetch(url, init);
+}
+
+/** Returns where a redirect leads. Browsers hide that, so an empty request without credentials finds out. */
+async function locationOf(redirect: Response, sender: Sender, url: string, signal: AbortSignal) {
+  redirect.body?.cancel().catch(noop);
+  if (redirect.type !== "opaqueredirect") return redirect.headers.get("location");
+  try {
+    const response = await post(sender, url, { body: noBytes, signal, redirect: "follow" });
+    // A node refuses such a request. What accepts it is some other page, such as one to sign in.
+    return response.redirected && !response.ok ? response.url : null;
+  } catch {
+    return null;
+  }
+}
+
+function targetOf(location: string | null, base: string): URL | undefined {
+  try {
+    const target = location === null ? undefined : new URL(location, base);
+    return /^https?:$/.test(target?.protocol ?? "") ? target : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function misfit(problem: string): Exchange {
+  return { type: "misfit", problem, advice: "list the address at which the nodes answer" };
 }
 
 let privacy: object | undefined;
@@ -75,41 +121,4 @@ function supportedPrivacy(): object {
 /** Whether Next.js or React has thrown this to stop prerendering a page. */
 function isControlFlow(thrown: Record<string, unknown>): boolean {
   return "digest" in thrown || "$$typeof" in thrown || thrown["code"] === "NEXT_STATIC_GEN_BAILOUT";
-}
-
-async function read(response: Response): Promise<Exchange> {
-  const { status, headers } = response;
-  const type = headers.get("content-type") ?? "no content type";
-  if (type.startsWith(httpCallType)) {
-    const outcome: unknown = decodeValue(new Uint8Array(await response.arrayBuffer()));
-    return { type: "outcome", outcome: outcome as HttpOutcome };
-  }
-  const text = await response.text();
-  const ofNode = type.startsWith("application/problem+json") ? readProblem(text) : undefined;
-  if (ofNode !== undefined) return ofNode;
-  const problem = `status ${status} with ${type}`;
-  const code = proxyRefusals[status];
-  if (code !== undefined) {
-    const retryAfterMs = 1_000 * Number(headers.get("retry-after")) || undefined;
-    // A node's port refuses a foreign origin or host in plain text.
-    const said = type.startsWith("text/plain")
-      ? `status ${status}: ${shortened(text.trim(), 500)}`
-      : `a proxy has answered ${problem}`;
-    const why = status === 431 ? "the token and the headers are too long" : said;
-    return { type: "refused", error: new LatticeError(code, why, { retryAfterMs }) };
-  }
-  const isMisfit = (status >= 300 && status <= 405) || status === 415;
-  return { type: isMisfit ? "misfit" : "link_lost", problem };
-}
-
-/** Reads a node's problem details. Except for defects, they come before the call has begun. */
-function readProblem(text: string): Exchange | undefined {
-  const problem = JSON.parse(text) as LatticeError & { readonly detail: string };
-  const { code, detail } = problem;
-  if (!errorCodes.includes(code)) return undefined;
-  if (code === "internal") return { type: "link_lost", problem: detail };
-  if (code === "unavailable" || code === "cancelled") return { type: "not_sent", problem: detail };
-  if (code === "not_found" && problem.function === undefined)
-    return { type: "misfit", problem: "status 404" };
-  return { type: "refused", error: new LatticeError(code, detail, problem) };
 }

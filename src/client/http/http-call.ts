@@ -2,17 +2,17 @@
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { HandleCall } from "../../definition/calling/handle.ts";
 import type { Reply } from "../../definition/calling/reply.ts";
-import { noBytes } from "../../model/empty.ts";
-import { LatticeError, withDetails } from "../../model/error.ts";
+import { noop } from "../../model/empty.ts";
+import { LatticeError, refusalCodes, withDetails } from "../../model/error.ts";
 import { callId, entityName } from "../../model/ids.ts";
 import { nextHybridTime } from "../../model/time.ts";
 import { checkValue } from "../../model/value-check.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Timer } from "../../platform/platform.ts";
 import type { AttemptFailure } from "../../routing/call-engine.ts";
-import { noProgress, type CallProgress } from "../../routing/retry-policy.ts";
+import { noProgress, type CallProgress, type Decision } from "../../routing/retry-policy.ts";
 import type { CallTerms, HttpAttempt, HttpOutcome } from "../../wire/http-call.ts";
-import { replyFlags, type ReplyMessage } from "../../wire/messages.ts";
+import { replyFlags, type FailureMessage, type ReplyMessage } from "../../wire/messages.ts";
 import {
   cancelledError,
   deadlineError,
@@ -21,13 +21,20 @@ import {
   type FailedCall,
 } from "../call-errors.ts";
 import { encodeInput } from "../call-preparation.ts";
-import { exchange, noTls, type Exchange, type Sender } from "./exchange.ts";
-import { callIdOf, randomId, type KnownCluster, type Lane } from "./known-cluster.ts";
+import { exchange, type Sender } from "./exchange.ts";
+import { callIdOf, nonce, randomId, type KnownCluster, type Lane } from "./known-cluster.ts";
+import type { Exchange, Unanswered } from "./responses.ts";
 
-/** The bounds of the first wait for an answer, after which the node is asked whether it is alive. */
+/** The bounds of the silence after which a call is first sent again. */
 const patienceMs = { min: 200, max: 1_000 } as const;
+/** A working node is asked for this many signs of life within that time. */
+const beatCount = 3;
+/** While the cluster is known to be slow, a call is at least this many times as patient. */
+const slowFactor = 4;
 /** A call that finds every node down gives up after this long, as `connect` does by default. */
 const unreachableMs = 5_000;
+/** A request that breaks off after this long has probably reached a node. */
+const heldMs = 500;
 
 const timers = {
   after(delayMs: number, run: () => void): Timer {
@@ -41,6 +48,13 @@ interface Failure extends AttemptFailure {
   readonly error: () => LatticeError;
 }
 
+interface OpenRequest {
+  readonly node: string;
+  readonly mayWrite: boolean;
+  /** Whether the node has given a sign of life. */
+  isAlive: boolean;
+}
+
 export class HttpCall implements FailedCall {
   readonly request: HandleCall;
   readonly functionName: string;
@@ -48,25 +62,34 @@ export class HttpCall implements FailedCall {
   readonly operation: string;
   readonly entityName: string;
   /** The user as whom a node has answered. */
-  principal: string | undefined;
+  principal = "";
   readonly #cluster: KnownCluster;
   readonly #input: Uint8Array;
   readonly #startedAt = performance.now();
-  /** Aborted by the deadline or the caller's signal, with the call's error as the reason. */
+  /** Ends all requests. If the deadline or the caller's signal aborts it, the reason is the call's error. */
   readonly #stop = new AbortController();
   /** The nodes that were tried since the last back-off. */
   readonly #tried = new Set<string>();
-  readonly #misfits = new Set<string>();
+  /** When each address that has turned the call away may be asked again: for a misfit, never. */
+  readonly #restsUntil = new Map<string, number>();
+  /** The requests that have fallen silent. They stay open, because their nodes may only be slow. */
+  readonly #silent = new Set<Promise<void>>();
+  #silenceCount = 0;
+  #patienceFactor = 1;
+  /** How many attempts may have taken effect. */
+  #doubtCount = 0;
+  /** Ends the call with the answer to one of those requests. */
+  #answerLate: ((answer: ReplyMessage | FailureMessage) => void) | undefined;
   #terms: CallTerms;
   #progress: CallProgress;
   #deadline: Timer | undefined;
   #lane: Lane | undefined;
   #endsAt = 0;
   #age = { ageTime: 0, ageId: "" };
-  #patienceMs: number;
-  /** The request that is under way. `isAlive` says whether its node has answered the last probe. */
-  #open: { readonly node: string; readonly mayWrite: boolean; isAlive: boolean } | undefined;
+  /** The request that is under way. */
+  #open: OpenRequest | undefined;
   #wasReached = false;
+  #giveUpAt: number | undefined;
   #problem = "";
 
   constructor(cluster: KnownCluster, request: HandleCall) {
@@ -79,7 +102,6 @@ export class HttpCall implements FailedCall {
     this.#input = encodeInput({ name: this.functionName }, this.operation, request.input);
     this.#terms = cluster.termsOf(request);
     this.#progress = noProgress({ ...flagsOf(this.#terms), whenSplit: "refuse" });
-    this.#patienceMs = Math.max(patienceMs.min, Math.min(patienceMs.max, this.totalMs / 5));
   }
 
   get isQuery(): boolean {
@@ -108,6 +130,15 @@ export class HttpCall implements FailedCall {
     return this.#startedAt + this.totalMs - performance.now();
   }
 
+  get #firstPatienceMs(): number {
+    return Math.max(patienceMs.min, Math.min(patienceMs.max, this.totalMs / 5));
+  }
+
+  get #patienceMs(): number {
+    const factor = Math.max(this.#patienceFactor, this.#cluster.isSlow ? slowFactor : 1);
+    return this.#firstPatienceMs * factor;
+  }
+
   /** @param prepare is called once, so all attempts carry the same credentials */
   async run(prepare: () => Promise<Sender>): Promise<unknown> {
     const { signal } = this.request.options;
@@ -119,12 +150,19 @@ export class HttpCall implements FailedCall {
     this.#setDeadline();
     this.#cluster.budget.earn();
     try {
-      return this.#resultOf(await this.#retrying(await this.#unlessStopped(prepare())));
+      const sender = await this.#unlessStopped(prepare());
+      const answer = await new Promise<ReplyMessage | FailureMessage>((resolve, reject) => {
+        this.#answerLate = resolve;
+        this.#retrying(sender).then(resolve, reject);
+      });
+      if (answer.type === "failure") throw failureError(this, answer);
+      return this.#resultOf(answer);
     } catch (error) {
       // The handler may still be running, and the lane's next call would end its nested calls.
       if (error instanceof LatticeError && error.indeterminate) this.#lane = undefined;
       throw error;
     } finally {
+      if (this.#silenceCount > 0) this.#stop.abort();
       this.#deadline?.cancel();
       signal?.removeEventListener("abort", cancel);
       if (this.#lane !== undefined) this.#cluster.freeLane(this.#lane);
@@ -161,19 +199,40 @@ export class HttpCall implements FailedCall {
       if (!("error" in end)) return end;
       // What a node has said explains more than that another one is down.
       if (end.code !== "not_sent") told = end;
-      const giveUpAt = this.#wasReached ? Infinity : this.#startedAt + unreachableMs;
-      const decision = cluster.policy.decide(this.#progress, {
-        ...end,
-        othersLeft: this.#tried.size < cluster.nodes.length,
-        remainingMs: Math.min(this.#remainingMs, giveUpAt - performance.now()),
-      });
-      if (decision.type === "settle") throw (told ?? end).error();
+      const decision = this.#decide(end);
+      if (decision.type === "settle") {
+        // That a copy was turned away must not fail a call that is only slow.
+        if (isPassing(end)) await this.#unlessStopped(Promise.all(this.#silent));
+        throw (told ?? end).error();
+      }
       if (decision.type === "wait") {
-        this.#tried.clear();
         await pause(timers, decision.delayMs, this.#stop.signal);
+        this.#tried.clear();
+        // A timer may fire a little early, so the first to end its rest counts as rested.
+        const restedAt = Math.max(performance.now(), this.#firstRestEndsAt);
+        for (const [one, until] of this.#restsUntil) if (until > restedAt) this.#tried.add(one);
       }
       if (decision.type !== "agree") node = cluster.choose(this.#tried);
     }
+  }
+
+  get #firstRestEndsAt(): number {
+    return Math.min(...this.#cluster.nodes.map((node) => this.#restsUntil.get(node) ?? 0));
+  }
+
+  #decide(end: Failure): Decision {
+    const now = performance.now();
+    if (end.code === "link_lost" || end.code === "indeterminate" || end.indeterminate)
+      this.#doubtCount += 1;
+    // A proxy may have worked on the request for long before it reports the first failure.
+    this.#giveUpAt ??= (end.code === "not_sent" ? this.#startedAt : now) + unreachableMs;
+    // The node that has broken off a call may be restarting, and then tells what became of it.
+    const isPatient = this.#wasReached || (end.code === "not_sent" && this.#progress.mayHaveRun);
+    return this.#cluster.policy.decide(this.#progress, {
+      ...end,
+      othersLeft: this.#tried.size < this.#cluster.nodes.length,
+      remainingMs: Math.min(this.#remainingMs, isPatient ? Infinity : this.#giveUpAt - now),
+    });
   }
 
   async #attempt(sender: Sender, node: string): Promise<ReplyMessage | Failure> {
@@ -183,9 +242,10 @@ export class HttpCall implements FailedCall {
     if (got.type === "outcome" && got.outcome.answer === undefined)
       got = await this.#send(sender, node, this.#terms.kind);
     if (got.type === "refused") return this.#refusal(got.error);
-    if (got.type !== "outcome") return this.#unanswered(node, got.type, got.problem);
+    if (got.type !== "outcome") return this.#unanswered(node, got);
     const { answer } = got.outcome;
-    if (answer === undefined) return this.#unanswered(node, "not_sent", "its functions change");
+    if (answer === undefined)
+      return this.#unanswered(node, { type: "not_sent", problem: "its functions change" });
     if (answer.type === "reply") return answer;
     if (answer.code === "late") {
       this.#cluster.time.learn(decodeValue(answer.data) as number);
@@ -201,58 +261,112 @@ export class HttpCall implements FailedCall {
     return { code, retryAfterMs, indeterminate: false, error };
   }
 
-  #unanswered(node: string, type: "not_sent" | "link_lost" | "misfit", problem: string): Failure {
+  #unanswered(node: string, got: Unanswered): Failure {
     this.#cluster.failed(node);
-    this.#problem = `${node}: ${problem}`;
-    if (type === "misfit" && this.#misfits.add(node).size === this.#cluster.nodes.length) {
-      const advice = "check the addresses, and upgrade nodes that are older than this client";
-      const message = `no node serves latticework/http (${this.#problem}); ${advice}`;
+    this.#problem = `${node}: ${got.problem}`;
+    const now = performance.now();
+    const restMs = got.type === "misfit" ? Infinity : got.retryAfterMs;
+    if (restMs !== undefined) this.#restsUntil.set(node, now + restMs);
+    const retryAfterMs = Math.max(0, Math.ceil(this.#firstRestEndsAt - now));
+    if (got.type === "misfit" && retryAfterMs === Infinity) {
+      const message = `no node serves latticework/http (${this.#problem}); ${got.advice}`;
       return this.#refusal(new LatticeError("incompatible", message));
     }
-    const code = type === "misfit" ? "not_sent" : type;
-    const error = () => linkError(this, code, this.#problem);
-    return { code, retryAfterMs: 0, indeterminate: false, error };
+    const code = got.type === "misfit" ? "not_sent" : got.type;
+    const details = { retryAfterMs: retryAfterMs || undefined };
+    const error = () => withDetails(linkError(this, code, this.#problem), details);
+    return { code, retryAfterMs, indeterminate: false, error };
   }
 
   async #send(sender: Sender, node: string, kind: CallTerms["kind"]): Promise<Exchange> {
     this.#stop.signal.throwIfAborted();
-    const body = this.#bodyOf(kind);
-    const over = new AbortController();
-    this.#open = { node, mayWrite: kind !== "query", isAlive: false };
+    const sentAt = performance.now();
+    const open: OpenRequest = { node, mayWrite: kind !== "query", isAlive: false };
+    this.#open = open;
     try {
-      const answer = exchange(sender, node, body, over.signal);
-      const silence = this.#silence(sender, kind, over.signal);
-      const got = await this.#unlessStopped(Promise.race([answer, silence]));
-      if (got.type !== "not_sent" && got !== noTls) this.#wasReached = true;
+      const got = await this.#unlessStopped(this.#exchangeUnlessSilent(sender, open, kind));
       if (got.type === "outcome") this.#learn(node, got.outcome);
-      return got.type === "link_lost" && kind === "query" ? { ...got, type: "not_sent" } : got;
+      if (got.type === "outcome" || got.type === "refused" || open.isAlive) this.#wasReached = true;
+      if (got.type !== "link_lost") return got;
+      if (got.isOutage !== true && performance.now() - sentAt >= heldMs) this.#wasReached = true;
+      return kind === "query" ? { ...got, type: "not_sent" } : got;
     } finally {
       this.#open = undefined;
-      over.abort();
     }
   }
 
-  /**
-   * Resolves when the call should leave a silent node for another. To tell a slow handler from a
-   * stalled node, it sends empty requests, which a node refuses at once.
-   */
-  async #silence(sender: Sender, kind: CallTerms["kind"], over: AbortSignal): Promise<Exchange> {
-    const open = this.#open!;
-    const mayLeave = kind !== "stateless" && this.#tried.size < this.#cluster.nodes.length;
-    if (!mayLeave) return new Promise(() => {});
-    const isStillOpen = () => pause(timers, this.#patienceMs, over).then(() => !over.aborted);
-    for (let isFirst = true; await isStillOpen(); isFirst = false) {
-      if (!isFirst) {
-        // A long call needs few probes, and a node that is only busy gets more time next.
-        this.#patienceMs *= 2;
-        if (!open.isAlive) break;
-      }
-      open.isAlive = false;
-      // A node that refuses connections may be leaving, and still finish its calls.
-      const heard = (): void => void (open.isAlive = true);
-      exchange(sender, open.node, noBytes, over).then(heard, heard);
-    }
-    return { type: "link_lost", problem: "it does not answer" };
+  /** Sends a request. One that may be repeated counts as lost as soon as its node is silent for too long. */
+  #exchangeUnlessSilent(
+    sender: Sender,
+    open: OpenRequest,
+    kind: CallTerms["kind"],
+  ): Promise<Exchange> {
+    // A node records the failure only of a retry. After that of a first attempt, a copy may still succeed.
+    const isFailureFinal = kind === "query" || this.#progress.mayHaveRun;
+    const { signal } = this.#stop;
+    return new Promise((resolve, reject) => {
+      let timer: Timer | undefined;
+      let isSilent = false;
+      const stopWaiting = (): void => timer?.cancel();
+      const wait = (): void => {
+        stopWaiting();
+        if (kind === "stateless" || isSilent || signal.aborted) return;
+        timer = timers.after(this.#patienceMs, () => {
+          isSilent = true;
+          this.#keepOpen(answer, open.node, { kind, isFailureFinal });
+          resolve({ type: "link_lost", problem: "it does not answer" });
+        });
+      };
+      const heard = (): void => {
+        if (!open.isAlive && !isSilent && this.#silent.size > 0) this.#cluster.noteStall();
+        open.isAlive = true;
+        wait();
+      };
+      const answer = exchange(sender, open.node, { body: this.#bodyOf(kind), signal, heard });
+      wait();
+      signal.addEventListener("abort", stopWaiting);
+      void answer.then(resolve, reject).then(() => {
+        stopWaiting();
+        signal.removeEventListener("abort", stopWaiting);
+      });
+    });
+  }
+
+  /** Lets a silent request end the call, if it is answered before a later one. */
+  #keepOpen(
+    request: Promise<Exchange>,
+    node: string,
+    {
+      kind,
+      isFailureFinal,
+    }: { readonly kind: CallTerms["kind"]; readonly isFailureFinal: boolean },
+  ): void {
+    // Patience grows, so that a slow call is sent only a few times even if no sign of life gets
+    // through. Among stalled nodes it stays short, for as long as the retry budget lasts.
+    const { hasStalls, budget } = this.#cluster;
+    if (++this.#silenceCount > 1 && !(hasStalls && budget.spend())) this.#patienceFactor *= 2;
+    this.#wasReached = true;
+    const ended = request
+      .then((got) => {
+        if (got.type !== "outcome" || kind !== this.#terms.kind || this.#stop.signal.aborted)
+          return;
+        const { answer } = got.outcome;
+        if (answer === undefined) return;
+        if (answer.type === "failure" && !isOfHandler(answer)) return;
+        if (answer.type === "failure" && !isFailureFinal) return this.#firstHasFailed();
+        this.#learn(node, got.outcome);
+        this.#cluster.noteSlowness();
+        this.#answerLate!(answer);
+      })
+      .catch(noop)
+      .finally(() => this.#silent.delete(ended));
+    this.#silent.add(ended);
+  }
+
+  /** Lifts the doubt about the first attempt, so that a refusal of its only copy is not indeterminate. */
+  #firstHasFailed(): void {
+    this.#progress.mayHaveBegun = true;
+    this.#progress.mayHaveRun = --this.#doubtCount > 0;
   }
 
   #learn(node: string, outcome: HttpOutcome): void {
@@ -294,6 +408,8 @@ export class HttpCall implements FailedCall {
       ...this.#age,
       retry: this.#progress.mayHaveRun,
       degradedAllowed: this.#progress.degradedAllowed,
+      beatMs: kind === "stateless" ? undefined : Math.floor(this.#firstPatienceMs / beatCount),
+      nonce: nonce(),
     };
     return encodeValue(checkValue(attempt, "call"));
   }
@@ -305,6 +421,17 @@ export class HttpCall implements FailedCall {
     const synced = (flags & replyFlags.synced) !== 0;
     return { value, degraded, copies, synced, node, hops } satisfies Reply<unknown>;
   }
+}
+
+/** Whether a failure is the call's own outcome, which no other attempt would change. */
+function isOfHandler({ code, indeterminate }: FailureMessage): boolean {
+  if (indeterminate) return false;
+  return code === "handler_error" || refusalCodes.some((refusal) => refusal === code);
+}
+
+/** Whether an attempt has failed for a reason that says nothing about the other attempts. */
+function isPassing({ code }: Failure): boolean {
+  return code === "not_sent" || code === "link_lost" || code === "overloaded";
 }
 
 function flagsOf({ kind }: CallTerms): Pick<CallProgress, "isQuery" | "isProtected"> {

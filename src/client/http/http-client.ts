@@ -7,6 +7,7 @@ import {
 } from "../../definition/calling/handle.ts";
 import { checkOptions, invalid, isRecord } from "../../definition/checks/options.ts";
 import type { HttpSearcher } from "../../definition/search.ts";
+import { withoutLogin } from "../../model/address-login.ts";
 import { isThenable } from "../../model/any-realm.ts";
 import { noop } from "../../model/empty.ts";
 import { checkKey } from "../../model/names.ts";
@@ -14,15 +15,16 @@ import { typeOf } from "../../model/shown.ts";
 import { httpCallType } from "../../wire/http-call.ts";
 import { checkNodes } from "../connect-options.ts";
 import { tokenOf } from "../credentials.ts";
-import { userChangedError } from "../identity.ts";
+import { isSameLogin, userChangedError, type Login } from "../identity.ts";
 import { searcherOf } from "../searcher.ts";
+import type { Sender } from "./exchange.ts";
 import { HttpCall } from "./http-call.ts";
 import { knownCluster } from "./known-cluster.ts";
 
 export interface HttpClientOptions {
   /**
    * Addresses of nodes, or of a proxy before them, written as for `connect`. At most 64. Calls take
-   * turns among them, and go to no others.
+   * turns among them. A user and password in an address are sent to it as Basic authentication.
    */
   readonly nodes: readonly string[];
   /**
@@ -75,9 +77,9 @@ const rules = {
 const ofOneRequest =
   /^(content-.*|transfer-encoding|connection|keep-alive|upgrade|expect|te|host)$/i;
 
-/** The user of the first call of work that takes several, such as a loop over pages. */
+/** Work that takes several calls, such as a loop over pages. It keeps the login of its first call. */
 interface Loop {
-  user?: { readonly token: string | undefined; readonly principal: string | undefined };
+  login?: Login;
 }
 
 /**
@@ -130,7 +132,8 @@ function callerOf(options: HttpClientOptions) {
       (auth === undefined || header[0].toLowerCase() !== "authorization"),
   );
   const urls = checkNodes(options.nodes, "httpClient").map((node) => node.replace(/^ws/, "http"));
-  const nodes = [...new Set(urls.map((url) => url.replace(/\/$/, "")))];
+  const addresses = new Map(urls.map((url) => [withoutLogin(url).replace(/\/$/, ""), url]));
+  const nodes = [...addresses.keys()];
   /** For each entity with ordered calls, a promise that resolves when all of them have ended. */
   const queues = new Map<string, Promise<unknown>>();
 
@@ -143,7 +146,7 @@ function callerOf(options: HttpClientOptions) {
     const running = call.run(async () => {
       token = typeof auth === "function" ? await tokenOf(auth) : (auth ?? undefined);
       await earlier;
-      return { fetch, headers: headersOf(headers, token) };
+      return { fetch, addresses, headers: headersOf(headers, token) };
     });
     if (isOrdered) {
       const queue: Promise<unknown> = Promise.allSettled([earlier, running]).then(
@@ -152,14 +155,14 @@ function callerOf(options: HttpClientOptions) {
       queues.set(call.entityName, queue);
     }
     const result = await running;
-    loop.user ??= { token, principal: call.principal };
-    if (loop.user.token !== token && loop.user.principal !== call.principal)
-      throw userChangedError();
+    // The headers are the same in every call, so only the token can change the user.
+    const login = { user: { id: call.principal }, soleCredential: token ?? "" };
+    if (!isSameLogin((loop.login ??= login), login)) throw userChangedError();
     return result;
   };
 }
 
-function headersOf(given: [string, string][], token: string | undefined): Headers {
+function headersOf(given: [string, string][], token: string | undefined): Sender["headers"] {
   if (token !== undefined && !/^[!-~]+$/.test(token))
     throw invalid("httpClient", "a token must be printable ASCII without spaces");
   let headers: Headers;
@@ -171,7 +174,7 @@ function headersOf(given: [string, string][], token: string | undefined): Header
   }
   headers.set("content-type", httpCallType);
   if (token !== undefined) headers.set("authorization", `Bearer ${token}`);
-  return headers;
+  return Object.fromEntries(headers);
 }
 
 /** `events` and `broadcasts` may be a function's own operations, so only a loop over them is refused. */

@@ -53,6 +53,8 @@ export class KnownCluster {
   readonly #terms = new Map<string, CallTerms>();
   readonly #failedAt = new Map<string, number>();
   readonly #answeredAt = new Map<string, number>();
+  #stalledAt = -Infinity;
+  #slowAt = -Infinity;
   #lanes: (Lane & { readonly freedAt: number })[] = [];
   /** Processes begin at different nodes. Next.js forbids random numbers while it prerenders. */
   #turn = Math.floor(performance.now());
@@ -75,6 +77,26 @@ export class KnownCluster {
   failed(node: string): void {
     this.#failedAt.set(node, performance.now());
     this.#answeredAt.delete(node);
+  }
+
+  /** Notes that a node has responded to a call while an earlier request of that call was silent. */
+  noteStall(): void {
+    this.#stalledAt = performance.now();
+  }
+
+  /** Whether silence has lately meant a stalled node, rather than a slow answer. */
+  get hasStalls(): boolean {
+    return performance.now() - this.#stalledAt < avoidMs;
+  }
+
+  /** Notes that a silent request was answered before its copy, which was therefore needless. */
+  noteSlowness(): void {
+    this.#slowAt = performance.now();
+  }
+
+  /** Whether silence has lately meant only slow answers, as in an overload that copies would worsen. */
+  get isSlow(): boolean {
+    return !this.hasStalls && performance.now() - this.#slowAt < avoidMs;
   }
 
   answered(node: string, call: HandleCall, { terms, time }: HttpOutcome): void {
@@ -117,6 +139,13 @@ export class KnownCluster {
 /** Returns the id under which nodes log a lane's current call. */
 export function callIdOf({ secret, number }: Lane): string {
   return callId(callerOfHash(bytesToHex(sha256(utf8ToBytes(secret)))), number);
+}
+
+let requestCount = 0;
+
+/** Returns a text that no other request has. Next.js forbids `Date` and random numbers while it prerenders. */
+export function nonce(): string {
+  return `${performance.timeOrigin} ${performance.now()} ${requestCount++}`;
 }
 
 function random(): number {

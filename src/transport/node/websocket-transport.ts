@@ -1,6 +1,7 @@
 /** WebSockets in Node.js: the transport of nodes, and of clients outside browsers. */
 import type { IncomingMessage } from "node:http";
 import type { WebSocket, WebSocketServer } from "ws";
+import { withLogin, withoutLogin } from "../../model/address-login.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { Timers } from "../../platform/platform.ts";
 import type { HttpRequest } from "../http.ts";
@@ -279,11 +280,12 @@ export class WebSocketTransport implements Transport {
    */
   #connect(address: string, maxFrameBytes: number, proof: DiallingProof | undefined): WebSocket {
     const options = { ...socketOptions(maxFrameBytes), ...proof?.dialOptions };
-    if (this.#policy === undefined)
-      return new ws.WebSocket(
-        address,
-        ws.canMask() ? options : { ...options, generateMask: noMask },
-      );
+    if (this.#policy === undefined) {
+      // `ws` would send a password without undoing its percent-encoding.
+      const headers = { ...withLogin({}, address), ...options.headers };
+      const masking = ws.canMask() ? {} : { generateMask: noMask };
+      return new ws.WebSocket(withoutLogin(address), { ...options, ...masking, headers });
+    }
     if (isLinkLocal(parseAddress(address)?.host ?? "")) {
       throw new Error("nodes do not dial link-local addresses");
     }

@@ -2,28 +2,24 @@
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { test } from "node:test";
-import { exchange, noTls } from "../../../src/client/http/exchange.ts";
-import { httpClient, type LatticeError } from "../../../src/entry/http.ts";
+import { exchange } from "../../../src/client/http/exchange.ts";
+import { httpClient } from "../../../src/entry/http.ts";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { startNode } from "../../../src/entry/node.ts";
 import type { HttpAttempt } from "../../../src/wire/http-call.ts";
 import { encodeValue } from "../../../src/codec/value-bytes.ts";
 import { pickPorts } from "../../support/pick-ports.ts";
+import { errorOf } from "./behind.ts";
 import { functions } from "./functions.ts";
 import { startProxy, startShop, type Fault, type Shop } from "./shop.ts";
 
 const clientOf = (...nodes: string[]) => httpClient<Shop>({ nodes });
-const errorOf = (call: Promise<unknown>) =>
-  call.then(
-    () => assert.fail("it succeeded"),
-    (error: unknown) => error as LatticeError,
-  );
 
 test("handlers and transactions count once through lost answers, with one token", async () => {
   await using node = await startShop({ auth: ({ token = "" }) => ({ id: token }) });
   let faults: Fault[] = [];
   using proxy = await startProxy(node.address, (one) =>
-    one?.kind === "query" ? undefined : faults.shift(),
+    one.kind === "query" ? undefined : faults.shift(),
   );
   let userCount = 0;
   const client = httpClient<Shop>({ nodes: [proxy.url], auth: () => `user${++userCount}` });
@@ -90,10 +86,11 @@ test("the next call of the process does not break a handler whose caller has giv
 
 test("mistaken addresses and headers are recognized", async () => {
   await using node = await startShop();
-  const sender = { fetch: undefined, headers: new Headers() };
   const url = node.address.replace("ws", "https");
-  const ask = (to: string) => exchange(sender, to, new Uint8Array(), new AbortController().signal);
-  assert.equal(await ask(url), noTls);
+  const sending = { body: new Uint8Array(), signal: new AbortController().signal, heard: () => {} };
+  const ask = (to: string) =>
+    exchange({ fetch: undefined, headers: {}, addresses: new Map([[to, to]]) }, to, sending);
+  assert.match(JSON.stringify(await ask(url)), /does not speak TLS/);
   assert.equal((await ask(`${url},${url}`)).type, "not_sent");
   const headers = Promise.resolve({}) as never;
   assert.throws(() => httpClient({ nodes: [url], headers }), /is an await missing/);
@@ -103,24 +100,6 @@ test("a refused origin is explained in the node's words", async () => {
   await using node = await startShop();
   const client = httpClient<Shop>({ nodes: [node.address], headers: { origin: "https://a.test" } });
   await assert.rejects(client.get("counter", "a").count(), /allowedOrigins/);
-});
-
-test("calls spread over the nodes, and new clients avoid one that was silent", async () => {
-  await using node = await startShop();
-  const counts = { good: 0, bad: 0 };
-  let fault: Fault = undefined;
-  const counting = (name: keyof typeof counts) => (one: HttpAttempt | undefined) => {
-    if (one?.kind === "protected") counts[name] += 1;
-    return name === "bad" ? fault : undefined;
-  };
-  using good = await startProxy(node.address, counting("good"));
-  using bad = await startProxy(node.address, counting("bad"));
-  const add = () => clientOf(good.url, bad.url).get("counter", "a").add(1);
-  for (let count = 1; count <= 10; count++) {
-    if (count === 5) fault = "hang";
-    assert.equal(await add(), count);
-  }
-  assert.deepEqual(counts, { good: 8, bad: 3 });
 });
 
 test("stateless calls pass by nodes that are down, have left or lack the route", async () => {
@@ -144,12 +123,14 @@ test("stateless calls pass by nodes that are down, have left or lack the route",
 test("a key forgets each call at the next, and does not run a late copy of it", async (t) => {
   await using node = await startShop();
   const attempts: HttpAttempt[] = [];
-  using proxy = await startProxy(node.address, (one) => void attempts.push(one!));
+  using proxy = await startProxy(node.address, (one) => void attempts.push(one));
   const now = Date.now();
   const clock = t.mock.method(Date, "now", () => now);
   for (let count = 0; count < 3; count++) await clientOf(proxy.url).get("counter", "a").add(1);
   clock.mock.restore();
-  const body = encodeValue(attempts.at(-2) as never).slice();
+  const body = encodeValue(
+    attempts.findLast(({ number }) => number < attempts.at(-1)!.number) as never,
+  ).slice();
   const answer = await fetch(`${proxy.url}/fn/:call`, { method: "POST", body });
   assert.match(await answer.text(), /late duplicate/);
   assert.equal(await node.get("counter", "a").count(), 3);

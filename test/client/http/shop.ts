@@ -22,10 +22,10 @@ export function startShop(options: Partial<NodeOptions<Shop>> = {}) {
 /** What becomes of a node's answer. A number is the status of a proxy's own page. */
 export type Fault = "drop" | "cut" | "hang" | number | undefined;
 
-/** Starts a proxy that passes each request on, and then asks `faultOf`. A probe has no attempt. */
+/** Starts a proxy that passes each request on, waits for the whole answer, and then asks `faultOf`. */
 export async function startProxy(
   address: string,
-  faultOf: (attempt: HttpAttempt | undefined) => Fault | Promise<Fault>,
+  faultOf: (attempt: HttpAttempt) => Fault | Promise<Fault>,
 ) {
   const server = createServer((request, response) => {
     const pass = async (): Promise<void> => {
@@ -34,8 +34,7 @@ export async function startProxy(
       const url = address.replace("ws:", "http:") + request.url!;
       const answer = await fetch(url, { method: "POST", body, headers });
       const bytes = new Uint8Array(await answer.arrayBuffer());
-      const attempt: unknown = body.length === 0 ? undefined : decodeValue(body);
-      const fault = await faultOf(attempt as HttpAttempt | undefined);
+      const fault = await faultOf(decodeValue(body) as unknown as HttpAttempt);
       if (fault === "hang") return;
       if (fault === "drop") return void response.destroy();
       if (typeof fault === "number")
