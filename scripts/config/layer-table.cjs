@@ -103,7 +103,8 @@ exports.layers = {
       ...["runtime/clients/access", "runtime/clients/connected-client"],
       "runtime/clients/state-access",
       ...["runtime/outbox/record-failures", "runtime/partitions/memory-watch"],
-      ...["runtime/diagnostics/log-throttle", "features/tasks/step-names"],
+      ...["runtime/diagnostics/log-throttle", "runtime/diagnostics/advice"],
+      "features/tasks/step-names",
       // Functions search with the client's code, which needs no connection.
       "client/searcher",
     ],
