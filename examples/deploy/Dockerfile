@@ -7,7 +7,7 @@ WORKDIR /app
 COPY package.json package-lock.json *.tgz ./
 RUN npm ci --omit=dev
 
-# Add every file that functions.ts imports.
+# Add every file that functions.ts imports, and tsconfig.json if you have one.
 COPY functions.ts ./
 
 # The data folder. A new Docker volume takes its owner from here.

@@ -64,7 +64,7 @@ exports.layers = {
     globals: ["process", "Buffer"],
     // `net` for a socket in a folder, which is no port.
     builtins: ["*", "timers", "timers/promises", "perf_hooks", "crypto", "process", "net"],
-    libraries: ["@opentelemetry/api", "get-tsconfig", "jiti", "pino"],
+    libraries: ["@opentelemetry/api", "es-module-lexer", "esbuild", "get-tsconfig", "pino"],
   },
   "platform/browser": { imports: [] },
   "platform/virtual": { imports: ["platform/node"] },
@@ -239,8 +239,12 @@ exports.layers = {
       "platform/node/collector",
       "platform/node/heap-limit",
       "platform/node/import-project",
+      "platform/node/module-links",
       "platform/node/processors",
+      "platform/node/project-compiler",
+      "platform/node/project-files",
       "platform/node/project-loader",
+      "platform/node/require-from",
       "codec",
       "definition",
       "views",
@@ -254,7 +258,7 @@ exports.layers = {
     globals: ["process", "Buffer", "fetch", ...timeAndChance],
     // `net` only to pick free ports for the nodes of `dev`.
     builtins: ["*", "crypto", "net", "timers/promises"],
-    libraries: ["commander", "csv-parse", "dotenv", "esbuild"],
+    libraries: ["@next/env", "commander", "csv-parse", "dotenv", "esbuild"],
   },
   /** Runs in browsers, and knows a node only by HTTP. */
   console: {

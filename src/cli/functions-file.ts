@@ -9,39 +9,44 @@ import * as client from "latticework/client";
 import * as connectors from "latticework/connectors";
 import * as http from "latticework/http";
 import * as node from "latticework/node";
-import { ProjectLoader } from "../platform/node/project-loader.ts";
+import { isOwn } from "../platform/node/project-files.ts";
+import { ProjectLoader, type LoaderOptions } from "../platform/node/project-loader.ts";
+import { requireFrom } from "../platform/node/require-from.ts";
 import { programOf, type NodeProgram } from "./node-program.ts";
 import { UsageError } from "./usage-error.ts";
 
+const provided = {
+  latticework,
+  "latticework/client": client,
+  "latticework/connectors": connectors,
+  "latticework/http": http,
+  "latticework/node": node,
+};
+
+const { cache } = requireFrom(import.meta.url);
+
 export class FunctionsFile {
   readonly #file: string;
-  readonly #loader: ProjectLoader;
+  readonly #options: LoaderOptions;
+  /** The modules that were loaded before the user's file, which a reload leaves alone. */
+  readonly #foreign = new Set(Object.keys(cache));
+  #loader: ProjectLoader | undefined;
 
-  /**
-   * @param imported is called when `sources` may have grown, as by an `import()` in a handler
-   * @throws UsageError if there is no such file
-   */
-  constructor(file: string, imported?: () => void) {
+  /** @throws UsageError if there is no such file */
+  constructor(file: string, listeners: Pick<LoaderOptions, "warn" | "imported"> = {}) {
     this.#file = path.resolve(file);
     if (!existsSync(this.#file)) throw new UsageError(`there is no file ${file}`);
-    const provided = {
-      latticework,
-      "latticework/client": client,
-      "latticework/connectors": connectors,
-      "latticework/http": http,
-      "latticework/node": node,
-    };
-    this.#loader = new ProjectLoader(this.#file, { provided, isCached: true, imported });
+    this.#options = { ...listeners, provided };
   }
 
   /** The user's own files that were read since the last load began. */
   get sources(): readonly string[] {
-    return this.#loader.sources;
+    return [...new Set([this.#file, ...(this.#loader?.sources ?? []), ...this.#required()])];
   }
 
   /** Whether a file or package that the last load could not find now exists. */
   get hasFoundMissing(): boolean {
-    return this.#loader.hasFoundMissing;
+    return this.#loader?.hasFoundMissing ?? false;
   }
 
   /**
@@ -49,10 +54,18 @@ export class FunctionsFile {
    * @throws UsageError that says what is wrong with the file
    */
   async load(): Promise<NodeProgram> {
-    const exported = await this.#loader.load().catch((error: unknown) => {
+    for (const file of this.#required()) Reflect.deleteProperty(cache, file);
+    this.#loader = new ProjectLoader(this.#options);
+    const exported = await this.#loader.import(this.#file).catch((error: unknown) => {
       throw new UsageError(`${this.#file} cannot be loaded: ${reasonOf(error)}`);
     });
     return programOf(this.#file, exported);
+  }
+
+  /** The user's files in the cache of `require`, except addons, which cannot be loaded twice. */
+  #required(): readonly string[] {
+    const files = Object.keys(cache).filter((file) => !this.#foreign.has(file));
+    return files.filter((file) => isOwn(file) && !file.endsWith(".node"));
   }
 }
 

@@ -123,3 +123,28 @@ test("the log of a failed step names its task and step", (t) => {
     '  7400  poll/film announce  step="post"  attempt=2  warn  failed\n',
   ]);
 });
+
+test("dev names the files and variables that Next.js reads otherwise, and no value", (t) => {
+  const folder = mkdtempSync(path.join(tmpdir(), "latticework-env-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const before = { ...process.env };
+  const file = new EnvFile(path.join(folder, ".env"), { SHELL_WINS: "shell" });
+  const differences = (files: Record<string, string>): string => {
+    for (const [name, text] of Object.entries(files)) writeFileSync(path.join(folder, name), text);
+    file.load();
+    return file.differencesFromNext().join("\n");
+  };
+  assert.equal(
+    differences({ ".env": "HOST=a\nSHELL_WINS=b", ".env.local": "URL=$SHELL_WINS/a" }),
+    "",
+  );
+  const told = differences({
+    ".env": "HOST=secret\nURL=x\nAPI=$HOST/api\nMODE=secret\nSHELL_WINS=$HOST",
+    ".env.development": "ADDED=secret",
+    ".env.development.local": "MODE=secret2",
+  });
+  assert.match(told, /ignores \.env\.development\.local, .*\n.*ignores \.env\.development, /);
+  assert.match(told, /would read ADDED, API, MODE otherwise/);
+  assert.doesNotMatch(told, /secret/);
+  assert.deepEqual({ ...process.env }, before);
+});

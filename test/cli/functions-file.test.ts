@@ -92,7 +92,7 @@ test("a file that a handler imports later becomes a source", async (t) => {
   const write = project(t, "module");
   let toldCount = 0;
   const own = write("main.ts", `export const functions = () => import("./late.js");`);
-  const file = new FunctionsFile(own, () => (toldCount += 1));
+  const file = new FunctionsFile(own, { imported: () => (toldCount += 1) });
   for (const n of [1, 2]) {
     const late = write("late.js", `export const n = ${n};`);
     const run = (await file.load()).functions as unknown as () => Promise<{ n: number }>;

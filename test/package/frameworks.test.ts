@@ -120,7 +120,7 @@ test("under Deno, the client needs only the network", requires("deno"), async ()
 test("a node leaves out the libraries that need their own files", async () => {
   const files = Object.keys((await bundle("node")).metafile.inputs);
   assert.deepEqual(
-    files.filter((file) => /node_modules\/(piscina|jiti)\//.test(file)),
+    files.filter((file) => /node_modules\/(piscina|esbuild)\//.test(file)),
     [],
   );
 });

@@ -1,20 +1,16 @@
 /** The package installs beside old versions of its optional peers, and each part says what it needs. */
 import assert from "node:assert/strict";
-import path from "node:path";
 import { test } from "node:test";
 import { runNode, runNpm } from "../support/run-command.ts";
 import { Project } from "./project.ts";
 
-test("a project with React 17, esbuild 0.21 and an old Redis client is told what to upgrade", async (t) => {
+test("a project with React 17 and an old Redis client is told what to upgrade", async (t) => {
   const project = await Project.create();
   t.after(() => project.remove());
-  const dependencies = { react: "17.0.2", esbuild: "0.21.5", "@redis/client": "5.0.1" };
+  const dependencies = { react: "17.0.2", "@redis/client": "5.0.1" };
   const cwd = project.write("../old", {
     "package.json": JSON.stringify({ private: true, type: "module", dependencies }),
     "hooks.js": `import { createHooks } from "latticework/react"; createHooks();`,
-    "functions.js": `
-import { defineFunction } from "latticework";
-export const echo = defineFunction({ handlers: { say: (_ctx, text) => text } });`,
     "publish.js": `
 import { redisStream } from "latticework/connectors";
 const stream = redisStream({ url: "redis://127.0.0.1:1", stream: "orders" });
@@ -22,11 +18,9 @@ await stream.publish({ id: "1", key: "a", json: "1" }, AbortSignal.timeout(60_00
   });
   const flags = ["--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund"];
   await runNpm(["install", ...flags, project.packed.tarball], { cwd });
-  const cli = path.join(cwd, "node_modules/latticework/dist/entry/cli.js");
   for (const [args, advice] of [
     [["hooks.js"], /latticework\/react needs React 18 or later, and this is 17\.0\.2/],
     [["publish.js"], /need version 6 or later of its client, not 5\.0\.1/],
-    [[cli, "deploy", "functions.js", "--node", "ws://127.0.0.1:1"], /needs esbuild 0\.25 or later/],
   ] as const)
     await assert.rejects(runNode(args, { cwd }), advice);
 });

@@ -4,11 +4,10 @@
  * (`features/deploy/load-bundle.ts`).
  */
 import { existsSync } from "node:fs";
-import { createRequire } from "node:module";
 import path from "node:path";
 import type * as Esbuild from "esbuild";
 import { limits } from "../../model/limits.ts";
-import { importAdvice } from "../../platform/node/project-loader.ts";
+import { esbuild, importAdvice, projectOptions } from "../../platform/node/project-compiler.ts";
 import { UsageError } from "../usage-error.ts";
 import {
   bindFileUses,
@@ -20,29 +19,23 @@ import {
 } from "./file-uses.ts";
 import { hostModules } from "./host-modules.ts";
 import { prelude } from "./prelude.ts";
-import { projectImports } from "./project-imports.ts";
+import { ProjectFiles, withImportChecks } from "./project-files.ts";
 
 const buildOptions = {
+  ...projectOptions,
   bundle: true,
-  write: false,
-  metafile: true,
   outfile: "bundle.js",
   format: "esm",
-  platform: "node",
-  target: "node20",
-  // By default esbuild prefers the condition "module", which Node.js does not know.
-  conditions: ["module-sync"],
   keepNames: true,
   sourcemap: "external",
-  sourcesContent: false,
   banner: { js: `${prelude}\n${filesDeclaration}` },
   define: fileDefines,
   supported: { "import-meta": false, "dynamic-import": false },
-  logLevel: "silent",
   logOverride: { "empty-import-meta": "error", ...computedNameMessages },
 } satisfies Esbuild.BuildOptions;
 
-const esbuildVersionMin = "0.25";
+/** Marks the file's export `auth` in the bundler's output, which shows whether there is one. */
+const authMark = /^latticeworkAuth\((.*)\);$/m;
 
 type Built = Esbuild.BuildResult<typeof buildOptions>;
 
@@ -55,51 +48,62 @@ type Built = Esbuild.BuildResult<typeof buildOptions>;
 export async function bundleOf(
   file: string,
   external: readonly string[],
-  warn?: (warning: string) => void,
+  warn: (warning: string) => void = () => undefined,
 ): Promise<string> {
   if (!existsSync(file)) throw new UsageError(`there is no file ${file}`);
   const refusal = (problems: readonly string[]): UsageError =>
     new UsageError([`${file} cannot be bundled:`, ...new Set(problems)].join("\n  "));
-  const { outputFiles, metafile, warnings } = await build(file, external).catch(
-    (error: unknown) => {
-      const { errors } = error as Partial<Esbuild.BuildFailure>;
-      throw errors === undefined ? error : refusal(errors.map(problemOf));
-    },
-  );
-  const ofImports = warnings.filter(({ pluginName }) => pluginName === projectImports.name);
-  for (const text of new Set(ofImports.map((warning) => warning.text))) warn?.(text);
+  const files = new ProjectFiles(warn);
+  const { outputFiles, metafile } = await build(file, external, files).catch((error: unknown) => {
+    const { errors } = error as Partial<Esbuild.BuildFailure>;
+    throw errors === undefined ? error : refusal(problemsOf(errors, files));
+  });
   const textOf = (end: string): string => outputFiles.find((each) => each.path.endsWith(end))!.text;
-  const { code, uses } = bindFileUses(withOptionalExtensions(textOf(".js")), metafile);
+  const output = textOf(".js");
+  if (exportsAuth(output))
+    warn("auth is not applied: the nodes keep the auth of their start file until you restart them");
+  const patched = withImportChecks(withWholeDefault(withOptionalExtensions(output)));
+  const { code, uses } = bindFileUses(patched.replace(authMark, ""), metafile);
   // Such code often never runs on a node, so it gets only a warning.
   const byOwner = new Map(uses.map((use) => [packageOf(use.file) ?? use.file, use]));
-  for (const use of byOwner.values()) warn?.(warningOf(use));
+  for (const use of byOwner.values()) warn(warningOf(use));
   const map = Buffer.from(textOf(".js.map")).toString("base64");
   const mapped = `${code}//# sourceMappingURL=data:application/json;base64,${map}\n`;
   if (Buffer.byteLength(mapped) <= limits.bundleBytesMax) return mapped;
-  warn?.("the bundle has no room for its source map, so stack traces will not name your files");
+  warn("the bundle has no room for its source map, so stack traces will not name your files");
   return code;
 }
 
-async function build(file: string, external: readonly string[], mayAwait = true): Promise<Built> {
-  const esbuild = await loadEsbuild();
+async function build(
+  file: string,
+  external: readonly string[],
+  files: ProjectFiles,
+  mayAwait = true,
+): Promise<Built> {
   const stdin = {
-    contents: `import * as all from ${JSON.stringify(path.resolve(file))}; latticeworkHost.exports = all;`,
+    contents: `import * as all from ${JSON.stringify(path.resolve(file))}; 
+      latticeworkHost.exports = all; latticeworkAuth(all.auth);`,
     resolveDir: process.cwd(),
   };
   const buildWith = (...plugins: Esbuild.Plugin[]): Promise<Built> =>
-    esbuild.build({
+    esbuild().build({
       ...buildOptions,
       stdin,
-      plugins: [hostModules(external, mayAwait), projectImports, ...plugins],
+      plugins: [hostModules(external, mayAwait), ...plugins, files.plugin],
     });
   try {
     const built = await buildWith();
     const computed = built.warnings.filter(({ id }) => id in computedNameMessages);
     if (computed.length === 0) return built;
-    return await buildWith(markComputedNames(computed.map(({ location }) => location!)));
+    return await buildWith(
+      markComputedNames(
+        computed.map(({ location }) => location!),
+        files,
+      ),
+    );
   } catch (error) {
     // A module that is loaded with require() cannot await its external imports.
-    if (mayAwait && external.length > 0) return build(file, external, false);
+    if (mayAwait && external.length > 0) return build(file, external, files, false);
     throw error;
   }
 }
@@ -114,13 +118,39 @@ function withOptionalExtensions(output: string): string {
   return output.replace(lookup, `$1${endings}.map((end) => $2[$3 + end]).find((found) => found);`);
 }
 
-function problemOf({ id, text, location }: Esbuild.Message): string {
+/**
+ * Patches esbuild's output so that the default import of a compiled package that has no default export
+ * is the whole package, as in Node.js.
+ */
+function withWholeDefault(output: string): string {
+  return output.replace(
+    /^( +isNodeMode \|\| .*!(\w+)\.__esModule) \?/m,
+    '$1 || !("default" in $2) ?',
+  );
+}
+
+function exportsAuth(output: string): boolean {
+  const [mark, value = ""] = authMark.exec(output)!;
+  // The exports of CommonJS are known only once it runs, so any mention counts.
+  return value.endsWith(".auth") ? /\bauth\b/.test(output.replace(mark, "")) : value !== "void 0";
+}
+
+function problemsOf(errors: readonly Esbuild.Message[], files: ProjectFiles): readonly string[] {
+  // An import is reported again by its check, which comes later in the file.
+  const firsts = new Map(
+    errors.toReversed().map((each) => [`${each.location?.file} ${each.text}`, each]),
+  );
+  return [...firsts.values()].reverse().map((error) => problemOf(error, files));
+}
+
+function problemOf({ id, text, location }: Esbuild.Message, files: ProjectFiles): string {
   if (location === null) return text;
-  const { file, line } = location;
-  if (id === "empty-import-meta") return `${file}:${line}: ${cannotUse("import.meta", file)}`;
-  if (text.includes('".node"')) return `${file}:${line}: ${cannotUse("a native addon", file)}`;
-  if (packageOf(file) !== undefined) return `${file}:${line}: ${text}: ${cureFor(file)}`;
-  return `${file}:${line}: ${text}${text.startsWith("Could not resolve") ? `: ${importAdvice}` : ""}`;
+  const { file } = location;
+  const place = files.placeOf(location);
+  if (id === "empty-import-meta") return `${place}: ${cannotUse("import.meta", file)}`;
+  if (text.includes('".node"')) return `${place}: ${cannotUse("a native addon", file)}`;
+  if (packageOf(file) !== undefined) return `${place}: ${text}: ${cureFor(file)}`;
+  return `${place}: ${text}${text.startsWith("Could not resolve") ? `: ${importAdvice}` : ""}`;
 }
 
 function cannotUse(what: string, file: string): string {
@@ -141,28 +171,4 @@ function cureFor(file: string): string {
 
 function packageOf(file: string): string | undefined {
   return /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(file)?.[1];
-}
-
-/** @throws UsageError if esbuild is missing or too old */
-async function loadEsbuild(): Promise<typeof Esbuild> {
-  const esbuild = await findEsbuild();
-  if (esbuild.version.localeCompare(esbuildVersionMin, "en", { numeric: true }) >= 0)
-    return esbuild;
-  throw new UsageError(
-    `deploy needs esbuild ${esbuildVersionMin} or later, and this is ${esbuild.version}: ` +
-      "npm install --save-dev esbuild@latest",
-  );
-}
-
-/** Loads esbuild from beside this package, or else from the user's project. */
-async function findEsbuild(): Promise<typeof Esbuild> {
-  try {
-    return await import("esbuild");
-  } catch {
-    try {
-      return createRequire(path.resolve("package.json"))("esbuild") as typeof Esbuild;
-    } catch {
-      throw new UsageError("deploy bundles your code with esbuild: npm install --save-dev esbuild");
-    }
-  }
 }

@@ -4,9 +4,9 @@
  * left alone. Each becomes a property of a placeholder, which `bindFileUses` then replaces with the
  * file's place on the node (`prelude.ts`).
  */
-import { readFile } from "node:fs/promises";
 import path from "node:path";
 import type { Location, Metafile, Plugin } from "esbuild";
+import type { ProjectFiles } from "./project-files.ts";
 
 /**
  * Marks code that depends on its file's location. The replacement is padded to the same length,
@@ -49,14 +49,15 @@ export const computedNameMessages = {
  * name.
  * @param places their locations, as reported by an earlier build
  */
-export function markComputedNames(places: readonly Location[]): Plugin {
+export function markComputedNames(places: readonly Location[], files: ProjectFiles): Plugin {
   return {
     name: "computed-names",
     setup(build) {
-      build.onLoad({ filter: /./, namespace: "file" }, async ({ path: file }) => {
+      build.onLoad({ filter: /./, namespace: "file" }, ({ path: file }) => {
         const own = places.filter((place) => path.resolve(place.file) === file);
         if (own.length === 0) return undefined;
-        const lines = (await readFile(file, "utf8")).split(/(?<=[\n\u2028\u2029]|\r(?!\n))/);
+        const { contents, loader } = files.sourceOf(file);
+        const lines = contents.split(/(?<=[\n\u2028\u2029]|\r(?!\n))/);
         for (const { line, column } of own.sort((one, other) => other.column - one.column)) {
           // esbuild counts columns in bytes.
           const bytes = Buffer.from(lines[line - 1]!);
@@ -64,7 +65,7 @@ export function markComputedNames(places: readonly Location[]): Plugin {
           const marked = rest.replace(/^(?:module\.)?(require|import)\b/, `${placeholder}.$1`);
           lines[line - 1] = bytes.toString("utf8", 0, column) + marked;
         }
-        return { contents: lines.join(""), loader: "default" };
+        return { contents: lines.join(""), loader };
       });
     },
   };

@@ -1,8 +1,7 @@
 /** Leaves out of a bundle the modules that the node provides. */
-import { existsSync, readFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
-import path from "node:path";
 import type { Plugin } from "esbuild";
+import { declaredFormat } from "../../platform/node/project-files.ts";
 
 /** Packages that the node provides to bundles, because only one copy of each may be loaded. */
 const shared = ["latticework", "yjs"];
@@ -24,7 +23,10 @@ export function hostModules(external: readonly string[], mayAwait: boolean): Plu
         if (isBuiltin(name) || isIn(shared, name)) return { path: name, namespace: "host" };
         if (!isIn(external, name)) return undefined;
         if (kind === "require-call") return { path: name, namespace: "host" };
-        return { path: name, namespace: isEsModule(importer) ? "host-import" : "host-interop" };
+        return {
+          path: name,
+          namespace: declaredFormat(importer) === "module" ? "host-import" : "host-interop",
+        };
       });
       for (const [namespace, textOf] of Object.entries(standIns(mayAwait))) {
         build.onLoad({ filter: /./, namespace }, ({ path: name }) => ({
@@ -57,13 +59,4 @@ function standIns(mayAwait: boolean): Record<string, (quotedName: string) => str
 
 function isIn(packages: readonly string[], name: string): boolean {
   return packages.some((each) => name === each || name.startsWith(`${each}/`));
-}
-
-/** Whether a file is an ES module, judging by its extension or else the nearest `package.json`. */
-function isEsModule(file: string): boolean {
-  if (/\.[cm][jt]s$/.test(file)) return /\.m[jt]s$/.test(file);
-  const folder = path.dirname(file);
-  const manifest = path.join(folder, "package.json");
-  if (existsSync(manifest)) return /"type"\s*:\s*"module"/.test(readFileSync(manifest, "utf8"));
-  return folder !== file && isEsModule(folder);
 }

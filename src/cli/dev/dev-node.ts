@@ -106,8 +106,11 @@ class Loader {
   #isLoading = false;
 
   constructor(name: string) {
-    this.#file = new FunctionsFile(name, () => {
-      if (!this.#isLoading) void this.#tellSources();
+    this.#file = new FunctionsFile(name, {
+      warn,
+      imported: () => {
+        if (!this.#isLoading) void this.#tellSources();
+      },
     });
   }
 
@@ -116,6 +119,7 @@ class Loader {
     this.#isLoading = true;
     try {
       void tell({ type: "local-variables", ...this.#environment.load() });
+      for (const difference of this.#environment.differencesFromNext()) warn(difference);
       return await this.#file.load();
     } catch (error) {
       this.#look = setInterval(() => {
@@ -133,6 +137,10 @@ class Loader {
   #tellSources(): Promise<void> {
     return tell({ type: "sources", files: [...this.#environment.paths, ...this.#file.sources] });
   }
+}
+
+function warn(warning: string): void {
+  void tell({ type: "warning", warning });
 }
 
 /** Sends a message to `dev`. Also resolves if `dev` has exited. */

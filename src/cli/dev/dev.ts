@@ -38,6 +38,8 @@ class Dev implements SupervisorEvents {
   readonly #sources = new Set<string>();
   /** The functions whose risk in a split has been pointed out. */
   readonly #warnedOf = new Set<string>();
+  /** The warnings about the project that have been shown. */
+  readonly #warnings = new Set<string>();
   /** What was last said about `.env.local`. Every node reports it at every reload. */
   #localEffects = "";
   #reloads: Promise<void> = Promise.resolve();
@@ -128,6 +130,11 @@ class Dev implements SupervisorEvents {
       const { function: name, message } = news.risk;
       if (!this.#warnedOf.has(name)) this.#say("yellow", message.replaceAll("\n", "\n  "));
       this.#warnedOf.add(name);
+      return;
+    }
+    if (news.type === "warning") {
+      if (!this.#warnings.has(news.warning)) this.#say("yellow", printable(news.warning));
+      this.#warnings.add(news.warning);
       return;
     }
     if (news.type === "local-variables") {

@@ -1,8 +1,10 @@
 /** Reads `.env` and `.env.local` into `process.env`, and can read them again after a change. */
+import { dirname } from "node:path";
 import { parseEnv } from "node:util";
 import { parse } from "dotenv";
 import { readTextFile } from "../text-file.ts";
 import { UsageError } from "../usage-error.ts";
+import { differencesFromNext } from "./next-env.ts";
 
 /** The names of the variables that get their values from `.env.local`. */
 export interface LocalVariables {
@@ -48,6 +50,13 @@ export class EnvFile {
       ),
       added: locals.filter((name) => !Object.hasOwn(shared, name)),
     };
+  }
+
+  /** Names the files and variables that the last `load` has read otherwise than Next.js would. */
+  differencesFromNext(): readonly string[] {
+    const variables = { ...this.#environment };
+    const given = Object.entries(variables).filter(([name]) => !this.#names.includes(name));
+    return differencesFromNext(dirname(this.paths[0]!), Object.fromEntries(given), variables);
   }
 
   #text(path: string): string {

@@ -24,6 +24,8 @@ export type News =
   /** Lists the user's source files that the functions were loaded from. */
   | { readonly type: "sources"; readonly files: readonly string[] }
   | ({ readonly type: "local-variables" } & LocalVariables)
+  /** Something about the project that the user should know, and that every node reports. */
+  | { readonly type: "warning"; readonly warning: string }
   /** An import that the last reload could not find now exists. */
   | { readonly type: "found" }
   | { readonly type: "split-risk"; readonly risk: SplitRisk }

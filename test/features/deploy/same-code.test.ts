@@ -33,3 +33,9 @@ test("a function is the same after bundling, and differs if a statement does", (
     { seed: 1, numRuns: 500 },
   );
 });
+
+test("an imported name is the same as the property that a loader makes of it", () => {
+  const written = "s.a.set(round(s.b.value * rate))";
+  for (const owner of ["$imported", "import_rates2"])
+    assert.ok(isSameCode(written, `s.a.set((0, ${owner}.round)(s.b.value * ${owner}.rate))`));
+});

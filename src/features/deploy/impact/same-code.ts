@@ -16,7 +16,9 @@ function outlineOf(source: string): string {
     .replace(escapePattern, (_, byte?: string, unit?: string, point?: string) =>
       String.fromCodePoint(parseInt((byte ?? unit ?? point)!, 16)),
     )
-    .replaceAll("void 0", "undefined");
+    .replaceAll("void 0", "undefined")
+    // An imported name may have become a property.
+    .replace(/(?:\(0, )?(?:\$imported|\bimport_\w+)\./g, " ");
   const outline: string[] = [];
   for (const token of text.match(tokenPattern) ?? []) {
     if (/^\/[/*]|^__name\d*$/.test(token)) continue;

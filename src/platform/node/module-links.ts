@@ -1,0 +1,72 @@
+/** Reads the imports and exports of a module that a compiler has printed, so in a regular form. */
+import { parse } from "es-module-lexer/minimal";
+
+/** One `import` or `export *` statement. */
+export interface Link {
+  readonly id: string;
+  /** The imported names, by the local names that they get. A namespace has the name `*`. */
+  readonly names: ReadonlyMap<string, string>;
+  readonly isExportAll: boolean;
+}
+
+export interface ModuleLinks {
+  readonly links: readonly Link[];
+  /** The local names, by the names under which they are exported. */
+  readonly exports: ReadonlyMap<string, string>;
+  /**
+   * The code without these statements, and with `importName` in place of each `import()`. All else
+   * keeps its line and column.
+   */
+  readonly body: string;
+}
+
+/** The function that replaces `import()`. Its name is as long as that keyword. */
+export const importName = "$load$";
+
+const specifier = /("(?:\\.|[^"\\])*"|[^\s,{}]+)(?: as ("(?:\\.|[^"\\])*"|[^\s,{}]+))?/g;
+
+export function linksOf(code: string): ModuleLinks {
+  const [imports, exported] = parse(code);
+  const links: Link[] = [];
+  let body = "";
+  for (const { n: id = "", d: kind, s, ss: start, se: end } of imports) {
+    if (kind >= 0) body += code.slice(body.length, start) + importName;
+    if (kind !== -1) continue;
+    const isExportAll = code.startsWith("export", start);
+    const clause = code.slice(start + "import".length, s - 1).replace(/from\s*$/, "");
+    links.push({ id, names: isExportAll ? new Map() : importedNames(clause), isExportAll });
+    body += code.slice(body.length, start) + blanked(code.slice(start, end));
+  }
+  body += code.slice(body.length);
+  // esbuild gathers all other exports in one last statement.
+  const start = body.lastIndexOf("export {", exported[0]?.s ?? 0);
+  if (exported.length === 0 || start < 0) return { links, exports: new Map(), body };
+  const end = body.indexOf("}", exported.at(-1)!.e) + 1;
+  const exports = new Map(pairsOf(body.slice(start + "export".length, end)));
+  return {
+    links,
+    exports,
+    body: body.slice(0, start) + blanked(body.slice(start, end)) + body.slice(end),
+  };
+}
+
+function importedNames(clause: string): Map<string, string> {
+  const [, first, rest = ""] = /^\s*([^\s,{*]+)?(.*)$/s.exec(clause)!;
+  return new Map([...(first === undefined ? [] : [[first, "default"] as const]), ...pairsOf(rest)]);
+}
+
+/** Turns `{ a as b, c }` into `[b, a]` and `[c, c]`. */
+function pairsOf(list: string): (readonly [string, string])[] {
+  return [...list.matchAll(specifier)].map(([, from = "", to = from]) => [
+    nameOf(to),
+    nameOf(from),
+  ]);
+}
+
+function nameOf(text: string): string {
+  return text.startsWith('"') ? (JSON.parse(text) as string) : text;
+}
+
+function blanked(text: string): string {
+  return text.replace(/[^\n]/g, " ");
+}

@@ -1,0 +1,210 @@
+/** `dev`, `start`, `deploy` and `ctx.compute` resolve and compile a project alike. */
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { after, test } from "node:test";
+import { pathToFileURL } from "node:url";
+import { compileFunction } from "node:vm";
+import { repositoryRoot } from "../../scripts/checks/source-files.ts";
+import { bundle } from "../../scripts/programs/bundle.ts";
+import { bundleOf } from "../../src/cli/deploy/bundle.ts";
+import { FunctionsFile } from "../../src/cli/functions-file.ts";
+import { runNode } from "../support/run-command.ts";
+import { paths, projects, sources, type Files } from "./loading-projects.ts";
+
+type Outcome = { readonly value: unknown } | { readonly refusal: string };
+
+const root = realpathSync(mkdtempSync(path.join(tmpdir(), "latticework-loading-")));
+after(() => rmSync(root, { recursive: true }));
+
+/** Writes a project, and returns the path of its first file. */
+function project(files: Files): string {
+  const folder = mkdtempSync(path.join(root, "project-"));
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(path.join(folder, name, ".."), { recursive: true });
+    writeFileSync(path.join(folder, name), text);
+  }
+  return path.join(folder, Object.keys(files)[0]!);
+}
+
+const programs = await bundle(["src/cli/functions-file.ts", "src/platform/node/import-project.ts"]);
+const [ofDev, ofStart] = programs.map((file) => JSON.stringify(pathToFileURL(file).href));
+
+/**
+ * Loads files in one process, which lacks the loader of the tests and a temporary folder.
+ * @param setUp code that defines `load(file)`
+ */
+async function inProcess(setUp: string, files: readonly string[]): Promise<readonly Outcome[]> {
+  const code = `import { pathToFileURL } from "node:url"; ${setUp}
+    const outcomes = [];
+    for (const file of process.argv.slice(1))
+      outcomes.push(await load(file).then((value) => ({ value }), ({ message }) => ({ refusal: message })));
+    process.stdout.write(JSON.stringify(outcomes), () => process.exit());`;
+  const env = { ...process.env, TMPDIR: path.join(root, "absent"), NODE_OPTIONS: "" };
+  const printed = await runNode(["--input-type=module", "-e", code, ...files], {
+    cwd: repositoryRoot,
+    env,
+  });
+  return JSON.parse(printed) as Outcome[];
+}
+
+async function deployed(file: string): Promise<Outcome> {
+  const host = { require: createRequire(file), exports: { functions: undefined } };
+  try {
+    const body = `"use strict"; return (async () => { ${await bundleOf(file, [])}\n})();`;
+    await Reflect.apply(compileFunction(body, ["latticeworkHost", "require"]), undefined, [
+      host,
+      host.require,
+    ]);
+    return { value: host.exports.functions };
+  } catch (error) {
+    return { refusal: (error as Error).message };
+  }
+}
+
+const ways = {
+  dev: (files) =>
+    inProcess(
+      `import { FunctionsFile } from ${ofDev!};
+       const load = async (file) => (await new FunctionsFile(file).load()).functions;`,
+      files,
+    ),
+  start: (files) =>
+    inProcess(
+      `import { importProject } from ${ofStart!};
+       const load = async (file) => (await importProject(pathToFileURL(file).href)).functions;`,
+      files,
+    ),
+  deploy: (files) => Promise.all(files.map(deployed)),
+  "ctx.compute": (files) =>
+    inProcess(
+      `import { writeFileSync } from "node:fs";
+       import { defineFunction } from "latticework";
+       import { connect } from "latticework/client";
+       import { startNode } from "latticework/node";
+       process.execArgv = [];
+       const work = defineFunction({ deadlineMs: 300_000, handlers: { run: (ctx, url) => ctx.compute(url) } });
+       const options = { listen: { port: 0 }, logger: "silent", exposeErrors: true, computeThreads: 1 };
+       const node = await startNode({ functions: { work }, ...options });
+       const client = await connect({ nodes: [node.address] });
+       const load = async (file) => {
+         const name = JSON.stringify("./" + file.split(/[\\\\/]/).at(-1));
+         writeFileSync(file + ".mjs", \`import { functions } from \${name}; export default () => functions;\`);
+         return client.get("work", "one").run(pathToFileURL(file + ".mjs").href);
+       };`,
+      files,
+    ),
+} satisfies Record<string, (files: readonly string[]) => Promise<readonly Outcome[]>>;
+
+for (const [way, load] of Object.entries(ways)) {
+  test(`${way} gives the same results as the others`, async (t) => {
+    const rows = Object.entries(projects);
+    const outcomes = await load(rows.map(([, [files]]) => project(files)));
+    for (const [at, [name, [, expected]]] of rows.entries()) {
+      await t.test(name, () => {
+        const outcome = outcomes[at]!;
+        if (expected instanceof RegExp)
+          assert.match("refusal" in outcome ? outcome.refusal : "", expected);
+        else assert.deepEqual(outcome, { value: expected });
+      });
+    }
+  });
+}
+
+test("where paths hide a package, each command loads what 0.4.0 did, and says so", async () => {
+  const file = project({
+    ...sources,
+    "main.ts": `import both from "both"; export const functions = [both];`,
+    "lib/a.ts": `export default "mapped";`,
+    "tsconfig.json": paths,
+  });
+  const loaded = [await ways.start([file]), await ways.deploy([file])].flat();
+  assert.deepEqual(loaded, [{ value: ["installed"] }, { value: ["mapped"] }]);
+  const warnings: string[] = [];
+  const warn = (text: string): void => void warnings.push(text);
+  assert.deepEqual((await new FunctionsFile(file, { warn }).load()).functions, ["installed"]);
+  await bundleOf(file, [], warn);
+  assert.match(warnings[0]!, /^"both" is bundled from .*a\.ts, but dev and start .*$/);
+  assert.deepEqual(warnings, [warnings[0], warnings[0]]);
+});
+
+test("a base configuration that is not installed is named", async () => {
+  const file = project({
+    "main.ts": "export const functions = [];",
+    "tsconfig.json": `{ "extends": "@absent/base" }`,
+  });
+  const warnings: string[] = [];
+  await new FunctionsFile(file, { warn: (text) => warnings.push(text) }).load();
+  assert.match(warnings.join("\n"), /^.*tsconfig\.json: .*"@absent\/base".* not applied$/);
+});
+
+test("start leaves plain JavaScript to Node.js, and runs no file again for TypeScript", async () => {
+  const plain = project({
+    "plain.mjs": `import { runs } from "./runs.mjs"; import { createRequire } from "node:module";
+      const loaded = Object.keys(createRequire(import.meta.url).cache);
+      export const functions = [runs, loaded.some((file) => file.includes("esbuild"))];`,
+    "runs.mjs": "export const runs = (globalThis.runs = (globalThis.runs ?? 0) + 1);",
+    "typed.ts": `export { runs as functions } from "./runs.mjs";`,
+  });
+  const outcomes = await ways.start([plain, path.join(plain, "../typed.ts")]);
+  assert.deepEqual(outcomes, [{ value: [1, false] }, { value: 1 }]);
+});
+
+test("start does not run a file again for a module that is missing everywhere", async () => {
+  const file = project({
+    "main.cjs": `require("fs").appendFileSync(__filename + ".log", "ran"); require("absent");`,
+  });
+  assert.match(JSON.stringify(await ways.start([file])), /Cannot find module 'absent'/);
+  assert.equal(readFileSync(`${file}.log`, "utf8"), "ran");
+});
+
+test("a compiled file knows its place, and its stack traces name its lines", async () => {
+  const file = project({
+    "main.ts": `import { place } from "./deep/place"; export const functions = place;`,
+    "deep/place.ts": `import { sep } from "node:path";
+      interface Row {
+      }
+
+      const frame = new Error(sep).stack!.split("\\n")[1]!;
+      export const place = [import.meta.url, __dirname, require.resolve("./place"), /[^\\s(]+:\\d+(?=:)/.exec(frame)![0]];`,
+  });
+  const place = path.join(file, "../deep/place.ts");
+  const value = [pathToFileURL(place).href, path.dirname(place), place, `${place}:5`];
+  assert.deepEqual(await ways.start([file]), [{ value }]);
+});
+
+test("deploy names the line of a fault as it is written", async () => {
+  const file = project({
+    "main.ts": `type A = 1;\n\n// A comment.\nimport { b } from "./b";\nb();`,
+    "b.ts": "export const c = 1;",
+  });
+  await assert.rejects(bundleOf(file, []), /bundled:\n[^\n]*main\.ts:4: No matching export[^\n]*$/);
+});
+
+test("deploy says that auth is not applied, however the file exports it", async () => {
+  const isTold = async (name: string, text: string): Promise<boolean> => {
+    const warnings: string[] = [];
+    const file = project({ [name]: text, "login.ts": "export const auth = () => null;" });
+    await bundleOf(file, [], (warning) => warnings.push(warning));
+    return warnings.some((warning) => warning.startsWith("auth is not applied"));
+  };
+  assert.ok(await isTold("main.ts", "export function auth() {}"));
+  assert.ok(await isTold("main.ts", `export * from "./login";`));
+  assert.ok(await isTold("main.cjs", "module.exports = { auth() {} };"));
+  assert.ok(!(await isTold("main.ts", `import { auth } from "./login"; export const a = auth;`)));
+  assert.ok(!(await isTold("main.cjs", "exports.functions = {};")));
+});
+
+test("dev notices a mapped file that appears, and watches it and the configuration", async () => {
+  const main = project({ ...sources, "main.ts": `export * from "@/new";`, "tsconfig.json": paths });
+  const file = new FunctionsFile(main);
+  await assert.rejects(file.load());
+  assert.equal(file.hasFoundMissing, false);
+  const added = path.join(main, "../lib/new.ts");
+  writeFileSync(added, "export const functions = [];");
+  assert.equal(file.hasFoundMissing, true);
+  await file.load();
+  assert.deepEqual(file.sources, [main, added, path.join(main, "../tsconfig.json")]);
+});
