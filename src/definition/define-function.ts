@@ -1,7 +1,6 @@
 /**
  * `defineFunction` turns state, handlers and queries into a definition, and checks every name and
- * option. Where possible, the types reject the same mistakes at compile time. Reserved and
- * duplicate names are reported through the return type; `Definition` explains why.
+ * option. Where possible, the types reject the same mistakes at compile time, each with one error.
  */
 import { isPlainObject } from "../model/any-realm.ts";
 import { LatticeError } from "../model/error.ts";
@@ -45,10 +44,19 @@ import {
   type StatefulOption,
 } from "./function-options.ts";
 import { isStandardSchema } from "./handler.ts";
-import type { Shape } from "./kinds.ts";
+import type { Shape, View } from "./kinds.ts";
 import { quote } from "./checks/known-names.ts";
 import { checkMigrate, type Migrate } from "./migration.ts";
-import { checkFieldName, checkMemberName, type reservedNames } from "./checks/names.ts";
+import type {
+  Fields,
+  IndexResult,
+  InputChecks,
+  Mistake,
+  NameChecks,
+  ValueChecks,
+} from "./mistakes.ts";
+import { checkFieldName, checkMemberName } from "./checks/names.ts";
+import type { StandardSchema } from "./checks/standard-schema.ts";
 import type { Omittable } from "./omittable.ts";
 import type { AnyIndex, Index, Indexable } from "./search.ts";
 import { checkShape } from "./checks/shape.ts";
@@ -61,6 +69,7 @@ import {
   type FailedTaskControls,
   type FailedTaskReader,
 } from "./tasks.ts";
+import type { Untyped } from "./untyped.ts";
 
 /** The `ctx` of handlers with the state `S`, the events `E` and the tasks `T`. */
 export type ContextOf<S, E, T = Nothing> = HandlerContext<S> &
@@ -77,8 +86,9 @@ export type Handlers<S, E = Nothing, T = Nothing> = Readonly<
   Record<string, (ctx: ContextOf<S, E, T>, input: never) => unknown>
 >;
 export type Queries<S> = Readonly<
-  Record<string, (ctx: QueryContext<S> & FailedTaskReader, input: never) => unknown>
+  Record<string, (ctx: QueryContextOf<S>, input: never) => unknown>
 >;
+type QueryContextOf<S> = QueryContext<S> & FailedTaskReader;
 export type StatelessHandlers = Readonly<
   Record<string, (ctx: StatelessContext, input: never) => unknown>
 >;
@@ -96,22 +106,14 @@ type Named<K extends string> = { readonly [Name in K]?: unknown };
  * `internal(…)`, TypeScript then takes `E` for `never`, and would not infer a `ctx` that contains it.
  */
 type KnownEvents<E> = [E] extends [never] ? Nothing : E;
-type Reserved = (typeof reservedNames)[number];
-type Clash<H, Q> = (keyof H & (Reserved | keyof Q)) | (keyof Q & Reserved);
 
 /**
- * The return type of `defineFunction`. It is the definition, unless a handler (in `H`) or query (in
- * `Q`) has a reserved or duplicate name; then it is an error type that states the problem. Checking
- * this in the parameter's type would prevent inference of `H`. With `queries: undefined`, `Q` is
- * inferred as the widest type, which is treated as no queries.
+ * The return type of `defineFunction`, for the state `S`, the handlers `H` and the queries `Q`. With
+ * `queries: undefined`, `Q` is inferred as the widest type, which is treated as no queries.
  */
 export type Definition<S, H, Q> = string extends keyof Q
   ? FunctionDefinition<S, H, Nothing>
-  : [Clash<H, Q>] extends [never]
-    ? FunctionDefinition<S, H, Q>
-    : {
-        readonly error: `a handle cannot have two members named '${Clash<H, Q> & string}'`;
-      };
+  : FunctionDefinition<S, H, Q>;
 
 /** The members that a function definition gains by declaring the events `E` or the index `I`. */
 export type PublishedBy<S, E, I> = [keyof E | keyof I] extends [never]
@@ -174,9 +176,187 @@ export type StatelessParts<H, Q> = Omit<FunctionOptions, StatefulOption> & {
   readonly queries?: (Q & StatelessQueries) | undefined;
 };
 
+/** The constraint of events. If `E` does not meet it, the compiler goes on with the same names. */
+type Schemas<E> = { readonly [N in keyof E]: StandardSchema<Untyped> };
+
+/** The parts that an editor suggests while a definition has a mistake. */
+type Suggested<S> = FunctionParts<S, Handlers<S>, Nothing> & {
+  events?: EventSchemas;
+  tasks?: Tasks;
+};
+type NeedsState = Exclude<keyof Suggested<never>, keyof StatelessParts<never, never>>;
+type NoChecks = Readonly<Record<keyof ValueChecks<never, never, never, never, never>, unknown>>;
+
+/**
+ * The argument of `defineFunction` for any function, with the further checks `C`. An index may
+ * return a `V`. `P` are the names of the parts that are given, which tell whether there is a state
+ * even if `S` is generic.
+ */
+type AnyParts<
+  S,
+  E,
+  H,
+  Q,
+  I,
+  T,
+  HandlerName extends string,
+  QueryName extends string,
+  IndexName extends string,
+  TaskName extends string,
+  P extends string,
+  C extends NoChecks,
+  V,
+> = Omit<OtherParts<S, H, Q, I, E>, "state" | "queries" | "index"> & {
+  /** The fields of the state, by name; there may be none. Leave it out for a stateless function. */
+  readonly state?: (NoInfer<C["state"]> & S) | undefined;
+  /**
+   * The events that handlers may `ctx.emit`, by name. Each is a synchronous Standard Schema or
+   * `event<Data>()`.
+   */
+  readonly events?: NoInfer<C["events"]> & E;
+  /**
+   * Long-running work that handlers may `ctx.start`. Declare it above `handlers`, so that its
+   * inputs are typed.
+   */
+  readonly tasks?: NoInfer<InputChecks<T> & C["tasks"]> &
+    T &
+    Each<TaskName, Run<NoInfer<TaskContext<E, HandlerName | QueryName>>>>;
+  /** Operations that can change the state. They run one at a time per key. */
+  readonly handlers?: NoInfer<NameChecks<H> & InputChecks<H> & C["handlers"]> &
+    H &
+    Each<
+      HandlerName,
+      Run<
+        "state" extends P ? ContextOf<S, KnownEvents<E>, KnownTasks<TaskName, T>> : StatelessContext
+      >
+    >;
+  /** Operations that only read. */
+  readonly queries?:
+    | (NoInfer<NameChecks<Q, H> & InputChecks<Q> & C["queries"]> &
+        Q &
+        Each<QueryName, Run<"state" extends P ? QueryContextOf<S> : StatelessQueryContext>>)
+    | undefined;
+  /**
+   * Up to 32 named values computed from each key's state, which `client.find` searches and
+   * `client.total` aggregates.
+   */
+  readonly index?:
+    (I & Each<IndexName, (state: View<NoInfer<S>>) => NoInfer<V> | undefined>) | undefined;
+} & NamesOnly<P> &
+  NoInfer<"state" extends P ? unknown : WithoutState>;
+
+/** Infers the names `K` as `Named` does, but does not make a misspelled one a known property. */
+type NamesOnly<K extends string> = keyof K extends never ? Named<K> : unknown;
+
+type WithoutState = {
+  readonly [Name in NeedsState]?:
+    Mistake<`${Name} is about state: leave it out, or declare state`> | undefined;
+};
+
+/**
+ * An object whose members are all of the type `M`. Their names `K` are inferred before their types.
+ * Without the names, the compiler would report a wrong member at the whole object.
+ */
+// eslint-disable-next-line @typescript-eslint/consistent-indexed-object-style -- `K` is inferred from this form
+type Each<K extends string, M> = { readonly [Name in K]?: M } & Readonly<Record<string, M>>;
+
+/** A handler, query or task. If it takes too many inputs, its `ctx` still has the type `C`. */
+type Run<C> = (ctx: C, input: never, ...tooMany: never[]) => unknown;
+
+/** The checks of the handlers `H` and the queries `Q`, whose contexts are `HC` and `QC`. */
+type OperationChecks<H, Q, HC, QC> = {
+  readonly handlers?: (NoInfer<NameChecks<H>> & Readonly<Record<string, Run<HC>>>) | undefined;
+  readonly queries?: (NoInfer<NameChecks<Q, H>> & Readonly<Record<string, Run<QC>>>) | undefined;
+};
+
+/**
+ * The type of `defineFunction.with({ strict: true })`. Its functions do not compile if their state,
+ * events, inputs or results contain something that is not a value, such as a `Date` or a `Map`.
+ */
+export interface StrictDefineFunction {
+  /** Returns a `defineFunction` that has further defaults, as `defineFunction.with` does. */
+  with(defaults: FunctionDefaults & { readonly strict: false }): DefineFunction;
+  with(defaults: FunctionDefaults): StrictDefineFunction;
+  /**
+   * Not for calls. A definition with a mistake gets the result of the first signature, and this
+   * result causes no further errors.
+   */
+  <const S extends Shape>(parts: Suggested<S>, neverGiven: never): Untyped;
+  /**
+   * Defines a function: its state, the handlers that change it and the queries that read it.
+   * @throws LatticeError `invalid_argument` that names what cannot be used and why.
+   */
+  <
+    const S extends Fields<S> = Stateless,
+    E extends Schemas<E> = Nothing,
+    H = Nothing,
+    Q = Nothing,
+    I = Nothing,
+    T = Tasks<E, never>,
+    HandlerName extends string = string,
+    QueryName extends string = never,
+    IndexName extends string = never,
+    TaskName extends string = never,
+    P extends string = never,
+  >(
+    parts: AnyParts<
+      S,
+      E,
+      H,
+      Q,
+      I,
+      T,
+      HandlerName,
+      QueryName,
+      IndexName,
+      TaskName,
+      P,
+      ValueChecks<S, E, H, Q, T>,
+      IndexResult<S>
+    >,
+  ): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> &
+    PublishedBy<NoInfer<S>, NoInfer<E>, NoInfer<I>>;
+}
+
 export const operationsMax = 256;
 
 /** The type of `defineFunction`. A wrapper of this type may leave out `with`. */
+export interface DefineFunction {
+  /**
+   * Defines any function. The compiler tries this signature last, because it is declared apart, and
+   * reports only its errors. The others would object to parts that are right.
+   */
+  <
+    const S extends Fields<S> = Stateless,
+    E extends Schemas<E> = Nothing,
+    H = Nothing,
+    Q = Nothing,
+    I = Nothing,
+    T = Tasks<E, never>,
+    HandlerName extends string = string,
+    QueryName extends string = never,
+    IndexName extends string = never,
+    TaskName extends string = never,
+    P extends string = never,
+  >(
+    parts: AnyParts<
+      S,
+      E,
+      H,
+      Q,
+      I,
+      T,
+      HandlerName,
+      QueryName,
+      IndexName,
+      TaskName,
+      P,
+      NoChecks,
+      Indexable
+    >,
+  ): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> &
+    PublishedBy<NoInfer<S>, NoInfer<E>, NoInfer<I>>;
+}
 export interface DefineFunction extends Omittable<{
   /**
    * Returns a `defineFunction` that has other defaults for its options. A function can still set its
@@ -191,8 +371,14 @@ export interface DefineFunction extends Omittable<{
    * const likes = define({ whenSplit: "serve", state: { count: crdt.counter() } });
    * ```
    */
+  with(defaults: FunctionDefaults & { readonly strict: true }): StrictDefineFunction;
   with(defaults: FunctionDefaults): DefineFunction;
 }> {
+  /**
+   * Not for calls. A definition with a mistake gets the result of the first signature, and this
+   * result causes no further errors.
+   */
+  <const S extends Shape>(parts: Suggested<S>, neverGiven: never): Untyped;
   /**
    * Defines a function without state: any node that receives a call runs it at once, concurrently
    * with others.
@@ -210,7 +396,7 @@ export interface DefineFunction extends Omittable<{
     parts: Omit<StatelessParts<H, Q>, "handlers"> & {
       /** Operations with side effects. If a caller repeats a call, it runs twice. */
       readonly handlers?: H & StatelessHandlers;
-    },
+    } & OperationChecks<H, Q, StatelessContext, StatelessQueryContext>,
   ): Definition<Stateless, NoInfer<H>, NoInfer<Q>>;
   /**
    * Defines a function with events or tasks, or without handlers.
@@ -242,11 +428,15 @@ export interface DefineFunction extends Omittable<{
        */
       readonly tasks?: T &
         Record<N, unknown> &
-        NoInfer<Tasks<E, TaskContext<E, HandlerName | QueryName>>>;
+        NoInfer<
+          Tasks<E, TaskContext<E, HandlerName | QueryName>> &
+            Readonly<Record<string, Run<TaskContext<E, HandlerName | QueryName>>>>
+        >;
       /** Operations that can change the state. They run one at a time per key. */
       readonly handlers?: H & Handlers<S, KnownEvents<E>, KnownTasks<N, T>> & Named<HandlerName>;
       readonly queries?: Named<QueryName> | undefined;
-    } & (
+    } & OperationChecks<H, Q, ContextOf<S, KnownEvents<E>, KnownTasks<N, T>>, QueryContextOf<S>> &
+      (
         | { readonly events: unknown }
         | { readonly tasks: unknown }
         | { readonly handlers?: undefined }
@@ -276,7 +466,9 @@ export interface DefineFunction extends Omittable<{
     parts: OtherParts<S, H, Q, I> & {
       /** Operations that can change the state. They run one at a time per key. */
       readonly handlers: H & Handlers<S>;
-    },
+      readonly events?: undefined;
+      readonly tasks?: undefined;
+    } & OperationChecks<H, Q, ContextOf<S, Nothing>, QueryContextOf<S>>,
   ): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> & PublishedBy<NoInfer<S>, Nothing, NoInfer<I>>;
 }
 

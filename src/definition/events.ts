@@ -5,6 +5,7 @@ import type { Arguments } from "./calling/operation-types.ts";
 import { invalid, isRecord } from "./checks/options.ts";
 import type { StandardSchema } from "./checks/standard-schema.ts";
 import type { Omittable } from "./omittable.ts";
+import type { IfUntyped, Untyped } from "./untyped.ts";
 
 /** The `events` of a definition: the schema of each one's data, by name. */
 export type EventSchemas = Readonly<Record<string, StandardSchema>>;
@@ -88,7 +89,7 @@ export interface EntityEvent<N = string, D = unknown> {
 /** The union of all events of the function `F`, discriminated by `type`. */
 export type EventOf<F> = F extends { readonly events: infer T }
   ? { [N in keyof T]: T[N] extends EventType<infer D> ? EntityEvent<N, D> : never }[keyof T]
-  : never;
+  : IfUntyped<F>;
 
 export interface EventsOptions {
   /**
@@ -178,7 +179,7 @@ export function event<D = undefined>(): StandardSchema<D> {
  * });
  * ```
  */
-export function on<D, const H extends string>(
+export function on<D = Untyped, const H extends string = string>(
   event: EventType<D>,
   recipients: (data: NoInfer<D>, sourceKey: string) => Recipients,
   handler: H,
@@ -188,7 +189,7 @@ export function on<D, const H extends string>(
  * source with `ctx.follow`.
  * @throws LatticeError `invalid_argument` if an argument has the wrong type
  */
-export function on<D, const H extends string>(
+export function on<D = Untyped, const H extends string = string>(
   event: EventType<D>,
   handler: H,
 ): Subscription<NoInfer<D>, NoInfer<H>>;

@@ -4,6 +4,7 @@
  */
 import type { Value } from "../model/value.ts";
 import type { RowKey, Table, TableView } from "./table.ts";
+import type { IfUntyped } from "./untyped.ts";
 
 /**
  * Describes a state field. `Live` is the type in handlers, `View` in queries, `Plain` in watches.
@@ -323,7 +324,7 @@ export const crdt = {
 /** The fields of a function's state. */
 export type Shape = Readonly<Record<string, Kind<unknown, unknown, unknown>>>;
 export type Live<S> = {
-  readonly [K in keyof S]: S[K] extends Kind<infer L, unknown, unknown> ? L : never;
+  readonly [K in keyof S]: S[K] extends Kind<infer L, unknown, unknown> ? L : IfUntyped<S[K]>;
 };
 export type View<S> = {
   readonly [K in keyof S]: S[K] extends Kind<unknown, infer V, unknown> ? V : never;

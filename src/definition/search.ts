@@ -7,6 +7,7 @@ import type { Omittable } from "./omittable.ts";
 import type { KeyResult, PageOptions, QueriesOf, QueryManyOptions, QueryName } from "./pages.ts";
 import type { Holders } from "./unique.ts";
 import type { Words } from "./words.ts";
+import type { IfUntyped } from "./untyped.ts";
 
 /** A value stored in an index; `null` means no value. Strings can have up to 1,024 characters. */
 export type IndexValue = string | number | boolean | null;
@@ -33,7 +34,7 @@ export type IndexedValues<F> = F extends { readonly index: infer I }
             : V
         : never;
     }
-  : never;
+  : IfUntyped<F>;
 
 /**
  * A condition that matches values within bounds, or strings with a prefix. Strings are ordered by

@@ -4,7 +4,11 @@
  *
  * @module
  */
-export { defineFunction, type DefineFunction } from "../definition/define-function.ts";
+export {
+  defineFunction,
+  type DefineFunction,
+  type StrictDefineFunction,
+} from "../definition/define-function.ts";
 export { defineWebhook } from "../definition/webhook.ts";
 export { event, on } from "../definition/events.ts";
 export { handler } from "../definition/handler.ts";
@@ -129,6 +133,15 @@ export type {
   TableView,
 } from "../definition/table.ts";
 export type { DocumentOptions, DocumentRule, Edit, OnEdit } from "../definition/documents.ts";
+export type {
+  Fields,
+  IndexResult,
+  InputChecks,
+  Mistake,
+  NameChecks,
+  ValueChecks,
+} from "../definition/mistakes.ts";
+export type { NonValues } from "../definition/non-values.ts";
 export type { AnyMigrate, Migrate } from "../definition/migration.ts";
 export type { Arguments, Result } from "../definition/calling/operation-types.ts";
 export type { Fitting, LastOf, Stage } from "../definition/calling/pipe.ts";
@@ -160,6 +173,7 @@ export type {
   Where,
 } from "../definition/search.ts";
 export type { Words } from "../definition/words.ts";
+export type { IfUntyped, Untyped } from "../definition/untyped.ts";
 export type { Omittable } from "../definition/omittable.ts";
 export type {
   KeyResult,

@@ -44,8 +44,8 @@ const fill: Migrate<typeof state> = ({ currency }) => {
 };
 export const apart = defineFunction({ version: 3, state, migrate: fill, handlers: {} });
 
-// @ts-expect-error without state there is nothing to migrate
 export const stateless = defineFunction({
+  // @ts-expect-error without state there is nothing to migrate
   migrate: () => undefined,
   handlers: {},
 });

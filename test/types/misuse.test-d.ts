@@ -202,18 +202,12 @@ export function inputs(handle: Handle<typeof handlers>, other: Handle<typeof sho
   void other.sell({ sku: "tea" });
 }
 
-const thenable = defineFunction({ handlers: { then: () => 1 } });
-const twice = defineFunction({
-  handlers: { size: () => 1 },
-  queries: { size: () => 1 },
-});
-const watched = defineFunction({ handlers: {}, queries: { watch: () => 1 } });
 // @ts-expect-error reserved name
-start({ functions: { thenable } });
+defineFunction({ handlers: { then: () => 1 } });
 // @ts-expect-error one name twice
-start({ functions: { twice } });
+defineFunction({ handlers: { size: () => 1 }, queries: { size: () => 1 } });
 // @ts-expect-error reserved name of a query
-start({ functions: { watched } });
+defineFunction({ handlers: {}, queries: { watch: () => 1 } });
 // @ts-expect-error not a definition
 start({ functions: { plain: { handlers: {} } } });
 

@@ -9,11 +9,12 @@ import { operationNotFound } from "./handle.ts";
 import { lazyObjects } from "./lazy-objects.ts";
 import { losesArguments, tooManyArguments } from "./one-input.ts";
 import type { Arguments, Result } from "./operation-types.ts";
+import type { IfUntyped } from "../untyped.ts";
 
 export type AskHandle<F> =
   F extends FunctionDefinition<infer _S, infer H, infer Q>
     ? AskCalls<H> & AskCalls<Q> & AskMembers<F>
-    : never;
+    : IfUntyped<F>;
 
 type AskCalls<M> = {
   readonly [K in keyof M]: (...args: Arguments<M[K]>) => Promise<Result<M[K]>>;

@@ -22,6 +22,7 @@ import { losesArguments, tooManyArguments } from "./one-input.ts";
 import type { Arguments, Result } from "./operation-types.ts";
 import type { Reply } from "./reply.ts";
 import type { Watch, WatchRequest } from "./watch.ts";
+import type { IfUntyped, Untyped } from "../untyped.ts";
 
 /**
  * A typed reference for calling one key of the function `F`. If `D` is true, calls return a full
@@ -30,13 +31,19 @@ import type { Watch, WatchRequest } from "./watch.ts";
  */
 export type Handle<F, D = false, I = false> =
   F extends FunctionDefinition<infer S, infer H, infer Q>
-    ? HandleCalls<H, D, I> &
+    ? HandleUntyped<F> &
+        HandleCalls<H, D, I> &
         HandleCalls<Q, D, I> &
         HandleMembers<F, D, I> &
         HandleWatching<S, Q> &
         HandleEvents<EventOf<F>> &
         HandleBroadcasts<S, keyof H | keyof Q>
     : never;
+
+/** The members of a handle if `F` is `any`. A watch keeps its shape, since hooks infer from it. */
+type HandleUntyped<F> = 0 extends 1 & F
+  ? Readonly<Record<string, Untyped>> & { watch(query?: string, input?: unknown): Watch<Untyped> }
+  : unknown;
 
 /** The handle of the function named `N` among the functions `F`. */
 export type HandleOf<F, N extends keyof F, I = false> = F[N] extends AnyFunction
@@ -155,7 +162,7 @@ export interface HandleMembers<F, D, I> {
 export type HttpHandle<F, D = false> =
   F extends FunctionDefinition<infer _S, infer H, infer Q>
     ? HandleCalls<H, D, false> & HandleCalls<Q, D, false> & HttpHandleMembers<F, D>
-    : never;
+    : IfUntyped<F>;
 
 /** What every `HttpHandle` has besides its function's operations. */
 export interface HttpHandleMembers<F, D> {

@@ -1,4 +1,5 @@
 /** Derives the arguments and the result of a call from the type of a handler or query. */
+import type { IfUntyped } from "../untyped.ts";
 
 /**
  * The arguments that callers pass to the handler or query `F`. If `F` was given an input schema
@@ -22,4 +23,4 @@ type CheckedArguments<In> = In extends { readonly type: infer Type }
 type Declared<F> = F extends (ctx: never, ...rest: infer A) => unknown ? A : never;
 
 /** The awaited return type of the handler or query `F`. */
-export type Result<F> = F extends (...a: never) => infer R ? Awaited<R> : never;
+export type Result<F> = F extends (...a: never) => infer R ? Awaited<R> : IfUntyped<F>;

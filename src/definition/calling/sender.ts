@@ -8,11 +8,12 @@ import { operationNotFound } from "./handle.ts";
 import { lazyObjects } from "./lazy-objects.ts";
 import { losesArguments, tooManyArguments } from "./one-input.ts";
 import type { Arguments } from "./operation-types.ts";
+import type { IfUntyped } from "../untyped.ts";
 
 export type Sender<F> =
   F extends FunctionDefinition<infer _S, infer H, infer _Q>
     ? { readonly [K in keyof H]: (...args: Arguments<H[K]>) => void }
-    : never;
+    : IfUntyped<F>;
 
 /** The target of a `ctx.send`, and the function that queues its calls. */
 export interface SenderSource {

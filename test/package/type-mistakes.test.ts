@@ -1,0 +1,56 @@
+/** One mistake in a definition gives one type error, at the mistake, with both compilers. */
+import assert from "node:assert/strict";
+import { symlinkSync } from "node:fs";
+import path from "node:path";
+import { after, before, test } from "node:test";
+import { repositoryRoot } from "../../scripts/checks/source-files.ts";
+import { runProgram } from "../support/run-program.ts";
+import { programs } from "./mistakes/programs.ts";
+import { Project } from "./project.ts";
+
+const all = programs();
+let project: Project;
+let folder: string;
+
+before(async () => {
+  project = await Project.create();
+  project.write("node_modules/@types", {});
+  for (const name of ["zod", "@types/react"].map((one) => `node_modules/${one}`))
+    symlinkSync(path.join(repositoryRoot, name), path.join(project.folder, name));
+  const compilerOptions = {
+    module: "NodeNext",
+    target: "ES2023",
+    strict: true,
+    noEmit: true,
+    skipLibCheck: true,
+    types: ["node"],
+    typeRoots: [path.join(repositoryRoot, "node_modules/@types")],
+  };
+  folder = project.write("mistakes", {
+    "tsconfig.json": JSON.stringify({ compilerOptions }),
+    ...Object.fromEntries(all.map(({ text }, index) => [`${index}.ts`, text])),
+  });
+});
+
+after(() => {
+  project.remove();
+});
+
+for (const compiler of ["typescript-native", "typescript"]) {
+  test(`${compiler} reports each mistake once, on its line, and says what is wrong`, async () => {
+    const tsc = path.join(repositoryRoot, "node_modules", compiler, "bin/tsc");
+    const { output } = await runProgram(process.execPath, [tsc, "-p", "."], { cwd: folder });
+    const errors = output.split(/^(?=\S)/m);
+    const faults = all.flatMap(({ name, wanted }, index) => {
+      const own = errors.filter((error) => error.startsWith(`${index}.ts(`));
+      const isRight =
+        wanted === undefined
+          ? own.length === 0
+          : own.length === 1 &&
+            own[0]!.startsWith(`${index}.ts(${wanted.line},`) &&
+            wanted.words.test(own[0]!);
+      return isRight ? [] : [`${name}\n${own.join("") || "no error"}`];
+    });
+    assert.equal(faults.length, 0, faults.join("\n"));
+  });
+}
