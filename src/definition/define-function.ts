@@ -273,10 +273,11 @@ type OperationChecks<H, Q, HC, QC> = {
  * The type of `defineFunction.with({ strict: true })`. Its functions do not compile if their state,
  * events, inputs or results contain something that is not a value, such as a `Date` or a `Map`.
  */
-export interface StrictDefineFunction {
+export interface StrictDefineFunction extends Omittable<{
   /** Returns a `defineFunction` that has further defaults, as `defineFunction.with` does. */
   with(defaults: FunctionDefaults & { readonly strict: false }): DefineFunction;
   with(defaults: FunctionDefaults): StrictDefineFunction;
+}> {
   /**
    * Not for calls. A definition with a mistake gets the result of the first signature, and this
    * result causes no further errors.

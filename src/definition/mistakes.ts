@@ -91,7 +91,7 @@ type InOperation<F> = F extends unknown
  * The results are examined before the mapped type is. Otherwise a missing return type in functions
  * that call each other would also be reported as a fault of the mapped type.
  */
-type OperationChecks<O, S> = IfSome<
+type OperationValues<O, S> = IfSome<
   [InState<S>] extends [never] ? InOperation<O[keyof O]> : never,
   { readonly [N in keyof O]: Refuse<InOperation<O[N]>> },
   unknown
@@ -111,7 +111,7 @@ export type ValueChecks<S, E, H, Q, T> = {
         : never
     >;
   };
-  readonly handlers: OperationChecks<H, S>;
-  readonly queries: OperationChecks<Q, S>;
-  readonly tasks: OperationChecks<T, S>;
+  readonly handlers: OperationValues<H, S>;
+  readonly queries: OperationValues<Q, S>;
+  readonly tasks: OperationValues<T, S>;
 };

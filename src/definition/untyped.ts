@@ -4,10 +4,10 @@
  */
 
 /**
- * `any` if `T` is, and otherwise `never`. It is the last branch of such a derived type. In generic
- * code it counts as `never`, because the compiler ignores a branch that is `any`.
+ * `any` if `T` is, and otherwise `never`. It is the last branch of such a derived type. Only `any`
+ * takes both branches of a condition, and nothing else takes the first one here.
  */
-export type IfUntyped<T> = 0 extends 1 & T ? Untyped : never;
+export type IfUntyped<T> = T extends never ? Untyped : never;
 
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- no use of `any` causes a further error
 export type Untyped = any;

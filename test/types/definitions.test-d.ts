@@ -6,6 +6,9 @@ import {
   defineFunction,
   event,
   handler,
+  type AnyFunction,
+  type FunctionOptions,
+  type Handle,
   type HandlerContext,
   type QueryContext,
   type StatelessContext,
@@ -80,3 +83,13 @@ export const narrowing = [
 // A wrapper may have the type of `defineFunction` without its `with`.
 export const wrapper: typeof defineFunction = (parts: object) =>
   defineFunction(parts as never) as never;
+export const wrapperWithDefaults: typeof defineFunction = Object.assign(
+  (parts: object) => defineFunction(parts as never) as never,
+  { with: (options: FunctionOptions) => defineFunction.with(options) },
+);
+
+// Programs use the type of `defineFunction` to name any definition, and any handle.
+user satisfies ReturnType<typeof defineFunction>;
+export const anyHandle = <F extends AnyFunction>(handle: Handle<F>): Handle<typeof untyped> =>
+  handle;
+declare const untyped: ReturnType<typeof JSON.parse>;

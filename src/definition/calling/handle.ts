@@ -31,19 +31,20 @@ import type { IfUntyped, Untyped } from "../untyped.ts";
  */
 export type Handle<F, D = false, I = false> =
   F extends FunctionDefinition<infer S, infer H, infer Q>
-    ? HandleUntyped<F> &
-        HandleCalls<H, D, I> &
-        HandleCalls<Q, D, I> &
-        HandleMembers<F, D, I> &
-        HandleWatching<S, Q> &
-        HandleEvents<EventOf<F>> &
-        HandleBroadcasts<S, keyof H | keyof Q>
+    ? [IfUntyped<F>] extends [never]
+      ? HandleCalls<H, D, I> &
+          HandleCalls<Q, D, I> &
+          HandleMembers<F, D, I> &
+          HandleWatching<S, Q> &
+          HandleEvents<EventOf<F>> &
+          HandleBroadcasts<S, keyof H | keyof Q>
+      : UntypedHandle<F, D, I>
     : never;
 
-/** The members of a handle if `F` is `any`. A watch keeps its shape, since hooks infer from it. */
-type HandleUntyped<F> = 0 extends 1 & F
-  ? Readonly<Record<string, Untyped>> & { watch(query?: string, input?: unknown): Watch<Untyped> }
-  : unknown;
+/** The handle if `F` is `any`. A watch keeps its shape, because the hooks infer from it. */
+type UntypedHandle<F, D, I> = Readonly<Record<string, Untyped>> &
+  HandleMembers<F, D, I> &
+  HandleBroadcasts<unknown, never> & { watch(...request: Untyped[]): Watch<Untyped> };
 
 /** The handle of the function named `N` among the functions `F`. */
 export type HandleOf<F, N extends keyof F, I = false> = F[N] extends AnyFunction
