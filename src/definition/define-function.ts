@@ -327,6 +327,7 @@ export interface DefineFunction {
    * Defines any function. The compiler tries this signature last, because it is declared apart, and
    * reports only its errors. The others would object to parts that are right.
    */
+  // eslint-disable-next-line @typescript-eslint/prefer-function-type -- it merges with the interface below
   <
     const S extends Fields<S> = Stateless,
     E extends Schemas<E> = Nothing,

@@ -13,7 +13,6 @@ export type NonValues<T, At extends string> =
   HasNonValue<Known<T>> extends true ? Sentences<[At, T]> : never;
 
 type Known<T> = [unknown] extends [T] ? never : T;
-// eslint-disable-next-line @typescript-eslint/no-invalid-void-type -- the result of many handlers
 type Scalar = string | number | boolean | null | undefined | void | Uint8Array;
 
 /** Says what `T` is and what to use instead, unless it is a scalar, an array or a plain object. */

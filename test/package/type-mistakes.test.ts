@@ -1,14 +1,21 @@
-/** One mistake in a definition gives one type error, at the mistake, with both compilers. */
+/** One mistake in a definition gives one type error, at the mistake, with TypeScript 7 and 6. */
 import assert from "node:assert/strict";
 import { symlinkSync } from "node:fs";
 import path from "node:path";
 import { after, before, test } from "node:test";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
+import { variants } from "../support/is-thorough.ts";
 import { runProgram } from "../support/run-program.ts";
 import { programs } from "./mistakes/programs.ts";
 import { Project } from "./project.ts";
 
 const all = programs();
+/** The compiler reports a missing return type twice: at the function, and at its query. */
+const cycle = `import { defineFunction } from "latticework";
+const it = defineFunction.with({ strict: true })({
+  queries: { key: (ctx) => ctx.key, other: (ctx) => ctx.get(it, "other").key() },
+});
+defineFunction({ queries: { use: (ctx) => ctx.get(it, "a").other() } });`;
 let project: Project;
 let folder: string;
 
@@ -28,6 +35,7 @@ before(async () => {
   };
   folder = project.write("mistakes", {
     "tsconfig.json": JSON.stringify({ compilerOptions }),
+    "cycle.ts": cycle,
     ...Object.fromEntries(all.map(({ text }, index) => [`${index}.ts`, text])),
   });
 });
@@ -36,7 +44,7 @@ after(() => {
   project.remove();
 });
 
-for (const compiler of ["typescript-native", "typescript"]) {
+for (const compiler of variants(["typescript-native", "typescript"])) {
   test(`${compiler} reports each mistake once, on its line, and says what is wrong`, async () => {
     const tsc = path.join(repositoryRoot, "node_modules", compiler, "bin/tsc");
     const { output } = await runProgram(process.execPath, [tsc, "-p", "."], { cwd: folder });
@@ -52,5 +60,6 @@ for (const compiler of ["typescript-native", "typescript"]) {
       return isRight ? [] : [`${name}\n${own.join("") || "no error"}`];
     });
     assert.equal(faults.length, 0, faults.join("\n"));
+    assert.deepEqual(output.match(/(?<=^cycle\.ts\S+ error )\w+/gm), ["TS7022", "TS7023"]);
   });
 }

@@ -90,7 +90,7 @@ const everything = define({
     json: handler(z.json(), (_ctx, json) => json),
     tree: handler(tree, (_ctx, root) => root),
     unknown: (_ctx, input: unknown) => input,
-    any: (_ctx, text: string) => JSON.parse(text) as Loose["b"],
+    any: make<(ctx: unknown, input: Loose["b"]) => Loose["b"]>(),
     compute: (ctx) => ctx.compute("file:///a.js"),
   },
   queries: {
