@@ -124,6 +124,14 @@ test("the log of a failed step names its task and step", (t) => {
   ]);
 });
 
+test("advice goes to dev, which prints it once, and not to each node's log", (t) => {
+  const write = t.mock.method(process.stderr, "write", () => true);
+  const advice: string[] = [];
+  const logger = devLogger({ level: "warn" }, ["7400"], (text) => advice.push(text));
+  logger.warn("use watchReads", { advice: true });
+  assert.deepEqual([advice, write.mock.callCount()], [["use watchReads"], 0]);
+});
+
 test("dev names the files and variables that Next.js reads otherwise, and no value", (t) => {
   const folder = mkdtempSync(path.join(tmpdir(), "latticework-env-"));
   t.after(() => rmSync(folder, { recursive: true }));

@@ -17,6 +17,7 @@ test("a project has its own compiler, and keeps secrets and builds out of git", 
     devDependencies: object;
   };
   assert.deepEqual(Object.keys(devDependencies), ["@types/node", "jiti", "typescript"]);
+  for (const version of Object.values(devDependencies)) assert.match(String(version), /^[~^]\d/);
   assert.match(read("my shop/.gitignore"), /^node_modules\/\ndist\/\n[^]*^\.env$/m);
 });
 

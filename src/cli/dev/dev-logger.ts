@@ -15,15 +15,18 @@ type Source = readonly string[];
 /**
  * Creates the logger of a `dev` node, which writes human-readable lines to standard error.
  * @param settings may be changed while the node runs
+ * @param advise takes the warnings about the user's code, which every node would repeat
  */
 export function devLogger(
   settings: { readonly level: LogLevel | "silent" },
   source: Source,
+  advise?: (advice: string) => void,
 ): Logger {
   const write = (of: LogLevel) => {
     return (message: string, fields: Fields = {}): void => {
       if (levels.indexOf(of) < levels.indexOf(settings.level)) return;
-      process.stderr.write(`${logText([...source, of, message], readableFields(fields))}\n`);
+      if (advise !== undefined && fields["advice"] === true) advise(message);
+      else process.stderr.write(`${logText([...source, of, message], readableFields(fields))}\n`);
     };
   };
   return {

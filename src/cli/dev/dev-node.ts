@@ -49,7 +49,7 @@ async function runNode({ words: [name = ""], options }: Invocation): Promise<Exi
     join: (options["join"] ?? []) as readonly string[],
     dataDir: options["dataDir"] as string | undefined,
     exposeErrors: true,
-    logger: devLogger(log, source),
+    logger: devLogger(log, source, warn),
     watchdog: "always-exit",
     onSplitRisk: (risk) => void tell({ type: "split-risk", risk }),
     onStall: (stall) => void tell({ type: "stall", stall }),

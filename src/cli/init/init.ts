@@ -24,6 +24,8 @@ const quick = {
  * with.
  */
 const tools = ["@types/node", "jiti", "typescript"];
+/** jiti runs a project's own scripts. This package does not use it, and so has no version to pass on. */
+const toolVersions = { jiti: "^2.7.0" };
 
 export const run: RunVerb = async ({ words: [name = ""], options }, terminal) => {
   const template = templateNamed(options["template"]);
@@ -67,7 +69,12 @@ function templateNamed(name: unknown): Template {
 
 function packageFile(folder: string, template: Template): string {
   const { version, dependencies, devDependencies } = ownPackage();
-  const known = { ...devDependencies, ...dependencies, ...template.versions };
+  const known: Readonly<Record<string, string | undefined>> = {
+    ...toolVersions,
+    ...devDependencies,
+    ...dependencies,
+    ...template.versions,
+  };
   const withVersions = (names: readonly string[]) =>
     Object.fromEntries(names.toSorted().map((name) => [name, known[name] ?? "latest"]));
   const content = {
