@@ -98,7 +98,8 @@ export const explanations: Readonly<Record<ErrorCode, Explanation>> = {
   incompatible: {
     effect: "no",
     retried: "no",
-    advice: "The cluster, version or a setting does not match. The message says which.",
+    advice:
+      "The cluster, version or a setting does not match, or over HTTP no address leads to a node. The message says which.",
   },
   handler_error: {
     effect: "no",
