@@ -283,6 +283,16 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
     },
     [true, ["ran"]],
   ],
+  "names beyond ASCII, a text and a style sheet": [
+    {
+      "main.ts": `import { größe } from "./a"; import text from "./a.txt"; import "./a.css";
+        export const functions = [größe, text];`,
+      "a.ts": "export const größe = 1;",
+      "a.txt": "hello",
+      "a.css": "p { color: red }",
+    },
+    [1, "hello"],
+  ],
   "an optional package that is not installed": [
     { "main.cjs": `try { require("absent"); } catch { exports.functions = ["without"]; }` },
     ["without"],

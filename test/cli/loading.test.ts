@@ -140,6 +140,15 @@ test("a base configuration that is not installed is named", async () => {
   assert.match(warnings.join("\n"), /^.*tsconfig\.json: .*"@absent\/base".* not applied$/);
 });
 
+test("start tolerates an invalid configuration, and a query makes a new instance", async () => {
+  const file = project({
+    "main.ts": `import a from "./a.ts"; export const functions = [a === (await import("./a.ts?2")).default];`,
+    "a.ts": "export default {};",
+    "tsconfig.json": "",
+  });
+  assert.deepEqual(await ways.start([file]), [{ value: [false] }]);
+});
+
 test("start leaves plain JavaScript to Node.js, and runs no file again for TypeScript", async () => {
   const plain = project({
     "plain.mjs": `import { runs } from "./runs.mjs"; import { createRequire } from "node:module";

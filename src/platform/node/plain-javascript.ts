@@ -88,10 +88,12 @@ function lexed(source: string): ReturnType<typeof parse> | undefined {
   }
 }
 
-/** Whether an ES module uses a name of CommonJS that it does not declare. */
+/** Whether an ES module uses a name of CommonJS that it neither declares nor tests for. */
 function lacksNames(source: string): boolean {
   const used = new Set(source.match(/(?<![\w$.])(?:require(?=\()|__dirname|__filename)/g));
-  return [...used].some((name) => !new RegExp(String.raw`\b${name}\s*=[^=]`).test(source));
+  return [...used].some(
+    (name) => !new RegExp(String.raw`\b${name}\s*=[^=]|typeof ${name}`).test(source),
+  );
 }
 
 /**

@@ -6,6 +6,7 @@ import { existsSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { isMainThread } from "node:worker_threads";
 import type * as Esbuild from "esbuild";
+import type { TsConfigResult } from "get-tsconfig";
 import { withDecoratorMetadata } from "./decorator-metadata.ts";
 import { linksOf } from "./module-links.ts";
 import { mappedPaths, ProjectConfigs } from "./project-configs.ts";
@@ -52,6 +53,8 @@ export interface CompiledFile {
 export class ProjectCompiler {
   readonly configs = new ProjectConfigs();
   readonly #warn: (warning: string) => void;
+  /** Whether esbuild can read a configuration, by its path. */
+  readonly #isReadable = new Map<string, boolean>();
   readonly #warnings = new Set<string>();
 
   /** @param warn receives each warning once */
@@ -64,7 +67,7 @@ export class ProjectCompiler {
 
   /** Resolves imports of one file, in their order. */
   resolve(ids: readonly string[], importer: string, kind: ImportKind): readonly Resolution[] {
-    const projects = this.configs.of(importer);
+    const projects = this.#projectsOf(importer);
     const direct = findFiles(ids, importer, kind, { tsconfigRaw: {} });
     const names = projects.length === 0 ? [] : ids.filter((id) => !isPath(id));
     const pathsOf = new Map(names.map((id) => [id, mappedPaths(id, importer, projects)]));
@@ -84,30 +87,27 @@ export class ProjectCompiler {
    * @throws Error that names the line that cannot be compiled
    */
   compile(file: string): CompiledFile {
-    const [project] = this.configs.of(file);
+    // The bundler reads these by itself.
+    if (/\.(?:txt|css)$/.test(file)) {
+      const value = file.endsWith(".txt") ? readFileSync(file, "utf8") : {};
+      return { code: `module.exports = ${JSON.stringify(value)};`, format: "commonjs" };
+    }
+    const [project] = this.#projectsOf(file);
     const options = project?.config.compilerOptions ?? {};
     const source = readFileSync(file, "utf8");
     const contents = withDecoratorMetadata(source, file, options, this.#warn);
-    const compilerOptions = {
-      // Released projects rely on this where the configuration is not shipped, as in an image.
-      ...(project === undefined && isOwn(file) && { experimentalDecorators: true }),
-      // A type may be imported like a value, so unused names always go.
-      verbatimModuleSyntax: false,
-      preserveValueImports: false,
-      ...(options.verbatimModuleSyntax === true && { importsNotUsedAsValues: "preserve" }),
-    };
+    const tsconfigRaw = tsconfigOf(file, project);
     const build = (format?: "esm"): { code: string; isModule: boolean } => {
-      const { outputFiles, metafile, warnings } = esbuild().buildSync({
+      const { outputFiles, metafile } = esbuild().buildSync({
         ...projectOptions,
         absWorkingDir: path.dirname(file),
         stdin: { contents, sourcefile: path.basename(file), loader: "default", resolveDir: "." },
-        tsconfigRaw: JSON.stringify({ extends: project?.path, compilerOptions }),
+        tsconfigRaw,
         ...(format && { format }),
         supported: { "import-meta": true },
+        charset: "utf8",
         sourcemap: "inline",
       });
-      for (const { text } of warnings.filter((each) => each.text.includes("base config")))
-        this.#warn(`${project!.path}: ${text}, so its compiler options are not applied`);
       const isModule = Object.values(metafile.inputs)[0]!.format === "esm";
       return { code: outputFiles[0]!.text, isModule };
     };
@@ -130,7 +130,7 @@ export class ProjectCompiler {
     seen.add(file);
     const source = readFileSync(file, "utf8").replace(/^\s*\/\*[^]*?\*\/|(?:^|\s)\/\/.*/gm, "");
     const word = name.replace(/\W/g, "\\$&");
-    const declared = String.raw`(?:declare\s+)?(?:type|interface|namespace|module)\s+(?:\*\s*as\s+)?${word}(?![\w$])`;
+    const declared = String.raw`(?:declare\s+)?(?:type|interface|namespace|module|(?:abstract\s+)?class|(?:const\s+)?enum)\s+(?:\*\s*as\s+)?${word}(?![\w$])`;
     const listed = String.raw`(?:type\s*)?\{(?:[^}]*[\s,])?${word}\s*[,}]`;
     const asDefault = name === "default" ? String.raw`|default\s+interface\b` : "";
     if (new RegExp(String.raw`\bexport\s*(?:${declared}|${listed}${asDefault})`).test(source))
@@ -143,6 +143,39 @@ export class ProjectCompiler {
     );
     return others.some((other) => this.mayBeType(name, other.file, seen));
   }
+
+  /** The configurations for a file. One that is invalid or incomplete gets a warning. */
+  #projectsOf(file: string): readonly TsConfigResult[] {
+    return this.configs.of(file).filter(({ path: tsconfig }) => {
+      if (!this.#isReadable.has(tsconfig)) {
+        const built = attempt(() =>
+          esbuild().buildSync({ ...projectOptions, stdin: { contents: "" }, tsconfig }),
+        );
+        const lacking =
+          "warnings" in built
+            ? built.warnings.filter(({ text }) => text.includes("base config"))
+            : [];
+        for (const { text } of [...built.errors, ...lacking])
+          this.#warn(`${tsconfig}: ${text}, so some compiler options are not applied`);
+        this.#isReadable.set(tsconfig, built.errors.length === 0);
+      }
+      return this.#isReadable.get(tsconfig);
+    });
+  }
+}
+
+/** The configuration with which esbuild compiles a file. */
+function tsconfigOf(file: string, project: TsConfigResult | undefined): string {
+  const isVerbatim = project?.config.compilerOptions?.verbatimModuleSyntax === true;
+  const compilerOptions = {
+    // Released projects rely on this where the configuration is not shipped, as in an image.
+    ...(project === undefined && isOwn(file) && { experimentalDecorators: true }),
+    // A type may be imported like a value, so unused names always go.
+    verbatimModuleSyntax: false,
+    preserveValueImports: false,
+    ...(isVerbatim && { importsNotUsedAsValues: "preserve" }),
+  };
+  return JSON.stringify({ extends: project?.path, compilerOptions });
 }
 
 let loaded: typeof Esbuild | undefined;
@@ -190,8 +223,8 @@ function askBundler(
 ): ReadonlyMap<string, string | undefined> {
   if (ids.length === 0) return new Map();
   const folder = path.dirname(importer);
-  const extensions = [...order, ...ids.map((id) => path.extname(id))].filter(
-    (each) => each !== ".",
+  const extensions = [...order, ...ids.map((id) => path.extname(id))].filter((each) =>
+    /^(?:\.[\w-]+)?$/.test(each),
   );
   const lines = ids.map((id) => `try { await ${kind}(${JSON.stringify(id)}); } catch {}`);
   const built = attempt(() =>

@@ -122,7 +122,11 @@ export class ProjectLoader {
    * @throws Error `MODULE_NOT_FOUND`, or one that names what cannot be compiled
    */
   #find(names: readonly string[], importer: string, kind: ImportKind): readonly Target[] {
-    const ids = names.map((id) => (id.startsWith("file:") ? fileURLToPath(id) : id));
+    // As in Node.js, a query makes another instance of a module.
+    const queries = names.map((id) => /^(?:\.|\/|file:)[^?]*(\?.*)/.exec(id)?.[1] ?? "");
+    const ids = names.map((id, at) =>
+      id.startsWith("file:") ? fileURLToPath(id) : id.replace(queries[at]!, ""),
+    );
     const special = ids.map((id) => this.#special(id, importer));
     const others = ids.filter((_, at) => special[at] === undefined);
     const files = this.#compiler.resolve(others, importer, kind).map(({ file }) => file);
@@ -131,7 +135,10 @@ export class ProjectLoader {
       const file = files.shift();
       if (file === undefined) throw this.#notFound(id, importer, kind);
       const isCompiled = isOwn(file) || needsCompiler(file) || id === importer;
-      return this.#targets.get(file) ?? (isCompiled ? this.#open(file) : { type: "native", file });
+      const key = file + queries[at]!;
+      return (
+        this.#targets.get(key) ?? (isCompiled ? this.#open(file, key) : { type: "native", file })
+      );
     });
   }
 
@@ -154,23 +161,29 @@ export class ProjectLoader {
     return Object.assign(new Error(`Cannot find module '${id}'${advice}`), { code });
   }
 
-  #open(file: string): Target {
+  #open(file: string, key = file): Target {
     if (isOwn(file) && !this.#sources.has(file)) {
       this.#sources.add(file);
       this.#options.imported?.();
     }
-    if (/\.(?:json|node)$/.test(file) || this.#options.native?.has(file) === true)
+    if (/\.(?:json|node)$/.test(file) || this.#options.native?.has(key) === true)
       return { type: "native", file };
     const compiled = this.#compiler.compile(file);
     if (compiled.format === "commonjs")
-      return this.#keep({ type: "script", file, code: compiled.code });
+      return this.#keep(key, { type: "script", file, code: compiled.code });
     const module = new ProjectModule(
       file,
       compiled,
       this.#importerOf(file, () => opened),
     );
     const fields = { targets: [], awaited: new Set<Opened>(), checks: [] };
-    const opened: Opened = this.#keep({ type: "module", file, module, phase: "opened", ...fields });
+    const opened: Opened = this.#keep(key, {
+      type: "module",
+      file,
+      module,
+      phase: "opened",
+      ...fields,
+    });
     try {
       opened.targets = this.#find(
         module.links.map(({ id }) => id),
@@ -186,8 +199,8 @@ export class ProjectLoader {
     return opened;
   }
 
-  #keep<Kept extends Target & { file: string }>(target: Kept): Kept {
-    this.#targets.set(target.file, target);
+  #keep<Kept extends Target>(key: string, target: Kept): Kept {
+    this.#targets.set(key, target);
     return target;
   }
 

@@ -7,6 +7,7 @@ import path from "node:path";
 import { pathToFileURL } from "node:url";
 import { importName, linksOf, type Link } from "./module-links.ts";
 import { esbuild, type CompiledFile } from "./project-compiler.ts";
+import { needsCompiler } from "./project-files.ts";
 import { requireFrom } from "./require-from.ts";
 
 export type Exports = Readonly<Record<string, unknown>>;
@@ -45,7 +46,12 @@ export class ProjectModule {
     this.file = file;
     this.links = links;
     this.#exports = exports;
-    const { text, awaits } = factoryOf(body, links, exports);
+    const { text, awaits } = factoryOf(
+      body,
+      links,
+      exports,
+      format === "module" && !needsCompiler(file),
+    );
     this.awaits = awaits;
     const script = scriptOf(file, importer);
     this.script = format === "mixed" ? script : undefined;
@@ -135,11 +141,17 @@ function factoryOf(
   body: string,
   links: readonly Link[],
   exports: ReadonlyMap<string, string>,
+  isJavaScript: boolean,
 ): { readonly text: string; readonly awaits: boolean } {
   const getters = [...exports].map(([name, local]) => `[${JSON.stringify(name)}]: () => ${local}`);
   const source = `${body.replace(/^#!/, "//")}\nfunction $getters() { return { ${getters.join()} }; }`;
   const locals = links.flatMap(({ names }) => [...names.keys()]);
   const define = Object.fromEntries(locals.map((local) => [local, `$imported.${local}`]));
+  // JavaScript that asks for the names of CommonJS gets the answer of Node.js.
+  const asked = isJavaScript
+    ? body.match(/(?<=typeof )(?:__dirname|__filename|require|module|exports)\b/g)
+    : null;
+  for (const name of asked ?? []) define[name] ??= "undefined";
   const transform = (awaits: boolean): { text: string; awaits: boolean } => {
     const prologue = "const $meta = module.latticework.meta; module.latticework.widen(require);";
     const head = `return ${awaits ? "async " : ""}function* ($imported, $publish) {`;
