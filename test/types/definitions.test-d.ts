@@ -89,7 +89,8 @@ export const wrapperWithDefaults: typeof defineFunction = Object.assign(
 );
 
 // Programs use the type of `defineFunction` to name any definition, and any handle.
-user satisfies ReturnType<typeof defineFunction>;
+declare const returned: ReturnType<typeof defineFunction>;
+returned satisfies AnyFunction;
 export const anyHandle = <F extends AnyFunction>(handle: Handle<F>): Handle<typeof untyped> =>
   handle;
 declare const untyped: ReturnType<typeof JSON.parse>;
