@@ -27,7 +27,7 @@ const all = [["a"], "b", "c", true, "b", "c"];
 const line = `class Model { constructor(fields: object) { Object.assign(this, fields); } }
   export class Line extends Model { cents!: number; }`;
 const cents = `import { Line } from "@/line"; export const functions = [String(new Line({ cents: 5 }).cents)];`;
-const decorated = `const functions: string[] = [];
+export const decorated = `const functions: string[] = [];
   const note = (_: unknown, second: unknown) => void functions.push(typeof second);
   class Cart { @note add() {} }
   export { functions };`;
@@ -136,7 +136,6 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
     ["undefined"],
   ],
   "standard decorators": [{ "main.ts": decorated, ...config({}) }, ["object"]],
-  "decorators without a configuration": [{ "main.ts": decorated }, ["string"]],
   "experimental decorators": [
     { "main.ts": decorated, ...config({ experimentalDecorators: true }) },
     ["string"],

@@ -12,7 +12,7 @@ import { bundle } from "../../scripts/programs/bundle.ts";
 import { bundleOf } from "../../src/cli/deploy/bundle.ts";
 import { FunctionsFile } from "../../src/cli/functions-file.ts";
 import { runNode } from "../support/run-command.ts";
-import { paths, projects, sources, type Files } from "./loading-projects.ts";
+import { decorated, paths, projects, sources, type Files } from "./loading-projects.ts";
 
 type Outcome = { readonly value: unknown } | { readonly refusal: string };
 
@@ -127,6 +127,20 @@ test("where paths hide a package, each command loads what 0.4.0 did, and says so
   assert.deepEqual((await new FunctionsFile(file, { warn }).load()).functions, ["installed"]);
   await bundleOf(file, [], warn);
   assert.match(warnings[0]!, /^"both" is bundled from .*a\.ts, but dev and start .*$/);
+  assert.deepEqual(warnings, [warnings[0], warnings[0]]);
+});
+
+test("without a configuration, each command keeps its released kind of decorators, and says so", async () => {
+  const file = project({ "main.ts": decorated });
+  const loaded = [await ways.start([file]), await ways.deploy([file])].flat();
+  assert.deepEqual(loaded, [{ value: ["string"] }, { value: ["object"] }]);
+  const warnings: string[] = [];
+  const warn = (text: string): void => void warnings.push(text);
+  for (const main of [file, project({ "main.ts": decorated, "tsconfig.json": "{}" })]) {
+    await new FunctionsFile(main, { warn }).load();
+    await bundleOf(main, [], warn);
+  }
+  assert.match(warnings[0]!, /^without a tsconfig\.json, deploy compiles standard decorators/);
   assert.deepEqual(warnings, [warnings[0], warnings[0]]);
 });
 

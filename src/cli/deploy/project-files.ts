@@ -26,7 +26,7 @@ export class ProjectFiles {
   readonly #sources = new Map<string, Source>();
 
   constructor(warn: (warning: string) => void) {
-    this.#compiler = new ProjectCompiler(warn);
+    this.#compiler = new ProjectCompiler(warn, "standard");
   }
 
   readonly plugin: Plugin = {

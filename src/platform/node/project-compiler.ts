@@ -30,7 +30,14 @@ export const projectOptions = {
 export const importAdvice =
   'check its spelling, install its package, or map it in "paths" of the nearest tsconfig.json';
 
+/** The helpers into which esbuild compiles the two kinds of decorators. */
+const decorates = /\b__decorate(?:Class|Element)\(/;
+const bareWarning =
+  "without a tsconfig.json, deploy compiles standard decorators, but dev and start experimental ones: " +
+  "add that file, and set experimentalDecorators in it if you need those";
+
 export type ImportKind = "import" | "require";
+type Decorators = "standard" | "experimental";
 
 export interface Resolution {
   /** The file that the import stands for, if there is one. */
@@ -56,9 +63,15 @@ export class ProjectCompiler {
   /** Whether esbuild can read a configuration, by its path. */
   readonly #isReadable = new Map<string, boolean>();
   readonly #warnings = new Set<string>();
+  readonly #bareDecorators: Decorators;
 
-  /** @param warn receives each warning once */
-  constructor(warn: (warning: string) => void) {
+  /**
+   * @param warn receives each warning once
+   * @param bareDecorators the kind of decorators in a file without a configuration. Released
+   *   projects rely on `standard` ones under `deploy`, and on `experimental` ones elsewhere.
+   */
+  constructor(warn: (warning: string) => void, bareDecorators: Decorators = "experimental") {
+    this.#bareDecorators = bareDecorators;
     this.#warn = (warning) => {
       if (!this.#warnings.has(warning)) warn(warning);
       this.#warnings.add(warning);
@@ -96,7 +109,8 @@ export class ProjectCompiler {
     const options = project?.config.compilerOptions ?? {};
     const source = readFileSync(file, "utf8");
     const contents = withDecoratorMetadata(source, file, options, this.#warn);
-    const tsconfigRaw = tsconfigOf(file, project);
+    const isBare = project === undefined && isOwn(file);
+    const tsconfigRaw = tsconfigOf(project, isBare && this.#bareDecorators === "experimental");
     const build = (format?: "esm"): { code: string; isModule: boolean } => {
       const { outputFiles, metafile } = esbuild().buildSync({
         ...projectOptions,
@@ -109,7 +123,9 @@ export class ProjectCompiler {
         sourcemap: "inline",
       });
       const isModule = Object.values(metafile.inputs)[0]!.format === "esm";
-      return { code: outputFiles[0]!.text, isModule };
+      const code = outputFiles[0]!.text;
+      if (isBare && decorates.test(code) && !decorates.test(source)) this.#warn(bareWarning);
+      return { code, isModule };
     };
     const asModule = attempt(() => build("esm"));
     if ("code" in asModule && asModule.isModule) return { code: asModule.code, format: "module" };
@@ -165,11 +181,10 @@ export class ProjectCompiler {
 }
 
 /** The configuration with which esbuild compiles a file. */
-function tsconfigOf(file: string, project: TsConfigResult | undefined): string {
+function tsconfigOf(project: TsConfigResult | undefined, experimentalDecorators: boolean): string {
   const isVerbatim = project?.config.compilerOptions?.verbatimModuleSyntax === true;
   const compilerOptions = {
-    // Released projects rely on this where the configuration is not shipped, as in an image.
-    ...(project === undefined && isOwn(file) && { experimentalDecorators: true }),
+    ...(experimentalDecorators && { experimentalDecorators }),
     // A type may be imported like a value, so unused names always go.
     verbatimModuleSyntax: false,
     preserveValueImports: false,
