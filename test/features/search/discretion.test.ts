@@ -156,7 +156,7 @@ test("a strict function takes only encrypted cursors of the same function and or
   const second = await page({ cursor: first }, "b");
   assert.deepEqual(keysOf(second), [keys[1]]);
   assert.deepEqual(keysOf(await page({ cursor: spanOf(first, second.cursor!) }, "c")), [keys[1]]);
-  assert.deepEqual(keysOf(await page({ cursor: (await lenientPage()).cursor })), [keys[1]]);
+  assert.deepEqual(keysOf(await lenientPage({ cursor: first })), [keys[1]]);
   const forged = Buffer.from('["cents",false,"",4712,"order"]').toString("base64url");
   const ofRefunds = (await page({ ofRefunds: true })).cursor;
   const ofOtherOrder = (await page({ descending: true })).cursor;

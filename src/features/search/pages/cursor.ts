@@ -23,7 +23,7 @@ export function cursorAfter(row: Row, { order = "", descending }: FindQuery): st
   );
 }
 
-/** Adds the name of the searched function to a plain cursor. Nodes of 0.5.0 ignore it. */
+/** Adds the name of the searched function to a plain cursor. Only strict functions check it. */
 export function boundTo(functionName: string, cursor: string): string {
   return Buffer.from(JSON.stringify([...partsOf(cursor), functionName])).toString("base64url");
 }

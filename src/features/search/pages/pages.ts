@@ -195,8 +195,9 @@ export class Pages {
 
   /** Encrypts the cursor of a function's search, which its caller may not be allowed to read. */
   #cursorFor(request: PageRequest, cursor: string): string | Promise<string> {
-    if (!isOfFunction(request) || !this.#keyRing.seals) return cursor;
-    return this.#keyRing.seal(boundTo(request.functionName, cursor));
+    if (!isOfFunction(request)) return cursor;
+    const isBound = this.#takesOnlyBound(request);
+    return this.#keyRing.seal(isBound ? boundTo(request.functionName, cursor) : cursor);
   }
 
   async #plain(request: PageRequest, cursor: string): Promise<string> {
@@ -204,13 +205,14 @@ export class Pages {
     if (plain === undefined)
       throw new CursorError("of this cluster, and this one is damaged or from another");
     const isOwn = plain !== cursor && isBoundTo(request.functionName, plain);
-    if (isOwn || !this.#keyRing.seals || !this.#isOfStrictFunction(request)) return plain;
-    throw new CursorError("that a function has read in the same search");
+    if (isOwn || !this.#takesOnlyBound(request)) return plain;
+    throw new CursorError("of the same search in a strict function");
   }
 
-  #isOfStrictFunction({ requester }: PageRequest): boolean {
+  /** Whether a strict function makes the search, in a cluster that can encrypt cursors. */
+  #takesOnlyBound({ requester }: PageRequest): boolean {
     const searcher = requester?.chain.at(-1);
-    if (searcher === undefined) return false;
+    if (searcher === undefined || !this.#keyRing.seals) return false;
     const { registry } = this.#runtime;
     const { functionName } = splitEntityName(entityOf(searcher));
     return registry.has(functionName) && registry.find(functionName).settings.strict === true;
