@@ -20,6 +20,7 @@ export interface ValueBounds {
   readonly nodesMax: number;
 }
 
+const unawaited = "a Promise is not a value; await it first";
 const valueBounds: ValueBounds = { depthMax: maxValueDepth, nodesMax: limits.valueNodesMax };
 
 /**
@@ -88,6 +89,8 @@ function checkAny(walk: Walk, value: unknown): Value {
     case "bigint":
       return refuse(walk, "BigInt is not a value; send a number or a string");
     default:
+      // A search is a plain object with a method `then`.
+      if (typeof value === "function" && walk.keys.at(-1) === "then") refuse(walk, unawaited);
       return refuse(walk, `${typeof value} is not a value`);
   }
 }
@@ -167,7 +170,7 @@ function isOrdinary(walk: Walk, record: object): boolean {
       "read its fields, as in ctx.state.count.value, [...ctx.state.tags.values()] or ctx.state.table.range()";
     return refuse(walk, `the state itself is not a value; ${advice}`);
   }
-  if (isThenable(record)) return refuse(walk, "a Promise is not a value; await it first");
+  if (isThenable(record)) return refuse(walk, unawaited);
   if (typeof (record as { readonly next?: unknown }).next === "function") {
     return refuse(walk, "an iterator is not a value; collect it in an array, as in [...iterator]");
   }

@@ -53,7 +53,7 @@ import {
   ExtremeHandle,
 } from "../state/drafts/cell-draft.ts";
 import { Copy, Copies } from "../state/drafts/copies.ts";
-import { Reading, StrictCopies, Writes } from "../state/drafts/strict-copies.ts";
+import { Reading, StrictCopies, Uses } from "../state/drafts/strict-copies.ts";
 import { CounterDraft, CounterHandle } from "../state/drafts/counter-draft.ts";
 import { Place } from "../state/drafts/draft-node.ts";
 import { ElementsDraft, SetHandle, ValueMapHandle } from "../state/drafts/elements-draft.ts";
@@ -123,7 +123,7 @@ const transient = [
   Copies,
   StrictCopies,
   Reading,
-  Writes,
+  Uses,
   CounterDraft,
   CounterHandle,
   Place,

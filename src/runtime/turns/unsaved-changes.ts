@@ -9,7 +9,8 @@ import { turnLogger } from "./turn-log.ts";
 import type { TurnServices } from "./turn-services.ts";
 
 const problem = "a value read from the state was changed but not written back";
-const advice = "write it back, or make a copy if the change is not meant for the state";
+const advice =
+  "write it back, or make a copy if the change is not meant for the state, as toSorted() and structuredClone() do";
 
 /** The handlers already reported for unsaved changes, so that each causes only one warning. */
 const warned = new WeakSet<RegisteredOperation>();

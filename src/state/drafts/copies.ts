@@ -4,6 +4,7 @@
  * would not do: sloppy mode ignores assignments to frozen objects, and bytes cannot be frozen.
  */
 import { sameValue } from "../../codec/same-value.ts";
+import { checkValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
 
 /** The field or entry that a value was read from. */
@@ -154,6 +155,20 @@ function copyOfItems(items: readonly Value[]): Value {
 }
 
 function isUnsaved({ value, original, read, isStored }: Copy): boolean {
-  if (sameValue(original, value)) return false;
+  if (!isChanged(original, value)) return false;
   return isStored ? read() === original : sameValue(original, read());
+}
+
+/** Whether a copy differs from its original, by more than properties that are `undefined`. */
+export function isChanged(original: Value, copy: unknown): boolean {
+  return !sameValue(original, copy) && !sameValue(original, asValue(copy));
+}
+
+/** What would be stored of a changed copy; `undefined` if it could not be stored. */
+export function asValue(copy: unknown): Value | undefined {
+  try {
+    return checkValue(copy, "copy");
+  } catch {
+    return undefined;
+  }
 }

@@ -2,15 +2,15 @@
  * Tracks the copies that the handler of a strict function reads from its state. A change to any of
  * them, at any depth, counts as unsaved unless a later write covers that part.
  */
-import { sameValue } from "../../codec/same-value.ts";
 import { isPlainObject } from "../../model/any-realm.ts";
-import { checkValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
 import { canonicalKey } from "../crdt/canonical-key.ts";
 import { valueBytes } from "../crdt/stored-value.ts";
 import {
   anyItem,
+  asValue,
   Copy,
+  isChanged,
   type CopyPlace,
   type CopyTracker,
   type Steps,
@@ -28,33 +28,58 @@ export class Reading {
   readonly copy: Copy;
   readonly place: CopyPlace;
   readonly steps: Steps;
-  /** How many writes preceded the read. */
-  readonly writeCount: number;
+  /** When it was read, on a clock that counts the turn's reads and writes. */
+  readonly at: number;
 
-  constructor(copy: Copy, place: CopyPlace, steps: Steps, writeCount: number) {
+  constructor(copy: Copy, place: CopyPlace, steps: Steps, at: number) {
     this.copy = copy;
     this.place = place;
     this.steps = steps;
-    this.writeCount = writeCount;
+    this.at = at;
   }
 }
 
-/** The last write to one path of the state, and those to the paths below it. */
-export class Writes {
-  /** The write's number in its turn, from 1; 0 if only paths below were written. */
-  number = 0;
-  /** The object that the handler passed, and its content at that time. */
+/** What a turn has done at one path of the state, and at the paths below it. */
+export class Uses {
+  /** When the value was last replaced or removed, and when it was last copied; 0 if never. */
+  writtenAt = 0;
+  copiedAt = 0;
+  /** The object that the last write was given, and its content at that time. */
   given: unknown = undefined;
   stored: Value | undefined = undefined;
-  below: Map<string | number, Writes> | undefined = undefined;
+  /** For each write, when the newest copy of this value was made by then. */
+  readonly basedOn = new Set<number>();
+  below: Map<string | number, Uses> | undefined = undefined;
+
+  /** Returns the uses one step below, for noting one. */
+  open(step: string | number): Uses {
+    const below = (this.below ??= new Map<string | number, Uses>());
+    if (!below.has(step)) below.set(step, new Uses());
+    return below.get(step)!;
+  }
+
+  at(step: string | number): Uses {
+    return this.below?.get(step) ?? unused;
+  }
+
+  /**
+   * Whether a write here has settled what becomes of the copy made `at` that time. A write that
+   * follows a newer copy has not, since it may stem from that one, which lacks the change.
+   */
+  settles(at: number): boolean {
+    if (this.writtenAt <= at) return false;
+    return this.stored === undefined || this.basedOn.has(at);
+  }
 }
+
+const unused = new Uses();
 
 export class StrictCopies implements CopyTracker {
   readonly #latest = new Map<CopyPlace, Map<string | undefined, Reading>>();
   readonly #older: Reading[] = [];
   #olderBytes = 0;
-  readonly #writes = new Writes();
-  #writeCount = 0;
+  readonly #uses = new Uses();
+  #clock = 0;
 
   ofStored(place: CopyPlace, key: string | undefined, original: Value, read: Copy["read"]): Value {
     const earlier = this.#latest.get(place)?.get(key)?.copy;
@@ -71,16 +96,17 @@ export class StrictCopies implements CopyTracker {
   }
 
   noteWrite(path: Steps, given?: unknown, stored?: Value): void {
-    let writes = this.#writes;
+    let uses = this.#uses;
+    let copiedAt = 0;
     for (const step of path) {
-      const below = (writes.below ??= new Map<string | number, Writes>());
-      if (!below.has(step)) below.set(step, new Writes());
-      writes = below.get(step)!;
+      uses = uses.open(step);
+      copiedAt = Math.max(copiedAt, uses.copiedAt);
     }
-    writes.number = ++this.#writeCount;
-    writes.given = given;
-    writes.stored = stored;
-    writes.below = undefined;
+    uses.writtenAt = ++this.#clock;
+    uses.given = given;
+    uses.stored = stored;
+    uses.basedOn.add(copiedAt);
+    uses.below = undefined;
   }
 
   unsaved(): readonly UnsavedChange[] {
@@ -95,9 +121,13 @@ export class StrictCopies implements CopyTracker {
     let readings = this.#latest.get(place);
     if (readings === undefined)
       this.#latest.set(place, (readings = new Map<typeof key, Reading>()));
+    const at = ++this.#clock;
+    // Reads of a stored value share one copy, so no newer one can lack its changes.
+    if (!copy.isStored)
+      [...place.path, ...steps].reduce((uses, step) => uses.open(step), this.#uses).copiedAt = at;
     const earlier = readings.get(key);
     if (earlier === undefined || this.#release(earlier))
-      readings.set(key, new Reading(copy, place, steps, this.#writeCount));
+      readings.set(key, new Reading(copy, place, steps, at));
     return copy.value;
   }
 
@@ -106,70 +136,60 @@ export class StrictCopies implements CopyTracker {
     if (this.#olderBytes > olderBytesMax) return !this.#isUnsaved(reading);
     const { original, value, isStored } = reading.copy;
     // Edits of a list or document are recognized by their effect, which a later edit may undo.
-    const isSaved = !isStored && !sameValue(original, value) && !this.#isUnsaved(reading);
+    const isSaved = !isStored && isChanged(original, value) && !this.#isUnsaved(reading);
     if (isSaved && reading.place.kind.kind !== "record") return true;
     this.#olderBytes += valueBytes(original);
     this.#older.push(reading);
     return true;
   }
 
-  #isUnsaved({ copy, place, steps, writeCount }: Reading): boolean {
+  #isUnsaved({ copy, place, steps, at }: Reading): boolean {
     const { original, value, isStored, read } = copy;
-    if (sameValue(original, value)) return false;
-    let writes: Writes | undefined = this.#writes;
+    if (!isChanged(original, value)) return false;
+    let uses = this.#uses;
     for (const step of [...place.path, ...steps]) {
       // After a deletion from a list, the item that was read may be gone, or anywhere else.
-      const isMoved = typeof step === "number" && follows(writes?.below?.get(anyItem), writeCount);
-      if (isMoved || follows(writes, writeCount)) return false;
-      writes = writes?.below?.get(step);
+      const isMoved = typeof step === "number" && uses.at(anyItem).settles(at);
+      if (isMoved || uses.writtenAt > at) return false;
+      uses = uses.at(step);
     }
-    if (isStored && !follows(writes, writeCount)) return read() === original;
-    return isLost(original, value, read(), writes, writeCount);
+    if (isStored && uses.writtenAt < at) return read() === original;
+    if (isStored && uses.given !== value) return false;
+    return isLost({ original, copy: value, current: read() }, uses, at);
   }
 }
 
-/** Whether there was a write, and it came after the first `writeCount` of its turn. */
-function follows(writes: Writes | undefined, writeCount: number): boolean {
-  return writes !== undefined && writes.number > writeCount;
+/** One part of the state: as it was read, as the handler has left its copy, and as it is now. */
+interface Versions {
+  readonly original: Value | undefined;
+  readonly copy: unknown;
+  readonly current: Value | undefined;
 }
 
-/**
- * Whether some change from `original` to `copy` has not reached `current`, which the state holds now.
- * @param writes the writes to this part, of which the first `writeCount` of the turn preceded the read
- */
-function isLost(
-  original: Value | undefined,
-  copy: unknown,
-  current: Value | undefined,
-  writes: Writes | undefined,
-  writeCount: number,
-): boolean {
+/** Whether some change to a copy that was made `at` that time has not reached the state. */
+function isLost({ original, copy, current }: Versions, uses: Uses, at: number): boolean {
   if (isSame(original, copy)) return false;
-  if (follows(writes, writeCount)) {
-    // The write has saved the copy, unless it stored this very object, which was then changed again.
-    const { given, stored, number } = writes!;
-    return given === copy && isLost(stored, asValue(copy), current, writes, number);
+  if (uses.writtenAt > at && uses.given === copy) {
+    // This very object was written, but may have been changed again.
+    const since = { original: uses.stored, copy: asValue(copy), current };
+    return uses.stored !== undefined && isLost(since, uses, uses.writtenAt);
   }
+  if (uses.settles(at)) return false;
   if (isPlainObject(original) && isPlainObject(copy) && isPlainObject(current)) {
     return Object.keys({ ...original, ...copy }).some((name) => {
       const [before, changed, now] = [original, copy, current].map((one) => ownOf(one, name));
-      return isLost(before, changed, now, writes?.below?.get(name), writeCount);
+      return isLost({ original: before, copy: changed, current: now }, uses.at(name), at);
     });
   }
-  if (isSame(original, current)) return true;
-  const areLists = Array.isArray(original) && Array.isArray(copy) && Array.isArray(current);
-  return areLists && isLostFromList(original, copy, current);
+  return isSame(original, current) || isLostFromList({ original, copy, current });
 }
 
 /**
  * Judges a copy of a list that the handler has also edited. Edits shift positions, so this counts
  * items: what the copy has lost, the list must have lost, and if only the copy has grown, that is lost.
  */
-function isLostFromList(
-  original: readonly Value[],
-  copy: readonly unknown[],
-  current: readonly Value[],
-): boolean {
+function isLostFromList({ original, copy, current }: Versions): boolean {
+  if (!Array.isArray(original) || !Array.isArray(copy) || !Array.isArray(current)) return false;
   const items = asValue(copy) as readonly Value[] | undefined;
   if (items === undefined) return true;
   const gone = surplus(original, items);
@@ -187,17 +207,8 @@ function surplus(items: readonly Value[], others: readonly Value[]): Set<string>
   return new Set([...counts].filter(([, count]) => count > 0).map(([key]) => key));
 }
 
-/** What would be stored of a changed copy; `undefined` if it could not be stored. */
-function asValue(copy: unknown): Value | undefined {
-  try {
-    return checkValue(copy, "copy");
-  } catch {
-    return undefined;
-  }
-}
-
 function isSame(value: Value | undefined, other: unknown): boolean {
-  return value === undefined ? other === undefined : sameValue(value, other);
+  return value === undefined ? other === undefined : !isChanged(value, other);
 }
 
 function ownOf(object: object, name: string): Value | undefined {

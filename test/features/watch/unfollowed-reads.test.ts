@@ -43,7 +43,7 @@ async function watched(
     const handle = node.get<typeof person>("person", key).with({ signal: abort.signal });
     void (async () => {
       for await (shown of handle.watch(query as "get"));
-    })().catch(({ code }: LatticeError) => assert.equal(code, "cancelled"));
+    })().catch((error: unknown) => assert.equal((error as LatticeError).code, "cancelled"));
   }
   await cluster.sleep(1_000);
   await cluster.settled(node.get<typeof group>("group", "trip").spend());

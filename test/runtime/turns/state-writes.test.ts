@@ -203,6 +203,7 @@ test("what is no value is refused with advice", () => {
     ["return s.items.keys()", /an iterator is not a value; collect it in an array/],
     ["return [1].values()", /an iterator is not a value/],
     ["return { a: Promise.resolve(1) }", /await it first/],
+    ["return { a: { then() {} } }", /await it first/],
     ["s.count.add(Promise.resolve(1))", /is an await missing/],
     ["s.items.set(undefined, 1)", /must be a string, not undefined/],
     ["s.count.add({})", /cannot add an object/],

@@ -21,7 +21,7 @@ const state = {
   members: crdt.set<Value>(),
   groups: crdt.map(crdt.set<Value>()),
   sums: crdt.map(crdt.map(crdt.counter())),
-  log: crdt.table<Value>(),
+  log: crdt.table(),
   todos: crdt.list(),
   board: crdt.document(),
   count: crdt.counter(),
@@ -52,7 +52,7 @@ async function started(t: TestContext) {
     await handle.run(filling);
     return handle[operation](source).then(
       () => "",
-      ({ code, message }: LatticeError) => `${code}: ${message}`,
+      (error: unknown) => `${(error as LatticeError).code}: ${(error as LatticeError).message}`,
     );
   };
 }
@@ -100,6 +100,12 @@ test("another read, an earlier write or a write elsewhere does not hide a lost c
     "s.todos.toArray()[0].done = true; s.todos.push({ id: 4 })",
     "s.todos.toArray().push({ id: 4 }); s.todos.delete(0)",
     "s.todos.get(0).done = true; s.todos.push({ id: 4 })",
+    "s.row.get('tags').push('x'); s.row.update({ tags: s.row.get('tags') })",
+    "s.row.value.name = 'x'; s.row.update(s.row.value)",
+    "s.cell.value; s.row.update({ tags: [] }); s.row.value.tags.push('x'); s.row.update(s.row.value)",
+    "s.row.value.money.usd -= 30; s.row.update({ money: { ...s.row.get('money'), eur: 5 } })",
+    "s.rows.get('a').tags.push('x'); s.rows.at('a').update(s.rows.at('a').value)",
+    "s.board.get('a').n = 2; s.board.set('a', s.board.get('a'))",
   ])
     assert.match(await refusalOf(source), /^invalid_argument.*not written back/, source);
 });
@@ -120,6 +126,9 @@ test("a change that is written back, overwritten or deleted is not refused", asy
     "const v = s.rows.get('a'); v.tags.push('x'); s.rows.at('a').update(v)",
     "const v = s.rows.at('a').value; v.tags.push('left'); s.log.set(2, v); s.rows.delete('a')",
     "s.row.value.tags.push('x'); ctx.delete()",
+    "s.items.get('k').note = undefined; s.row.value.money.note = undefined",
+    "const v = s.row.value; v.money.usd -= 30; s.row.get('money'); s.row.update({ money: { ...v.money } })",
+    "const v = s.row.value; v.money.usd -= 1; s.row.update(v); const m = s.row.get('money'); m.usd += 1; s.row.update({ money: m })",
     "s.sums.get('g').a += 1; s.sums.at('g').at('a').add(1)",
     "const v = s.board.get('a'); v.n = 2; s.board.set('a', v); v.n = 3; s.board.set(['a', 'n'], 3)",
     "const v = s.board.value; v.steps[1].done = true; s.board.set(['steps', 1, 'done'], true)",
