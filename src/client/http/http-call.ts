@@ -286,7 +286,9 @@ export class HttpCall implements FailedCall {
     try {
       const got = await this.#unlessStopped(this.#exchangeUnlessSilent(sender, open, kind));
       if (got.type === "outcome") this.#learn(node, got.outcome);
-      if (got.type === "outcome" || got.type === "refused" || open.isAlive) this.#wasReached = true;
+      // An outcome without an answer has only told the terms, and the call is yet to be sent.
+      const isHeard = got.type === "outcome" ? got.outcome.answer !== undefined : open.isAlive;
+      if (isHeard || got.type === "refused") this.#wasReached = true;
       if (got.type !== "link_lost") return got;
       if (got.isOutage !== true && performance.now() - sentAt >= heldMs) this.#wasReached = true;
       return kind === "query" ? { ...got, type: "not_sent" } : got;

@@ -111,7 +111,10 @@ function readStatus({ status, headers }: Response, type: string, text: string): 
       ? `status ${status}: ${shortened(text.trim(), 500)}`
       : `a proxy has answered ${problem}`;
     const why = status === 431 ? "the token and the headers are too long" : said;
-    return { type: "refused", error: new LatticeError(code, why, { retryAfterMs }) };
+    const advice = headers.has("www-authenticate")
+      ? "; check the user and password in the address"
+      : "";
+    return { type: "refused", error: new LatticeError(code, why + advice, { retryAfterMs }) };
   }
   if (repeatable.includes(status)) return { type: "not_sent", problem, retryAfterMs };
   if (timeouts.includes(status)) return { type: "link_lost", problem, retryAfterMs };

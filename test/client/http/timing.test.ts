@@ -145,6 +145,14 @@ test("an outage behind a proxy ends a call as soon as one without a proxy", asyn
   }
 });
 
+test("an outage that begins once the client has learned the call's terms ends it as soon", async () => {
+  const node = playNode(() => reply);
+  let count = 0;
+  const fetch = (request: Request) => (count++ === 0 ? node(request) : page(502));
+  const { ms } = await failureInTime(() => counterBehind(fetch).add(1));
+  assert.ok(ms >= 4_000 && ms <= 5_500, `${ms} ms`);
+});
+
 test("an address is left alone for as long as its Retry-After says", async () => {
   const asked: string[] = [];
   const resting = (seconds: string) => (request: Request) => {
