@@ -14,6 +14,15 @@ export function addressesOf(given: Invocation["options"][string]): readonly stri
   });
 }
 
+/** Gives an address back the slash that it ended with in `--node`. A proxy may serve WebSockets only there. */
+export function asGiven(address: string, { options }: Invocation): string {
+  const slashed = [options["node"]]
+    .flat()
+    .map(String)
+    .filter((text) => text.trim().endsWith("/"));
+  return addressesOf(slashed).includes(address) ? `${address}/` : address;
+}
+
 /** The nodes through which a command can reach its cluster. */
 export interface Entrances {
   /**

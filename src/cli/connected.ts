@@ -5,7 +5,7 @@
  */
 import type { Functions } from "latticework";
 import { connect, type Client, type ConnectOptions } from "latticework/client";
-import { entrancesOf, restartWaitMs } from "./addresses.ts";
+import { asGiven, entrancesOf, restartWaitMs } from "./addresses.ts";
 import { tokenFromEnvironment } from "./credentials.ts";
 import { allNodes, Operator } from "./operate/operator.ts";
 import type { Invocation } from "./verb.ts";
@@ -60,7 +60,9 @@ async function connectedBy<T>(way: Way, invocation: Invocation, work: Work<T>): 
   const { addresses, areRestarted } = entrancesOf(invocation);
   const client = await connect<Functions>({
     ...way,
-    nodes: [...new Set([...addresses, ...way.nodes])].slice(0, addressesMax),
+    nodes: [...new Set([...addresses, ...way.nodes])]
+      .slice(0, addressesMax)
+      .map((address) => asGiven(address, invocation)),
     timeoutMs: areRestarted ? restartWaitMs : connectTimeoutMs,
     auth: tokenFromEnvironment(),
   });

@@ -59,7 +59,7 @@ export class FunctionsFile {
     const exported = await this.#loader.import(this.#file).catch((error: unknown) => {
       throw new UsageError(`${this.#file} cannot be loaded: ${reasonOf(error)}`);
     });
-    return programOf(this.#file, exported);
+    return programOf(this.#file, exported, this.#options.warn);
   }
 
   /** The user's files in the cache of `require`, except addons, which cannot be loaded twice. */

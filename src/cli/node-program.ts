@@ -9,12 +9,25 @@ export interface NodeProgram {
   readonly auth?: Authenticate | undefined;
 }
 
+const likeAuth = /^auth(?:n|enticate|entication|enticator|orize)?$/i;
+
 /**
  * Picks the functions and the optional `auth` out of a module's exports.
  * @throws UsageError if the module exports no functions
  */
-export function programOf(file: string, exported: Readonly<Record<string, unknown>>): NodeProgram {
+export function programOf(
+  file: string,
+  exported: Readonly<Record<string, unknown>>,
+  warn: (warning: string) => void = process.emitWarning.bind(process),
+): NodeProgram {
   const auth = exported["auth"] as Authenticate | undefined;
+  const similar = Object.keys(exported).find(
+    (name) => likeAuth.test(name) && typeof exported[name] === "function",
+  );
+  if (auth === undefined && similar !== undefined)
+    warn(
+      `callers are not authenticated: ${file} exports ${similar}, but only the name auth counts`,
+    );
   const functions = functionsIn(exported);
   if (functions !== undefined) return { functions, auth };
   throw new UsageError(

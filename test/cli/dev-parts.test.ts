@@ -8,7 +8,7 @@ import fc from "fast-check";
 import { crdt, defineFunction } from "latticework";
 import { defineSink, defineSource, redisStream } from "latticework/connectors";
 import type { NodeStatus } from "latticework/node";
-import { addressesOf } from "../../src/cli/addresses.ts";
+import { addressesOf, asGiven } from "../../src/cli/addresses.ts";
 import { copiesMade } from "../../src/cli/dev/copies-made.ts";
 import { EnvFile } from "../../src/cli/dev/env-file.ts";
 import { exampleCall } from "../../src/cli/dev/example-call.ts";
@@ -111,6 +111,11 @@ test("an address is understood as it is typed or pasted", () => {
   const plain = ["host:7400", " ws://host:7400/", "http://host:7400", "HTTP://host:7400/"];
   assert.deepEqual(new Set(addressesOf(plain)), new Set(["ws://host:7400"]));
   assert.deepEqual(addressesOf("https://[::1]/lattice/"), ["wss://[::1]/lattice"]);
+  const invocation = { words: [], options: { node: ["https://a/lattice/", "https://b/lattice"] } };
+  assert.deepEqual(
+    addressesOf(invocation.options.node).map((address) => asGiven(address, invocation)),
+    ["wss://a/lattice/", "wss://b/lattice"],
+  );
 });
 
 test("the log of a failed step names its task and step", (t) => {

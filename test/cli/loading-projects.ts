@@ -135,6 +135,14 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
     { "main.ts": cents, "line.ts": line, ...config({ ...alias, target: "ES2022" }) },
     ["undefined"],
   ],
+  "a lazy import of a barrel whose source awaits": [
+    {
+      "main.ts": `export const functions = [(await import("./barrel.ts")).late];`,
+      "barrel.ts": `export * from "./late.ts";`,
+      "late.ts": "await new Promise((resolve) => setTimeout(resolve, 20)); export const late = 1;",
+    },
+    [1],
+  ],
   "standard decorators": [{ "main.ts": decorated, ...config({}) }, ["object"]],
   "experimental decorators": [
     { "main.ts": decorated, ...config({ experimentalDecorators: true }) },

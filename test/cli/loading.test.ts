@@ -206,6 +206,26 @@ test("deploy names the line of a fault as it is written", async () => {
   await assert.rejects(bundleOf(file, []), /bundled:\n[^\n]*main\.ts:4: No matching export[^\n]*$/);
 });
 
+test("deploy warns of a computed import that matches no file", async () => {
+  const file = project({
+    "main.ts": "export const text = (name: string) => import(`./texts/${name}.js`);",
+    "texts/en.ts": "export default 'hello';",
+  });
+  const warnings: string[] = [];
+  await bundleOf(file, [], (warning) => warnings.push(warning));
+  assert.match(warnings.join("\n"), /texts.*did not match any files, so it will fail on the nodes/);
+});
+
+test("an export that is nearly named auth is pointed out, unless there is one", async () => {
+  const warnings: string[] = [];
+  for (const more of ["", "export const auth = Auth;"]) {
+    const main = `export const functions = []; export const Auth = () => null; ${more}`;
+    const warn = (text: string): void => void warnings.push(text);
+    await new FunctionsFile(project({ "main.ts": main }), { warn }).load();
+  }
+  assert.match(warnings.join("\n"), /^callers are not authenticated: .* exports Auth,.*$/);
+});
+
 test("deploy says that auth is not applied, however the file exports it", async () => {
   const isTold = async (name: string, text: string): Promise<boolean> => {
     const warnings: string[] = [];

@@ -54,10 +54,16 @@ export async function bundleOf(
   const refusal = (problems: readonly string[]): UsageError =>
     new UsageError([`${file} cannot be bundled:`, ...new Set(problems)].join("\n  "));
   const files = new ProjectFiles(warn);
-  const { outputFiles, metafile } = await build(file, external, files).catch((error: unknown) => {
-    const { errors } = error as Partial<Esbuild.BuildFailure>;
-    throw errors === undefined ? error : refusal(problemsOf(errors, files));
-  });
+  const { outputFiles, metafile, warnings } = await build(file, external, files).catch(
+    (error: unknown) => {
+      const { errors } = error as Partial<Esbuild.BuildFailure>;
+      throw errors === undefined ? error : refusal(problemsOf(errors, files));
+    },
+  );
+  for (const { text } of warnings.filter(({ id }) => id === "empty-glob"))
+    warn(
+      `${text}, so it will fail on the nodes: a computed import must have its file's real extension`,
+    );
   const textOf = (end: string): string => outputFiles.find((each) => each.path.endsWith(end))!.text;
   const output = textOf(".js");
   if (exportsAuth(output))

@@ -104,7 +104,9 @@ export class ProjectFiles {
         return `\n${statement} ${needs}($${local}$, ${JSON.stringify(problem)});`;
       }),
     );
-    return checks.join("");
+    // In a module that is imported lazily, the bundler does not wait for the source of an `export *`.
+    const stars = links.filter(({ isExportAll }) => isExportAll);
+    return [...checks, ...stars.map(({ id }) => `\nimport ${JSON.stringify(id)};`)].join("");
   }
 }
 

@@ -78,5 +78,7 @@ function originalPlace(place: string, name: string, line: string, column: string
   const map = maps.get(name)?.deref()?.();
   const entry = map?.findEntry(Number(line) - 1, Number(column) - 1);
   if (entry === undefined || !("originalSource" in entry)) return place;
+  // Code that the bundler has added is mapped to no source.
+  if (!Number.isInteger(entry.originalLine)) return place;
   return `${name}/${entry.originalSource}:${entry.originalLine + 1}:${entry.originalColumn + 1}`;
 }

@@ -100,11 +100,7 @@ export class ProjectCompiler {
    * @throws Error that names the line that cannot be compiled
    */
   compile(file: string): CompiledFile {
-    // The bundler reads these by itself.
-    if (/\.(?:txt|css)$/.test(file)) {
-      const value = file.endsWith(".txt") ? readFileSync(file, "utf8") : {};
-      return { code: `module.exports = ${JSON.stringify(value)};`, format: "commonjs" };
-    }
+    if (/\.(?:txt|css)$/.test(file)) return asAsset(file);
     const [project] = this.#projectsOf(file);
     const options = project?.config.compilerOptions ?? {};
     const source = readFileSync(file, "utf8");
@@ -178,6 +174,12 @@ export class ProjectCompiler {
       return this.#isReadable.get(tsconfig);
     });
   }
+}
+
+/** Gives a text or a style sheet the value that the bundler gives it. */
+function asAsset(file: string): CompiledFile {
+  const value = file.endsWith(".txt") ? readFileSync(file, "utf8") : {};
+  return { code: `module.exports = ${JSON.stringify(value)};`, format: "commonjs" };
 }
 
 /** The configuration with which esbuild compiles a file. */
