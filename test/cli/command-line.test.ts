@@ -71,11 +71,11 @@ test("an old Node is told which version is needed", async () => {
 });
 
 test("an option can be set by the environment, and a flag goes before it", async () => {
-  const env = { LATTICEWORK_NODE: "ws://user@" };
+  const env = { LATTICEWORK_NODE: "ws://[set]" };
   const fromEnvironment = await runCli(["call", "cart/alice", "items"], { env });
-  assert.match(fromEnvironment.stderr, /none of ws:\/\/user@/);
-  const fromFlag = await runCli(["call", "cart/alice", "items", "--node", "ws://flag@"], { env });
-  assert.match(fromFlag.stderr, /none of ws:\/\/flag@/);
+  assert.match(fromEnvironment.stderr, /none of ws:\/\/\[set\]/);
+  const fromFlag = await runCli(["call", "cart/alice", "items", "--node", "ws://[flag]"], { env });
+  assert.match(fromFlag.stderr, /none of ws:\/\/\[flag\]/);
 });
 
 test("with --json, errors are JSON too", async () => {
