@@ -9,6 +9,9 @@ import { searchContext, stepSearcher, type SearchingStep } from "./context.ts";
 import { KeyRing } from "./cursor-keys/key-ring.ts";
 import { Indexes } from "./indexes.ts";
 import { bindWatcher, LiveSearches } from "./live-searches.ts";
+import { Answers } from "./local/answers.ts";
+import { LocalReads } from "./local/local-reads.ts";
+import { questionOperation } from "./local/messages.ts";
 import { OwnSearches } from "./own-searches.ts";
 import { checkMayList } from "../../model/principal.ts";
 import { answerBatch, batchOperation, skipUnlessMatching } from "./pages/batch.ts";
@@ -24,10 +27,12 @@ declare module "../../runtime/hooks.ts" {
 
 export const searchFeature = (runtime: Runtime) => {
   const { server: watches, interests } = runtime.use(watchFeature);
-  const indexes = new Indexes(runtime);
-  const searches = new Searches(runtime, indexes);
+  const local = new LocalReads(runtime);
+  const indexes = new Indexes(runtime, local.mirrors);
+  const answers = new Answers(runtime, indexes, local.codes);
+  const searches = new Searches(runtime, indexes, local);
   const keyRing = new KeyRing(runtime);
-  const pages = new Pages(runtime, searches, keyRing);
+  const pages = new Pages(runtime, searches, keyRing, local);
   const own = new OwnSearches(runtime);
   const live = new LiveSearches(runtime, pages);
   watches.addRunner(searchOperation, (selection, tag) => live.run(selection, tag), bindWatcher);
@@ -57,6 +62,7 @@ export const searchFeature = (runtime: Runtime) => {
       },
       ...answering(scanOperation, (request) => searches.scan(request)),
       ...answering(batchOperation, (request) => answerBatch(runtime, request)),
+      ...answering(questionOperation, ({ input }) => answers.answer(input)),
       ...keyRing.operations,
     },
     // This runs for every function, because a deploy may remove an index while a page waits.
@@ -75,7 +81,9 @@ export const searchFeature = (runtime: Runtime) => {
       pages.noteChange();
       indexes.reset(partition);
     },
-    onNode: ({ type }) => {
+    onNode: (event) => {
+      const { type } = event;
+      local.onNode(event);
       if (type === "reloaded" || type === "clock-set") indexes.rebuild();
       else if (type === "stopped") {
         own.stop();
@@ -83,6 +91,18 @@ export const searchFeature = (runtime: Runtime) => {
       }
     },
     reports: { indexGaps: () => indexes.gaps() },
+    metrics: () => [
+      {
+        name: "searches_local_total",
+        help: "parts of searches that the mirror of another node's index has answered",
+        value: local.counts.searches,
+      },
+      {
+        name: "queries_local_total",
+        help: "queries of pages and queryMany that a follower's copy has answered",
+        value: local.counts.queries,
+      },
+    ],
     stats: (names) =>
       names.map((name) => {
         const index = indexes.statsOf(name);

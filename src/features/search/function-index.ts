@@ -9,7 +9,8 @@ import type { ReadTag } from "../watch/tracking/requests.ts";
 import type { Excerpts } from "./excerpts.ts";
 import type { IndexStats } from "./index-stats.ts";
 import { indexNamesOf, type Computed } from "./indexed-values.ts";
-import { PartitionIndex } from "./partition-index.ts";
+import { RowFeed } from "./local/row-feed.ts";
+import { PartitionIndex, type Inheritance } from "./partition-index.ts";
 import { answerTo, type Found } from "./query/answer.ts";
 import { only } from "./query/conditions.ts";
 import { IndexTable } from "./query/index-table.ts";
@@ -42,12 +43,20 @@ interface Coverage extends Scope {
   readonly left: readonly PartitionId[];
 }
 
+/** What the indexes of all functions share. */
+export interface IndexHost {
+  readonly excerpts: Excerpts;
+  inheritance(functionName: string, partition: PartitionId): Inheritance | undefined;
+  /** Returns an id that no other feed of this node has had. */
+  newFeedId(): string;
+}
+
 export class FunctionIndex {
   readonly registered: RegisteredFunction;
   readonly table: IndexTable;
   readonly tracked: TrackedSearches;
   readonly #runtime: Runtime;
-  readonly #excerpts: Excerpts;
+  readonly #host: IndexHost;
   readonly #onWork: (index: FunctionIndex) => void;
   /** The keys that have no row in `table`, with the reason as their only value. */
   readonly #failed = new IndexTable(["reason"]);
@@ -65,6 +74,8 @@ export class FunctionIndex {
   readonly #coverages = new WeakMap<readonly PartitionId[], Coverage>();
   /** The scopes of the running searches, whose rows must stay even if a partition is lost. */
   readonly #reading: Scope[] = [];
+  /** It begins with the first mirror, and ends when this node gains or loses a partition. */
+  #feed: RowFeed | undefined = undefined;
   #resetCount = 0;
   #failureLoggedAt = -Infinity;
 
@@ -72,13 +83,13 @@ export class FunctionIndex {
   constructor(
     runtime: Runtime,
     registered: RegisteredFunction,
-    excerpts: Excerpts,
+    host: IndexHost,
     onWork: (index: FunctionIndex) => void,
   ) {
     this.registered = registered;
     this.table = new IndexTable(indexNamesOf(registered));
     this.#runtime = runtime;
-    this.#excerpts = excerpts;
+    this.#host = host;
     this.#onWork = onWork;
     this.tracked = new TrackedSearches(runtime, this);
   }
@@ -96,6 +107,7 @@ export class FunctionIndex {
   reset(partition: PartitionId): void {
     const { partitions } = this.#runtime;
     this.#resetCount += 1;
+    if (this.#led.has(partition) || partitions.isPrimary(partition)) this.#feed = undefined;
     this.#led.get(partition)?.close();
     this.#led.delete(partition);
     this.#lost.delete(partition);
@@ -108,7 +120,8 @@ export class FunctionIndex {
       const index = new PartitionIndex(this.registered, partitions.replica(partition)!, {
         partition,
         expiring: this.#expiring,
-        excerpts: this.#excerpts,
+        excerpts: this.#host.excerpts,
+        inheritance: this.#host.inheritance(this.registered.name, partition),
         rowOf: (key) => this.table.byKey.get(key, key),
         store: (key, computed) => this.#store(partition, key, computed),
       });
@@ -144,7 +157,7 @@ export class FunctionIndex {
 
   /** Saves the excerpt of a key that is being packed, and indexes the key if it is marked. */
   packed(partition: PartitionId, entity: Entity): void {
-    this.#excerpts.save(partition, entity);
+    this.#host.excerpts.save(partition, entity);
     this.#led.get(partition)?.packed(entity, this.#runtime.expiryNow());
   }
 
@@ -206,6 +219,15 @@ export class FunctionIndex {
     } finally {
       this.#reading.splice(this.#reading.indexOf(coverage), 1);
     }
+  }
+
+  /** Returns the feed for mirrors, if the table has the rows of all keys in these partitions and no others. */
+  feedOf(partitions: readonly PartitionId[]): RowFeed | undefined {
+    const isWhole =
+      partitions.length === this.#led.size &&
+      this.#lost.size + this.#failed.size === 0 &&
+      this.#coverageOf(partitions).left.length === 0;
+    return isWhole ? (this.#feed ??= new RowFeed(this.#host.newFeedId(), this.table)) : undefined;
   }
 
   /** Counts the keys that the index lacks, wholly or in part, once for each cause. */
@@ -346,6 +368,7 @@ export class FunctionIndex {
     else if (this.#restoring.size > 0) this.#restoring.delete(key);
     const rows = this.table.set(partition, key, values, unindexed);
     this.tracked.touch(rows);
+    if (rows.length > 0) this.#feed?.changed(key);
     if (this.#failed.set(partition, key, reason && { reason }).length === 0) return;
     // None of the key's values is known, so it concerns every watched search of its prefix.
     this.tracked.touch([{ key, values: {}, unindexed: indexNamesOf(this.registered) }]);

@@ -18,7 +18,8 @@ import { sliceMs } from "../../runtime/scheduler/time-slice.ts";
 import type { KeysQuery } from "./query/query.ts";
 import type { Entity } from "../../state/entity.ts";
 import { Excerpts } from "./excerpts.ts";
-import { FunctionIndex, type Reading } from "./function-index.ts";
+import { FunctionIndex, type IndexHost, type Reading } from "./function-index.ts";
+import type { Mirrors } from "./local/mirrors.ts";
 import { visibleUntil } from "./partition-index.ts";
 import { hasTag } from "./shares.ts";
 import type { TrackedSearches } from "./tracked-searches.ts";
@@ -36,15 +37,18 @@ const keysPerVisit = 16;
  */
 const listKeptMs = 60_000;
 
-export class Indexes {
+export class Indexes implements IndexHost {
   readonly #runtime: Runtime;
   readonly #indexed = new Map<string, FunctionIndex>();
   readonly #lists = new Map<string, Map<PartitionId, KeyList>>();
   readonly #due: PacedScan<FunctionIndex>;
+  readonly #mirrors: Mirrors;
   readonly excerpts: Excerpts;
+  #feedCount = 0;
 
-  constructor(runtime: Runtime) {
+  constructor(runtime: Runtime, mirrors: Mirrors) {
     this.#runtime = runtime;
+    this.#mirrors = mirrors;
     this.excerpts = new Excerpts(runtime);
     const { scheduler } = runtime;
     const inShare = (run: () => void) => () => runtime.turns.runInShare("(indexes)", run);
@@ -63,6 +67,13 @@ export class Indexes {
     return Array.from(this.#indexed.values(), ({ tracked }) => tracked);
   }
 
+  readonly inheritance: IndexHost["inheritance"] = (functionName, partition) =>
+    this.#mirrors.inheritance(functionName, partition);
+
+  newFeedId(): string {
+    return `${this.#runtime.boot}.${++this.#feedCount}`;
+  }
+
   /** Rebuilds all indexes, after the definitions have changed or the cluster's clock was set. */
   rebuild(): void {
     const { registry, routes } = this.#runtime;
@@ -71,7 +82,7 @@ export class Indexes {
     this.#due.clear();
     for (const registered of registry.names.map((name) => registry.find(name))) {
       if (indexNamesOf(registered).length === 0) continue;
-      const index = new FunctionIndex(this.#runtime, registered, this.excerpts, this.#queue);
+      const index = new FunctionIndex(this.#runtime, registered, this, this.#queue);
       this.#indexed.set(registered.name, index);
     }
     for (let partition = 0; partition < routes.partitionCount; partition++) this.reset(partition);
@@ -138,7 +149,8 @@ export class Indexes {
   }
 
   statsOf(functionName: string): IndexStats | undefined {
-    return this.#indexed.get(functionName)?.stats();
+    const stats = this.#indexed.get(functionName)?.stats();
+    return stats && { ...stats, bytes: stats.bytes + this.#mirrors.bytesOf(functionName) };
   }
 
   #listOf(functionName: string, partition: PartitionId, replica: Replica<Entity>): KeyList {

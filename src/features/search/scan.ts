@@ -15,11 +15,15 @@ import type { ReadTag } from "../watch/tracking/requests.ts";
 import { stepsOfWatches } from "../watch/tracking/steps.ts";
 import type { FunctionIndex, Reading } from "./function-index.ts";
 import type { Indexes } from "./indexes.ts";
+import type { Mirror, Mirrored } from "./local/mirror.ts";
 import { OpenMatches } from "./open-matches.ts";
 import { answerTo, pageLimit } from "./query/answer.ts";
 import { heldType, type ValueType } from "./query/expected-types.ts";
+import type { IndexTable } from "./query/index-table.ts";
 import { shareOf } from "./query/page.ts";
 import { expectedTypesOf, type FindQuery, type Query, type TotalQuery } from "./query/query.ts";
+import { searchTable } from "./query/table-search.ts";
+import type { Share } from "./shares.ts";
 
 /** How long a search waits here for a build or a transaction, at most and as a share of its timeout. */
 const wait = { maxMs: 1_000, share: 1 / 4, lookMs: 50 };
@@ -88,6 +92,33 @@ export class Scanner {
     return readSure(partitions, isSure, read, undecided.size > 0);
   }
 
+  /** Searches the mirror of another node's share. Resolves with `undefined` if that node must do it. */
+  scanMirror(
+    request: NodeRequest,
+    query: FindQuery | TotalQuery,
+    share: Share,
+    mirror: Mirror,
+  ): Promise<readonly [Scanned, Mirrored] | undefined> {
+    return this.#run(request, this.#mirrorSteps(request.functionName, query, share, mirror), "");
+  }
+
+  *#mirrorSteps(
+    functionName: string,
+    query: FindQuery | TotalQuery,
+    { partitions, digest }: Share,
+    mirror: Mirror,
+  ): Generator<void, readonly [Scanned, Mirrored] | undefined> {
+    const { table, registered } = mirror;
+    if (registered !== this.#indexFor(functionName, query).registered) return undefined;
+    const found = yield* searchTable(table, this.#limited(query, partitions.length), noScope);
+    // Further answers may have arrived while the search paused.
+    const { mirrored } = mirror;
+    if (mirrored?.table !== table || mirrored.digest !== digest || mirrored.isUndecided)
+      return undefined;
+    const [{ version }, types] = [registered.settings, heldTypes(table, query)];
+    return [{ version, types, left: [], isBuilding: false, ...found }, mirrored];
+  }
+
   /** Resolves when all these changes have ended, or after a time. */
   #ended(changes: readonly OpenChange[], maxMs: number): Promise<void> {
     return new Promise((resolve) => {
@@ -153,12 +184,8 @@ export class Scanner {
         ...(yield* this.#indexes.keys(functionName, query, partitions)),
       };
     const index = this.#indexFor(functionName, query);
-    const { columns } = index.table;
     const reading = yield* index.read(this.#limited(query, partitions.length), partitions, tag);
-    const types = expectedTypesOf(query).map((expected) =>
-      heldType(expected, (name, type) => columns.get(name)!.holds(type)),
-    );
-    return { version, types, ...reading };
+    return { version, types: heldTypes(index.table, query), ...reading };
   }
 
   /** Returns a function's index, unless a deploy has removed a needed value or changed its kind. */
@@ -181,6 +208,14 @@ export class Scanner {
     const share = shareOf(pageLimit(query), this.#runtime.routes.partitionCount / partitionCount);
     return { ...query, limit: Math.max(limits.pageItemsMax, share) };
   }
+}
+
+const noScope = (): undefined => undefined;
+
+function heldTypes({ columns }: IndexTable, query: FindQuery | TotalQuery): Scanned["types"] {
+  return expectedTypesOf(query).map((expected) =>
+    heldType(expected, (name, type) => columns.get(name)!.holds(type)),
+  );
 }
 
 function waitMsOf(timeoutMs: number): number {

@@ -20,6 +20,8 @@ import { expectedTypesOf, type FindQuery, type Query, type TotalQuery } from "./
 import type { Row } from "./query/row.ts";
 import type { Subtotal } from "./query/sums.ts";
 import type { Indexes } from "./indexes.ts";
+import type { LocalReads } from "./local/local-reads.ts";
+import type { Marks } from "./local/questions.ts";
 import { queryOf } from "./query-of.ts";
 import { Scanner, type Scanned } from "./scan.ts";
 import { hasTag, Shares, type Share } from "./shares.ts";
@@ -49,8 +51,13 @@ interface Scan {
   readonly readTag?: ReadTag;
 }
 
+export interface SearchRequest extends NodeRequest {
+  /** Receives the marks of the nodes whose mirrors have answered. They are as new as the matches. */
+  readonly marks?: Map<NodeId, Marks>;
+}
+
 interface Gathering {
-  readonly request: NodeRequest;
+  readonly request: SearchRequest;
   readonly query: Query;
   /** The answers so far. No partition is in two of them. */
   readonly answers: Scanned[];
@@ -63,18 +70,20 @@ export class Searches {
   readonly #runtime: Runtime;
   readonly #scanner: Scanner;
   readonly #shares: Shares;
+  readonly #local: LocalReads;
   /** What has been logged about types. There are only a few warnings for each indexed value. */
   readonly #warnings = new Set<string>();
 
-  constructor(runtime: Runtime, indexes: Indexes) {
+  constructor(runtime: Runtime, indexes: Indexes, local: LocalReads) {
     this.#runtime = runtime;
+    this.#local = local;
     this.#scanner = new Scanner(runtime, indexes);
     this.#shares = new Shares(runtime.routes);
   }
 
   /** @param query the request's input, if the caller has parsed it already */
   async search(
-    request: NodeRequest,
+    request: SearchRequest,
     query = queryOf(this.#runtime.registry.find(request.functionName), request.input),
   ): Promise<Part | Total<IndexValue>> {
     if (query.type === "total") return this.#total(request, query);
@@ -157,19 +166,18 @@ export class Searches {
 
   async #rounds(request: NodeRequest, query: Query, first: readonly Share[]): Promise<Gathering> {
     const { clock } = this.#runtime.platform;
-    const isPartial = query.type === "total" && query.partial;
     const waitMs = request.timeoutMs * timeShare;
     const until = clock.now() + Math.min(patienceMs, waitMs);
     const gathering: Gathering = { request, query, answers: [], missing: [], problem: "" };
     let pauseMs = againMs;
     for (let shares = first; ; shares = this.#shares.of(gathering.missing)) {
-      await this.#round(gathering, shares, isPartial ? until - clock.now() : waitMs);
+      await this.#round(gathering, shares, isPartial(query) ? until - clock.now() : waitMs);
       if (gathering.missing.length === 0) return gathering;
       if (clock.now() + pauseMs >= until || !request.isWanted()) break;
       await pause(this.#runtime.scheduler, pauseMs);
       if (request.requester?.readTag) pauseMs *= 2;
     }
-    if (isPartial) return gathering;
+    if (isPartial(query)) return gathering;
     throw unanswered(gathering);
   }
 
@@ -192,7 +200,7 @@ export class Searches {
     try {
       const scanned = await (node === this.#runtime.self
         ? this.#scanner.scan(request, query, partitions, request.requester?.readTag)
-        : this.#send(request, share, timeoutMs));
+        : this.#read(gathering, share, timeoutMs));
       return take(gathering, share, scanned);
     } catch (error) {
       // Other errors are retried: during a deploy, a node may lack the function or an indexed
@@ -201,6 +209,26 @@ export class Searches {
       gathering.problem = error.message;
       return partitions;
     }
+  }
+
+  /** Searches another node's share in its mirror if that is exact, and otherwise on that node. */
+  async #read({ request, query }: Gathering, share: Share, timeoutMs: number): Promise<Scanned> {
+    const { clock } = this.#runtime.platform;
+    const { node, digest } = share;
+    const untilAt = clock.now() + timeoutMs;
+    if (digest !== undefined && query.type !== "keys" && !isPartial(query)) {
+      const asked = this.#local.mirror(request, node);
+      const mirror = asked && (await asked);
+      const local = mirror && (await this.#scanner.scanMirror(request, query, share, mirror));
+      if (local !== undefined) {
+        const [scanned, { marks }] = local;
+        request.marks?.set(node, marks);
+        this.#local.counts.searches += 1;
+        return scanned;
+      }
+    }
+    request.marks?.delete(node);
+    return this.#send(request, share, untilAt - clock.now());
   }
 
   /** A node of protocol 11 refuses these conditions, which would be retried until the timeout. */
@@ -253,6 +281,10 @@ function take(
 /** Whether a handler, query or task makes the search, rather than a client. */
 export function isOfFunction({ requester }: Pick<NodeRequest, "requester">): boolean {
   return requester !== undefined && requester.chain.length > 0;
+}
+
+function isPartial(query: Query): boolean {
+  return query.type === "total" && query.partial;
 }
 
 function merged(query: Query, answers: readonly Scanned[]): Part {

@@ -5,6 +5,7 @@
 import { decodeValue } from "../../../codec/value-bytes.ts";
 import { plainMetadataWith } from "../../../model/call-metadata.ts";
 import { LatticeError } from "../../../model/error.ts";
+import type { NodeId } from "../../../model/ids.ts";
 import { limits } from "../../../model/limits.ts";
 import type { Value } from "../../../model/value.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
@@ -25,6 +26,7 @@ import { copyOf } from "../../../state/drafts/copies.ts";
 import type { Entity } from "../../../state/entity.ts";
 import { valuesOf } from "../indexed-values.ts";
 import type { Indexes } from "../indexes.ts";
+import type { Marks } from "../local/questions.ts";
 import { queryOf } from "../query-of.ts";
 import { matches, type Query } from "../query/query.ts";
 
@@ -60,7 +62,20 @@ export interface Origin {
   readonly search: Query;
   /** Whether this node has found its keys itself, and has committed nothing since. */
   readonly isCurrent: () => boolean;
+  /** The marks that came with the matches of other nodes, if this node has read those in mirrors. */
+  readonly marks?: Map<NodeId, Marks>;
 }
+
+/** Whether this node's copy of a key, which it follows, may be read now. */
+export type CopyCheck = (address: EntityAddress) => boolean;
+
+/** The outcome of a query on a copy that is in doubt. The primary runs it instead. */
+export const inDoubt: KeyFailure = {
+  type: "failed",
+  code: "unavailable",
+  message: "the copy may differ from the primary's",
+  retryable: true,
+};
 
 /** Answers another node's request for a batch. */
 export function answerBatch(runtime: Runtime, request: NodeRequest<Batch>): Promise<KeyOutcome[]> {
@@ -70,12 +85,13 @@ export function answerBatch(runtime: Runtime, request: NodeRequest<Batch>): Prom
   const registered = checkQuery(runtime.registry, functionName, query);
   const origin = originFrom(registered, where);
   const addresses = keys.map((key) => runtime.addresses.of(functionName, key));
-  return new BatchRun(runtime, request, batch, origin).run(addresses);
+  return new BatchRun(runtime, request, batch, { origin }).run(addresses);
 }
 
 export class BatchRun implements QuerySeries {
   readonly batch: Omit<Batch, "keys">;
   readonly origin: Origin | undefined;
+  readonly mayRead: CopyCheck | undefined;
   readonly input: Value | undefined;
   readonly metadata: TurnRequest["metadata"];
   readonly deadlineAt: number;
@@ -90,15 +106,23 @@ export class BatchRun implements QuerySeries {
   #hasFailed = false;
   #onAnswered: (() => void) | undefined = undefined;
 
-  constructor(runtime: Runtime, request: NodeRequest, batch: BatchRun["batch"], origin?: Origin) {
+  /** With `mayRead`, the queries run on the copies that this node follows. */
+  constructor(
+    runtime: Runtime,
+    request: NodeRequest,
+    batch: BatchRun["batch"],
+    { origin, mayRead }: { readonly origin: Origin | undefined; readonly mayRead?: CopyCheck },
+  ) {
     this.#runtime = runtime;
     this.#request = request;
     this.#arrivedAt = runtime.platform.clock.now();
     this.batch = batch;
     this.origin = origin;
+    this.mayRead = mayRead;
     this.input = batch.input.length === 0 ? undefined : decodeValue(batch.input);
     const { principal, chain, trace, readTag } = batch.requester;
-    this.metadata = plainMetadataWith({ principal, chain, trace, readTag });
+    const readFrom = mayRead ? "any" : "primary";
+    this.metadata = plainMetadataWith({ principal, chain, trace, readTag, readFrom });
     this.deadlineAt = this.#arrivedAt + request.timeoutMs;
   }
 
@@ -196,8 +220,10 @@ export function skipUnlessMatching(
   indexes: Indexes,
 ): void {
   const { request, part } = turn;
+  if (request instanceof KeyQuery && request.isInDoubt) return skip(turn, inDoubt);
   const origin = request instanceof KeyQuery ? request.origin : part && originOf(turn, part);
-  if (origin !== undefined && !stillMatches(turn, entity, origin, { runtime, indexes })) skip(turn);
+  if (origin !== undefined && !stillMatches(turn, entity, origin, { runtime, indexes }))
+    skip(turn, { type: "gone" });
 }
 
 function stillMatches(
@@ -210,9 +236,9 @@ function stillMatches(
   return entity.stateBytes > 0 && !hasExpired && isMatching(turn, origin, indexes);
 }
 
-function skip(turn: Turn): void {
+function skip(turn: Turn, outcome: KeyOutcome): void {
   const { request, part } = turn;
-  if (request instanceof KeyQuery) request.outcome = { type: "gone" };
+  if (request instanceof KeyQuery) request.outcome = outcome;
   else if (part?.isRoot === false) part.skip();
   turn.relayed = { from: turn.name, input: undefined };
 }
@@ -285,6 +311,11 @@ export class KeyQuery implements TurnRequest, PlainValues {
     return this.series === undefined;
   }
 
+  /** Whether the query is to run on a follower's copy, and that may differ from the primary's. */
+  get isInDoubt(): boolean {
+    return this.#run.mayRead?.(this.address) === false;
+  }
+
   copyInput(): Value {
     return copyOf(this.#run.input as Value);
   }
@@ -304,6 +335,8 @@ export class KeyQuery implements TurnRequest, PlainValues {
         bytes: outcome.value.length,
       };
     else this.outcome ??= { type: "ok", bytes: 0 };
+    // A query that awaits may have seen later changes.
+    if (this.isInDoubt) this.outcome = inDoubt;
     this.#run.answered(this.outcome);
   }
 }

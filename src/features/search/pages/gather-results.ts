@@ -1,4 +1,4 @@
-/** Runs one query on keys anywhere in the cluster, with one request for each of their primaries. */
+/** Runs one query on keys anywhere in the cluster, on this node's copies or with one request for each primary. */
 import { plainMetadata } from "../../../model/call-metadata.ts";
 import { LatticeError } from "../../../model/error.ts";
 import type { NodeId } from "../../../model/ids.ts";
@@ -10,6 +10,8 @@ import type { EntityAddress } from "../../../runtime/turns/entity-address.ts";
 import { plainBytes, resultOf } from "../../../runtime/turns/plain-result.ts";
 import { withoutStack } from "../../../runtime/turns/turn-failures.ts";
 import { copyOf } from "../../../state/drafts/copies.ts";
+import type { CopyReads } from "../local/copy-reads.ts";
+import type { LocalReads } from "../local/local-reads.ts";
 import {
   batchOperation,
   BatchRun,
@@ -39,6 +41,7 @@ interface Gathering {
   readonly request: NodeRequest;
   readonly batch: Omit<Batch, "keys">;
   readonly origin: Origin | undefined;
+  readonly local: LocalReads;
 }
 
 /** What an item adds to a page besides its key and result. */
@@ -97,19 +100,62 @@ async function readAt(
   node: NodeId,
   reads: readonly KeyRead[],
 ): Promise<void> {
-  const { request, batch, origin } = gathering;
-  const addresses = reads.map(({ address }) => address);
+  const { request, batch, origin, local } = gathering;
   try {
-    const outcomes = await (node === runtime.self
-      ? new BatchRun(runtime, request, batch, origin).run(addresses)
-      : askNode(runtime, gathering, node, addresses));
-    outcomes.forEach((outcome, at) => (reads[at]!.outcome = outcome));
+    if (node === runtime.self) {
+      const run = new BatchRun(runtime, request, batch, { origin });
+      return take(reads, await run.run(addressesOf(reads)));
+    }
+    const copies = local.copies(request, batch.query);
+    const rest = copies ? await readCopies(runtime, gathering, { node, copies }, reads) : reads;
+    if (rest.length === 0) return;
+    const changedAts = rest.map(({ address }) => copies?.changedAt(address));
+    take(rest, await askNode(runtime, gathering, node, addressesOf(rest)));
+    rest.forEach(({ address, outcome }, at) => {
+      if (outcome?.type === "ok" && changedAts[at] !== undefined)
+        copies!.tried(address, changedAts[at]);
+    });
   } catch (error) {
     if (!(error instanceof LatticeError)) throw error;
     // The request was valid here, so the node is out of reach or runs other code during a deploy.
     const failure = failureOf(new LatticeError("unavailable", error.message));
-    for (const read of reads) read.outcome = failure;
+    for (const read of reads) read.outcome ??= failure;
   }
+}
+
+/** Runs the query on this node's copies of another node's keys, and returns the reads that are left. */
+async function readCopies(
+  runtime: Runtime,
+  { request, batch, origin, local }: Gathering,
+  { node, copies }: { readonly node: NodeId; readonly copies: CopyReads },
+  reads: readonly KeyRead[],
+): Promise<readonly KeyRead[]> {
+  const tried = reads.filter(({ address }) => copies.isTried(address));
+  // A question is worth asking only if it spares the request.
+  const marks =
+    origin?.marks?.get(node) ??
+    (tried.length === reads.length ? await local.marks(request.functionName, node) : undefined);
+  if (marks === undefined || tried.length === 0) return reads;
+  const mayRead = (address: EntityAddress): boolean =>
+    copies.isTried(address) && copies.isExact(address, marks);
+  const run = new BatchRun(runtime, request, batch, { origin, mayRead });
+  const outcomes = await run.run(addressesOf(tried));
+  outcomes.forEach((outcome, at) => {
+    if (outcome.type === "failed" && outcome.retryable && outcome.code !== "overloaded") return;
+    tried[at]!.outcome = outcome;
+    local.counts.queries += 1;
+  });
+  // A run ends early only at a key that fills or fails the page, so later keys are not needed.
+  const end = outcomes.length < tried.length ? reads.indexOf(tried[outcomes.length]!) : undefined;
+  return reads.slice(0, end).filter(({ outcome }) => outcome === undefined);
+}
+
+function addressesOf(reads: readonly KeyRead[]): EntityAddress[] {
+  return reads.map(({ address }) => address);
+}
+
+function take(reads: readonly KeyRead[], outcomes: readonly KeyOutcome[]): void {
+  outcomes.forEach((outcome, at) => (reads[at]!.outcome = outcome));
 }
 
 function askNode(

@@ -1,0 +1,69 @@
+/** Decides on which of this node's copies a query gives the answer that the primary would (rule 34). */
+import { majority } from "../../../model/acks.ts";
+import type { Runtime } from "../../../runtime/feature.ts";
+import type { RegisteredOperation } from "../../../runtime/registry/registry.ts";
+import type { EntityAddress } from "../../../runtime/turns/entity-address.ts";
+import { hasIntent } from "../../../state/envelope/ledger.ts";
+import type { Marks } from "./questions.ts";
+import type { TriedStates } from "./tried-states.ts";
+
+export class CopyReads {
+  readonly #runtime: Runtime;
+  readonly #tried: TriedStates;
+  readonly #query: RegisteredOperation;
+  readonly #isDurable: boolean;
+
+  private constructor(runtime: Runtime, tried: TriedStates, query: RegisteredOperation) {
+    this.#runtime = runtime;
+    this.#tried = tried;
+    this.#query = query;
+    this.#isDurable = (query.function.settings.acks ?? runtime.settings.acksDefault) === "durable";
+  }
+
+  /** Returns `undefined` if only a primary can run the query: it locks, orders a cache, or counts copies. */
+  static of(
+    runtime: Runtime,
+    tried: TriedStates,
+    query: RegisteredOperation,
+  ): CopyReads | undefined {
+    const { acksDefault, replicas } = runtime.settings;
+    const { settings, isStateless } = query.function;
+    const { acks: own = acksDefault, cache } = settings;
+    const acks = own === 1 ? acksDefault : own;
+    const isModest =
+      acks === "durable" ? own === acks : acks !== "all" && acks <= majority(replicas);
+    const mayRun = isModest && !cache && !isStateless && query.isTransaction !== true;
+    return mayRun ? new CopyReads(runtime, tried, query) : undefined;
+  }
+
+  /** The position at which this node's copy of a key last changed, if it follows the key in memory. */
+  changedAt({ partition, name }: EntityAddress): number | undefined {
+    const replica = this.#runtime.partitions.replica(partition);
+    if (replica?.role !== "follower" || replica.isCold(name)) return undefined;
+    return replica.reads.changedAt(name);
+  }
+
+  /** Notes that the primary has answered the query, after the copy had reached `changedAt`. */
+  tried({ name }: EntityAddress, changedAt: number): void {
+    this.#tried.add(this.#query, name, changedAt);
+  }
+
+  /** Whether the primary has answered the query on the state that the copy has. */
+  isTried(address: EntityAddress): boolean {
+    const changedAt = this.changedAt(address);
+    return changedAt !== undefined && this.#tried.has(this.#query, address.name, changedAt);
+  }
+
+  /** Whether the copy of a key is what the primary would have read, without waiting, when it gave its marks. */
+  isExact({ partition, name, key }: EntityAddress, { all, time, sealed }: Marks): boolean {
+    const { partitions, expiryNow } = this.#runtime;
+    const [replica, mark] = [partitions.replica(partition), all[partition]];
+    if (mark === undefined || replica?.reads.equals(mark, name, this.#isDurable) !== true)
+      return false;
+    if (sealed.includes(key)) return false;
+    const entity = replica.committedEntity(name);
+    if (entity === undefined) return true;
+    if (hasIntent(entity)) return false;
+    return entity.expireAt === undefined || !entity.hasExpired(Math.max(time, expiryNow()));
+  }
+}
