@@ -67,6 +67,8 @@ export class FunctionIndex {
   readonly #lost = new Set<PartitionId>();
   /** The partitions that this node leads, and that are not built yet. */
   readonly #building = new Set<PartitionId>();
+  /** The partitions in `#building` that a search has asked for. They are built first. */
+  readonly #awaited = new Set<PartitionId>();
   /** The partitions that have keys to index. */
   readonly #behind = new Set<PartitionIndex>();
   /** The partitions that have expiring keys, by the time of the first. */
@@ -98,6 +100,11 @@ export class FunctionIndex {
     return this.#expiring.size === 0 ? Infinity : (this.#expiring.valueAt(0) as number);
   }
 
+  /** Whether searches wait for `work`. False while a sweep may in turn be waiting for a search. */
+  get isAwaited(): boolean {
+    return this.#awaited.size > 0 && (this.#lost.size === 0 || this.#reading.length === 0);
+  }
+
   /** A number that rises whenever a partition may have ceased to be searchable. */
   get #epoch(): number {
     return this.#resetCount + this.#runtime.partitions.epoch;
@@ -112,7 +119,7 @@ export class FunctionIndex {
     this.#led.delete(partition);
     this.#lost.delete(partition);
     if (partitions.isPrimary(partition)) this.#building.add(partition);
-    else this.#building.delete(partition);
+    else this.#endBuild(partition);
     if (this.#hasRowsOf(partition)) {
       this.#lost.add(partition);
       this.#onWork(this);
@@ -136,11 +143,13 @@ export class FunctionIndex {
     for (const index of this.#led.values()) index.close();
     this.#led.clear();
     this.#building.clear();
+    this.#awaited.clear();
   }
 
-  /** Whether one of these partitions could be searched, once its build has ended. */
+  /** Whether one of these partitions could be searched, once its build has ended. Hurries them. */
   isBuilding(asked: readonly PartitionId[]): boolean {
     if (this.#building.size === 0) return false;
+    for (const partition of asked) if (this.#building.has(partition)) this.#awaited.add(partition);
     // A build that a failed read has interrupted goes on.
     this.#onWork(this);
     return asked.some((partition) => this.#building.has(partition) && this.#showsAll(partition));
@@ -173,7 +182,7 @@ export class FunctionIndex {
   work(most: number): number {
     const now = this.#runtime.expiryNow();
     const hasExpired = this.#noteExpired(now);
-    const [index] = this.#behind;
+    const index = this.#next();
     const count = index?.update(now, most) ?? 0;
     if (index?.isBuilt) this.#noteBuilt(index);
     if (this.#lost.size > 0) this.#sweep();
@@ -321,13 +330,25 @@ export class FunctionIndex {
     return this.table.hasRowsOf(partition) || this.#failed.hasRowsOf(partition);
   }
 
+  /** The partition to work on: the first awaited one, unless its former rows have yet to be swept. */
+  #next(): PartitionIndex | undefined {
+    const [awaited] = this.#awaited;
+    const [first] = this.#behind;
+    return (awaited === undefined ? undefined : this.#led.get(awaited)) ?? first;
+  }
+
   /**
    * Partitions are built one at a time, which bounds their memory. A built one goes to the back of
    * the queue, so that a busy one cannot starve the others.
    */
   #noteBuilt(index: PartitionIndex): void {
-    if (this.#led.get(index.partition) === index) this.#building.delete(index.partition);
+    if (this.#led.get(index.partition) === index) this.#endBuild(index.partition);
     if (this.#behind.delete(index) && !index.isCurrent) this.#behind.add(index);
+  }
+
+  #endBuild(partition: PartitionId): void {
+    this.#building.delete(partition);
+    this.#awaited.delete(partition);
   }
 
   #noteBehind(index: PartitionIndex): void {

@@ -1,12 +1,11 @@
 /**
  * Maintains, for the partitions that this node leads, the index of each function that declares one,
  * and the sorted keys of recently listed functions. Indexes are built and updated in slices,
- * which take turns with waiting calls.
+ * which take turns with waiting calls. A build that a search waits for goes first, and without pauses.
  */
 import type { Runtime } from "../../runtime/feature.ts";
-import { PacedScan, type Pace } from "../../runtime/scheduler/paced-scan.ts";
+import { PacedScan, type Pace, type ScanTimers } from "../../runtime/scheduler/paced-scan.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
-import type { Timers } from "../../platform/platform.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { IndexStats } from "./index-stats.ts";
 import { indexNamesOf } from "./indexed-values.ts";
@@ -52,8 +51,12 @@ export class Indexes implements IndexHost {
     this.excerpts = new Excerpts(runtime);
     const { scheduler } = runtime;
     const inShare = (run: () => void) => () => runtime.turns.runInShare("(indexes)", run);
-    const timers: Pick<Timers, "after" | "defer"> = {
-      after: (delayMs, run) => scheduler.after(delayMs, inShare(run)),
+    const timers: ScanTimers = {
+      after: (delayMs, run) => {
+        // Even a pause of 0 lasts a turn of the event loop, which on a busy node is many slices long.
+        if (delayMs === pace.pauseMs && this.#isAwaited) inShare(run)();
+        else scheduler.after(delayMs, inShare(run));
+      },
       defer: (run) => scheduler.defer(inShare(run)),
     };
     this.#due = new PacedScan(timers, pace, this.#update);
@@ -65,6 +68,10 @@ export class Indexes implements IndexHost {
 
   get tracked(): readonly TrackedSearches[] {
     return Array.from(this.#indexed.values(), ({ tracked }) => tracked);
+  }
+
+  get #isAwaited(): boolean {
+    return [...this.#indexed.values()].some(({ isAwaited }) => isAwaited);
   }
 
   readonly inheritance: IndexHost["inheritance"] = (functionName, partition) =>
@@ -166,7 +173,8 @@ export class Indexes implements IndexHost {
     return list;
   }
 
-  readonly #queue = (index: FunctionIndex): void => this.#due.add(index);
+  readonly #queue = (index: FunctionIndex): void =>
+    index.isAwaited ? this.#due.addUrgent(index) : this.#due.add(index);
 
   readonly #update = (index: FunctionIndex, most: number): number => {
     const { clock } = this.#runtime.platform;
