@@ -98,7 +98,7 @@ async function runAll(options: BenchArguments): Promise<number> {
 
 async function wantedBenches(options: BenchArguments): Promise<readonly ClusterBench[]> {
   const { functionsFile, against } = options;
-  if (options.publish) return publishedBenches;
+  if (options.publish && options.names.length === 0) return publishedBenches;
   if (against !== undefined) {
     await (await import("./lib/versions.ts")).buildVersions(against);
     return options.names.flatMap(
@@ -115,8 +115,8 @@ async function wantedBenches(options: BenchArguments): Promise<readonly ClusterB
 }
 
 function isWanted(name: string, { names, smoke, publish }: BenchArguments): boolean {
-  if (publish) return false;
   if (names.length > 0) return names.includes(name);
+  if (publish) return false;
   return !smoke || name === w1.name;
 }
 

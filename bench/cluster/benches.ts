@@ -17,6 +17,7 @@ import { liveListsBench } from "./live-lists/bench.ts";
 import { overloadBench } from "./overload-bench.ts";
 import { durableSteps, inMemory, onDisk } from "./peer-benches.ts";
 import { realworldBench } from "./realworld/bench.ts";
+import { scaleOutBenches } from "./scale-out/bench.ts";
 import { specimensBench } from "./specimens-bench.ts";
 import { storedKeysBench } from "./stored-keys/bench.ts";
 import { tablesBench } from "./tables-bench.ts";
@@ -464,6 +465,7 @@ export const clusterBenches: readonly ClusterBench[] = [
   coldKeysBench,
   bucketBench,
   realworldBench,
+  ...scaleOutBenches,
   {
     name: "processes",
     title: "Handlers that compute for 50 µs, on 2 nodes instead of 1",

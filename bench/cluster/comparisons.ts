@@ -3,6 +3,8 @@ import { atPlaces, type ClusterBench, type Target } from "../lib/cluster-bench.t
 import { closed } from "../lib/load.ts";
 import { copiesBench, copiesName } from "./copies-bench.ts";
 import { flightsBench } from "./flights-bench.ts";
+import { benchNameOf, scaleOutBench } from "./scale-out/bench.ts";
+import { layoutNames } from "./scale-out/layouts.ts";
 import { coldReadsAgainst, coldReadsName } from "./stored-keys/bench.ts";
 import { taskStepsAgainst, taskStepsName } from "./task-benches.ts";
 
@@ -15,6 +17,12 @@ export const comparisons: Readonly<Record<string, (commit: string) => ClusterBen
   [coldReadsName]: coldReadsAgainst,
   [copiesName]: copiesBench,
   [taskStepsName]: taskStepsAgainst,
+  ...Object.fromEntries(
+    layoutNames.map((layout) => [
+      benchNameOf(layout),
+      (commit: string) => scaleOutBench(layout, commit),
+    ]),
+  ),
 };
 
 /** These run if none is named. They use only what every release has. */

@@ -17,7 +17,7 @@ export function flightsBench(commit?: string): ClusterBench {
     ...atPlaces([warm, ...earlier, cold, ["flights-on-one", pass], redis]),
     references: ["flights-on-redis"],
     // Ten such rounds are two passes, after which V8 has compiled the path of a flight.
-    warmUpLoad: closed(256, { callCount: 4_000 }),
+    warmUpLoads: [closed(256, { callCount: 4_000 })],
     targets: [
       target("3 warm nodes, beside Redis with 2 replicas", warm, redis, 4),
       target("the first pass, beside a warm one", cold, warm, 2),

@@ -68,6 +68,6 @@ export const flowBench = {
   title: "What arrives from other keys and from a stream, 3 nodes",
   ...atPlaces(flowTargets.flatMap(({ of, to }) => [of, to])),
   references: [],
-  warmUpLoad: plain[1],
+  warmUpLoads: [plain[1]],
   targets: flowTargets,
 } satisfies ClusterBench;

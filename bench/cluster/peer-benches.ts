@@ -25,7 +25,7 @@ export const onDisk: ClusterBench = {
   ],
   references: ["restate", "durable-objects", "redis-function-durable"],
   loads: [closed(1, { keys }), closed(256, { keys, countsEveryCall: true })],
-  warmUpLoad: closed(256, { keys }),
+  warmUpLoads: [closed(256, { keys })],
   sharesCores: true,
 };
 

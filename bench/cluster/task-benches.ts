@@ -15,7 +15,7 @@ export const taskListBench: ClusterBench = {
   subjects: ["latticework-listing"],
   references: [],
   loads: listings,
-  warmUpLoad: closed(64, { operation: "failed" }),
+  warmUpLoads: [closed(64, { operation: "failed" })],
   targets: listings.map((load) => ({
     name: "task-list",
     says: `ms of the event loop's longest block while ${load.operation!} tasks are listed`,

@@ -1,6 +1,7 @@
 /** The command line of `npm run bench`. */
 import { parseArgs } from "node:util";
 import { comparisons, usualComparisons } from "../cluster/comparisons.ts";
+import { scaleOutBenches, scaleOutName } from "../cluster/scale-out/bench.ts";
 
 export interface BenchArguments {
   /** Empty: all. */
@@ -36,6 +37,7 @@ const smokeMeasureMs = 250;
 export const usage = `npm run bench -- [bench …] [options]
 
 Measures the product beside reference programs in one interleaved run. Without a name all benches run.
+The name ${scaleOutName} stands for all benches that begin with it.
 
   --smoke            the small size: W1 at c = 1 and 256, at most 30 s
   --repetitions N    interleaved repetitions of every measurement (${repetitionsDefault})
@@ -46,7 +48,8 @@ Measures the product beside reference programs in one interleaved run. Without a
   --install          installs the other systems that Latticework is compared with; what is missing is
                      left out
   --publish          measures for about half an hour, and rewrites the figures of README.md and
-                     docs/performance.md; with --smoke, writes copies to .cache/smoke instead
+                     docs/performance.md; with --smoke, writes copies to .cache/smoke instead.
+                     The figures of ${scaleOutName} have a run of their own: ${scaleOutName} --publish
   --functions FILE   measures your own functions instead: every handler and query of the file that can
                      be called without an input, on 10,000 keys at random, with 1 and 64 calls at once
   --against COMMIT   compares this tree with that commit: ${usualComparisons.join(", ")}. Or name any of
@@ -79,10 +82,16 @@ export function parseBenchArguments(
       against: { type: "string" },
     },
   });
-  const names = namesOf(positionals, known, values.against !== undefined);
+  const words = positionals.flatMap((word) =>
+    word === scaleOutName ? scaleOutBenches.map(({ name }) => name) : word,
+  );
+  const names = namesOf(words, known, values.against !== undefined);
   const { smoke, functions, publish } = values;
-  if (publish && (positionals[0] ?? functions ?? values.against) !== undefined) {
-    throw new Error("--publish chooses its own benches, so that all figures come from one run");
+  const otherName = positionals.find((word) => word !== scaleOutName);
+  if (publish && (otherName ?? functions ?? values.against) !== undefined) {
+    throw new Error(
+      `--publish takes no name but ${scaleOutName}, so that figures come from one run`,
+    );
   }
   const measureMs = publish ? publishedMeasureMs : measureMsDefault;
   if (functions !== undefined && names.length > 0) {

@@ -15,8 +15,10 @@ export interface ClusterBench {
   readonly smokeLoads?: readonly Load[];
   /** What is measured, in this order. @default every subject under every load */
   readonly places?: readonly Place[];
-  /** The load under which each subject first warms up. @default 64 callers of the usual keys */
-  readonly warmUpLoad?: Load;
+  /** The loads under which each subject first warms up. @default 64 callers of the usual keys */
+  readonly warmUpLoads?: readonly Load[];
+  /** Also measures the servers' memory. That happens once, at the end, because collections slow down later calls. */
+  readonly weighsServers?: boolean;
   /** Lets a single server use all cores, which is fair to servers with many threads. */
   readonly sharesCores?: boolean;
   /** Repetitions are left out that would end more than so many seconds after the command began. */
@@ -26,7 +28,7 @@ export interface ClusterBench {
   check?(ratio: RatioOf): string | undefined;
 }
 
-/** What the product should reach. */
+/** What the product should reach. Without a limit, the figure is only shown. */
 export type Target = {
   readonly name: string;
   /** What is compared with what. */
@@ -35,13 +37,15 @@ export type Target = {
   readonly of: Place;
   /** What `of` is divided by, within each repetition; without it the figure itself is judged. */
   readonly to?: Place;
+  /** What the ratio is multiplied by. @default 1 */
+  readonly factor?: number;
   /** What is taken from `of` instead. */
   readonly less?: Place;
   /** With fewer processors it says nothing. */
   readonly coresMin?: number;
 } & Limit;
 
-export type Limit = { readonly atLeast: number } | { readonly atMost: number };
+type Limit = { readonly atLeast?: number } | { readonly atMost: number };
 
 export type Place = readonly [subject: SubjectName, load: Load];
 
@@ -68,6 +72,7 @@ export type Measured = keyof Pick<
   | "p99Us"
   | "maxUs"
   | "serverUsPerCall"
+  | "busiestUsPerCall"
   | "lost"
   | "bytesPerKey"
   | "longestBlockMs"

@@ -118,6 +118,11 @@ export class Fleet {
     return (100 * ((await timeUs(this.#servers)) - beforeUs)) / (ms * 1_000);
   }
 
+  /** The mean of the servers' heaps and buffers, after they have collected their garbage. */
+  async bytesPerServer(): Promise<number> {
+    return (await this.#bytes()) / this.#servers.length;
+  }
+
   /** The processes of one role. */
   pids(role: HostArguments["role"]): readonly number[] {
     return (role === "client" ? [this.#caller] : this.#servers).map(({ pid }) => pid);
@@ -129,7 +134,7 @@ export class Fleet {
   }
 
   async #runOn(servers: readonly HostProcess[], load: Load, timing: Timing): Promise<Measurement> {
-    const serverBefore = await timeUs(servers);
+    const serversBefore = await timesUs(servers);
     const clientBefore = await timeUs([this.#caller]);
     const isCounted = load.type === "closed" && load.callCount !== undefined;
     const slackMs = this.#options.timeoutMs ?? (isCounted ? countedTimeoutMs : runSlackMs);
@@ -137,13 +142,14 @@ export class Fleet {
     const { result } = await this.#caller.ask({ type: "run", load, timing }, "result", timeoutMs);
     for (const server of servers) await server.ask({ type: "finish" }, "done", slackMs);
     const clientUs = (await timeUs([this.#caller])) - clientBefore;
-    const serverUs = (await timeUs(servers)) - serverBefore;
+    const serversUs = (await timesUs(servers)).map((us, index) => us - serversBefore[index]!);
     await this.#caller.ask({ type: "check" }, "done", slackMs);
     const calls = Math.max(1, result.callsInAll);
     return {
       ...result,
       clientUsPerCall: clientUs / calls,
-      serverUsPerCall: serverUs / calls,
+      serverUsPerCall: sum(serversUs) / calls,
+      busiestUsPerCall: Math.max(0, ...serversUs) / calls,
       startMs: this.#startMs,
       startCpuMs: this.#startCpuMs,
     };
@@ -204,11 +210,11 @@ export class Fleet {
   }
 
   async #bytes(): Promise<number> {
-    let sum = 0;
+    let bytes = 0;
     for (const server of this.#servers) {
-      sum += (await server.ask({ type: "memory" }, "memory", runSlackMs)).bytes;
+      bytes += (await server.ask({ type: "memory" }, "memory", runSlackMs)).bytes;
     }
-    return sum;
+    return bytes;
   }
 }
 
@@ -219,11 +225,19 @@ const valueBytes = 8;
 const killAfterMs = 100;
 
 async function timeUs(hosts: readonly HostProcess[]): Promise<number> {
-  let sum = 0;
+  return sum(await timesUs(hosts));
+}
+
+async function timesUs(hosts: readonly HostProcess[]): Promise<number[]> {
+  const times: number[] = [];
   for (const host of hosts) {
-    sum += (await host.ask({ type: "processor-time" }, "processor-time", answerTimeoutMs)).us;
+    times.push((await host.ask({ type: "processor-time" }, "processor-time", answerTimeoutMs)).us);
   }
-  return sum;
+  return times;
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((a, b) => a + b, 0);
 }
 
 function canPin(): boolean {

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import type { ClusterBench, Place } from "./cluster-bench.ts";
 import { Fleet, type FleetOptions } from "./fleet.ts";
-import { loadName, type Load, type Timing } from "./load.ts";
+import { loadName, smallLoad, type Load, type Timing } from "./load.ts";
 import type { Measurement } from "./measurement.ts";
 import type { SubjectName } from "./subjects.ts";
 
@@ -15,6 +15,8 @@ export interface Cell {
   readonly load: Load;
   /** One per repetition, in order. */
   readonly measurements: readonly Measurement[];
+  /** What a server of the subject held in memory at the end, if the bench weighs its servers. */
+  readonly bytesPerServer?: number | undefined;
 }
 
 interface OpenCell extends Cell {
@@ -65,7 +67,7 @@ export interface Outcome {
  */
 export async function measure(bench: ClusterBench, options: MeasureOptions): Promise<Outcome> {
   const { places, repetitions, measureMs, progress } = options;
-  const { sharesCores = false, deadlineS = Infinity } = bench;
+  const { sharesCores = false, deadlineS = Infinity, warmUpLoads = [warmUpLoad] } = bench;
   const timeout = deadlineS < Infinity && { timeoutMs: hurriedTimeoutMs };
   const timing = { warmUpMs: measureMs * warmUpShare, measureMs };
   const fleets = new Map<SubjectName, Fleet>();
@@ -82,7 +84,8 @@ export async function measure(bench: ClusterBench, options: MeasureOptions): Pro
       fleets.set(subject, fleet);
       for (const [index, answer] of (await fleet.sample()).entries())
         assert.deepEqual(answer, (firstAnswers[index] ??= answer));
-      await warmUp(fleet, measureMs, bench.warmUpLoad);
+      for (const load of warmUpLoads)
+        await warmUp(fleet, measureMs, options.smoke ? smallLoad(load) : load);
     } catch (error) {
       failures.push(`${subject} did not start (${String(error)})`);
       for (const cell of cellsOf(subject)) cells.delete(cell);
@@ -119,14 +122,20 @@ export async function measure(bench: ClusterBench, options: MeasureOptions): Pro
       const tookS = process.uptime() - begunS;
       if (process.uptime() + tookS > deadlineS) break;
     }
+    const bytes = new Map<SubjectName, number>();
     for (const subject of new Set([...cells].map((cell) => cell.subject))) {
       try {
+        if (bench.weighsServers) bytes.set(subject, await fleets.get(subject)!.bytesPerServer());
         await fleets.get(subject)!.audit();
       } catch (error) {
         failures.push(`${subject} failed its audit (${String(error)})`);
       }
     }
-    return { cells: [...cells], failures };
+    const weighed = [...cells].map((cell) => ({
+      ...cell,
+      bytesPerServer: bytes.get(cell.subject),
+    }));
+    return { cells: weighed, failures };
   } finally {
     for (const fleet of fleets.values()) await fleet.end();
   }

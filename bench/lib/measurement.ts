@@ -6,6 +6,8 @@ export interface Measurement extends LoadResult {
   readonly clientUsPerCall: number;
   /** Of all servers together. */
   readonly serverUsPerCall: number;
+  /** Of the server that used the most. */
+  readonly busiestUsPerCall?: number;
   /** From the start of the first server's process until the last was ready. */
   readonly startMs?: number;
   /** Processor time of all servers until then. */

@@ -40,6 +40,7 @@ export interface ClusterRow {
   readonly p99Us: number;
   readonly clientUsPerCall: number;
   readonly serverUsPerCall: number;
+  readonly bytesPerServer?: Cell["bytesPerServer"];
   readonly ratios: readonly Ratio[];
   /** The measurements themselves. */
   readonly measurements: Cell["measurements"];
@@ -74,6 +75,7 @@ export function clusterReport(
     p99Us: median(valuesOf(cell, "p99Us")),
     clientUsPerCall: median(valuesOf(cell, "clientUsPerCall")),
     serverUsPerCall: median(valuesOf(cell, "serverUsPerCall")),
+    bytesPerServer: cell.bytesPerServer,
     ratios: bench.references
       .filter((reference) => reference !== cell.subject)
       .map((reference) => find(reference, cell.load))

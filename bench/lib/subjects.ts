@@ -1,5 +1,12 @@
 /** Every subject by its name; loaded only in the processes that run it. */
 import type { Copies } from "../cluster/copies.ts";
+import {
+  layoutNames,
+  layouts,
+  sides,
+  type LayoutName,
+  type Side,
+} from "../cluster/scale-out/layouts.ts";
 import type { Subject } from "./subject.ts";
 import type { Version } from "./versions.ts";
 
@@ -30,8 +37,20 @@ const redis = () => import("../peers/redis.ts");
 type Row = readonly [
   serverCount: number,
   load: (file: string, smoke: boolean) => Promise<Subject>,
-  version?: Version,
+  version?: Version | undefined,
 ];
+
+const scaleOut = Object.fromEntries(
+  layoutNames.flatMap((name) =>
+    sides.map((side): [string, Row] => {
+      const layout = layouts[name];
+      const load: Row[1] = async (_file, smoke) =>
+        (await import("../cluster/scale-out/nodes.ts")).nodesOf(layout, side, smoke);
+      const version = side === "tree" || side === "baseline" ? side : undefined;
+      return [`${side}-${name}`, [layout.nodeCount, load, version]];
+    }),
+  ),
+) as Record<`${Side}-${LayoutName}`, Row>;
 
 /** How many server processes each has: none where all runs inside the load generator. */
 const subjects = {
@@ -89,6 +108,7 @@ const subjects = {
   tracker: [3, async () => (await import("../cluster/live-lists/tracker.ts")).tracker],
   realworld: [1, async () => (await sites()).onLatticework],
   "realworld-postgres": [1, async () => (await sites()).onPostgres],
+  ...scaleOut,
   orders: [1, async () => (await orders()).orders],
   "new-orders": [1, async () => (await orders()).newOrders],
   carts: [1, async () => (await carts()).byClient],

@@ -40,10 +40,12 @@ export function targetTable(targets: readonly JudgedTarget[]): Table {
 export function clusterTable({ rows }: ClusterReport): Table {
   const references = [...new Set(rows.flatMap((row) => row.ratios.map((r) => r.reference)))];
   const countsLost = rows.some((row) => lostShare(row) !== undefined);
+  const isWeighed = rows.some((row) => row.bytesPerServer !== undefined);
   return {
     head: [
       ...["", "load", "calls/s", "p50", "p99", "CPU µs: client + servers"],
       ...(countsLost ? ["lost"] : []),
+      ...(isWeighed ? ["memory per server"] : []),
       ...references.map((reference) => `× ${reference}`),
     ],
     rows: rows.map((row) => [
@@ -54,6 +56,7 @@ export function clusterTable({ rows }: ClusterReport): Table {
       time(row.p99Us),
       `${row.clientUsPerCall.toFixed(2)} + ${row.serverUsPerCall.toFixed(2)}`,
       ...(countsLost ? [lostShare(row) ?? ""] : []),
+      ...(isWeighed ? [memory(row)] : []),
       ...references.map(
         (name) => row.ratios.find((r) => r.reference === name)?.throughput.toFixed(3) ?? "",
       ),
@@ -123,6 +126,10 @@ function rate({ callsPerS }: ClusterRow): string {
 
 export function time(us: number): string {
   return us < 1_000 ? `${number(us)} µs` : `${number(us / 1_000)} ms`;
+}
+
+export function memory({ bytesPerServer }: ClusterRow): string {
+  return bytesPerServer === undefined ? "" : `${number(bytesPerServer / 2 ** 20)} MiB`;
 }
 
 /** Of all repetitions; `undefined` where it was not counted. */

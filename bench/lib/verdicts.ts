@@ -24,9 +24,10 @@ const judgedByWorst: readonly Measured[] = ["lost"];
 
 /** @param cores processors of the machine */
 export function judge(target: Target, cells: readonly Cell[], cores: number): JudgedTarget {
-  const { name, says, measured, of, to, less, coresMin = 1 } = target;
-  const [sign, limit] = "atLeast" in target ? ["≥", target.atLeast] : ["≤", target.atMost];
-  const wanted = `${sign} ${number(limit)}${to === undefined ? "" : " ×"}`;
+  const { name, says, measured, of, to, less, factor = 1, coresMin = 1 } = target;
+  const [sign, aim] = "atMost" in target ? ["≤", target.atMost] : ["≥", target.atLeast];
+  const limit = aim ?? 0;
+  const wanted = aim === undefined ? "" : `${sign} ${number(aim)}${to === undefined ? "" : " ×"}`;
   const notJudged = (reason: string): JudgedTarget => {
     return { name, says, limit, wanted, verdict: "not judged", reason };
   };
@@ -37,11 +38,12 @@ export function judge(target: Target, cells: readonly Cell[], cores: number): Ju
   const references = other === undefined ? values.map(() => 1) : valuesAt(other, measured, cells);
   if (references === undefined) return notJudged("not measured");
   const results = values.map((value, index) =>
-    less === undefined ? value / references[index]! : value - references[index]!,
+    less === undefined ? (factor * value) / references[index]! : value - references[index]!,
   );
   if (!results.every(Number.isFinite)) return notJudged("without an answer");
   const spread = [Math.min(...results), Math.max(...results)] as const;
   const value = judgedByWorst.includes(measured) ? spread[1] : median(results);
+  if (aim === undefined) return { ...notJudged("no aim"), value, spread };
   const isMet = sign === "≥" ? value >= limit : value <= limit;
   return { name, says, limit, wanted, value, spread, verdict: isMet ? "met" : "missed" };
 }

@@ -2,11 +2,19 @@
 import { cartCalls } from "../cluster/carts/data.ts";
 import { endpoints } from "../cluster/realworld/data.ts";
 import { flowTargets } from "../cluster/flow-bench.ts";
+import {
+  capacity,
+  describeLayout,
+  placeOf,
+  scaleOutName,
+  type Operation,
+} from "../cluster/scale-out/bench.ts";
+import { layoutNames, layouts } from "../cluster/scale-out/layouts.ts";
 import type { Place } from "../lib/cluster-bench.ts";
 import { table } from "../lib/markdown.ts";
 import type { ClusterRow, Report } from "../lib/report.ts";
 import type { SubjectName } from "../lib/subjects.ts";
-import { origin, time } from "../lib/tables.ts";
+import { memory, origin, time } from "../lib/tables.ts";
 import { cellAt, judge, number } from "../lib/verdicts.ts";
 import { median } from "../lib/statistics.ts";
 
@@ -103,12 +111,22 @@ const works: Record<string, readonly Work[]> = {
   ],
 };
 
-/** Replaces what stands between each `<!-- figures: NAME -->` and the next `<!-- end -->`. */
+/** The benches of `scale-out` are published by a run of their own. */
+export function isOfScaleOut({ clusters }: Report): boolean {
+  return clusters.every(({ name }) => name.startsWith(scaleOutName));
+}
+
+/**
+ * Replaces what stands between each `<!-- figures: NAME -->` and the next `<!-- end -->`, unless those
+ * figures belong to the other run.
+ */
 export function withFigures(page: string, report: Report): string {
   return page.replace(
     /(<!-- figures: (\S+) -->).*?(<!-- end -->)/gs,
-    (_, start: string, name: string, end: string) =>
-      [start, figures(name, report), end].join("\n\n"),
+    (block, start: string, name: string, end: string) =>
+      name.startsWith(scaleOutName) === isOfScaleOut(report)
+        ? [start, figures(name, report), end].join("\n\n")
+        : block,
   );
 }
 
@@ -122,7 +140,9 @@ function figures(name: string, report: Report): string {
   if (name === "application") return applicationTable(rows);
   if (name === "carts") return cartTable(rows);
   if (name === "flow") return flowTable(rows);
-  if (name === "run") return describeRun(report);
+  if (name === "scale-out-mix") return scaleOutTable(rows, "mix");
+  if (name === "scale-out-calls") return scaleOutTable(rows, "calls");
+  if (name === "run" || name === "scale-out-run") return describeRun(report);
   const labels = systems[name];
   if (labels === undefined) throw new Error(`there are no figures called ${name}`);
   return table({
@@ -216,6 +236,29 @@ function flowTable(rows: Rows): string {
       const { says, value, spread = [] } = judge(target, rows, Infinity);
       const ratio = value === undefined ? "" : withRange(value, spread);
       return [says, figure(target.of), figure(target.to), ratio];
+    }),
+  });
+}
+
+/** The nodes hold the data of both operations, so only the first table shows their memory. */
+function scaleOutTable(rows: Rows, operation: Operation): string {
+  const isWeighed = operation === "mix";
+  return table({
+    head: ["", "processor time", "unlinked", "capacity", ...(isWeighed ? ["memory per node"] : [])],
+    rows: layoutNames.map((layout) => {
+      const cluster = cellAt(placeOf(layout, operation, "cluster"), rows);
+      const unlinked = cellAt(placeOf(layout, operation, "unlinked"), rows);
+      const { value, spread = [] } = judge(capacity(layout, operation, "cluster"), rows, Infinity);
+      const compared =
+        unlinked === undefined || value === undefined
+          ? [missing, ""]
+          : [time(unlinked.serverUsPerCall), withRange(value, spread)];
+      return [
+        describeLayout(layout),
+        cluster ? time(cluster.serverUsPerCall) : missing,
+        ...(layouts[layout].nodeCount === 1 ? ["", "1 ×"] : compared),
+        ...(isWeighed ? [cluster ? memory(cluster) : ""] : []),
+      ];
     }),
   });
 }

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
+import { scaleOutBenches } from "../../bench/cluster/scale-out/bench.ts";
 import { awaitArrivals, sumOverKeys } from "../../bench/lib/arrivals.ts";
 import { everyPlace, type ClusterBench } from "../../bench/lib/cluster-bench.ts";
 import { loadName } from "../../bench/lib/load.ts";
@@ -18,12 +19,17 @@ const text = pages.map((page) => readFileSync(path.join(repositoryRoot, page), "
 const placesOf = (bench: ClusterBench) => bench.places ?? everyPlace(bench.subjects, bench.loads);
 
 /** Makes the report of a run in which all other subjects answered 100 calls per second. */
-function reportWith(rates: Partial<Record<SubjectName, number>>): Report {
+function reportWith(
+  rates: Partial<Record<SubjectName, number>>,
+  benches = publishedBenches,
+): Report {
   const latencies = { p50Us: 1, p90Us: 1, p99Us: 1, p999Us: 1, maxUs: 1 };
   const rest = { ...latencies, callsInAll: 1, clientUsPerCall: 1, serverUsPerCall: 1 };
-  const clusters = publishedBenches.map((bench) => {
+  const clusters = benches.map((bench) => {
     const cells = placesOf(bench).map(([subject, load]) => {
-      return { subject, load, measurements: [{ ...rest, callsPerS: rates[subject] ?? 100 }] };
+      const busiestUsPerCall = subject.startsWith("unlinked") ? 2 : 3;
+      const measurements = [{ ...rest, busiestUsPerCall, callsPerS: rates[subject] ?? 100 }];
+      return { subject, load, measurements, bytesPerServer: 50 * 2 ** 20 };
     });
     return clusterReport(bench, cells);
   });
@@ -39,6 +45,16 @@ test("one run fills every table, also where Latticework loses", () => {
   const filled = withFigures(text, reportWith({ moleculer: 400 }));
   assert.doesNotMatch(filled, /not measured|not judged|\bNaN\b/i);
   assert.match(filled, /^\| Moleculer .*(\| 0\.25 × \(0\.25 to 0\.25\) +){2}\|$/m);
+});
+
+test("capacity follows from the busiest nodes, and is published without the other figures", () => {
+  const others = withFigures(text, reportWith({ restate: 777 }));
+  const both = withFigures(others, reportWith({}, scaleOutBenches));
+  assert.match(both, /^\| 3 nodes, durable .*\| 2\.0 × \(2\.0 to 2\.0\) +\| 50 MiB +\|$/m);
+  assert.match(both, /^\| 6 nodes .*\| 4\.0 × \(4\.0 to 4\.0\) +\|$/m);
+  assert.match(both, /777\/s/);
+  assert.doesNotMatch(both, /not measured|\bNaN\b/);
+  assert.match(withFigures(both, reportWith({})), /\| 50 MiB +\|/);
 });
 
 test("a subject without figures is named, and keeps none from an earlier run", () => {

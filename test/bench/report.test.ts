@@ -6,7 +6,7 @@ import { clusterBenches, w1 } from "../../bench/cluster/benches.ts";
 import { comparisons } from "../../bench/cluster/comparisons.ts";
 import type { Target } from "../../bench/lib/cluster-bench.ts";
 import { Latencies } from "../../bench/lib/latencies.ts";
-import type { Load } from "../../bench/lib/load.ts";
+import { isSameLoad, type Load } from "../../bench/lib/load.ts";
 import { describeMachine } from "../../bench/lib/machine.ts";
 import { markdown } from "../../bench/lib/markdown.ts";
 import type { Cell } from "../../bench/lib/measure.ts";
@@ -146,7 +146,8 @@ test("every target is of something that its bench measures", () => {
   for (const { name, subjects, loads, targets = [] } of clusterBenches) {
     for (const { of, to = of } of targets) {
       for (const [subject, load] of [of, to]) {
-        assert.ok(subjects.includes(subject) && loads.includes(load), `${name}: ${subject}`);
+        const hasLoad = loads.some((one) => isSameLoad(one, load));
+        assert.ok(subjects.includes(subject) && hasLoad, `${name}: ${subject}`);
       }
     }
   }

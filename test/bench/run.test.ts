@@ -84,6 +84,13 @@ for (const name of ["bank", "tpcc"]) {
   });
 }
 
+test("--against compares three nodes with unlinked ones, and with those of the last release", () => {
+  const { status, stdout, stderr } = bench("scale-out-3", "--against", lastRelease, ...smallest);
+  assert.equal(status, 0, stderr);
+  assert.match(stdout, /capacity for "mix".* (met|missed)$/m);
+  assert.match(stdout, /processor time of "mix", beside .* (met|missed)$/m);
+});
+
 test("live lists are measured in their smoke size", () => {
   const { stdout } = bench("live-lists", ...smallest);
   assert.match(stdout, /query, .* until a write shows .* (met|missed)$/m);

@@ -28,7 +28,7 @@ export const cartsBench: ClusterBench = {
   title: "Carts on 1 node, and as JSON in Redis behind a stateless function",
   ...atPlaces(targets.flatMap(({ of, to }) => [to, of])),
   references: ["carts-in-redis"],
-  warmUpLoad: closed(64, { keys: cartCount }),
+  warmUpLoads: [closed(64, { keys: cartCount })],
   sharesCores: true,
   targets,
 };

@@ -42,7 +42,7 @@ export const realworldBench: ClusterBench = {
   title: "A blogging site on 1 embedded node and on PostgreSQL, both durable",
   ...atPlaces(targets.flatMap(({ of, to = of }) => [of, to])),
   references: ["realworld-postgres"],
-  warmUpLoad: closed(concurrency, { callCount: 1_000 }),
+  warmUpLoads: [closed(concurrency, { callCount: 1_000 })],
   sharesCores: true,
   targets,
 };

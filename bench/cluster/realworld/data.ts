@@ -13,8 +13,11 @@ export const tokenSecret = "the bench has only made-up users";
 /** An id is as long as those of the example, and PostgreSQL reads it as an integer. */
 export const userId = (n: number) => String(n).padStart(16, "0");
 
-/** Draws the same values for the same label. Some tags, articles and words are more popular. */
-export function drawing(label: string) {
+/**
+ * Draws the same values for the same label. Some tags, articles and words are more popular.
+ * @param share how much of the users and articles the site has
+ */
+export function drawing(label: string, share = 1) {
   const random = seededRandom(1, label);
   const upTo = (count: number, skew = 1) => 1 + Math.floor(count * random() ** skew);
   const words = times(wordCount, () => upTo(36 ** (1 + upTo(5))).toString(36));
@@ -26,9 +29,9 @@ export function drawing(label: string) {
   };
   return {
     tag,
-    userId: () => userId(upTo(userCount)),
-    username: () => `user${upTo(userCount)}`,
-    slug: () => `article-${upTo(articleCount, 1.5)}`,
+    userId: () => userId(upTo(userCount * share)),
+    username: () => `user${upTo(userCount * share)}`,
+    slug: () => `article-${upTo(articleCount * share, 1.5)}`,
     comment: () => ({ body: text(150) }),
     article: () => ({
       title: text(40),
@@ -39,14 +42,14 @@ export function drawing(label: string) {
   };
 }
 
-export function makeSite() {
-  const draw = drawing("site");
+export function makeSite(share = 1) {
+  const draw = drawing("site", share);
   const stamp = (minute: number) => {
     const at = new Date(Date.UTC(2020, 0, 1, 0, minute)).toISOString();
     return { author: draw.userId(), createdAt: at, updatedAt: at };
   };
   return {
-    users: times(userCount, (n) => ({
+    users: times(userCount * share, (n) => ({
       id: userId(n),
       username: `user${n}`,
       email: `user${n}@example.org`,
@@ -54,14 +57,18 @@ export function makeSite() {
       bio: "",
       image: "",
     })),
-    articles: times(articleCount, (n) => ({
+    articles: times(articleCount * share, (n) => ({
       slug: `article-${n}`,
       ...stamp(n),
       ...draw.article(),
     })),
-    follows: times(relationCount, () => ({ fan: draw.userId(), author: draw.userId() })),
-    favorites: times(relationCount, () => ({ fan: draw.userId(), slug: draw.slug() })),
-    comments: times(relationCount, (n) => ({ slug: draw.slug(), ...stamp(n), ...draw.comment() })),
+    follows: times(relationCount * share, () => ({ fan: draw.userId(), author: draw.userId() })),
+    favorites: times(relationCount * share, () => ({ fan: draw.userId(), slug: draw.slug() })),
+    comments: times(relationCount * share, (n) => ({
+      slug: draw.slug(),
+      ...stamp(n),
+      ...draw.comment(),
+    })),
   };
 }
 

@@ -1,17 +1,14 @@
 /** The HTTP layer of `examples/realworld` on each store, filled with the same data. */
-import { createServer } from "node:http";
-import { getRequestListener } from "@hono/node-server";
 import type { Pool } from "pg";
-import { createApi } from "../../../examples/realworld/api.ts";
 import { functions } from "../../../examples/realworld/functions.ts";
-import type { Store } from "../../../examples/realworld/model.ts";
 import { createStore } from "../../../examples/realworld/store.ts";
 import { ownFolder } from "../../lib/own-folder.ts";
 import { startNode } from "../../lib/start-node.ts";
 import type { Subject } from "../../lib/subject.ts";
 import { postgresTimeUs, startPostgres } from "../../peers/postgres-server.ts";
-import { host, listen } from "../../peers/program.ts";
-import { each, makeSite, tokenSecret } from "./data.ts";
+import { makeSite } from "./data.ts";
+import { fillSite } from "./fill-site.ts";
+import { serveApi } from "./serve-api.ts";
 import { createSqlStore, schema } from "./sql-store.ts";
 import { visitors } from "./visitors.ts";
 
@@ -19,15 +16,10 @@ export const onLatticework: Subject = {
   async serve() {
     const durable = { dataDir: ownFolder(), acks: "durable" } as const;
     const node = await startNode({ functions, ...durable, listen: { port: 0 }, logger: "error" });
-    const article = (slug: string) => node.get("article", `{${slug}}`);
-    const { users, articles, follows, favorites, comments } = makeSite();
-    // Writes to one article are cheaper together. The sort keeps its comments in order.
-    for (const list of [favorites, comments]) list.sort((a, b) => a.slug.localeCompare(b.slug));
-    await each(users, (user) => node.get("user", user.id).save(user));
-    await each(articles, (it) => article(it.slug).publish(it));
-    await each(follows, ({ fan, author }) => node.get("user", fan).follow(author));
-    await each(favorites, ({ fan, slug }) => article(slug).setFavorite({ me: fan, on: true }));
-    await each(comments, ({ slug, ...comment }) => article(slug).comment(comment));
+    await fillSite({
+      user: (id) => node.get("user", id),
+      article: (key) => node.get("article", key),
+    });
     return serveApi(createStore(node));
   },
   connect: visitors,
@@ -65,10 +57,3 @@ export const onPostgres: Subject = {
   connect: visitors,
   programTimeUs: () => postgresTimeUs(pool),
 };
-
-async function serveApi(store: Store): Promise<string> {
-  const answer = getRequestListener(createApi(store, tokenSecret).fetch);
-  // Connections stay open while the other subjects take their turns.
-  const server = createServer({ keepAliveTimeout: 0 }, (...both) => void answer(...both));
-  return `http://${host}:${await listen(server)}`;
-}

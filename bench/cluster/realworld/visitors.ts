@@ -11,8 +11,10 @@ const mix = Object.values(endpoints).flatMap(([percent, make]) => times(percent,
 /** A step that shares no factor with 100 spreads the endpoints, and keeps their shares exact. */
 const mixStep = 37;
 
-export async function visitors([origin = ""]: readonly string[]): Promise<Caller> {
-  const draw = drawing("requests");
+export async function visitors(
+  [origin = ""]: readonly string[],
+  draw = drawing("requests"),
+): Promise<Caller> {
   let count = 0;
   const next = (name: string) => (endpoints[name]?.[1] ?? mix[(count++ * mixStep) % 100]!)(draw);
   const of = (name: string): Caller => ({

@@ -11,7 +11,7 @@ export const tpccBench: ClusterBench = {
   subjects: ["tpcc-on-one", "tpcc-postgres", "tpcc-on-three", "tpcc-postgres-standbys"],
   references: ["tpcc-postgres", "tpcc-postgres-standbys"],
   loads: [mix],
-  warmUpLoad: mix,
+  warmUpLoads: [mix],
   sharesCores: true,
   targets: [
     {
