@@ -34,6 +34,7 @@ import { Editors, editedFunctions } from "./workload/editors.ts";
 import { FlowCalls } from "./workload/flow-calls.ts";
 import { flowFunctions } from "./workload/flow-functions.ts";
 import { judgeFlow } from "./judges/flow-judge.ts";
+import { GaugeCalls } from "./workload/gauge-calls.ts";
 import { MotionCalls } from "./workload/motion-calls.ts";
 import { motionFunctions } from "./workload/motion-functions.ts";
 import { judgeMotion } from "./judges/motion-judge.ts";
@@ -114,6 +115,7 @@ interface Setting {
   readonly lost: LostBatches;
   readonly tasks: TaskCalls;
   readonly unique: UniqueCalls;
+  readonly gauges: GaugeCalls;
 }
 
 class Simulation {
@@ -126,6 +128,7 @@ class Simulation {
   readonly #lost: LostBatches;
   readonly #tasks: TaskCalls;
   readonly #unique: UniqueCalls;
+  readonly #gauges: GaugeCalls;
   #relays: RelayCalls | undefined;
   #leases: LeaseCalls | undefined;
   #motion: MotionCalls | undefined;
@@ -151,6 +154,7 @@ class Simulation {
     this.#backups = new Backups(cluster, scenario, [this.#flow, this.#transfers]);
     this.#tasks = tasks;
     this.#unique = setting.unique;
+    this.#gauges = setting.gauges;
     this.#transactions = new TransactionCalls(cluster, scenario, this.#violations);
     this.#tables = new TableCalls(cluster, scenario, this.#violations);
     if (scenario.deployCount > 0)
@@ -173,6 +177,7 @@ class Simulation {
     const records: LoggedRecords = { defects: [], verdicts: [] };
     const tasks = new TaskCalls(scenario);
     const unique = new UniqueCalls(scenario);
+    const gauges = new GaugeCalls(scenario);
     const functions = {
       ...simulatedFunctions(),
       ...(scenario.motionCallCount > 0 && motionFunctions),
@@ -186,6 +191,7 @@ class Simulation {
       ...(scenario.bucket && { series }),
       ...tasks.functions,
       ...unique.functions,
+      ...gauges.functions,
     };
     const cluster = await SimulatedCluster.create({
       functions,
@@ -206,7 +212,7 @@ class Simulation {
       link: jitteryLink(latencyMs, 0.3),
     });
     return new Simulation(
-      { scenario, cluster, functions, records, lost, tasks, unique },
+      { scenario, cluster, functions, records, lost, tasks, unique, gauges },
       isReadable,
     );
   }
@@ -238,6 +244,7 @@ class Simulation {
           this.#watched?.callWithin(withinMs);
           this.#flow.ambush();
           this.#transfers.ambush(withinMs);
+          this.#gauges.ambush(withinMs);
         },
         resumed: sessions.readInside,
       });
@@ -276,6 +283,7 @@ class Simulation {
       this.#transfers.start(workload.protectedClient, faults);
       this.#tables.start();
       this.#unique.start(this.#cluster);
+      this.#gauges.start(faults.ledger);
       this.#deploys?.start();
       this.#bucket?.start();
       armUpgrade(this.#cluster, this.#scenario);
@@ -303,6 +311,7 @@ class Simulation {
         violations: this.#violations,
         transfers: this.#transfers.records,
         lostBatches: this.#lost.count,
+        fullLinks: this.#gauges.fullLinkCount,
         hash: this.#transcript.hash,
         ...(parts ?? {}),
       }),
@@ -380,7 +389,7 @@ class Simulation {
       (name) => this.#committed(name),
       (name) =>
         deleted.has(name) ||
-        [MotionCalls, Backups, UniqueCalls, WatchedCalls, TransferCalls].some((one) =>
+        [MotionCalls, Backups, UniqueCalls, WatchedCalls, TransferCalls, GaugeCalls].some((one) =>
           one.mayGo(name),
         ),
     );
@@ -395,6 +404,7 @@ class Simulation {
     this.#editors?.judge(history, this.#violations);
     this.#judgeFlow(history);
     this.#unique.judge(this.#cluster, history, this.#violations);
+    this.#gauges.judge(history, this.#violations);
     await this.#judgeWatchers(workload, final);
     await this.#judgeBackups(history);
     observer.stop();
