@@ -181,6 +181,7 @@ describe("searches of cold keys", () => {
         },
         save: () => undefined,
       },
+      inheritance: undefined,
       rowOf: () => undefined,
       store: () => undefined,
     };

@@ -23,15 +23,8 @@ import type { MinCopies } from "../cluster/min-copies.ts";
 import { wakeCost } from "./intake.ts";
 import type { Partitions } from "./partitions.ts";
 
-/** Placeholders for the fields that only writes need, used when an entity is opened for reading. */
-const readOnly = Object.freeze({
-  writer: 0,
-  usedUp: 0,
-  degraded: false,
-  watermark: 0,
-  copiesMax: 0,
-  leadership: {},
-});
+/** Stands for the term of a follower's copy, in which nothing is committed. */
+const noLeadership = Object.freeze({});
 const alone: Confirmation = { type: "ok", copies: 1, synced: false, degraded: false };
 
 export interface EntityStoreOptions {
@@ -76,7 +69,17 @@ export class EntityStore implements Store {
     const heldBy = replica.reads.readableCopies;
     const entity = replica.committedEntity(address.name) ?? Entity.create(address.name);
     this.#partitions.parsed.note(entity);
-    return { ...readOnly, entity, heldBy };
+    // The other fields are placeholders, which only writes would need.
+    return {
+      entity,
+      heldBy,
+      writer: 0,
+      usedUp: 0,
+      degraded: false,
+      watermark: 0,
+      copiesMax: 0,
+      leadership: noLeadership,
+    };
   }
 
   hasSeen({ partition }: EntityAddress, seen: LogPosition): boolean {

@@ -1,7 +1,7 @@
 /** Tells whether two nodes run the same code for a function, which during a deploy they may not. */
 import { hash53 } from "../../../codec/hash53.ts";
+import { fingerprintOf } from "../../../runtime/registry/fingerprint.ts";
 import type { RegisteredFunction, Registry } from "../../../runtime/registry/registry.ts";
-import { fingerprintOf } from "../../quarantine/fingerprint.ts";
 import { indexNamesOf, wordNamesOf } from "../indexed-values.ts";
 
 export class CodeIds {
@@ -21,7 +21,7 @@ export class CodeIds {
     let id = this.#known.get(registered);
     if (id === undefined) {
       const sources = ["", "[index]"].map((operation) =>
-        fingerprintOf(this.#registry, { functionName, key: "", operation }),
+        fingerprintOf(this.#registry, { functionName, operation }),
       );
       const parts = [sources, indexNamesOf(registered), wordNamesOf(registered)];
       this.#known.set(registered, (id = hash53(JSON.stringify(parts)).toString(36)));

@@ -55,12 +55,13 @@ export class CopyReads {
   }
 
   /** Whether the copy of a key is what the primary would have read, without waiting, when it gave its marks. */
-  isExact({ partition, name, key }: EntityAddress, { all, time, sealed }: Marks): boolean {
+  isExact(address: EntityAddress, { all, time, sealed }: Marks): boolean {
+    const { partition, name, key } = address;
     const { partitions, expiryNow } = this.#runtime;
     const [replica, mark] = [partitions.replica(partition), all[partition]];
     if (mark === undefined || replica?.reads.equals(mark, name, this.#isDurable) !== true)
       return false;
-    if (sealed.includes(key)) return false;
+    if (sealed.includes(key) || !this.isTried(address)) return false;
     const entity = replica.committedEntity(name);
     if (entity === undefined) return true;
     if (hasIntent(entity)) return false;

@@ -66,11 +66,11 @@ export interface Origin {
   readonly marks?: Map<NodeId, Marks>;
 }
 
-/** Whether this node's copy of a key, which it follows, may be read now. */
-export type CopyCheck = (address: EntityAddress) => boolean;
+/** Whether this node's copy of a key may be read now, in the role that the node has for it. */
+type CopyCheck = (address: EntityAddress) => boolean;
 
 /** The outcome of a query on a copy that is in doubt. The primary runs it instead. */
-export const inDoubt: KeyFailure = {
+const inDoubt: KeyFailure = {
   type: "failed",
   code: "unavailable",
   message: "the copy may differ from the primary's",
@@ -106,12 +106,15 @@ export class BatchRun implements QuerySeries {
   #hasFailed = false;
   #onAnswered: (() => void) | undefined = undefined;
 
-  /** With `mayRead`, the queries run on the copies that this node follows. */
+  /** With `mayRead`, the queries may also run on the copies that this node follows. */
   constructor(
     runtime: Runtime,
     request: NodeRequest,
     batch: BatchRun["batch"],
-    { origin, mayRead }: { readonly origin: Origin | undefined; readonly mayRead?: CopyCheck },
+    {
+      origin,
+      mayRead,
+    }: { readonly origin: Origin | undefined; readonly mayRead?: CopyCheck | undefined },
   ) {
     this.#runtime = runtime;
     this.#request = request;
@@ -136,7 +139,8 @@ export class BatchRun implements QuerySeries {
       // A deploy may have made the query a handler while this waited.
       checkQuery(registry, this.#request.functionName, this.batch.query);
       first.series = this;
-      this.waits(turns.submit(first));
+      first.mayHaveAwaited = true;
+      this.#waiting.push(turns.submit(first));
       if (this.#openCount === 0) continue;
       await this.#allAnswered();
       this.#arrivedAt = platform.clock.now();
@@ -156,6 +160,7 @@ export class BatchRun implements QuerySeries {
   }
 
   waits(turn: SubmittedTurn): void {
+    this.#queries.at(-1)!.mayHaveAwaited = true;
     this.#waiting.push(turn);
   }
 
@@ -292,6 +297,8 @@ export class KeyQuery implements TurnRequest, PlainValues {
   readonly plain: PlainValues = this;
   readonly origin: Origin | undefined;
   series: QuerySeries | undefined = undefined;
+  /** Whether the query was not known to be answered at once. */
+  mayHaveAwaited = false;
   resultBytes = 0;
   outcome: KeyOutcome | undefined = undefined;
   readonly #run: BatchRun;
@@ -335,8 +342,9 @@ export class KeyQuery implements TurnRequest, PlainValues {
         bytes: outcome.value.length,
       };
     else this.outcome ??= { type: "ok", bytes: 0 };
-    // A query that awaits may have seen later changes.
-    if (this.isInDoubt) this.outcome = inDoubt;
+    // A query that has awaited may have seen later changes, and a failure may precede the first check.
+    if ((this.mayHaveAwaited || outcome.type === "failed") && this.isInDoubt)
+      this.outcome = inDoubt;
     this.#run.answered(this.outcome);
   }
 }

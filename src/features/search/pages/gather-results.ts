@@ -1,47 +1,20 @@
-/** Runs one query on keys anywhere in the cluster, on this node's copies or with one request for each primary. */
+/** Runs one query on keys anywhere in the cluster, and puts the results into a page. */
 import { plainMetadata } from "../../../model/call-metadata.ts";
 import { LatticeError } from "../../../model/error.ts";
-import type { NodeId } from "../../../model/ids.ts";
 import { limits } from "../../../model/limits.ts";
 import type { Value } from "../../../model/value.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
-import type { NodeRequest } from "../../../runtime/operations.ts";
 import type { EntityAddress } from "../../../runtime/turns/entity-address.ts";
 import { plainBytes, resultOf } from "../../../runtime/turns/plain-result.ts";
 import { withoutStack } from "../../../runtime/turns/turn-failures.ts";
 import { copyOf } from "../../../state/drafts/copies.ts";
-import type { CopyReads } from "../local/copy-reads.ts";
-import type { LocalReads } from "../local/local-reads.ts";
-import {
-  batchOperation,
-  BatchRun,
-  failureOf,
-  queriesAtOnce,
-  type Batch,
-  type KeyFailure,
-  type KeyOutcome,
-  type Origin,
-} from "./batch.ts";
+import { failureOf, queriesAtOnce, type KeyFailure, type KeyOutcome } from "./batch.ts";
+import { KeyReads, type Gathering, type KeyRead } from "./key-reads.ts";
 
 export interface Results {
   readonly items: { readonly key: string; readonly result?: Value }[];
   /** How many of the keys, from the first on, the items cover. The others did not fit. */
   keyCount: number;
-}
-
-/** The read of one key, which is shared by all places where the key is listed. */
-interface KeyRead {
-  readonly address: EntityAddress;
-  outcome: KeyOutcome | undefined;
-  /** Whether an item has the result, so that further items need copies. */
-  isTaken: boolean;
-}
-
-interface Gathering {
-  readonly request: NodeRequest;
-  readonly batch: Omit<Batch, "keys">;
-  readonly origin: Origin | undefined;
-  readonly local: LocalReads;
 }
 
 /** What an item adds to a page besides its key and result. */
@@ -65,8 +38,8 @@ export async function gatherResults(
 }
 
 /**
- * Asks each primary for its keys. This is not `async`, so that a waiting page does not keep the maps:
- * under overload, what pages keep decides how long garbage collections pause.
+ * Begins to read the keys. This is not `async`, so that a waiting page does not keep the map: under
+ * overload, what pages keep decides how long garbage collections pause.
  */
 function beginReads(
   runtime: Runtime,
@@ -77,104 +50,16 @@ function beginReads(
   const { functionName } = gathering.request;
   // A search finds each key only once.
   const byKey = gathering.origin ? undefined : new Map<string, KeyRead>();
-  const byNode = new Map<NodeId, KeyRead[]>();
   const reads = keys.map((key) => {
     const earlier = byKey?.get(key);
     if (earlier !== undefined) return earlier;
     const address = addresses.of(functionName, key);
-    const read = { address, outcome: undefined, isTaken: false };
-    const node = routes.primaryOf(address.partition);
-    if (byNode.get(node)?.push(read) === undefined) byNode.set(node, [read]);
+    const primary = routes.primaryOf(address.partition);
+    const read = { address, primary, outcome: undefined, isTaken: false };
     byKey?.set(key, read);
     return read;
   });
-  const asked: Promise<void>[] = [];
-  byNode.forEach((own, node) => asked.push(readAt(runtime, gathering, node, own)));
-  return [reads, asked.length === 1 ? asked[0]! : Promise.all(asked)];
-}
-
-/** Has a node run the query, and gives the reads their outcomes. */
-async function readAt(
-  runtime: Runtime,
-  gathering: Gathering,
-  node: NodeId,
-  reads: readonly KeyRead[],
-): Promise<void> {
-  const { request, batch, origin, local } = gathering;
-  try {
-    if (node === runtime.self) {
-      const run = new BatchRun(runtime, request, batch, { origin });
-      return take(reads, await run.run(addressesOf(reads)));
-    }
-    const copies = local.copies(request, batch.query);
-    const rest = copies ? await readCopies(runtime, gathering, { node, copies }, reads) : reads;
-    if (rest.length === 0) return;
-    const changedAts = rest.map(({ address }) => copies?.changedAt(address));
-    take(rest, await askNode(runtime, gathering, node, addressesOf(rest)));
-    rest.forEach(({ address, outcome }, at) => {
-      if (outcome?.type === "ok" && changedAts[at] !== undefined)
-        copies!.tried(address, changedAts[at]);
-    });
-  } catch (error) {
-    if (!(error instanceof LatticeError)) throw error;
-    // The request was valid here, so the node is out of reach or runs other code during a deploy.
-    const failure = failureOf(new LatticeError("unavailable", error.message));
-    for (const read of reads) read.outcome ??= failure;
-  }
-}
-
-/** Runs the query on this node's copies of another node's keys, and returns the reads that are left. */
-async function readCopies(
-  runtime: Runtime,
-  { request, batch, origin, local }: Gathering,
-  { node, copies }: { readonly node: NodeId; readonly copies: CopyReads },
-  reads: readonly KeyRead[],
-): Promise<readonly KeyRead[]> {
-  const tried = reads.filter(({ address }) => copies.isTried(address));
-  // A question is worth asking only if it spares the request.
-  const marks =
-    origin?.marks?.get(node) ??
-    (tried.length === reads.length ? await local.marks(request.functionName, node) : undefined);
-  if (marks === undefined || tried.length === 0) return reads;
-  const mayRead = (address: EntityAddress): boolean =>
-    copies.isTried(address) && copies.isExact(address, marks);
-  const run = new BatchRun(runtime, request, batch, { origin, mayRead });
-  const outcomes = await run.run(addressesOf(tried));
-  outcomes.forEach((outcome, at) => {
-    if (outcome.type === "failed" && outcome.retryable && outcome.code !== "overloaded") return;
-    tried[at]!.outcome = outcome;
-    local.counts.queries += 1;
-  });
-  // A run ends early only at a key that fills or fails the page, so later keys are not needed.
-  const end = outcomes.length < tried.length ? reads.indexOf(tried[outcomes.length]!) : undefined;
-  return reads.slice(0, end).filter(({ outcome }) => outcome === undefined);
-}
-
-function addressesOf(reads: readonly KeyRead[]): EntityAddress[] {
-  return reads.map(({ address }) => address);
-}
-
-function take(reads: readonly KeyRead[], outcomes: readonly KeyOutcome[]): void {
-  outcomes.forEach((outcome, at) => (reads[at]!.outcome = outcome));
-}
-
-function askNode(
-  { requests, routes }: Runtime,
-  { request, batch }: Gathering,
-  node: NodeId,
-  addresses: readonly EntityAddress[],
-): Promise<readonly KeyOutcome[]> {
-  if (node === "") throw new LatticeError("unavailable", "its partition has no primary");
-  const { functionName, timeoutMs } = request;
-  const isWanted = (): boolean =>
-    request.isWanted() && addresses.some(({ partition }) => routes.primaryOf(partition) === node);
-  const keys = addresses.map(({ key }) => key);
-  return requests.ask(
-    node,
-    batchOperation,
-    { keys, ...batch },
-    { functionName, timeoutMs, isWanted },
-  );
+  return [reads, new KeyReads(runtime, gathering).run(byKey ? [...byKey.values()] : reads)];
 }
 
 function isUnserved({ outcome }: KeyRead): boolean {
