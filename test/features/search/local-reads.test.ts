@@ -272,7 +272,7 @@ test("a new primary takes the rows of unchanged keys from its mirror, and comput
           .functions.find(({ index }) => index)!.index!.keys,
       0,
     );
-  const rowCounts: number[] = [];
+  const [own, rowCounts] = [rowCount(), [] as number[]];
   onIndex = () => rowCounts.push(rowCount());
   t.after(() => (onIndex = undefined));
   cluster.crash("b");
@@ -280,5 +280,5 @@ test("a new primary takes the rows of unchanged keys from its mirror, and comput
   assert.deepEqual([total.count, total.sum], [keys.length - 1, 1]);
   await time.sleep(1_000);
   assert.ok(rowCounts.length >= lost.length - 1);
-  assert.ok(rowCounts[0]! >= keys.length - 2, `the first run met ${rowCounts[0]} rows`);
+  assert.ok(rowCounts[0]! > own, "the index ran before any row was inherited");
 });

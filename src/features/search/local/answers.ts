@@ -28,7 +28,8 @@ export class Answers {
   }
 
   answer(question: Question): Answer {
-    const { self, boot, partitions, expiryNow } = this.#runtime;
+    const { self, boot, partitions, expiryNow, requests } = this.#runtime;
+    requests.gather(question.asker);
     const process = processId(self, boot);
     const time = expiryNow();
     const functions = question.functions.map(({ name, wish }) => this.#about(name, wish));

@@ -1,11 +1,12 @@
 /** The question that a node asks a primary before it reads locally, and the answer. It needs protocol 13. */
-import type { PartitionId, ProcessId } from "../../../model/ids.ts";
+import type { NodeId, PartitionId, ProcessId } from "../../../model/ids.ts";
 import type { RequestName } from "../../../runtime/operations.ts";
 import type { Row } from "../query/row.ts";
 
 export const questionOperation: RequestName<Question, Answer> = "(marks)";
 
 export interface Question {
+  readonly asker: NodeId;
   /** The `process` and `changeCount` of the last answer that has arrived. */
   readonly process: ProcessId;
   readonly changeCount: number;

@@ -93,11 +93,12 @@ export class Questions {
 
   async #ask(asked: ReadonlyMap<string, Readers>): Promise<void> {
     if (this.isResting) return;
-    const { requests, platform } = this.#runtime;
+    const { requests, platform, self: asker } = this.#runtime;
     const functions = Array.from(asked, ([name, { mirror }]) =>
       mirror ? { name, wish: mirror.wish() } : { name },
     );
-    const question = { process: this.#process, changeCount: this.#changeCount, functions };
+    const question = { asker, process: this.#process, changeCount: this.#changeCount, functions };
+    requests.gather(this.#node);
     const answer = await requests
       .ask(this.#node, questionOperation, question, { timeoutMs: answerMsMax })
       .catch(noop);
