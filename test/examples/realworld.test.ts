@@ -1,24 +1,38 @@
+/** The example on three nodes, which take the requests in turn, as behind a load balancer. */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { jwtVerify, SignJWT, UnsecuredJWT } from "jose";
-import { startNode } from "latticework/node";
+import { startNode, type Node } from "latticework/node";
 import { createApi } from "../../examples/realworld/api.ts";
 import { issueToken } from "../../examples/realworld/credentials.ts";
 import { functions, limit } from "../../examples/realworld/functions.ts";
 import type { Article, List } from "../../examples/realworld/model.ts";
 import { createStore } from "../../examples/realworld/store.ts";
+import { patienceMs } from "../../scripts/cluster/patience.ts";
+import { until } from "../../scripts/cluster/until.ts";
+import { localReads } from "../support/local-reads.ts";
 
 type Answer = List & { user: { token: string }; article: Article; comments: unknown[] };
 
 const secret = "a secret of this test";
-const node = await startNode({ functions, listen: { port: 0 }, partitions: 16, logger: "silent" });
-after(() => node.leave());
+const nodes: Node<typeof functions>[] = [];
+after(() => Promise.all(nodes.map((each) => each.leave())));
+for (const nodeId of ["a", "b", "c"]) {
+  const join = nodes.map(({ address }) => address);
+  const options = { nodeId, join, listen: { port: 0 }, partitions: 16 };
+  nodes.push(await startNode({ functions, ...options, logger: "silent" }));
+}
+await until("every node leads and has its copies", patienceMs, () =>
+  nodes.every((each) => each.status().primaries.length > 0 && each.status().copies === 16),
+);
+const node = nodes[0]!;
 const store = createStore(node);
-const api = createApi(store, secret);
+const apis = nodes.map((each) => createApi(createStore(each), secret));
+let requestCount = 0;
 
 const withToken = (token: string) => async (method: string, path: string, input?: object) => {
   const headers = { authorization: `Token ${token}` };
-  const response = await api.request(`/api${path}`, {
+  const response = await apis[requestCount++ % apis.length]!.request(`/api${path}`, {
     method,
     headers,
     body: JSON.stringify(input),
@@ -96,4 +110,29 @@ test("an article outgrows one transaction and one result, and is deleted whole",
   assert.equal((await flo("DELETE", path)).status, 204);
   assert.equal((await flo("POST", `${path}/favorite`)).status, 404);
   assert.equal((await node.total("favorite")).count, before.count - count);
+});
+
+test("every node lists articles from its own copies, and shows each edit at once", async () => {
+  const gil = await member("gil");
+  const paths: string[] = [];
+  for (let n = 0; n < 20; n++) paths.push(await publish(gil, "draft", ["edited"]));
+  const titles = new Map(paths.map((path) => [path, "draft"]));
+  const counts = () => Promise.all(nodes.map(({ address }) => localReads(address)));
+  const before = await counts();
+  let editCount = 0;
+  await until("every node has read its own copies", patienceMs, async () => {
+    for (const path of paths) {
+      const title = `edit ${++editCount}`;
+      await gil("PUT", path, { article: { title } });
+      titles.set(path, title);
+      for (const _ of nodes) {
+        const { articles } = await gil("GET", "/articles?tag=edited");
+        assert.deepEqual(new Map(articles.map((it) => [`/articles/${it.slug}`, it.title])), titles);
+      }
+    }
+    return (await counts()).every(
+      ({ searches, queries }, at) =>
+        searches > before[at]!.searches && queries > before[at]!.queries,
+    );
+  });
 });

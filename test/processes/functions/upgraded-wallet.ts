@@ -6,6 +6,7 @@ export const wallet = defineFunction({
   deadlineMs: 120_000,
   whenSplit: "refuse",
   state: { balance: crdt.counter() },
+  index: { balance: (state) => state.balance.value },
   handlers: {
     receive: (ctx) => ctx.state.balance.add(1),
     pay: transaction(async (ctx, to: string): Promise<void> => {
