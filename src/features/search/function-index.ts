@@ -343,6 +343,8 @@ export class FunctionIndex {
    */
   #noteBuilt(index: PartitionIndex): void {
     if (this.#led.get(index.partition) === index) this.#endBuild(index.partition);
+    // A partition with inherited rows can be searched before its build has ended.
+    if (index.hasBuild) return;
     if (this.#behind.delete(index) && !index.isCurrent) this.#behind.add(index);
   }
 

@@ -77,11 +77,15 @@ export class PartitionIndex {
 
   /** Whether the partition can be searched. */
   get isBuilt(): boolean {
-    return this.#build === undefined || this.#hasInherited;
+    return !this.hasBuild || this.#hasInherited;
+  }
+
+  get hasBuild(): boolean {
+    return this.#build !== undefined;
   }
 
   get isCurrent(): boolean {
-    return this.#build === undefined && this.#stale.size === 0;
+    return !this.hasBuild && this.#stale.size === 0;
   }
 
   changed(name: EntityName): void {
