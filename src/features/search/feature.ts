@@ -61,7 +61,7 @@ export const searchFeature = (runtime: Runtime) => {
         },
       },
       ...answering(scanOperation, (request) => searches.scan(request)),
-      ...answering(batchOperation, (request) => answerBatch(runtime, request)),
+      ...answering(batchOperation, (request) => answerBatch(runtime, request, local.codes)),
       ...answering(questionOperation, ({ input }) => answers.answer(input)),
       ...keyRing.operations,
     },

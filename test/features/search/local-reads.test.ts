@@ -10,7 +10,7 @@ import { stall } from "../transactions/stall.ts";
 
 let indexCount = 0;
 let onIndex: (() => void) | undefined;
-let gate: Promise<void> | undefined;
+let wait = (): unknown => undefined;
 const noteOf = (suffix: string, more: object = {}) =>
   defineFunction({
     state: { text: crdt.register(""), likes: crdt.counter() },
@@ -31,7 +31,10 @@ const noteOf = (suffix: string, more: object = {}) =>
     queries: {
       text: (ctx) => ctx.state.text.value + suffix,
       likes: (ctx) => ctx.state.likes.value,
-      likesLater: async (ctx) => (await gate, ctx.state.likes.value),
+      likesLater(ctx) {
+        const waiting = wait();
+        return waiting instanceof Promise ? waiting.then(() => ctx.state.likes.value) : 0;
+      },
     },
     ...more,
   });
@@ -78,7 +81,8 @@ async function openNotes(
 
 for (const nodeCount of [2, 3, 4, 6]) {
   test(`on ${nodeCount} nodes a search reads mirrors, and shows each write that was answered`, async () => {
-    const { run, get, searcher, counted, page, assertNoDefects } = await openNotes(nodeCount);
+    const notes = await openNotes(nodeCount);
+    const { run, get, searcher, counted, page } = notes;
     for (const [at, key] of keys.slice(0, 8).entries()) {
       await run(get(key, "b").like());
       const total = await counted(() => searcher().total("note", { sum: "likes" }));
@@ -91,7 +95,7 @@ for (const nodeCount of [2, 3, 4, 6]) {
     const found = await counted(() => collect(searcher().find("note", { text: { words: "apf" } })));
     assert.deepEqual(found.result, [{ key: "n01", values: { likes: 1 } }]);
     assert.equal(found.searches, nodeCount - 1);
-    assertNoDefects();
+    notes.assertNoDefects();
   });
 }
 
@@ -123,30 +127,81 @@ test("a follower shows nothing that its primary has not committed", async () => 
   const notes = await openNotes(3, { buggify: { losesBatch } });
   const { run, get, searcher, time, many, keysOn } = notes;
   const [key] = keysOn("b") as [string];
-  const later = () => searcher().queryMany("note", [key], "likesLater");
-  await run(later());
-  const { promise, resolve } = gateOf();
-  gate = promise;
-  const answers: unknown[] = [];
-  const reads = [later().then((result) => answers.push(result))];
-  await time.sleep(50);
   isLosing = true;
   const liked = get(key, "b").like();
   await time.sleep(50);
-  resolve();
-  reads.push(many([key]).then((result) => answers.push(result)));
+  const answers: unknown[] = [];
+  const read = many([key]).then((result) => answers.push(result));
   assert.equal((await run(searcher().total("note", { sum: "likes" }))).sum, 0);
   await time.sleep(200);
   assert.deepEqual(answers, []);
   isLosing = false;
-  await run(Promise.all([liked, ...reads]));
-  assert.deepEqual(answers, [[1], [1]]);
+  await run(Promise.all([liked, read]));
+  assert.deepEqual(answers, [[1]]);
 });
 
-function gateOf() {
-  let resolve!: () => void;
-  return { promise: new Promise<void>((done) => (resolve = done)), resolve };
-}
+test("a query that awaits on a lagging copy goes to the primary at once", async (t) => {
+  let isLosing = false;
+  const losesBatch = (_: unknown, to: string) => isLosing && to.startsWith("a#");
+  const notes = await openNotes(3, { buggify: { losesBatch } });
+  const { run, get, searcher, counted, time, keysOn } = notes;
+  const [key] = keysOn("b") as [string];
+  const later = () => searcher().queryMany("note", [key], "likesLater");
+  await run(later());
+  assert.equal((await counted(later)).queries, 1);
+  wait = () => new Promise<void>((resolve) => time.timers.after(500, resolve));
+  t.after(() => (wait = () => undefined));
+  const beganAt = time.now;
+  const read = later();
+  await time.sleep(50);
+  isLosing = true;
+  await run(get(key, "b").like());
+  assert.deepEqual(await run(read), [1]);
+  assert.ok(time.now - beganAt < 600);
+});
+
+test("a query that is slow or awaits is not run on copies", async (t) => {
+  const { searcher, counted, time, keysOn } = await openNotes(3);
+  t.after(() => (wait = () => undefined));
+  for (const delay of [() => time.jump(1), () => Promise.resolve()]) {
+    let runCount = 0;
+    wait = () => ((runCount += 1), delay());
+    for (let count = 0; count < 3; count++) {
+      const some = keysOn("b").slice(0, 1);
+      assert.equal(
+        (await counted(() => searcher().queryMany("note", some, "likesLater"))).queries,
+        0,
+      );
+    }
+    assert.equal(runCount, 3);
+  }
+});
+
+test("a node with another initial value than the primary's reads nothing for it", async () => {
+  const { run, counted, many, keysOn, node } = await openNotes(3);
+  const state = { text: crdt.register("untitled"), likes: crdt.counter() };
+  await run(node("b").reload({ note: noteOf("", { state }) }));
+  assert.equal((await counted(() => many(keysOn("b")))).queries, 0);
+});
+
+test("new code runs first at the primary, although its old code has answered", async () => {
+  const { run, counted, many, keysOn, node } = await openNotes(3);
+  const anew = () => ({ note: noteOf("", { version: 2 }) });
+  const read = async () => (await counted(() => many(keysOn("b")))).queries;
+  await run(node("a").reload(anew()));
+  assert.equal(await read(), 0);
+  await run(node("b").reload(anew()));
+  assert.deepEqual([await read(), await read()], [0, keysOn("b").length]);
+});
+
+test("a page does not compute the values of its followed keys again", async () => {
+  const { searcher, counted, keysOn } = await openNotes(3);
+  const before = indexCount;
+  const { queries } = await counted(() =>
+    searcher().find("note", { likes: 0 }).page({ query: "likes" }),
+  );
+  assert.deepEqual([queries, indexCount], [keys.length - keysOn("a").length, before]);
+});
 
 test("a query waits for an intent and for a root that prepares, and so does a search", async () => {
   const seats = await openSeats(3);

@@ -23,13 +23,13 @@ function open(roomBytes = Infinity) {
     table,
     mirror,
     counts,
-    write(key: string, at: Cell | undefined, isFlawed = false): void {
+    write: (key: string, at: Cell | undefined, isFlawed = false): void => {
       const values = at === undefined ? undefined : { at };
       if (table.set(0, key, values, isFlawed ? ["at"] : undefined).length > 0) feed.changed(key);
     },
     restart: () => void (feed = new RowFeed(String(++feedCount), table)),
     /** Returns whether the mirror could answer. */
-    search({ isLost = false } = {}): boolean {
+    search: ({ isLost = false } = {}): boolean => {
       if (!mirror.earn()) return false;
       const about = { bytes: table.rowBytes, digest: "", isUndecided: false };
       const sent = { ...about, ...feed.rowsFor(mirror.wish()) };

@@ -23,7 +23,7 @@ export class CodeIds {
       const sources = ["", "[index]"].map((operation) =>
         fingerprintOf(this.#registry, { functionName, operation }),
       );
-      const parts = [sources, indexNamesOf(registered), wordNamesOf(registered)];
+      const parts = [sources, indexNamesOf(registered), wordNamesOf(registered), registered.shape];
       this.#known.set(registered, (id = hash53(JSON.stringify(parts)).toString(36)));
     }
     return this.releasedAt === undefined ? id : `${id}@${this.releasedAt}`;

@@ -8,12 +8,20 @@ import type { Marks } from "./questions.ts";
 import type { TriedStates } from "./tried-states.ts";
 
 export class CopyReads {
+  /** The id of the code that the query belongs to. */
+  readonly code: string;
   readonly #runtime: Runtime;
   readonly #tried: TriedStates;
   readonly #query: RegisteredOperation;
   readonly #isDurable: boolean;
 
-  private constructor(runtime: Runtime, tried: TriedStates, query: RegisteredOperation) {
+  private constructor(
+    runtime: Runtime,
+    tried: TriedStates,
+    query: RegisteredOperation,
+    code: string,
+  ) {
+    this.code = code;
     this.#runtime = runtime;
     this.#tried = tried;
     this.#query = query;
@@ -25,6 +33,7 @@ export class CopyReads {
     runtime: Runtime,
     tried: TriedStates,
     query: RegisteredOperation,
+    code: string,
   ): CopyReads | undefined {
     const { acksDefault, replicas } = runtime.settings;
     const { settings, isStateless } = query.function;
@@ -33,7 +42,7 @@ export class CopyReads {
     const isModest =
       acks === "durable" ? own === acks : acks !== "all" && acks <= majority(replicas);
     const mayRun = isModest && !cache && !isStateless && query.isTransaction !== true;
-    return mayRun ? new CopyReads(runtime, tried, query) : undefined;
+    return mayRun ? new CopyReads(runtime, tried, query, code) : undefined;
   }
 
   /** The position at which this node's copy of a key last changed, if it follows the key in memory. */
@@ -43,7 +52,7 @@ export class CopyReads {
     return replica.reads.changedAt(name);
   }
 
-  /** Notes that the primary has answered the query, after the copy had reached `changedAt`. */
+  /** Notes that the primary has answered the query quickly, after the copy had reached `changedAt`. */
   tried({ name }: EntityAddress, changedAt: number): void {
     this.#tried.add(this.#query, name, changedAt);
   }

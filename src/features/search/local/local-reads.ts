@@ -48,7 +48,8 @@ export class LocalReads {
     const { functionName } = request;
     if (!mayBeLocal(request) || memory.isScarce || !registry.hasOperation(functionName, query))
       return undefined;
-    return CopyReads.of(this.#runtime, this.#tried, registry.operation(functionName, query));
+    const operation = registry.operation(functionName, query);
+    return CopyReads.of(this.#runtime, this.#tried, operation, this.codes.of(functionName));
   }
 
   /** Asks a node for its marks. They are newer than this call. */

@@ -11,8 +11,8 @@ import { questionOperation, type Answer, type Rows, type RowsWish } from "./mess
 
 /** How long an answer may take. A read may wait for two, and then goes to the primary. */
 export const answerMsMax = 500;
-/** How long a node that has not answered is asked nothing. */
-const restMs = 1_000;
+/** How long a node that has not answered is asked nothing. It doubles each time, as on a slow link. */
+const restMs = { min: 1_000, max: 64_000 };
 
 /** What a primary has said about one function, at one moment. */
 export interface Marks {
@@ -45,6 +45,7 @@ export class Questions {
   #next = new Map<string, Readers>();
   #isAsking = false;
   #restsUntilAt = -Infinity;
+  #restMs = restMs.min;
   #process: ProcessId = "";
   #changeCount = 0;
   /** Each answer that changes the marks makes a new array, because reads keep the one that they got. */
@@ -103,9 +104,11 @@ export class Questions {
       .ask(this.#node, questionOperation, question, { timeoutMs: answerMsMax })
       .catch(noop);
     if (answer === undefined) {
-      this.#restsUntilAt = platform.clock.now() + restMs;
+      this.#restsUntilAt = platform.clock.now() + this.#restMs;
+      this.#restMs = Math.min(restMs.max, 2 * this.#restMs);
       return;
     }
+    this.#restMs = restMs.min;
     this.#takeMarks(answer);
     let at = 0;
     for (const [name, { mirror, resolve }] of asked) {

@@ -1,5 +1,5 @@
 /**
- * Remembers on which states of keys a query has returned at their primaries. Only there may it run on
+ * Remembers on which states of keys a query has returned quickly at their primaries. Only there may it run on
  * this node's copies. A query that hangs on some state then blocks one node, and not all its owners.
  */
 import type { EntityName } from "../../../model/ids.ts";

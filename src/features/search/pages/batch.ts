@@ -8,6 +8,7 @@ import { LatticeError } from "../../../model/error.ts";
 import type { NodeId } from "../../../model/ids.ts";
 import { limits } from "../../../model/limits.ts";
 import type { Value } from "../../../model/value.ts";
+import type { Clock } from "../../../platform/platform.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { NodeRequest, Requester, RequestName } from "../../../runtime/operations.ts";
 import type { RegisteredFunction, Registry } from "../../../runtime/registry/registry.ts";
@@ -26,6 +27,7 @@ import { copyOf } from "../../../state/drafts/copies.ts";
 import type { Entity } from "../../../state/entity.ts";
 import { valuesOf } from "../indexed-values.ts";
 import type { Indexes } from "../indexes.ts";
+import type { CodeIds } from "../local/code-ids.ts";
 import type { Marks } from "../local/questions.ts";
 import { queryOf } from "../query-of.ts";
 import { matches, type Query } from "../query/query.ts";
@@ -35,6 +37,8 @@ export const batchOperation: RequestName<Batch, readonly KeyOutcome[]> = "(queri
 export const queriesAtOnce = 32;
 /** How often unfinished queries are checked for a caller who has stopped waiting. */
 const lookMs = 100;
+/** Slower queries are better spread over the primaries than run on one node. */
+const quickMs = 0.5;
 
 export interface Batch {
   readonly keys: readonly string[];
@@ -44,10 +48,18 @@ export interface Batch {
   readonly requester: Requester;
   /** The conditions by which the keys were found, if they were. */
   readonly where?: unknown;
+  /** The asker's id of the function's code, if it could run the query on its own copies. */
+  readonly code?: string;
 }
 
 export type KeyOutcome =
-  | { readonly type: "ok"; readonly bytes: number; readonly result?: Value }
+  | {
+      readonly type: "ok";
+      readonly bytes: number;
+      readonly result?: Value;
+      /** Whether the asker's code has returned on this state soon, and without awaiting. */
+      readonly isQuick?: true;
+    }
   /** The key no longer matches, so its query did not run. */
   | { readonly type: "gone" }
   | KeyFailure;
@@ -78,20 +90,35 @@ const inDoubt: KeyFailure = {
 };
 
 /** Answers another node's request for a batch. */
-export function answerBatch(runtime: Runtime, request: NodeRequest<Batch>): Promise<KeyOutcome[]> {
+export function answerBatch(
+  runtime: Runtime,
+  request: NodeRequest<Batch>,
+  codes: CodeIds,
+): Promise<KeyOutcome[]> {
   const { functionName, input: batch } = request;
   const { keys, query, where } = batch;
   // During a deploy, the name may be that of a handler here.
   const registered = checkQuery(runtime.registry, functionName, query);
   const origin = originFrom(registered, where);
   const addresses = keys.map((key) => runtime.addresses.of(functionName, key));
-  return new BatchRun(runtime, request, batch, { origin }).run(addresses);
+  const timed = batch.code === codes.of(functionName) ? registered : undefined;
+  return new BatchRun(runtime, request, batch, { origin, timed }).run(addresses);
+}
+
+interface RunOptions {
+  readonly origin: Origin | undefined;
+  /** Lets the queries also run on the copies that this node follows. */
+  readonly mayRead?: CopyCheck | undefined;
+  /** The code whose outcomes say `isQuick`. */
+  readonly timed?: RegisteredFunction | undefined;
 }
 
 export class BatchRun implements QuerySeries {
   readonly batch: Omit<Batch, "keys">;
   readonly origin: Origin | undefined;
   readonly mayRead: CopyCheck | undefined;
+  readonly timed: RegisteredFunction | undefined;
+  readonly clock: Clock;
   readonly input: Value | undefined;
   readonly metadata: TurnRequest["metadata"];
   readonly deadlineAt: number;
@@ -106,15 +133,11 @@ export class BatchRun implements QuerySeries {
   #hasFailed = false;
   #onAnswered: (() => void) | undefined = undefined;
 
-  /** With `mayRead`, the queries may also run on the copies that this node follows. */
   constructor(
     runtime: Runtime,
     request: NodeRequest,
     batch: BatchRun["batch"],
-    {
-      origin,
-      mayRead,
-    }: { readonly origin: Origin | undefined; readonly mayRead?: CopyCheck | undefined },
+    { origin, mayRead, timed }: RunOptions,
   ) {
     this.#runtime = runtime;
     this.#request = request;
@@ -122,6 +145,8 @@ export class BatchRun implements QuerySeries {
     this.batch = batch;
     this.origin = origin;
     this.mayRead = mayRead;
+    this.timed = timed;
+    this.clock = runtime.platform.clock;
     this.input = batch.input.length === 0 ? undefined : decodeValue(batch.input);
     const { principal, chain, trace, readTag } = batch.requester;
     const readFrom = mayRead ? "any" : "primary";
@@ -139,8 +164,7 @@ export class BatchRun implements QuerySeries {
       // A deploy may have made the query a handler while this waited.
       checkQuery(registry, this.#request.functionName, this.batch.query);
       first.series = this;
-      first.mayHaveAwaited = true;
-      this.#waiting.push(turns.submit(first));
+      this.waits(turns.submit(first));
       if (this.#openCount === 0) continue;
       await this.#allAnswered();
       this.#arrivedAt = platform.clock.now();
@@ -160,7 +184,6 @@ export class BatchRun implements QuerySeries {
   }
 
   waits(turn: SubmittedTurn): void {
-    this.#queries.at(-1)!.mayHaveAwaited = true;
     this.#waiting.push(turn);
   }
 
@@ -225,7 +248,11 @@ export function skipUnlessMatching(
   indexes: Indexes,
 ): void {
   const { request, part } = turn;
-  if (request instanceof KeyQuery && request.isInDoubt) return skip(turn, inDoubt);
+  if (request instanceof KeyQuery) {
+    if (!request.begins(turn)) return skip(turn, inDoubt);
+    // A copy is read for a page only if it has the state from which the match was computed.
+    if (turn.heldBy > 0) return;
+  }
   const origin = request instanceof KeyQuery ? request.origin : part && originOf(turn, part);
   if (origin !== undefined && !stillMatches(turn, entity, origin, { runtime, indexes }))
     skip(turn, { type: "gone" });
@@ -297,11 +324,14 @@ export class KeyQuery implements TurnRequest, PlainValues {
   readonly plain: PlainValues = this;
   readonly origin: Origin | undefined;
   series: QuerySeries | undefined = undefined;
-  /** Whether the query was not known to be answered at once. */
-  mayHaveAwaited = false;
   resultBytes = 0;
   outcome: KeyOutcome | undefined = undefined;
   readonly #run: BatchRun;
+  /** Whether the query has begun on a follower's copy. */
+  #isOnCopy = false;
+  /** When the query began, while it is being timed. */
+  #beganAt = -Infinity;
+  #isQuick = false;
 
   constructor(address: EntityAddress, run: BatchRun, arrivedAt: number) {
     this.address = address;
@@ -318,9 +348,20 @@ export class KeyQuery implements TurnRequest, PlainValues {
     return this.series === undefined;
   }
 
-  /** Whether the query is to run on a follower's copy, and that may differ from the primary's. */
-  get isInDoubt(): boolean {
-    return this.#run.mayRead?.(this.address) === false;
+  /** Returns false if the turn has opened a follower's copy that may differ from the primary's. */
+  begins({ heldBy, operation }: Turn): boolean {
+    const { mayRead, timed, clock } = this.#run;
+    if (operation.function === timed) this.#beganAt = clock.now();
+    this.#isOnCopy = heldBy > 0;
+    return !this.#isOnCopy || mayRead!(this.address);
+  }
+
+  /** After an await, a copy may lack a write that the query has seen elsewhere. */
+  awaits(turn: SubmittedTurn): void {
+    this.#beganAt = -Infinity;
+    if (!this.#isOnCopy) return;
+    this.outcome = inDoubt;
+    void Promise.resolve().then(() => turn.cancel());
   }
 
   copyInput(): Value {
@@ -328,11 +369,30 @@ export class KeyQuery implements TurnRequest, PlainValues {
   }
 
   takeResult(result: Value, bytes: number): void {
+    if (this.outcome === inDoubt) return;
+    this.#noteReturn();
     this.outcome = { type: "ok", result: plainCopy(result), bytes };
     this.resultBytes = bytes;
   }
 
   settle(outcome: TurnOutcome): void {
+    // A turn may fail before its copy has been checked.
+    if (outcome.type === "failed" && this.#run.mayRead?.(this.address) === false)
+      this.outcome = inDoubt;
+    if (this.outcome !== inDoubt) this.#take(outcome);
+    this.#noteReturn();
+    if (this.#isQuick && this.outcome?.type === "ok")
+      this.outcome = { isQuick: true, ...this.outcome };
+    this.#run.answered(this.outcome!);
+  }
+
+  #noteReturn(): void {
+    if (this.#beganAt === -Infinity) return;
+    this.#isQuick = this.#run.clock.now() - this.#beganAt < quickMs;
+    this.#beganAt = -Infinity;
+  }
+
+  #take(outcome: TurnOutcome): void {
     // Only handlers have other outcomes than these two.
     if (outcome.type === "failed") this.outcome = failureOf(outcome.error);
     else if (outcome.type === "ok" && outcome.value.length > 0)
@@ -342,9 +402,5 @@ export class KeyQuery implements TurnRequest, PlainValues {
         bytes: outcome.value.length,
       };
     else this.outcome ??= { type: "ok", bytes: 0 };
-    // A query that has awaited may have seen later changes, and a failure may precede the first check.
-    if ((this.mayHaveAwaited || outcome.type === "failed") && this.isInDoubt)
-      this.outcome = inDoubt;
-    this.#run.answered(this.outcome);
   }
 }

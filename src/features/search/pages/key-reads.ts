@@ -54,9 +54,7 @@ export class KeyReads {
   /** Gives the reads their outcomes, at least up to the one that fills a page or fails it. */
   run(reads: readonly KeyRead[]): Promise<unknown> {
     const { self } = this.#runtime;
-    const untried = reads.filter(
-      ({ primary, address }) => primary !== self && this.#copies?.isTried(address) !== true,
-    );
+    const untried = reads.filter((read) => read.primary !== self && !this.#isTried(read));
     if (untried.length === 0) return this.#readHere(reads);
     // A question is worth asking only if it spares a request.
     const asked = new Set(untried.map(({ primary }) => primary));
@@ -67,6 +65,12 @@ export class KeyReads {
       this.#readAtPrimaries(reads.filter((read) => away.has(read))),
       this.#readHere(reads.filter((read) => !away.has(read))),
     ]);
+  }
+
+  /** The keys of a page are read here only with the marks of the mirror in which they were found. */
+  #isTried({ primary, address }: KeyRead): boolean {
+    const mayHaveMarks = this.#gathering.origin === undefined || this.#marks.has(primary);
+    return mayHaveMarks && this.#copies?.isTried(address) === true;
   }
 
   async #readHere(reads: readonly KeyRead[]): Promise<void> {
@@ -114,7 +118,7 @@ export class KeyReads {
     await take(reads, this.#send(node, reads));
     for (const [at, { address, outcome }] of reads.entries()) {
       const changedAt = changedAts[at];
-      if (outcome?.type === "ok" && changedAt !== undefined)
+      if (outcome?.type === "ok" && outcome.isQuick && changedAt !== undefined)
         this.#copies!.tried(address, changedAt);
     }
   }
@@ -130,7 +134,8 @@ export class KeyReads {
       reads.some(({ address }) => routes.primaryOf(address.partition) === node);
     const keys = reads.map(({ address }) => address.key);
     const options = { functionName, timeoutMs, isWanted };
-    return requests.ask(node, batchOperation, { keys, ...batch }, options);
+    const code = this.#copies?.code;
+    return requests.ask(node, batchOperation, { keys, ...batch, ...(code && { code }) }, options);
   }
 }
 
