@@ -55,7 +55,7 @@ async function openNotes(
   definition = note,
 ) {
   const bank = await openBank({ partitionCount: 32, ...options }, { note: definition });
-  const ids = [..."abcdef"].slice(0, nodeCount);
+  const ids = ["a", "b", "c", "d", "e", "f"].slice(0, nodeCount);
   await bank.start(ids);
   await bank.time.sleep(10_000);
   const run = <T>(work: PromiseLike<T>): Promise<T> => bank.time.settled(Promise.resolve(work));
@@ -165,7 +165,10 @@ test("a query that is slow or awaits is not run on copies", async (t) => {
   t.after(() => (wait = () => undefined));
   for (const delay of [() => time.jump(1), () => Promise.resolve()]) {
     let runCount = 0;
-    wait = () => ((runCount += 1), delay());
+    wait = () => {
+      runCount += 1;
+      return delay();
+    };
     for (let count = 0; count < 3; count++) {
       const some = keysOn("b").slice(0, 1);
       assert.equal(

@@ -62,11 +62,12 @@ export class Mirror implements RowTaker {
   take(answer: Rows | undefined, marks: Marks): void {
     if (answer === undefined || answer.isUndecided) this.#credit -= vainCost;
     if (answer === undefined) return;
-    if (answer.bytes > this.#table.rowBytes + this.#roomBytes()) {
-      this.#empty();
-      this.#credit = -credit.max;
-      return;
-    }
+    if (answer.bytes <= this.#table.rowBytes + this.#roomBytes()) return this.#apply(answer, marks);
+    this.#empty();
+    this.#credit = -credit.max;
+  }
+
+  #apply(answer: Rows, marks: Marks): void {
     const { place, isNew, rows, owedCount, digest, isUndecided } = answer;
     // A mirror that has fallen behind its feed would do so again, and must not spend its savings.
     if (isNew && place.feed === this.#place.feed) this.#credit = 0;

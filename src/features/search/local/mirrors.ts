@@ -1,7 +1,6 @@
 /** The mirrors of this node. They last while they are searched, and while there is memory to spare. */
 import type { NodeId, PartitionId } from "../../../model/ids.ts";
 import { sharesToSpare } from "../../../model/memory-shares.ts";
-import type { Timer } from "../../../platform/platform.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { Inheritance } from "../partition-index.ts";
 import { Mirror } from "./mirror.ts";
@@ -13,7 +12,7 @@ const lookMs = 1_000;
 export class Mirrors {
   readonly #runtime: Runtime;
   readonly #byFunction = new Map<string, Map<NodeId, Mirror>>();
-  #timer: Timer | undefined = undefined;
+  #isLookDue = false;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -32,7 +31,8 @@ export class Mirrors {
       mirrors.set(node, mirror);
     }
     mirror.searchedAt = platform.clock.now();
-    this.#timer ??= scheduler.after(lookMs, this.#look);
+    if (!this.#isLookDue) scheduler.after(lookMs, this.#look);
+    this.#isLookDue = true;
     return mirror;
   }
 
@@ -72,6 +72,7 @@ export class Mirrors {
       for (const [node, { searchedAt }] of mirrors) if (searchedAt < oldestAt) mirrors.delete(node);
       if (mirrors.size === 0) this.#byFunction.delete(functionName);
     }
-    this.#timer = this.#byFunction.size === 0 ? undefined : scheduler.after(lookMs, this.#look);
+    this.#isLookDue = this.#byFunction.size > 0;
+    if (this.#isLookDue) scheduler.after(lookMs, this.#look);
   };
 }
