@@ -91,7 +91,7 @@ export interface Runtime extends TurnServices {
   readonly dormantKeys: Pick<DormantKeys, "announceAgain" | "notDormant">;
   /** The estimated memory of the sends that this node has yet to deliver. */
   readonly pendingSendBytes: () => number;
-  readonly memory: Pick<MemoryWatch, "fullOwner" | "isTight" | "isScarce" | "level">;
+  readonly memory: Pick<MemoryWatch, "fullOwner" | "isTight" | "isScarce" | "keptShare" | "level">;
   /** Keeps the current images of cold keys readable until the returned function is called. */
   readonly pinLog: () => (() => void) | undefined;
   readonly compute: Compute;

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction, words } from "../../../src/entry/main.ts";
 import { searchFeature } from "../../../src/features/search/feature.ts";
+import { scarceShare } from "../../../src/runtime/partitions/memory-watch.ts";
 import { collect } from "../../support/collect.ts";
 import { openBank, type Bank } from "../bucket/bank.ts";
 import { code, openSeats, seat } from "../transactions/seats.ts";
@@ -163,7 +164,8 @@ test("a query that awaits on a lagging copy goes to the primary at once", async 
 test("a query that is slow or awaits is not run on copies", async (t) => {
   const { searcher, counted, time, keysOn } = await openNotes(3);
   t.after(() => (wait = () => undefined));
-  for (const delay of [() => time.jump(1), () => Promise.resolve()]) {
+  const delays: (() => unknown)[] = [() => time.jump(1), () => Promise.resolve()];
+  for (const delay of delays) {
     let runCount = 0;
     wait = () => {
       runCount += 1;
@@ -303,6 +305,18 @@ test("mirrors are given up when nobody searches, and before memory is full", asy
   await time.sleep(2_000);
   const { result, searches, queries } = await counted(page);
   assert.deepEqual([result.count, searches, queries, bytes()], [keys.length, 0, 0, own]);
+});
+
+test("a mirror is not begun if it would make memory scarce", async () => {
+  const { run, counted, page, time, cluster } = await openNotes(3);
+  const { memory } = cluster.life("a").platform;
+  // Only a fall looks like a garbage collection, after which the node knows what is alive.
+  memory.used = 0.7;
+  await time.sleep(2_000);
+  memory.used = scarceShare - 1e-6;
+  await time.sleep(62_000);
+  await run(page());
+  assert.equal((await counted(page)).searches, 0);
 });
 
 test("a paused primary delays a search no longer than its takeover", async () => {

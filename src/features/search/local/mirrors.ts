@@ -2,6 +2,7 @@
 import type { NodeId, PartitionId } from "../../../model/ids.ts";
 import { sharesToSpare } from "../../../model/memory-shares.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
+import { scarceShare } from "../../../runtime/partitions/memory-watch.ts";
 import type { Inheritance } from "../partition-index.ts";
 import { Mirror } from "./mirror.ts";
 
@@ -58,11 +59,13 @@ export class Mirrors {
     this.#byFunction.clear();
   }
 
+  /** A mirror that made memory scarce would be dropped and filled over and over. Its views need room too. */
   readonly #roomBytes = (): number => {
-    let bytes = sharesToSpare.mirrors * this.#runtime.platform.heapBytesMax;
+    const { memory, platform } = this.#runtime;
+    let bytes = sharesToSpare.mirrors * platform.heapBytesMax;
     for (const mirrors of this.#byFunction.values())
       for (const { table } of mirrors.values()) bytes -= table.rowBytes;
-    return bytes;
+    return Math.min(bytes, ((scarceShare - memory.keptShare) * platform.heapBytesMax) / 2);
   };
 
   readonly #look = (): void => {
