@@ -5,8 +5,6 @@ import type { RegisteredFunction, Registry } from "../../../runtime/registry/reg
 import { indexNamesOf, wordNamesOf } from "../indexed-values.ts";
 
 export class CodeIds {
-  /** The cluster time of the deploy whose code runs here, if any. It covers helpers and constants. */
-  releasedAt: number | undefined = undefined;
   readonly #registry: Registry;
   readonly #known = new WeakMap<RegisteredFunction, string>();
 
@@ -26,6 +24,8 @@ export class CodeIds {
       const parts = [sources, indexNamesOf(registered), wordNamesOf(registered), registered.shape];
       this.#known.set(registered, (id = hash53(JSON.stringify(parts)).toString(36)));
     }
-    return this.releasedAt === undefined ? id : `${id}@${this.releasedAt}`;
+    // The time of a deploy also covers helpers and constants.
+    const { releasedAt } = this.#registry;
+    return releasedAt === undefined ? id : `${id}@${releasedAt}`;
   }
 }

@@ -59,7 +59,6 @@ export class LocalReads {
 
   onNode(event: NodeChange): void {
     if (event.type === "unlinked") this.#forget(event.node);
-    if (event.type === "reloaded") this.codes.releasedAt = event.releasedAt;
     const isShort = event.type === "memory-short" && event.node === this.#runtime.self;
     if (event.type !== "reloaded" && !isShort) return;
     this.mirrors.clear();
