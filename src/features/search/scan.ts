@@ -110,11 +110,15 @@ export class Scanner {
   ): Generator<void, readonly [Scanned, Mirrored] | undefined> {
     const { table, registered } = mirror;
     if (registered !== this.#indexFor(functionName, query).registered) return undefined;
+    const ifExact = ({ mirrored }: Mirror): Mirrored | undefined =>
+      mirrored?.table === table && mirrored.digest === digest && !mirrored.isUndecided
+        ? mirrored
+        : undefined;
+    if (ifExact(mirror) === undefined) return undefined;
     const found = yield* searchTable(table, this.#limited(query, partitions.length), noScope);
     // Further answers may have arrived while the search paused.
-    const { mirrored } = mirror;
-    if (mirrored?.table !== table || mirrored.digest !== digest || mirrored.isUndecided)
-      return undefined;
+    const mirrored = ifExact(mirror);
+    if (mirrored === undefined) return undefined;
     const [{ version }, types] = [registered.settings, heldTypes(table, query)];
     return [{ version, types, left: [], isBuilding: false, ...found }, mirrored];
   }

@@ -37,7 +37,7 @@ export class Mirrors {
     return mirror;
   }
 
-  /** Returns the newest rows that a mirror has of a partition, for a node that takes it over. */
+  /** Returns the rows that a mirror has of a partition, for a node that takes it over. */
   inheritance(functionName: string, partition: PartitionId): Inheritance | undefined {
     const replica = this.#runtime.partitions.replica(partition);
     for (const { mirrored } of this.#byFunction.get(functionName)?.values() ?? []) {

@@ -239,7 +239,8 @@ export function checkQuery(
 
 /**
  * Skips the query of a page if its key has stopped matching since it was found. The conditions are
- * checked on the very state that the query would read, so no result contradicts them.
+ * checked on the very state that the query would read, so no result contradicts them. Also skips a
+ * query on a follower's copy that may differ from the primary's.
  */
 export function skipUnlessMatching(
   turn: Turn,
