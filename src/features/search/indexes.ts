@@ -1,11 +1,12 @@
 /**
  * Maintains, for the partitions that this node leads, the index of each function that declares one,
  * and the sorted keys of recently listed functions. Indexes are built and updated in slices,
- * which take turns with waiting calls. A build that a search waits for goes first, and without pauses.
+ * which take turns with waiting calls. A build that a search waits for gets more (`awaited-builds.ts`).
  */
 import type { Runtime } from "../../runtime/feature.ts";
-import { PacedScan, type Pace, type ScanTimers } from "../../runtime/scheduler/paced-scan.ts";
+import { PacedScan, type Pace } from "../../runtime/scheduler/paced-scan.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
+import type { Timers } from "../../platform/platform.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { IndexStats } from "./index-stats.ts";
 import { indexNamesOf } from "./indexed-values.ts";
@@ -16,6 +17,7 @@ import { shareOf } from "./query/page.ts";
 import { sliceMs } from "../../runtime/scheduler/time-slice.ts";
 import type { KeysQuery } from "./query/query.ts";
 import type { Entity } from "../../state/entity.ts";
+import { AwaitedBuilds, keysPerVisit } from "./awaited-builds.ts";
 import { Excerpts } from "./excerpts.ts";
 import { FunctionIndex, type IndexHost, type Reading } from "./function-index.ts";
 import type { Mirrors } from "./local/mirrors.ts";
@@ -28,8 +30,6 @@ import type { TrackedSearches } from "./tracked-searches.ts";
  * The initial pause lets changes accumulate into a batch, but does not delay searches.
  */
 const pace: Pace = { sliceSize: 512, pauseMs: 0, firstPauseMs: 50 };
-/** How many keys are indexed between two readings of the clock. */
-const keysPerVisit = 16;
 /**
  * How long a function's sorted key list is kept. Maintaining it costs a lookup per commit, so it is
  * dropped and rebuilt on demand.
@@ -41,6 +41,7 @@ export class Indexes implements IndexHost {
   readonly #indexed = new Map<string, FunctionIndex>();
   readonly #lists = new Map<string, Map<PartitionId, KeyList>>();
   readonly #due: PacedScan<FunctionIndex>;
+  readonly #awaited: AwaitedBuilds;
   readonly #mirrors: Mirrors;
   readonly excerpts: Excerpts;
   #feedCount = 0;
@@ -51,15 +52,12 @@ export class Indexes implements IndexHost {
     this.excerpts = new Excerpts(runtime);
     const { scheduler } = runtime;
     const inShare = (run: () => void) => () => runtime.turns.runInShare("(indexes)", run);
-    const timers: ScanTimers = {
-      after: (delayMs, run) => {
-        // Even a pause of 0 lasts a turn of the event loop, which on a busy node is many slices long.
-        if (delayMs === pace.pauseMs && this.#isAwaited) inShare(run)();
-        else scheduler.after(delayMs, inShare(run));
-      },
+    const timers: Pick<Timers, "after" | "defer"> = {
+      after: (delayMs, run) => scheduler.after(delayMs, inShare(run)),
       defer: (run) => scheduler.defer(inShare(run)),
     };
     this.#due = new PacedScan(timers, pace, this.#update);
+    this.#awaited = new AwaitedBuilds(runtime);
     runtime.registry.userCode.onRelease.push(() => {
       for (const index of this.#indexed.values()) index.retryFailed();
     });
@@ -68,10 +66,6 @@ export class Indexes implements IndexHost {
 
   get tracked(): readonly TrackedSearches[] {
     return Array.from(this.#indexed.values(), ({ tracked }) => tracked);
-  }
-
-  get #isAwaited(): boolean {
-    return [...this.#indexed.values()].some(({ isAwaited }) => isAwaited);
   }
 
   readonly inheritance: IndexHost["inheritance"] = (functionName, partition) =>
@@ -87,6 +81,7 @@ export class Indexes implements IndexHost {
     this.close();
     this.#indexed.clear();
     this.#due.clear();
+    this.#awaited.clear();
     for (const registered of registry.names.map((name) => registry.find(name))) {
       if (indexNamesOf(registered).length === 0) continue;
       const index = new FunctionIndex(this.#runtime, registered, this, this.#queue);
@@ -174,7 +169,7 @@ export class Indexes implements IndexHost {
   }
 
   readonly #queue = (index: FunctionIndex): void =>
-    index.isAwaited ? this.#due.addUrgent(index) : this.#due.add(index);
+    (index.isAwaited ? this.#awaited : this.#due).add(index);
 
   readonly #update = (index: FunctionIndex, most: number): number => {
     const { clock } = this.#runtime.platform;

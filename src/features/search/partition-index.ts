@@ -29,11 +29,13 @@ interface IndexTarget {
   store(key: string, computed: Computed): void;
 }
 
-/** The initial build visits the partition's excerpts, and then the keys that had none. */
+/** The initial build lists the function's keys, reads their excerpts, and then the keys that had none. */
 interface Build {
-  readonly excerpts: Iterator<StoredExcerpt | undefined, void>;
-  readonly excerpted: Set<EntityName>;
   readonly names: Iterator<EntityName>;
+  /** The listed keys that the build has yet to index. */
+  readonly left: Set<EntityName>;
+  readonly excerpts: Iterator<StoredExcerpt | undefined, void>;
+  rest?: Iterator<EntityName, undefined>;
 }
 
 export class PartitionIndex {
@@ -65,7 +67,7 @@ export class PartitionIndex {
     this.#start = `${registered.name}/`;
     this.#build = {
       excerpts: target.excerpts.of(target.partition, this.#start),
-      excerpted: new Set(),
+      left: new Set(),
       names: replica.entityNames()[Symbol.iterator](),
     };
     this.#heir = inheritance && { ...inheritance, names: replica.entityNames()[Symbol.iterator]() };
@@ -154,18 +156,23 @@ export class PartitionIndex {
   }
 
   /** Takes one step of the build, and returns its extra work like `#compute`. */
-  #buildNext({ excerpts, excerpted, names }: Build, now: number): number {
-    const { done, value: excerpt } = excerpts.next();
-    if (done !== true) {
-      if (excerpt === undefined || excerpted.has(excerpt.name)) return 0;
-      excerpted.add(excerpt.name);
-      return this.#computeFrom(excerpt, now);
+  #buildNext(build: Build, now: number): number {
+    const { names, left, excerpts } = build;
+    const listed = names.next();
+    if (listed.done !== true) {
+      if (listed.value.startsWith(this.#start)) left.add(listed.value);
+      return 0;
     }
-    const next = names.next();
-    if (next.done === true) this.#build = undefined;
-    else if (next.value.startsWith(this.#start) && !excerpted.has(next.value))
-      return this.#compute(next.value, now, { savesExcerpt: true });
-    return 0;
+    if (left.size === 0) {
+      this.#build = undefined;
+      return 0;
+    }
+    const { done, value: excerpt } = excerpts.next();
+    if (done !== true)
+      return excerpt && left.delete(excerpt.name) ? this.#computeFrom(excerpt, now) : 0;
+    const name = (build.rest ??= left.values()).next().value!;
+    left.delete(name);
+    return this.#compute(name, now, { savesExcerpt: true });
   }
 
   #computeFrom({ name, bytes }: StoredExcerpt, now: number): number {

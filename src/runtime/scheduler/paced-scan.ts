@@ -2,12 +2,7 @@
  * Works through many items in slices, with pauses in which calls are served. A node that joins or dies
  * leaves work for hundreds of partitions at once, and calls must not wait for all of it.
  */
-
-/** What a scan needs of timers. It cancels none. */
-export interface ScanTimers {
-  after(delayMs: number, run: () => void): void;
-  defer(run: () => void): void;
-}
+import type { Timers } from "../../platform/platform.ts";
 
 export interface Pace {
   /**
@@ -25,7 +20,7 @@ export interface Pace {
 }
 
 export class PacedScan<T> {
-  readonly #timers: ScanTimers;
+  readonly #timers: Pick<Timers, "after" | "defer">;
   readonly #pace: Pace;
   readonly #visit: (item: T, budget: number) => number;
   readonly #urgent = new Set<T>();
@@ -36,7 +31,11 @@ export class PacedScan<T> {
    * @param visit processes an item and returns the amount of work done; it must add the item again
    *   if work remains
    */
-  constructor(timers: ScanTimers, pace: Pace, visit: (item: T, budget: number) => number) {
+  constructor(
+    timers: Pick<Timers, "after" | "defer">,
+    pace: Pace,
+    visit: (item: T, budget: number) => number,
+  ) {
     this.#timers = timers;
     this.#pace = pace;
     this.#visit = visit;
