@@ -6,7 +6,7 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { youngGenerationFlags } from "../../src/platform/node/heap-limit.ts";
 import type { HostArguments, HostReport, HostRequest } from "./host-messages.ts";
-import { versionOf, type SubjectName } from "./subjects.ts";
+import { isScaleOut, versionOf, type SubjectName } from "./subjects.ts";
 import { programOf } from "./versions.ts";
 
 /** Some servers load their data before they are ready. */
@@ -141,5 +141,8 @@ function profileName({ subject, role, addresses }: HostProcessOptions): string {
  * 0.4.0 set none.
  */
 function serverFlagsOf(name: SubjectName): readonly string[] {
+  // While a node waits for its turn, V8 would shrink its heap and drop compiled code. A web
+  // application then needs several repetitions to warm up again.
+  if (isScaleOut(name)) return ["--no-memory-reducer"];
   return /^(?:flights-on-(?:one|three)|tree-flights)/.test(name) ? youngGenerationFlags() : [];
 }

@@ -52,6 +52,8 @@ const scaleOut = Object.fromEntries(
   ),
 ) as Record<`${Side}-${LayoutName}`, Row>;
 
+export const isScaleOut = (name: string): boolean => name in scaleOut;
+
 /** How many server processes each has: none where all runs inside the load generator. */
 const subjects = {
   latticework: [1, async () => (await product()).latticework],
