@@ -22,6 +22,10 @@ export class AwaitedBuilds {
     this.#runtime = runtime;
   }
 
+  get isIdle(): boolean {
+    return this.#waiting.size === 0;
+  }
+
   /** Queues an index for one visit. The index asks for the next one itself. */
   add(index: FunctionIndex): void {
     this.#waiting.add(index);
@@ -38,7 +42,7 @@ export class AwaitedBuilds {
     scheduler.afterPoll(() => {
       defects.run(() => this.#slice());
       this.#dueSinceAt = Infinity;
-      if (this.#waiting.size > 0) this.#schedule();
+      if (!this.isIdle) this.#schedule();
     });
   }
 

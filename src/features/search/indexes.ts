@@ -172,6 +172,11 @@ export class Indexes implements IndexHost {
     (index.isAwaited ? this.#awaited : this.#due).add(index);
 
   readonly #update = (index: FunctionIndex, most: number): number => {
+    // What no search waits for gives up its slice.
+    if (!this.#awaited.isIdle) {
+      this.#queue(index);
+      return most;
+    }
     const { clock } = this.#runtime.platform;
     const beganAt = clock.now();
     const count = index.work(Math.min(most, keysPerVisit));

@@ -54,7 +54,7 @@ for (const isReturning of [false, true]) {
     const { timers } = parts.foundation.platform;
     let isOver = false;
     const hog = (): void => {
-      time.jump(25);
+      time.jump(100);
       if (!isOver) timers.afterPoll(hog);
     };
     timers.afterPoll(hog);
