@@ -140,9 +140,12 @@ export class Reads {
     return this.#hasChanged(name, mark, mark.committed);
   }
 
-  /** The position of an entity's last change, in whichever term; −1 if the copy lacks it. */
-  changedAt(name: EntityName): number {
-    return this.#state.copy?.keys.touched(name)?.touchedAt ?? -1;
+  /** The position of an entity's last change, in whichever term; −1 if it is missing, `undefined` if cold. */
+  changedAt(name: EntityName): number | undefined {
+    const keys = this.#state.copy?.keys;
+    const slot = keys?.peek(name);
+    if (slot !== undefined) return slot.touchedAt;
+    return keys?.isCold(name) ? undefined : (keys?.touched(name)?.touchedAt ?? -1);
   }
 
   #hasChanged(name: EntityName, { term }: Mark, from: number): boolean {

@@ -94,7 +94,7 @@ export const searchFeature = (runtime: Runtime) => {
     metrics: () => [
       {
         name: "searches_local_total",
-        help: "parts of searches that the mirror of another node's index has answered",
+        help: "searches that this node's mirror of an index has answered",
         value: local.counts.searches,
       },
       {

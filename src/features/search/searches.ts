@@ -21,9 +21,8 @@ import type { Row } from "./query/row.ts";
 import type { Subtotal } from "./query/sums.ts";
 import type { Indexes } from "./indexes.ts";
 import type { LocalReads } from "./local/local-reads.ts";
-import type { Marks } from "./local/questions.ts";
 import { queryOf } from "./query-of.ts";
-import { Scanner, type Scanned } from "./scan.ts";
+import { Scanner, type Scanned, type SearchRequest } from "./scan.ts";
 import { hasTag, Shares, type Share } from "./shares.ts";
 
 /** The answer is `null` if the node does not know the digest. */
@@ -51,13 +50,8 @@ interface Scan {
   readonly readTag?: ReadTag;
 }
 
-export interface SearchRequest extends NodeRequest {
-  /** Receives the marks of the nodes whose mirrors have answered. They are as new as the matches. */
-  readonly marks?: Map<NodeId, Marks>;
-}
-
 interface Gathering {
-  readonly request: SearchRequest;
+  readonly request: NodeRequest;
   readonly query: Query;
   /** The answers so far. No partition is in two of them. */
   readonly answers: Scanned[];
@@ -146,8 +140,9 @@ export class Searches {
     return this.#shares.of([this.#runtime.partitions.partitionOf(`${functionName}/${prefix}`)]);
   }
 
-  async #gather(request: NodeRequest, query: Query): Promise<Gathering> {
-    const gathering = await this.#rounds(request, query, this.#sharesOf(request, query));
+  async #gather(request: SearchRequest, query: Query): Promise<Gathering> {
+    request.marks?.clear();
+    const gathering = await (this.#viaMirror(request, query) ?? this.#rounds(request, query));
     const readTag = request.requester?.readTag;
     if (gathering.missing.length === 0) this.#warnOfTypes(gathering);
     // No node reports when a partition returns.
@@ -164,7 +159,22 @@ export class Searches {
     this.#warnings.add(warning);
   }
 
-  async #rounds(request: NodeRequest, query: Query, first: readonly Share[]): Promise<Gathering> {
+  /** Searches this node's mirror if that turns out to be exact. Returns `undefined` if it has none. */
+  #viaMirror(request: SearchRequest, query: Query): Promise<Gathering> | undefined {
+    if (query.type === "keys" || isPartial(query) || hasTag(query.prefix)) return undefined;
+    const { clock } = this.#runtime.platform;
+    const untilAt = clock.now() + request.timeoutMs;
+    return this.#local.mirror(request, this.#shares.all)?.then(async (mirror) => {
+      const scanned = mirror && (await this.#scanner.scanMirror(request, query, mirror));
+      if (scanned === undefined)
+        return this.#rounds({ ...request, timeoutMs: untilAt - clock.now() }, query);
+      this.#local.counts.searches += 1;
+      return { request, query, answers: [scanned], missing: [], problem: "" };
+    });
+  }
+
+  async #rounds(request: NodeRequest, query: Query): Promise<Gathering> {
+    const first = this.#sharesOf(request, query);
     const { clock } = this.#runtime.platform;
     const waitMs = request.timeoutMs * timeShare;
     const until = clock.now() + Math.min(patienceMs, waitMs);
@@ -200,7 +210,7 @@ export class Searches {
     try {
       const scanned = await (node === this.#runtime.self
         ? this.#scanner.scan(request, query, partitions, request.requester?.readTag)
-        : this.#read(gathering, share, timeoutMs));
+        : this.#send(request, share, timeoutMs));
       return take(gathering, share, scanned);
     } catch (error) {
       // Other errors are retried: during a deploy, a node may lack the function or an indexed
@@ -209,26 +219,6 @@ export class Searches {
       gathering.problem = error.message;
       return partitions;
     }
-  }
-
-  /** Searches another node's share in its mirror if that is exact, and otherwise on that node. */
-  async #read({ request, query }: Gathering, share: Share, timeoutMs: number): Promise<Scanned> {
-    const { clock } = this.#runtime.platform;
-    const { node, digest } = share;
-    const untilAt = clock.now() + timeoutMs;
-    if (digest !== undefined && query.type !== "keys" && !isPartial(query)) {
-      const asked = this.#local.mirror(request, node);
-      const mirror = asked && (await asked);
-      const local = mirror && (await this.#scanner.scanMirror(request, query, share, mirror));
-      if (local !== undefined) {
-        const [scanned, { marks }] = local;
-        request.marks?.set(node, marks);
-        this.#local.counts.searches += 1;
-        return scanned;
-      }
-    }
-    request.marks?.delete(node);
-    return this.#send(request, share, untilAt - clock.now());
   }
 
   /** A node of protocol 11 refuses these conditions, which would be retried until the timeout. */

@@ -64,9 +64,10 @@ export class EntityStore implements Store {
 
   openCopy(address: EntityAddress, seen: LogPosition | undefined): OpenEntity | undefined {
     const replica = this.#partitions.replica(address.partition);
-    if (replica?.reads.canRead(seen) !== true) return undefined;
-    this.#partitions.intake.charge(wakeCost(replica, address.name));
+    if (replica === undefined) return undefined;
     const heldBy = replica.reads.readableCopies;
+    if (heldBy === 0 || (seen !== undefined && !replica.reads.hasSeen(seen))) return undefined;
+    this.#partitions.intake.charge(wakeCost(replica, address.name));
     const entity = replica.committedEntity(address.name) ?? Entity.create(address.name);
     this.#partitions.parsed.note(entity);
     // The other fields are placeholders, which only writes would need.

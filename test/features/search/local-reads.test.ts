@@ -42,7 +42,7 @@ const noteOf = (suffix: string, more: object = {}) =>
 const note = noteOf("");
 const keys = Array.from({ length: 30 }, (_, at) => `n${String(at).padStart(2, "0")}`);
 
-/** How many parts of searches, and how many queries, a node has answered for other nodes. */
+/** How many searches, and how many queries, a node has answered for other nodes. */
 function localCounts({ node }: Pick<Bank, "node">, id = "a"): number[] {
   return node(id)
     .parts.feature(searchFeature)!
@@ -81,13 +81,13 @@ async function openNotes(
 }
 
 for (const nodeCount of [2, 3, 4, 6]) {
-  test(`on ${nodeCount} nodes a search reads mirrors, and shows each write that was answered`, async () => {
+  test(`on ${nodeCount} nodes a search reads a mirror, and shows each write that was answered`, async () => {
     const notes = await openNotes(nodeCount);
     const { run, get, searcher, counted, page } = notes;
     for (const [at, key] of keys.slice(0, 8).entries()) {
       await run(get(key, "b").like());
       const total = await counted(() => searcher().total("note", { sum: "likes" }));
-      assert.deepEqual([total.result.sum, total.searches], [at + 1, nodeCount - 1]);
+      assert.deepEqual([total.result.sum, total.searches], [at + 1, 1]);
       const { items } = await run(page());
       assert.equal(items.filter(({ result }) => result === 1).length, at + 1);
     }
@@ -95,7 +95,7 @@ for (const nodeCount of [2, 3, 4, 6]) {
     assert.equal((await run(page())).count, keys.length - 1);
     const found = await counted(() => collect(searcher().find("note", { text: { words: "apf" } })));
     assert.deepEqual(found.result, [{ key: "n01", values: { likes: 1 } }]);
-    assert.equal(found.searches, nodeCount - 1);
+    assert.equal(found.searches, 1);
     notes.assertNoDefects();
   });
 }
@@ -219,7 +219,7 @@ test("a query waits for an intent and for a root that prepares, and so does a se
     () => searcher("a").total("seat", { where: { guest: "bob" } }),
   ];
   for (const read of [...reads, ...reads]) await run<unknown>(read());
-  assert.deepEqual(localCounts(seats), [2, 2]);
+  assert.deepEqual(localCounts(seats), [1, 2]);
   const moved = code(async (ctx) => {
     ctx.state.guest.set("cy");
     await ctx.get(seat, held).give("cy");
@@ -266,14 +266,14 @@ test("an expired key leaves the mirror, and its query goes to the primary", asyn
   await time.sleep(1_000);
   assert.deepEqual(await counted(() => many([key])), { result: [0], searches: 0, queries: 0 });
   const { result, searches } = await counted(page);
-  assert.deepEqual([result.count, searches], [keys.length - 1, 2]);
+  assert.deepEqual([result.count, searches], [keys.length - 1, 1]);
 });
 
 for (const more of [{ cache: true }, { acks: "all" }]) {
   test(`the queries of a function with ${JSON.stringify(more)} stay at the primary`, async () => {
     const { counted, page } = await openNotes(3, {}, noteOf("", more));
     const { searches, queries } = await counted(page);
-    assert.deepEqual([searches, queries], [2, 0]);
+    assert.deepEqual([searches, queries], [1, 0]);
   });
 }
 
@@ -286,7 +286,7 @@ test("a node with other code than the primary's reads nothing for it", async () 
     assert.ok((await run(texts())).every((text) => text.endsWith("anew")));
   const anew = await run(collect(searcher().find("note", { text: { words: "anew" } })));
   assert.equal(anew.length, keysOn("b").length);
-  assert.equal((await counted(page)).searches, 1);
+  assert.equal((await counted(page)).searches, 0);
 });
 
 test("mirrors are given up when nobody searches, and before memory is full", async () => {
@@ -300,7 +300,7 @@ test("mirrors are given up when nobody searches, and before memory is full", asy
   const own = bytes();
   assert.ok(own < mirrored / 2, `${own} of ${mirrored} bytes`);
   await run(page());
-  assert.equal((await counted(page)).searches, 2);
+  assert.equal((await counted(page)).searches, 1);
   cluster.life("a").platform.memory.used = 0.8;
   await time.sleep(2_000);
   const { result, searches, queries } = await counted(page);

@@ -1,8 +1,9 @@
-/** A mirror and the feed of its primary, without a cluster. */
+/** A mirror and the feeds of its primaries, without a cluster. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { decodeValue, encodeValue } from "../../../src/codec/value-bytes.ts";
+import type { Rows, RowsWish } from "../../../src/features/search/local/messages.ts";
 import { Mirror } from "../../../src/features/search/local/mirror.ts";
 import { changesKept, RowFeed } from "../../../src/features/search/local/row-feed.ts";
 import { IndexTable } from "../../../src/features/search/query/index-table.ts";
@@ -10,60 +11,80 @@ import { rowOf, type Cell } from "../../../src/features/search/query/row.ts";
 import type { RegisteredFunction } from "../../../src/runtime/registry/registry.ts";
 
 const registered = { definition: { index: { at: () => 0 } } } as unknown as RegisteredFunction;
-const marks = { all: [], time: 0, sealed: [] };
 const rowsOf = ({ byKey }: IndexTable) =>
   Array.from({ length: byKey.size }, (_, at) => rowOf(byKey.itemAt(at)));
 
-function open(roomBytes = Infinity) {
+/** A primary with one partition. */
+function primaryOf(partition: number) {
   const table = new IndexTable(["at"]);
-  const mirror: Mirror = new Mirror(registered, () => roomBytes - mirror.table.rowBytes);
   let [feed, feedCount] = [new RowFeed("0", table), 0];
-  const counts = { questions: 0, rows: 0 };
+  const share = { node: `n${partition}`, partitions: [partition], digest: `d${partition}` };
   return {
     table,
-    mirror,
-    counts,
-    write: (key: string, at: Cell | undefined, isFlawed = false): void => {
-      const values = at === undefined ? undefined : { at };
-      if (table.set(0, key, values, isFlawed ? ["at"] : undefined).length > 0) feed.changed(key);
+    share,
+    write: (name: string, at: Cell | undefined, isFlawed = false): void => {
+      const [key, values] = [`${partition}${name}`, at === undefined ? undefined : { at }];
+      const rows = table.set(partition, key, values, isFlawed ? ["at"] : undefined);
+      if (rows.length > 0) feed.changed(key);
     },
     restart: () => void (feed = new RowFeed(String(++feedCount), table)),
-    /** Returns whether the mirror could answer. */
-    search: ({ isLost = false } = {}): boolean => {
-      if (!mirror.earn()) return false;
-      const about = { bytes: table.rowBytes, digest: "", isUndecided: false };
-      const sent = { ...about, ...feed.rowsFor(mirror.wish()) };
-      counts.questions += 1;
-      counts.rows += sent.rows.length;
-      if (!isLost) mirror.take(decodeValue(encodeValue(sent as never)) as never, marks);
-      return !isLost && mirror.mirrored !== undefined;
+    answer: (wish: RowsWish): Rows => {
+      const about = { bytes: table.rowBytes, digest: share.digest, isUndecided: false };
+      return decodeValue(encodeValue({ ...about, ...feed.rowsFor(wish) } as never)) as never;
     },
   };
 }
 
-test("a mirror that calls itself whole equals the table, despite lost answers and new feeds", () => {
+function open({ roomBytes = Infinity, primaryCount = 1 } = {}) {
+  const primaries = Array.from({ length: primaryCount }, (_, at) => primaryOf(at));
+  const shares = primaries.map(({ share }) => share);
+  const mirror: Mirror = new Mirror(registered, shares, () => roomBytes - mirror.table.rowBytes);
+  const counts = { questions: 0, rows: 0 };
+  /** Asks all primaries at once, and returns whether the mirror could answer. */
+  const search = (lostAt = -1): boolean => {
+    if (!mirror.earn()) return false;
+    const marks = { all: [], time: 0, sealed: [] };
+    const answers = mirror.parts.map((part, at) => primaries[at]!.answer(part.wish()));
+    for (const [at, answer] of answers.entries()) {
+      counts.questions += 1;
+      counts.rows += answer.rows.length;
+      if (at !== lostAt) mirror.parts[at]!.take(answer, marks);
+    }
+    return mirror.isExact && mirror.parts.every((part) => part.marks === marks);
+  };
+  return { ...primaries[0]!, primaries, mirror, counts, search };
+}
+
+test("a mirror that calls itself exact equals the tables, despite lost answers and new feeds", () => {
   const cell = fc.oneof(
     fc.constantFrom<Cell | undefined>(undefined, null, "", { words: [] }),
     fc.integer(),
     fc.array(fc.string()),
     fc.nat().map((digest) => ({ words: ["a", "b"], digest })),
   );
-  const writes = fc.array(fc.tuple(fc.nat(150), cell, fc.boolean()), { size: "medium" });
-  const step = fc.tuple(writes, fc.constantFrom("search", "search", "search", "lose", "restart"));
+  const writes = fc.array(fc.tuple(fc.nat(300), cell, fc.boolean()), { size: "medium" });
+  const event = fc.constantFrom("search", "search", "search", "lose", "restart");
   fc.assert(
-    fc.property(fc.array(step, { maxLength: 8 }), (steps) => {
-      const { table, mirror, write, search, restart } = open();
-      for (const [some, then] of steps) {
-        for (const [key, at, isFlawed] of some) write(`k${key}`, at, isFlawed);
-        if (then === "restart") restart();
-        if (search({ isLost: then === "lose" }))
-          assert.deepEqual(rowsOf(mirror.table), rowsOf(table));
+    fc.property(fc.array(fc.tuple(writes, event, fc.nat(2)), { maxLength: 8 }), (steps) => {
+      const { primaries, mirror, search } = open({ primaryCount: 3 });
+      const allRows = () => primaries.flatMap(({ table }) => rowsOf(table));
+      for (const [some, then, node] of steps) {
+        for (const [key, at, isFlawed] of some) primaries[key % 3]!.write(`k${key}`, at, isFlawed);
+        if (then === "restart") primaries[node]!.restart();
+        if (search(then === "lose" ? node : -1)) assert.deepEqual(rowsOf(mirror.table), allRows());
       }
       assert.ok(Array.from({ length: 50 }, () => search()).at(-1));
-      assert.deepEqual(rowsOf(mirror.table), rowsOf(table));
+      assert.deepEqual(rowsOf(mirror.table), allRows());
     }),
     { numRuns: 40 },
   );
+});
+
+test("a mirror takes no rows from a node that leads other partitions than it expects", () => {
+  const { share, write, mirror, search } = open({ primaryCount: 2 });
+  write("first", 0);
+  share.digest = "other";
+  assert.deepEqual([search(), mirror.table.size], [false, 0]);
 });
 
 test("a table that changes much more than it is searched costs few rows and questions", () => {
@@ -85,7 +106,7 @@ test("a mirror comes back after a burst that its feed has not kept", () => {
 });
 
 test("a table that outgrows the room is dropped, and seldom asked for", () => {
-  const { mirror, write, search, counts } = open(10_000);
+  const { mirror, write, search, counts } = open({ roomBytes: 10_000 });
   write("first", 0);
   assert.ok(search());
   for (let at = 0; at < 100; at++) write(`k${at}`, at);

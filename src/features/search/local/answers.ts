@@ -34,7 +34,9 @@ export class Answers {
     const time = expiryNow();
     const functions = question.functions.map(({ name, wish }) => this.#about(name, wish));
     const { marked } = partitions;
-    const changed = marked.since(question.process === process ? question.changeCount : 0);
+    const known = question.process === process ? question.changeCount : 0;
+    // A node asks itself only for rows.
+    const changed = question.asker === self ? [] : marked.since(known);
     const marks = changed.map((partition) => this.#markOf(partition));
     return { process, changeCount: marked.count, marks, time, functions };
   }

@@ -1,5 +1,6 @@
 /** Decides on which of this node's copies a query gives the answer that the primary would (rule 34). */
 import { majority } from "../../../model/acks.ts";
+import type { EntityName } from "../../../model/ids.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { RegisteredOperation } from "../../../runtime/registry/registry.ts";
 import type { EntityAddress } from "../../../runtime/turns/entity-address.ts";
@@ -48,8 +49,7 @@ export class CopyReads {
   /** The position at which this node's copy of a key last changed, if it follows the key in memory. */
   changedAt({ partition, name }: EntityAddress): number | undefined {
     const replica = this.#runtime.partitions.replica(partition);
-    if (replica?.role !== "follower" || replica.isCold(name)) return undefined;
-    return replica.reads.changedAt(name);
+    return replica?.role === "follower" ? replica.reads.changedAt(name) : undefined;
   }
 
   /** Notes that the primary has answered the query quickly, after the copy had reached `changedAt`. */
@@ -59,18 +59,22 @@ export class CopyReads {
 
   /** Whether the primary has answered the query on the state that the copy has. */
   isTried(address: EntityAddress): boolean {
-    const changedAt = this.changedAt(address);
-    return changedAt !== undefined && this.#tried.has(this.#query, address.name, changedAt);
+    return this.#isTriedAt(address.name, this.changedAt(address));
+  }
+
+  #isTriedAt(name: EntityName, changedAt: number | undefined): boolean {
+    return changedAt !== undefined && this.#tried.has(this.#query, name, changedAt);
   }
 
   /** Whether the copy of a key is what the primary would have read, without waiting, when it gave its marks. */
   isExact(address: EntityAddress, { all, time, sealed }: Marks): boolean {
     const { partition, name, key } = address;
     const { partitions, expiryNow } = this.#runtime;
-    const [replica, mark] = [partitions.replica(partition), all[partition]];
+    const replica = partitions.replica(partition);
+    const mark = all[partition];
     if (mark === undefined || replica?.reads.equals(mark, name, this.#isDurable) !== true)
       return false;
-    if (sealed.includes(key) || !this.isTried(address)) return false;
+    if (sealed.includes(key) || !this.#isTriedAt(name, replica.reads.changedAt(name))) return false;
     const entity = replica.committedEntity(name);
     if (entity === undefined) return true;
     if (hasIntent(entity)) return false;

@@ -3,9 +3,10 @@ import type { NodeId } from "../../../model/ids.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { NodeChange } from "../../../runtime/hooks.ts";
 import type { NodeRequest } from "../../../runtime/operations.ts";
+import type { Share } from "../shares.ts";
 import { CodeIds } from "./code-ids.ts";
 import { CopyReads } from "./copy-reads.ts";
-import type { Mirror } from "./mirror.ts";
+import type { Mirror, MirrorPart } from "./mirror.ts";
 import { Mirrors } from "./mirrors.ts";
 import { answerMsMax, Questions, type Marks } from "./questions.ts";
 import { TriedStates } from "./tried-states.ts";
@@ -16,7 +17,7 @@ const timeoutMsMin = 4 * answerMsMax;
 export class LocalReads {
   readonly codes: CodeIds;
   readonly mirrors: Mirrors;
-  /** How many parts of searches mirrors have answered, and how many queries this node's copies. */
+  /** How many searches mirrors have answered, and how many queries this node's copies. */
   readonly counts = { searches: 0, queries: 0 };
   readonly #runtime: Runtime;
   readonly #tried: TriedStates;
@@ -30,16 +31,27 @@ export class LocalReads {
   }
 
   /**
-   * Brings the mirror of a node's table up to date. Returns `undefined` at once if the search should
-   * go to that node instead, as while the mirror is being filled.
+   * Brings a function's mirror up to date. Returns `undefined` at once if the search should go to
+   * the primaries instead, as while the mirror is being filled.
    */
-  mirror(request: NodeRequest, node: NodeId): Promise<Mirror | undefined> | undefined {
-    const questions = mayBeLocal(request) ? this.#questionsTo(node) : undefined;
-    const mirror = questions && this.mirrors.use(request.functionName, node);
+  mirror(request: NodeRequest, shares: readonly Share[]): Promise<Mirror | undefined> | undefined {
+    const { functionName } = request;
+    const { self } = this.#runtime;
+    if (!mayBeLocal(request) || shares.every(({ node }) => node === self)) return undefined;
+    if (!shares.every(({ node }) => this.#questionsTo(node))) return undefined;
+    const mirror = this.mirrors.use(functionName, shares);
     if (mirror?.earn() !== true) return undefined;
-    const asked = questions!.ask(request.functionName, mirror);
-    if (!mirror.isFilled) return undefined;
-    return asked.then((marks) => (marks && marks === mirror.mirrored?.marks ? mirror : undefined));
+    const update = (part: MirrorPart): Promise<boolean> =>
+      this.#questions
+        .get(part.node)!
+        .ask(functionName, part)
+        .then((marks) => marks !== undefined && marks === part.marks);
+    const unfilled = mirror.parts.filter(({ isFilled }) => !isFilled);
+    for (const part of unfilled) void update(part);
+    if (unfilled.length > 0) return undefined;
+    return Promise.all(mirror.parts.map(update)).then((areFresh) =>
+      areFresh.every(Boolean) ? mirror : undefined,
+    );
   }
 
   /** Returns `undefined` if the query of this request must run at the primaries. */
@@ -71,7 +83,8 @@ export class LocalReads {
   }
 
   #questionsTo(node: NodeId): Questions | undefined {
-    if (!this.#runtime.format.speaks(node, 13)) return undefined;
+    const { self, format } = this.#runtime;
+    if (node !== self && !format.speaks(node, 13)) return undefined;
     let questions = this.#questions.get(node);
     if (questions === undefined)
       this.#questions.set(node, (questions = new Questions(this.#runtime, node, this.codes)));

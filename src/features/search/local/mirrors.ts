@@ -1,9 +1,10 @@
 /** The mirrors of this node. They last while they are searched, and while there is memory to spare. */
-import type { NodeId, PartitionId } from "../../../model/ids.ts";
+import type { PartitionId } from "../../../model/ids.ts";
 import { sharesToSpare } from "../../../model/memory-shares.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import { scarceShare } from "../../../runtime/partitions/memory-watch.ts";
 import type { Inheritance } from "../partition-index.ts";
+import type { Share } from "../shares.ts";
 import { Mirror } from "./mirror.ts";
 
 /** How long a mirror is kept after its last search. */
@@ -12,7 +13,7 @@ const lookMs = 1_000;
 
 export class Mirrors {
   readonly #runtime: Runtime;
-  readonly #byFunction = new Map<string, Map<NodeId, Mirror>>();
+  readonly #byFunction = new Map<string, Mirror>();
   #isLookDue = false;
 
   constructor(runtime: Runtime) {
@@ -20,16 +21,13 @@ export class Mirrors {
   }
 
   /** Returns the mirror for a search, which it begins if need be, unless memory is scarce. */
-  use(functionName: string, node: NodeId): Mirror | undefined {
+  use(functionName: string, shares: readonly Share[]): Mirror | undefined {
     const { memory, registry, platform, scheduler } = this.#runtime;
     if (memory.isScarce) return undefined;
-    let mirrors = this.#byFunction.get(functionName);
-    if (mirrors === undefined)
-      this.#byFunction.set(functionName, (mirrors = new Map<NodeId, Mirror>()));
-    let mirror = mirrors.get(node);
-    if (mirror === undefined) {
-      mirror = new Mirror(registry.find(functionName), this.#roomBytes);
-      mirrors.set(node, mirror);
+    let mirror = this.#byFunction.get(functionName);
+    if (mirror?.isOf(shares) !== true) {
+      mirror = new Mirror(registry.find(functionName), shares, this.#roomBytes);
+      this.#byFunction.set(functionName, mirror);
     }
     mirror.searchedAt = platform.clock.now();
     if (!this.#isLookDue) scheduler.after(lookMs, this.#look);
@@ -39,20 +37,20 @@ export class Mirrors {
 
   /** Returns the rows that a mirror has of a partition, for a node that takes it over. */
   inheritance(functionName: string, partition: PartitionId): Inheritance | undefined {
-    const replica = this.#runtime.partitions.replica(partition);
-    for (const { mirrored } of this.#byFunction.get(functionName)?.values() ?? []) {
-      const mark = mirrored?.marks.all[partition];
-      if (mark && replica?.reads.continues(mark)) return { table: mirrored.table, mark };
+    const { partitions } = this.#runtime;
+    const mirror = this.#byFunction.get(functionName);
+    for (const { marks } of mirror?.parts ?? []) {
+      const mark = marks?.all[partition];
+      if (mark && partitions.replica(partition)?.reads.continues(mark))
+        return { table: mirror!.table, mark };
     }
     return undefined;
   }
 
-  /** The estimated memory of a function's mirrors, with their views. */
+  /** The estimated memory of a function's mirror, with its views. */
   bytesOf(functionName: string): number {
-    let bytes = 0;
-    for (const { table } of this.#byFunction.get(functionName)?.values() ?? [])
-      bytes += table.rowBytes + table.views.bytes;
-    return bytes;
+    const table = this.#byFunction.get(functionName)?.table;
+    return table === undefined ? 0 : table.rowBytes + table.views.bytes;
   }
 
   clear(): void {
@@ -63,18 +61,15 @@ export class Mirrors {
   readonly #roomBytes = (): number => {
     const { memory, platform } = this.#runtime;
     let bytes = sharesToSpare.mirrors * platform.heapBytesMax;
-    for (const mirrors of this.#byFunction.values())
-      for (const { table } of mirrors.values()) bytes -= table.rowBytes;
+    for (const { table } of this.#byFunction.values()) bytes -= table.rowBytes;
     return Math.min(bytes, ((scarceShare - memory.keptShare) * platform.heapBytesMax) / 2);
   };
 
   readonly #look = (): void => {
     const { memory, platform, scheduler } = this.#runtime;
     const oldestAt = memory.isScarce ? Infinity : platform.clock.now() - keptMs;
-    for (const [functionName, mirrors] of this.#byFunction) {
-      for (const [node, { searchedAt }] of mirrors) if (searchedAt < oldestAt) mirrors.delete(node);
-      if (mirrors.size === 0) this.#byFunction.delete(functionName);
-    }
+    for (const [functionName, { searchedAt }] of this.#byFunction)
+      if (searchedAt < oldestAt) this.#byFunction.delete(functionName);
     this.#isLookDue = this.#byFunction.size > 0;
     if (this.#isLookDue) scheduler.after(lookMs, this.#look);
   };

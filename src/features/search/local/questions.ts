@@ -1,5 +1,5 @@
 /**
- * Asks one other node how far it has got. One question is under way at a time. Reads that arrive
+ * Asks one node how far it has got. One question is under way at a time. Reads that arrive
  * meanwhile share the next one, because the answer to this one may be older than they are.
  */
 import { noop } from "../../../model/empty.ts";
@@ -24,14 +24,14 @@ export interface Marks {
   readonly sealed: readonly string[];
 }
 
-/** A mirror, as questions see it. */
+/** A part of a mirror, as questions see it. */
 export interface RowTaker {
   wish(): RowsWish;
   take(rows: Rows | undefined, marks: Marks): void;
 }
 
 /** The reads of one function that wait for the same question. */
-class Readers {
+export class Readers {
   mirror: RowTaker | undefined = undefined;
   resolve: (marks: Marks | undefined) => void = noop;
   readonly marks = new Promise<Marks | undefined>((resolve) => (this.resolve = resolve));
@@ -95,7 +95,7 @@ export class Questions {
   async #ask(asked: ReadonlyMap<string, Readers>): Promise<void> {
     if (this.isResting) return;
     const { requests, platform, self: asker } = this.#runtime;
-    const functions = Array.from(asked, ([name, { mirror }]) =>
+    const functions = [...asked].map(([name, { mirror }]) =>
       mirror ? { name, wish: mirror.wish() } : { name },
     );
     const question = { asker, process: this.#process, changeCount: this.#changeCount, functions };
@@ -113,10 +113,10 @@ export class Questions {
     let at = 0;
     for (const [name, { mirror, resolve }] of asked) {
       const about = answer.functions[at++];
-      if (about?.code !== this.#codes.of(name)) continue;
-      const marks = { all: this.#marks, time: answer.time, sealed: about.sealed };
-      mirror?.take(about.rows, marks);
-      resolve(marks);
+      const isSame = about?.code === this.#codes.of(name);
+      const marks = { all: this.#marks, time: answer.time, sealed: about?.sealed ?? [] };
+      mirror?.take(isSame ? about.rows : undefined, marks);
+      if (isSame) resolve(marks);
     }
   }
 

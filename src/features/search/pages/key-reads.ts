@@ -77,10 +77,9 @@ export class KeyReads {
     if (reads.length === 0) return;
     const { request, batch, origin, local } = this.#gathering;
     const { self } = this.#runtime;
-    const isFollowed = ({ primary }: KeyRead): boolean => primary !== self;
-    const followed = reads.filter(isFollowed);
-    const unknown = followed.filter(({ primary }) => !this.#marks.has(primary));
-    if (unknown.length > 0) await this.#askForMarks(unknown);
+    const followed = reads.filter(({ primary }) => primary !== self);
+    // A page has got its marks with its matches.
+    if (origin === undefined && followed.length > 0) await this.#askForMarks(followed);
     const mayRead = followed.length > 0 ? this.#mayRead : undefined;
     const run = new BatchRun(this.#runtime, request, batch, { origin, mayRead });
     await take(reads, run.run(reads.map(({ address }) => address)));
@@ -92,7 +91,9 @@ export class KeyReads {
 
   #askForMarks(reads: readonly KeyRead[]): Promise<unknown> {
     const { request, local } = this.#gathering;
-    const asked = Array.from(new Set(reads.map(({ primary }) => primary)), async (node) => {
+    const nodes: NodeId[] = [];
+    for (const { primary } of reads) if (!nodes.includes(primary)) nodes.push(primary);
+    const asked = nodes.map(async (node) => {
       const marks = await local.marks(request.functionName, node);
       if (marks !== undefined) this.#marks.set(node, marks);
     });

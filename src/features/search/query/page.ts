@@ -1,5 +1,5 @@
 /** Merges the sorted pages of several partitions or nodes into one. */
-import type { Compare } from "./order.ts";
+import { bisect, type Compare } from "./order.ts";
 
 export interface Page<T> {
   /** The page's items, in the query's order. */
@@ -33,12 +33,11 @@ export class PageMerger<T> {
   }
 
   add({ items, hasMore }: Page<T>): void {
-    for (const item of items) {
-      if (!this.#isWithin(item)) return;
-      this.#items.push(item);
-    }
+    const within = this.#within(items);
+    for (const item of within) this.#items.push(item);
+    if (within.length < items.length) return;
     if (hasMore) this.#bound = items.at(-1);
-    // Tightening the bound lets most later pages be rejected at their first item.
+    // Tightening the bound keeps most items of later pages out.
     if (this.#items.length <= 2 * this.#rules.limit) return;
     this.#items = [...this.result().items];
     this.#bound = this.#items.at(-1);
@@ -46,7 +45,7 @@ export class PageMerger<T> {
 
   result(): Page<T> {
     const { limit, sort, bytesOf } = this.#rules;
-    const all = sort(this.#items.filter(this.#isWithin));
+    const all = this.#within(sort(this.#items));
     let count = 0;
     for (let bytes = 0; count < Math.min(limit, all.length) && bytes < pageBytes; count++) {
       bytes += bytesOf(all[count]!);
@@ -54,8 +53,13 @@ export class PageMerger<T> {
     return { items: all.slice(0, count), hasMore: count < all.length || this.#bound !== undefined };
   }
 
-  readonly #isWithin = (item: T): boolean =>
-    this.#bound === undefined || this.#rules.compare(item, this.#bound) <= 0;
+  /** Cuts off the sorted items that lie behind the bound. */
+  #within(items: readonly T[]): readonly T[] {
+    const bound = this.#bound;
+    if (bound === undefined) return items;
+    const end = bisect(items, (item) => this.#rules.compare(item, bound) > 0);
+    return items.slice(0, end);
+  }
 }
 
 /** How many items to take from each of several parts so that the merged page usually reaches its limit. */
