@@ -17,7 +17,6 @@ const needs: readonly Need[] = [
     (s) => s.watchedCallCount > 0,
     /watche|^only-one-reader|^personal-|^reports-|^sync-|^searches-miss/,
   ],
-  [(s) => s.searchRoundCount > 0, /^local-reads-/],
   [(s) => s.claimBurstCount > 0, /^claims-/],
   [(s) => s.deployCount > 0, /old-code/],
   [(s) => s.tableBurstCount > 0, /-rows$|-page$/],
@@ -96,7 +95,6 @@ function costOf(s: Scenario): number {
   const light = [
     s.tableBurstCount,
     s.watchedCallCount,
-    s.searchRoundCount,
     s.editCount,
     s.taskCount,
     s.motionCallCount,

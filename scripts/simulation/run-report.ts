@@ -41,7 +41,6 @@ export function reportOf(run: {
   readonly violations: Violations;
   readonly transfers: readonly Transfer[];
   readonly lostBatches: number;
-  readonly fullLinks: number;
   readonly hash: string;
   readonly faults?: Faults;
   readonly workload?: Workload;
@@ -69,7 +68,6 @@ export function reportOf(run: {
         ({ answer, writes }) => answer === "ok" && writes.length > 1,
       ).length,
       "batches of replication lost": run.lostBatches,
-      "links filled": run.fullLinks,
     },
     checks: Object.fromEntries(run.violations.checked),
   };
@@ -140,13 +138,5 @@ function sparedReadsOf({ parts }: LatticeNode): [string, number][] {
   return [
     ["cold keys fetched ahead", parts.foundation.disk?.cold?.ahead.takenCount ?? 0],
     ["excerpts used", parts.feature(searchFeature)?.excerpts.foundCount ?? 0],
-    ["searches of mirrors", metricOf(parts, "searches_local_total")],
-    ["queries on followers", metricOf(parts, "queries_local_total")],
   ];
-}
-
-function metricOf({ hooks }: LatticeNode["parts"], name: string): number {
-  const { value = 0 } =
-    hooks.metrics.flatMap((list) => list()).find((one) => one.name === name) ?? {};
-  return typeof value === "number" ? value : [...value.values()].reduce((sum, one) => sum + one, 0);
 }

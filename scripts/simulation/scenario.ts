@@ -113,8 +113,6 @@ export interface Scenario {
   readonly watchedDeadlineMs: number;
   /** How often the nodes change to another version of a function with a migration. */
   readonly deployCount: number;
-  /** Rounds of searches and queries around writes. If there are any, ambushes add more. */
-  readonly searchRoundCount: number;
   /** How often a client falls asleep with calls under way. */
   readonly napCount: number;
   /** Calls that ask each other, once everybody is well again. */
@@ -205,8 +203,6 @@ const transferShare = 0.4;
 const claimShare = 0.2;
 const watchedShare = 0.15;
 const deployShare = 0.15;
-/** The share of the runs with rounds of searches. It is higher where few runs would have both. */
-const searchShare = { usual: 0.2, rare: 0.5 };
 /** The share of the runs with disks in which keys go cold. */
 const coldShare = 0.6;
 /** The share of the other runs in which keys are packed after every commit. */
@@ -242,7 +238,7 @@ const onlyWedges: Partial<Scenario> = {
 
 export function scenarioOf(seed: number): Scenario {
   const random = seededRandom(seed, "bucket scenario");
-  const scenario = withSearches(withStalledWatches(drawCluster(seed)));
+  const scenario = withStalledWatches(drawCluster(seed));
   return random() < bucketShare ? withBucket(scenario, random) : scenario;
 }
 
@@ -250,15 +246,6 @@ function withStalledWatches(scenario: Scenario): Scenario {
   const { watchedCallCount, nodeCount, faults } = scenario;
   if (watchedCallCount === 0 || !isPossible("pause", nodeCount)) return scenario;
   return { ...scenario, faults: [...faults, "pause"] };
-}
-
-function withSearches(scenario: Scenario): Scenario {
-  const { seed, nodeCount, deployCount } = scenario;
-  if (nodeCount < 2 || nodeCount > 6) return scenario;
-  const isRare = nodeCount === 2 || nodeCount === 6 || deployCount > 0;
-  const share = isRare ? searchShare.rare : searchShare.usual;
-  if (seededRandom(seed, "search rounds")() >= share) return scenario;
-  return { ...scenario, searchRoundCount: 14 };
 }
 
 function withBucket(scenario: Scenario, random: Random): Scenario {
@@ -351,7 +338,6 @@ function drawScenario(seed: number): Scenario {
       randomBelow(seededRandom(seed, "watched deadline"), 3)
     ]!,
     deployCount: seededRandom(seed, "deploy count")() < deployShare ? 10 : 0,
-    searchRoundCount: 0,
     napCount: drawNaps(seededRandom(seed, "naps")),
     crossingAskCount: drawCrossingAsks(seededRandom(seed, "crossing ask calls")),
     upgradeAfterMs: drawUpgrade(seededRandom(seed, "upgrade")),

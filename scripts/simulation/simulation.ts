@@ -34,7 +34,6 @@ import { Editors, editedFunctions } from "./workload/editors.ts";
 import { FlowCalls } from "./workload/flow-calls.ts";
 import { flowFunctions } from "./workload/flow-functions.ts";
 import { judgeFlow } from "./judges/flow-judge.ts";
-import { GaugeCalls } from "./workload/gauge-calls.ts";
 import { MotionCalls } from "./workload/motion-calls.ts";
 import { motionFunctions } from "./workload/motion-functions.ts";
 import { judgeMotion } from "./judges/motion-judge.ts";
@@ -115,7 +114,6 @@ interface Setting {
   readonly lost: LostBatches;
   readonly tasks: TaskCalls;
   readonly unique: UniqueCalls;
-  readonly gauges: GaugeCalls;
 }
 
 class Simulation {
@@ -128,7 +126,6 @@ class Simulation {
   readonly #lost: LostBatches;
   readonly #tasks: TaskCalls;
   readonly #unique: UniqueCalls;
-  readonly #gauges: GaugeCalls;
   #relays: RelayCalls | undefined;
   #leases: LeaseCalls | undefined;
   #motion: MotionCalls | undefined;
@@ -154,7 +151,6 @@ class Simulation {
     this.#backups = new Backups(cluster, scenario, [this.#flow, this.#transfers]);
     this.#tasks = tasks;
     this.#unique = setting.unique;
-    this.#gauges = setting.gauges;
     this.#transactions = new TransactionCalls(cluster, scenario, this.#violations);
     this.#tables = new TableCalls(cluster, scenario, this.#violations);
     if (scenario.deployCount > 0)
@@ -177,7 +173,6 @@ class Simulation {
     const records: LoggedRecords = { defects: [], verdicts: [] };
     const tasks = new TaskCalls(scenario);
     const unique = new UniqueCalls(scenario);
-    const gauges = new GaugeCalls(scenario);
     const functions = {
       ...simulatedFunctions(),
       ...(scenario.motionCallCount > 0 && motionFunctions),
@@ -191,7 +186,6 @@ class Simulation {
       ...(scenario.bucket && { series }),
       ...tasks.functions,
       ...unique.functions,
-      ...gauges.functions,
     };
     const cluster = await SimulatedCluster.create({
       functions,
@@ -212,7 +206,7 @@ class Simulation {
       link: jitteryLink(latencyMs, 0.3),
     });
     return new Simulation(
-      { scenario, cluster, functions, records, lost, tasks, unique, gauges },
+      { scenario, cluster, functions, records, lost, tasks, unique },
       isReadable,
     );
   }
@@ -244,7 +238,6 @@ class Simulation {
           this.#watched?.callWithin(withinMs);
           this.#flow.ambush();
           this.#transfers.ambush(withinMs);
-          this.#gauges.ambush(withinMs);
         },
         resumed: sessions.readInside,
       });
@@ -283,7 +276,6 @@ class Simulation {
       this.#transfers.start(workload.protectedClient, faults);
       this.#tables.start();
       this.#unique.start(this.#cluster);
-      this.#gauges.start(faults.ledger);
       this.#deploys?.start();
       this.#bucket?.start();
       armUpgrade(this.#cluster, this.#scenario);
@@ -311,7 +303,6 @@ class Simulation {
         violations: this.#violations,
         transfers: this.#transfers.records,
         lostBatches: this.#lost.count,
-        fullLinks: this.#gauges.fullLinkCount,
         hash: this.#transcript.hash,
         ...(parts ?? {}),
       }),
@@ -389,7 +380,7 @@ class Simulation {
       (name) => this.#committed(name),
       (name) =>
         deleted.has(name) ||
-        [MotionCalls, Backups, UniqueCalls, WatchedCalls, TransferCalls, GaugeCalls].some((one) =>
+        [MotionCalls, Backups, UniqueCalls, WatchedCalls, TransferCalls].some((one) =>
           one.mayGo(name),
         ),
     );
@@ -404,7 +395,6 @@ class Simulation {
     this.#editors?.judge(history, this.#violations);
     this.#judgeFlow(history);
     this.#unique.judge(this.#cluster, history, this.#violations);
-    this.#gauges.judge(history, this.#violations);
     await this.#judgeWatchers(workload, final);
     await this.#judgeBackups(history);
     observer.stop();

@@ -38,11 +38,3 @@ export function isNewerPosition(one: LogPosition, other: LogPosition | undefined
   const order = other === undefined ? 1 : compareTerms(one.term, other.term);
   return order > 0 || (order === 0 && one.position > other!.position);
 }
-
-/** How far a primary has got in its term (rule 34 of `replication/README.md`). */
-export interface Mark extends LogPosition {
-  /** All positions below this one are committed. */
-  readonly committed: number;
-  /** All positions below this one are on the disks of a majority. */
-  readonly durable: number;
-}

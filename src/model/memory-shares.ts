@@ -16,14 +16,6 @@ export const memoryShares = {
   rowLogs: 0.05,
 } as const;
 
-/** These only make searches faster, and are given up when memory is scarce. */
-export const sharesToSpare = {
-  /** The rows of other nodes' indexes that this node mirrors. */
-  mirrors: 0.1,
-  /** The record of the keys on which a query has run at their primaries. */
-  triedStates: 0.01,
-} as const;
-
 /** These count towards `memoryShares.keys`: as they grow, other keys are packed or evicted. */
 export const sharesWithinKeys = {
   /** The results that awake keys keep to answer retries. */

@@ -353,7 +353,6 @@ export class NodeParts {
    */
   replaceFunctions(functions: Functions, releasedAt?: number): void {
     this.registry.replace(functions);
-    this.registry.releasedAt = releasedAt;
     this.hooks.tellNode({ type: "reloaded", releasedAt });
     this.catalogueChanged();
     for (const link of this.links.upLinks()) link.send("data", this.ownFunctions());

@@ -10,10 +10,7 @@ import { createAskHandle } from "../definition/calling/ask-handle.ts";
 import { createHandle } from "../definition/calling/handle.ts";
 import { createSender } from "../definition/calling/sender.ts";
 import type { Trace } from "../definition/contexts.ts";
-import { CopyReads } from "../features/search/local/copy-reads.ts";
-import { Readers } from "../features/search/local/questions.ts";
 import { BatchRun as QueryRun, KeyQuery } from "../features/search/pages/batch.ts";
-import { KeyReads } from "../features/search/pages/key-reads.ts";
 import { Attempt } from "../features/transactions/attempt.ts";
 import { Branch } from "../features/transactions/branch.ts";
 import { Delivery } from "../features/transactions/decisions.ts";
@@ -79,9 +76,6 @@ const transient = [
   ByteReader,
   QueryRun,
   KeyQuery,
-  KeyReads,
-  CopyReads,
-  Readers,
   Attempt,
   Branch,
   Delivery,

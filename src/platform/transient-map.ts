@@ -45,10 +45,6 @@ export class TransientMap<K extends string | number, V> {
     if (this.#size === 0 && this.#keys.length > idlePlacesMax) this.#moveTo(placesMin);
   }
 
-  keys(): K[] {
-    return this.#keys.filter((key) => key !== undefined);
-  }
-
   values(): V[] {
     return this.#values.filter((value) => value !== undefined);
   }

@@ -4,11 +4,11 @@
  */
 import { majority } from "../model/acks.ts";
 import type { EntityName } from "../model/ids.ts";
-import type { LogPosition, Mark } from "../model/log-position.ts";
-import { compareTerms, sameTerm } from "../model/term.ts";
+import type { LogPosition } from "../model/log-position.ts";
+import { compareTerms } from "../model/term.ts";
 import type { PartitionState } from "./partition-state.ts";
 import type { ReplicatedEntity } from "./replicated-entity.ts";
-import { touchedAfter, type Slot, type Touched } from "./keys/slot.ts";
+import type { Slot } from "./keys/slot.ts";
 import type { Waiter } from "./primary/waiters.ts";
 
 /**
@@ -107,55 +107,6 @@ export class Reads {
   get ownersSetAt(): LogPosition | undefined {
     const { copy } = this.#state;
     return copy && { term: copy.synced, position: copy.owners.position };
-  }
-
-  /** How far this process has got, if it serves as the primary (rule 34). */
-  get mark(): Mark | undefined {
-    const { copy, leadership, serving } = this.#state;
-    if (serving !== "primary" || copy === undefined || leadership === undefined) return undefined;
-    const { position, committed } = copy;
-    return { term: leadership.term, position, committed, durable: leadership.durable };
-  }
-
-  /**
-   * Whether this follower shows an entity as its primary had it at `mark`, and the primary had no
-   * reason to wait before it answered a query on it (rule 34).
-   */
-  equals(mark: Mark, name: EntityName, isDurable: boolean): boolean {
-    const { copy, role } = this.#state;
-    if (copy === undefined || role !== "follower" || !sameTerm(copy.synced, mark.term))
-      return false;
-    if (copy.committed <= mark.position) return false;
-    const settled = isDurable ? Math.min(mark.committed, mark.durable) : mark.committed;
-    return settled > 0 && !this.#hasChanged(name, mark, settled);
-  }
-
-  /** Whether the copy holds all that was committed at a mark, which may be of an earlier term. */
-  continues({ term, committed }: Mark): boolean {
-    return this.#state.copy?.history.includes({ synced: term, position: committed - 1 }) === true;
-  }
-
-  /** Whether an entity may differ from what was committed at a mark that the copy `continues`. */
-  hasChangedSince(mark: Mark, name: EntityName): boolean {
-    return this.#hasChanged(name, mark, mark.committed);
-  }
-
-  /** The position of an entity's last change, in whichever term; −1 if it is missing, `undefined` if cold. */
-  changedAt(name: EntityName): number | undefined {
-    const keys = this.#state.copy?.keys;
-    const slot = keys?.peek(name);
-    if (slot !== undefined) return slot.touchedAt;
-    return keys?.isCold(name) ? undefined : (keys?.touched(name)?.touchedAt ?? -1);
-  }
-
-  #hasChanged(name: EntityName, { term }: Mark, from: number): boolean {
-    const touched = this.#touched(name);
-    return touched !== undefined && touchedAfter(touched, { synced: term, position: from - 1 });
-  }
-
-  #touched(name: EntityName): Touched | undefined {
-    const { copy } = this.#state;
-    return copy?.keys.touched(name) ?? copy?.history.latestReaped;
   }
 }
 

@@ -78,7 +78,6 @@ export interface Runtime extends TurnServices {
     Partitions,
     | "replica"
     | "epoch"
-    | "marked"
     | "held"
     | "visible"
     | "isPrimary"
@@ -91,7 +90,7 @@ export interface Runtime extends TurnServices {
   readonly dormantKeys: Pick<DormantKeys, "announceAgain" | "notDormant">;
   /** The estimated memory of the sends that this node has yet to deliver. */
   readonly pendingSendBytes: () => number;
-  readonly memory: Pick<MemoryWatch, "fullOwner" | "isTight" | "isScarce" | "keptShare" | "level">;
+  readonly memory: Pick<MemoryWatch, "fullOwner" | "isTight" | "level">;
   /** Keeps the current images of cold keys readable until the returned function is called. */
   readonly pinLog: () => (() => void) | undefined;
   readonly compute: Compute;
@@ -101,7 +100,7 @@ export interface Runtime extends TurnServices {
   /** Watches any key for changes, whichever node is its primary. */
   readonly follow: HandleCallee["watch"];
   /** Sends requests to a particular node. */
-  readonly requests: Pick<NodeRequests, "peers" | "ask" | "askAll" | "reaches" | "gather">;
+  readonly requests: Pick<NodeRequests, "peers" | "ask" | "askAll" | "reaches">;
   /**
    * A token that lets a client connection act as this node. Peers that are linked to this node
    * accept it, and grant the permissions of a node (the principal `ofNodes`).

@@ -249,7 +249,7 @@ export type CommitCause =
   /** Nothing has changed, but this node has begun to lead the entity, or it was dormant. */
   | "takeover";
 
-export type NodeChange =
+type NodeChange =
   | { readonly type: "started" | "leaving" | "stopped" }
   /** Another cluster takes over once no node has `pendingWork` before "leave", so none should begin. */
   | { readonly type: "draining" }

@@ -24,7 +24,6 @@ import {
   type Transport,
 } from "./transport.ts";
 
-const gatheredFrames = 8;
 /**
  * A frame that reaches this many messages is sent without waiting for the end of the event loop's
  * turn.
@@ -104,8 +103,6 @@ export class MessageChannel {
   isKnown = true;
   #connection: Connection | undefined;
   #flushDue = false;
-  /** How many more frames wait for pending input (see `gather`). */
-  #lateCount = 0;
   /** The number of messages written since the last frame was sent. */
   #batched = 0;
 
@@ -235,17 +232,7 @@ export class MessageChannel {
     if (this.#batched >= batchMessagesMax) this.#sendBatch();
     if (this.#flushDue) return;
     this.#flushDue = true;
-    if (this.#lateCount === 0) return this.#timers.defer(this.#flush);
-    this.#lateCount -= 1;
-    this.#timers.afterPoll(this.#flush);
-  }
-
-  /**
-   * Makes the next few frames wait until all pending input has been handled. That saves writes if
-   * many small requests each send a little, and delays messages on a busy node.
-   */
-  gather(): void {
-    this.#lateCount = gatheredFrames;
+    this.#timers.defer(this.#flush);
   }
 
   /** Sends queued messages now instead of at the end of this event loop turn. */

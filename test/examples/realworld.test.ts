@@ -10,7 +10,6 @@ import type { Article, List } from "../../examples/realworld/model.ts";
 import { createStore } from "../../examples/realworld/store.ts";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
-import { localReads } from "../support/local-reads.ts";
 
 type Answer = List & { user: { token: string }; article: Article; comments: unknown[] };
 
@@ -112,27 +111,18 @@ test("an article outgrows one transaction and one result, and is deleted whole",
   assert.equal((await node.total("favorite")).count, before.count - count);
 });
 
-test("every node lists articles from its own copies, and shows each edit at once", async () => {
+test("every node shows each edit in its lists at once", async () => {
   const gil = await member("gil");
   const paths: string[] = [];
   for (let n = 0; n < 20; n++) paths.push(await publish(gil, "draft", ["edited"]));
   const titles = new Map(paths.map((path) => [path, "draft"]));
-  const counts = () => Promise.all(nodes.map(({ address }) => localReads(address)));
-  const before = await counts();
-  let editCount = 0;
-  await until("every node has read its own copies", patienceMs, async () => {
-    for (const path of paths) {
-      const title = `edit ${++editCount}`;
-      await gil("PUT", path, { article: { title } });
-      titles.set(path, title);
-      for (const _ of nodes) {
-        const { articles } = await gil("GET", "/articles?tag=edited");
-        assert.deepEqual(new Map(articles.map((it) => [`/articles/${it.slug}`, it.title])), titles);
-      }
+  for (const [at, path] of paths.entries()) {
+    const title = `edit ${at}`;
+    await gil("PUT", path, { article: { title } });
+    titles.set(path, title);
+    for (const _ of nodes) {
+      const { articles } = await gil("GET", "/articles?tag=edited");
+      assert.deepEqual(new Map(articles.map((it) => [`/articles/${it.slug}`, it.title])), titles);
     }
-    return (await counts()).every(
-      ({ searches, queries }, at) =>
-        searches > before[at]!.searches && queries > before[at]!.queries,
-    );
-  });
+  }
 });

@@ -181,7 +181,6 @@ describe("searches of cold keys", () => {
         },
         save: () => undefined,
       },
-      inheritance: undefined,
       rowOf: () => undefined,
       store: () => undefined,
     };

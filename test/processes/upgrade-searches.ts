@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { localReads } from "../support/local-reads.ts";
 import type { Site } from "./upgrade-site.ts";
 
 type SiteClient = Awaited<ReturnType<Site["connect"]>>;
@@ -77,26 +76,14 @@ export async function searchUnderWrites(t: TestContext, site: Site) {
   };
   const loops = [repeat(write), ...readers.map((_, at) => repeat(() => search(at)))];
 
-  const until = (what: string, holds: () => boolean | Promise<boolean>) =>
-    site.until(what, () => {
-      assert.deepEqual(failures, []);
-      return holds();
-    });
-
   return {
-    /** Waits for a whole round of searches through every node, and for local reads on these. */
-    async check(...readingLocally: readonly number[]): Promise<void> {
+    /** Waits for a whole round of searches through every node. */
+    async check(): Promise<void> {
       const before = [...roundCounts];
-      await until("every node has searched", () =>
-        roundCounts.every((count, at) => count > before[at]! + 1),
-      );
-      for (const at of readingLocally) {
-        const earlier = await localReads(site.address(at));
-        await until(`n${at} reads its own copies`, async () => {
-          const { searches, queries } = await localReads(site.address(at));
-          return searches > earlier.searches && queries > earlier.queries;
-        });
-      }
+      await site.until("every node has searched", () => {
+        assert.deepEqual(failures, []);
+        return roundCounts.every((count, at) => count > before[at]! + 1);
+      });
     },
     async end(): Promise<void> {
       isBusy = false;

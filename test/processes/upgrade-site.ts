@@ -83,10 +83,6 @@ export class Site {
     return this.#options.hasWallets === true;
   }
 
-  address(at: number): string {
-    return `ws://127.0.0.1:${this.#ports[at]!}`;
-  }
-
   dataDir(at: number): string {
     return path.join(this.#folder, `n${at}`);
   }
@@ -126,7 +122,7 @@ export class Site {
   }
 
   joining(...others: readonly number[]): string[] {
-    return others.flatMap((at) => ["--join", this.address(at)]);
+    return others.flatMap((at) => ["--join", this.#address(at)]);
   }
 
   stop(at: number, signal: NodeJS.Signals = "SIGTERM"): Promise<Ended> {
@@ -138,7 +134,7 @@ export class Site {
 
   /** Runs a version's command line against a node. */
   run(version: Version, at: number, ...words: readonly string[]): Promise<Ended> {
-    return this.#spawn(version, [...words, "--node", this.address(at)]).ended;
+    return this.#spawn(version, [...words, "--node", this.#address(at)]).ended;
   }
 
   /** Runs a command that must succeed, and resolves with its standard output. */
@@ -162,7 +158,7 @@ export class Site {
     const entry = pathToFileURL(path.join(this.#packages[version], "dist/entry/client.js"));
     const library = (await import(entry.href)) as { connect: typeof connect };
     const direct = only === undefined;
-    const nodes = (direct ? [...this.#nodes.keys()] : [only]).map((at) => this.address(at));
+    const nodes = (direct ? [...this.#nodes.keys()] : [only]).map((at) => this.#address(at));
     const client = await library.connect<Functions>({ nodes, direct, timeoutMs: patienceMs });
     this.#clients.push(client);
     return client;
@@ -185,7 +181,7 @@ export class Site {
   /** Waits until a node finds that every running node has a copy of everything, as `status` would. */
   async whole(at: number): Promise<Overview> {
     const { partitionCount = 1_024, expectedTrouble } = this.#options;
-    const url = `${this.address(at).replace("ws", "http")}/admin/overview`;
+    const url = `${this.#address(at).replace("ws", "http")}/admin/overview`;
     let view: Overview | undefined;
     await this.until(`n${at} finds the cluster whole`, async () => {
       const answer = await fetch(url).catch(() => undefined);
@@ -212,6 +208,10 @@ export class Site {
       assert.deepEqual(this.#ended, []);
       return holds();
     });
+  }
+
+  #address(at: number): string {
+    return `ws://127.0.0.1:${this.#ports[at]!}`;
   }
 
   #spawn(version: Version, words: readonly string[]): CliProcess {

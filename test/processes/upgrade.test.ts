@@ -38,13 +38,13 @@ describe("with the last release", { ...requires("history"), concurrency: 2 }, ()
       await checkEdition(site, `${command} through n${at}`);
     }
     await site.replace("new", 1);
-    await searches.check(0, 1);
+    await searches.check();
     await site.replace("new", 2);
-    await searches.check(0, 1, 2);
+    await searches.check();
     await site.replace("old", 0, 1);
     await searches.check();
     await site.replace("new", 0, 1);
-    await searches.check(0, 1, 2);
+    await searches.check();
     const { format, upgrade } = await site.whole(1);
     assert.deepEqual([format, upgrade], [newestFormat, undefined]);
     await site.succeed("new", 0, "upgrade", "finish");

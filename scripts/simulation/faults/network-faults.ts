@@ -70,13 +70,6 @@ export class NetworkFaults {
     });
   }
 
-  /** One direction carries so little that a megabyte takes 50 to 500 ms. */
-  narrow(from: string, to: string, latencyMs: number): void {
-    const { paths } = this.#ledger.cluster.network;
-    paths.setLink(from, to, jitteryLink(latencyMs, 0.3, this.#ledger.lasting(2_000, 20_000)));
-    this.#ledger.network(`narrow ${from}>${to}`, 1_000, () => paths.setLink(from, to, undefined));
-  }
-
   delay(): boolean {
     const { paths } = this.#ledger.cluster.network;
     const model = jitteryLink(2 ** (2 + this.#ledger.random() * 7), 0.5 + this.#ledger.random());

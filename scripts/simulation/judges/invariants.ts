@@ -17,8 +17,6 @@ export const invariants = {
   P7: "what a process knew to be committed stays",
   P8: "a partition never has fewer owners while it only moves",
   P13: "an owner serves degraded only once it has judged a majority of the owners lost",
-  P14: "a search or a query sees every write that was confirmed before it began, unless it asks a replaced primary",
-  P15: "a search or a query never shows less than an earlier one, unless it asks a replaced primary",
   C1: "at rest all owners hold equal state",
   C2: "a counter is the sum of the calls that took effect",
   C3: "a sent call takes effect exactly as often as its sender's turn",

@@ -84,7 +84,6 @@ export class RunningCode {
     this.#world = world;
     this.#running = world.remembered;
     this.history = world.remembered?.history ?? [];
-    runtime.registry.releasedAt = this.history[0]?.at;
   }
 
   /** The number of the release that this node runs. */

@@ -9,7 +9,7 @@ import type { AllocationMeter } from "../../platform/allocation-meter.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { ampleShare, tightShare } from "../../runtime/partitions/memory-watch.ts";
 import { hasKey, mayBeRunning, nameOf, type CodeRun } from "./code-run.ts";
-import { fingerprintOf } from "../../runtime/registry/fingerprint.ts";
+import { fingerprintOf } from "./fingerprint.ts";
 import type { CallName } from "./quarantine-table.ts";
 import type { Quarantine } from "./quarantine.ts";
 import type { RunningCode } from "./running-code.ts";

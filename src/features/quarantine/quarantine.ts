@@ -14,7 +14,7 @@ import { turnError } from "../../runtime/turns/turn-failures.ts";
 import { isUnattended } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { nameOf } from "./code-run.ts";
-import { fingerprintOf } from "../../runtime/registry/fingerprint.ts";
+import { fingerprintOf } from "./fingerprint.ts";
 import {
   causeOf,
   encodeNews,

@@ -19,7 +19,7 @@ import type {
 import type { Runtime } from "../../runtime/feature.ts";
 import { Turn } from "../../runtime/turns/turn.ts";
 import { hasKey, nameOf, type CodeRun } from "./code-run.ts";
-import { fingerprintOf } from "../../runtime/registry/fingerprint.ts";
+import { fingerprintOf } from "./fingerprint.ts";
 import { encodeNews, type QuarantineNews, type StallRecord } from "./quarantine-table.ts";
 import type { Quarantine } from "./quarantine.ts";
 import type { RunningCode } from "./running-code.ts";

@@ -9,9 +9,6 @@ import { searchContext, stepSearcher, type SearchingStep } from "./context.ts";
 import { KeyRing } from "./cursor-keys/key-ring.ts";
 import { Indexes } from "./indexes.ts";
 import { bindWatcher, LiveSearches } from "./live-searches.ts";
-import { Answers } from "./local/answers.ts";
-import { LocalReads } from "./local/local-reads.ts";
-import { questionOperation } from "./local/messages.ts";
 import { OwnSearches } from "./own-searches.ts";
 import { checkMayList } from "../../model/principal.ts";
 import { answerBatch, batchOperation, skipUnlessMatching } from "./pages/batch.ts";
@@ -27,12 +24,10 @@ declare module "../../runtime/hooks.ts" {
 
 export const searchFeature = (runtime: Runtime) => {
   const { server: watches, interests } = runtime.use(watchFeature);
-  const local = new LocalReads(runtime);
-  const indexes = new Indexes(runtime, local.mirrors);
-  const answers = new Answers(runtime, indexes, local.codes);
-  const searches = new Searches(runtime, indexes, local);
+  const indexes = new Indexes(runtime);
+  const searches = new Searches(runtime, indexes);
   const keyRing = new KeyRing(runtime);
-  const pages = new Pages(runtime, searches, keyRing, local);
+  const pages = new Pages(runtime, searches, keyRing);
   const own = new OwnSearches(runtime);
   const live = new LiveSearches(runtime, pages);
   watches.addRunner(searchOperation, (selection, tag) => live.run(selection, tag), bindWatcher);
@@ -61,8 +56,7 @@ export const searchFeature = (runtime: Runtime) => {
         },
       },
       ...answering(scanOperation, (request) => searches.scan(request)),
-      ...answering(batchOperation, (request) => answerBatch(runtime, request, local.codes)),
-      ...answering(questionOperation, ({ input }) => answers.answer(input)),
+      ...answering(batchOperation, (request) => answerBatch(runtime, request)),
       ...keyRing.operations,
     },
     // This runs for every function, because a deploy may remove an index while a page waits.
@@ -81,9 +75,7 @@ export const searchFeature = (runtime: Runtime) => {
       pages.noteChange();
       indexes.reset(partition);
     },
-    onNode: (event) => {
-      const { type } = event;
-      local.onNode(event);
+    onNode: ({ type }) => {
       if (type === "reloaded" || type === "clock-set") indexes.rebuild();
       else if (type === "stopped") {
         own.stop();
@@ -91,18 +83,6 @@ export const searchFeature = (runtime: Runtime) => {
       }
     },
     reports: { indexGaps: () => indexes.gaps() },
-    metrics: () => [
-      {
-        name: "searches_local_total",
-        help: "searches that this node's mirror of an index has answered",
-        value: local.counts.searches,
-      },
-      {
-        name: "queries_local_total",
-        help: "queries of pages and queryMany that a follower's copy has answered",
-        value: local.counts.queries,
-      },
-    ],
     stats: (names) =>
       names.map((name) => {
         const index = indexes.statsOf(name);

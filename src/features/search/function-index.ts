@@ -9,8 +9,7 @@ import type { ReadTag } from "../watch/tracking/requests.ts";
 import type { Excerpts } from "./excerpts.ts";
 import type { IndexStats } from "./index-stats.ts";
 import { indexNamesOf, type Computed } from "./indexed-values.ts";
-import { RowFeed } from "./local/row-feed.ts";
-import { PartitionIndex, type Inheritance } from "./partition-index.ts";
+import { PartitionIndex } from "./partition-index.ts";
 import { answerTo, type Found } from "./query/answer.ts";
 import { only } from "./query/conditions.ts";
 import { IndexTable } from "./query/index-table.ts";
@@ -43,20 +42,12 @@ interface Coverage extends Scope {
   readonly left: readonly PartitionId[];
 }
 
-/** What the indexes of all functions share. */
-export interface IndexHost {
-  readonly excerpts: Excerpts;
-  inheritance(functionName: string, partition: PartitionId): Inheritance | undefined;
-  /** Returns an id that no other feed of this node has had. */
-  newFeedId(): string;
-}
-
 export class FunctionIndex {
   readonly registered: RegisteredFunction;
   readonly table: IndexTable;
   readonly tracked: TrackedSearches;
   readonly #runtime: Runtime;
-  readonly #host: IndexHost;
+  readonly #excerpts: Excerpts;
   readonly #onWork: (index: FunctionIndex) => void;
   /** The keys that have no row in `table`, with the reason as their only value. */
   readonly #failed = new IndexTable(["reason"]);
@@ -76,8 +67,6 @@ export class FunctionIndex {
   readonly #coverages = new WeakMap<readonly PartitionId[], Coverage>();
   /** The scopes of the running searches, whose rows must stay even if a partition is lost. */
   readonly #reading: Scope[] = [];
-  /** It begins with the first mirror, and ends when this node gains or loses a partition. */
-  #feed: RowFeed | undefined = undefined;
   #resetCount = 0;
   #failureLoggedAt = -Infinity;
 
@@ -85,13 +74,13 @@ export class FunctionIndex {
   constructor(
     runtime: Runtime,
     registered: RegisteredFunction,
-    host: IndexHost,
+    excerpts: Excerpts,
     onWork: (index: FunctionIndex) => void,
   ) {
     this.registered = registered;
     this.table = new IndexTable(indexNamesOf(registered));
     this.#runtime = runtime;
-    this.#host = host;
+    this.#excerpts = excerpts;
     this.#onWork = onWork;
     this.tracked = new TrackedSearches(runtime, this);
   }
@@ -114,7 +103,6 @@ export class FunctionIndex {
   reset(partition: PartitionId): void {
     const { partitions } = this.#runtime;
     this.#resetCount += 1;
-    if (this.#led.has(partition) || partitions.isPrimary(partition)) this.#feed = undefined;
     this.#led.get(partition)?.close();
     this.#led.delete(partition);
     this.#lost.delete(partition);
@@ -127,8 +115,7 @@ export class FunctionIndex {
       const index = new PartitionIndex(this.registered, partitions.replica(partition)!, {
         partition,
         expiring: this.#expiring,
-        excerpts: this.#host.excerpts,
-        inheritance: this.#host.inheritance(this.registered.name, partition),
+        excerpts: this.#excerpts,
         rowOf: (key) => this.table.byKey.get(key, key),
         store: (key, computed) => this.#store(partition, key, computed),
       });
@@ -166,7 +153,7 @@ export class FunctionIndex {
 
   /** Saves the excerpt of a key that is being packed, and indexes the key if it is marked. */
   packed(partition: PartitionId, entity: Entity): void {
-    this.#host.excerpts.save(partition, entity);
+    this.#excerpts.save(partition, entity);
     this.#led.get(partition)?.packed(entity, this.#runtime.expiryNow());
   }
 
@@ -228,15 +215,6 @@ export class FunctionIndex {
     } finally {
       this.#reading.splice(this.#reading.indexOf(coverage), 1);
     }
-  }
-
-  /** Returns the feed for mirrors, if the table has the rows of all keys in these partitions and no others. */
-  feedOf(partitions: readonly PartitionId[]): RowFeed | undefined {
-    const isWhole =
-      partitions.length === this.#led.size &&
-      this.#lost.size + this.#failed.size === 0 &&
-      this.#coverageOf(partitions).left.length === 0;
-    return isWhole ? (this.#feed ??= new RowFeed(this.#host.newFeedId(), this.table)) : undefined;
   }
 
   /** Counts the keys that the index lacks, wholly or in part, once for each cause. */
@@ -343,8 +321,6 @@ export class FunctionIndex {
    */
   #noteBuilt(index: PartitionIndex): void {
     if (this.#led.get(index.partition) === index) this.#endBuild(index.partition);
-    // A partition with inherited rows can be searched before its build has ended.
-    if (index.hasBuild) return;
     if (this.#behind.delete(index) && !index.isCurrent) this.#behind.add(index);
   }
 
@@ -391,7 +367,6 @@ export class FunctionIndex {
     else if (this.#restoring.size > 0) this.#restoring.delete(key);
     const rows = this.table.set(partition, key, values, unindexed);
     this.tracked.touch(rows);
-    if (rows.length > 0) this.#feed?.changed(key);
     if (this.#failed.set(partition, key, reason && { reason }).length === 0) return;
     // None of the key's values is known, so it concerns every watched search of its prefix.
     this.tracked.touch([{ key, values: {}, unindexed: indexNamesOf(this.registered) }]);

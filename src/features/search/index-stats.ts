@@ -3,7 +3,7 @@
  */
 export interface IndexStats {
   readonly keys: number;
-  /** The index's estimated memory, including its cached totals and what it mirrors of other nodes. */
+  /** The index's estimated memory, including its cached totals. */
   readonly bytes: number;
   /** The number of keys that are missing from the index because computing their values failed. */
   readonly failures: number;

@@ -17,7 +17,7 @@ import { wordsOf } from "./query/words.ts";
 /** The largest magnitude of an indexed number, chosen so that sums cannot overflow. */
 const numberMax = 1e290;
 /** The substitute for a text that the index cannot hold. */
-const noWords: WordList = { words: [] };
+const noWords: WordList = { words: [], digest: undefined };
 
 /** Looks up the row that the index has for the key so far. */
 type FormerRow = () => Row | undefined;

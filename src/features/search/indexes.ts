@@ -19,8 +19,7 @@ import type { KeysQuery } from "./query/query.ts";
 import type { Entity } from "../../state/entity.ts";
 import { AwaitedBuilds, keysPerVisit } from "./awaited-builds.ts";
 import { Excerpts } from "./excerpts.ts";
-import { FunctionIndex, type IndexHost, type Reading } from "./function-index.ts";
-import type { Mirrors } from "./local/mirrors.ts";
+import { FunctionIndex, type Reading } from "./function-index.ts";
 import { visibleUntil } from "./partition-index.ts";
 import { hasTag } from "./shares.ts";
 import type { TrackedSearches } from "./tracked-searches.ts";
@@ -36,19 +35,16 @@ const pace: Pace = { sliceSize: 512, pauseMs: 0, firstPauseMs: 50 };
  */
 const listKeptMs = 60_000;
 
-export class Indexes implements IndexHost {
+export class Indexes {
   readonly #runtime: Runtime;
   readonly #indexed = new Map<string, FunctionIndex>();
   readonly #lists = new Map<string, Map<PartitionId, KeyList>>();
   readonly #due: PacedScan<FunctionIndex>;
   readonly #awaited: AwaitedBuilds;
-  readonly #mirrors: Mirrors;
   readonly excerpts: Excerpts;
-  #feedCount = 0;
 
-  constructor(runtime: Runtime, mirrors: Mirrors) {
+  constructor(runtime: Runtime) {
     this.#runtime = runtime;
-    this.#mirrors = mirrors;
     this.excerpts = new Excerpts(runtime);
     const { scheduler } = runtime;
     const inShare = (run: () => void) => () => runtime.turns.runInShare("(indexes)", run);
@@ -68,13 +64,6 @@ export class Indexes implements IndexHost {
     return Array.from(this.#indexed.values(), ({ tracked }) => tracked);
   }
 
-  readonly inheritance: IndexHost["inheritance"] = (functionName, partition) =>
-    this.#mirrors.inheritance(functionName, partition);
-
-  newFeedId(): string {
-    return `${this.#runtime.boot}.${++this.#feedCount}`;
-  }
-
   /** Rebuilds all indexes, after the definitions have changed or the cluster's clock was set. */
   rebuild(): void {
     const { registry, routes } = this.#runtime;
@@ -84,7 +73,7 @@ export class Indexes implements IndexHost {
     this.#awaited.clear();
     for (const registered of registry.names.map((name) => registry.find(name))) {
       if (indexNamesOf(registered).length === 0) continue;
-      const index = new FunctionIndex(this.#runtime, registered, this, this.#queue);
+      const index = new FunctionIndex(this.#runtime, registered, this.excerpts, this.#queue);
       this.#indexed.set(registered.name, index);
     }
     for (let partition = 0; partition < routes.partitionCount; partition++) this.reset(partition);
@@ -151,8 +140,7 @@ export class Indexes implements IndexHost {
   }
 
   statsOf(functionName: string): IndexStats | undefined {
-    const stats = this.#indexed.get(functionName)?.stats();
-    return stats && { ...stats, bytes: stats.bytes + this.#mirrors.bytesOf(functionName) };
+    return this.#indexed.get(functionName)?.stats();
   }
 
   #listOf(functionName: string, partition: PartitionId, replica: Replica<Entity>): KeyList {

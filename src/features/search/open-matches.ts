@@ -42,17 +42,6 @@ export class OpenMatches {
     return affecting;
   }
 
-  /** Returns whether any of these changes could alter a row, and yields after each that does not. */
-  *altersRows(open: readonly OpenChange[]): Generator<void, boolean> {
-    for (const change of open) {
-      const { functionName, key } = splitEntityName(change.name);
-      const row = this.#indexes.of(functionName)?.table.byKey.get(key, key);
-      if (!this.#outcomesOf(change, functionName).every((one) => keeps(row, one))) return true;
-      yield;
-    }
-    return false;
-  }
-
   #affects(change: OpenChange, query: Query, found: Found): boolean {
     const { functionName, key } = splitEntityName(change.name);
     if (query.type === "keys")
@@ -85,15 +74,6 @@ export class OpenMatches {
     this.#outcomes.set(change, outcomes);
     return outcomes;
   }
-}
-
-/** Whether a key's row stays as it is with this outcome. */
-function keeps(row: Row | undefined, { values, unindexed, reason }: Computed): boolean {
-  if (reason !== undefined || String(row?.unindexed) !== String(unindexed)) return false;
-  if (row === undefined || values === undefined) return row?.values === values;
-  return Object.keys(values).every((name) =>
-    sameValue(plainCell(row.values[name]), plainCell(values[name])),
-  );
 }
 
 /** Whether an answer could differ if the index held `after` for a key instead of `before`. */

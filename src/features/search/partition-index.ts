@@ -3,9 +3,7 @@ import type { Excerpts, StoredExcerpt } from "./excerpts.ts";
 import { computeFromExcerpt, computeValues, type Computed } from "./indexed-values.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
-import type { Mark } from "../../model/log-position.ts";
 import type { Replica } from "../../replication/replica.ts";
-import type { IndexTable } from "./query/index-table.ts";
 import type { Row } from "./query/row.ts";
 import type { SortedList } from "./query/sorted-list.ts";
 import { readExcerpt } from "../../state/encoding/excerpt.ts";
@@ -13,12 +11,6 @@ import type { Entity } from "../../state/entity.ts";
 
 /** Decoding this many bytes of a packed key takes about as long as indexing a key. */
 const bytesPerKey = 512;
-
-/** The rows that an earlier primary of a partition had at a mark. */
-export interface Inheritance {
-  readonly table: IndexTable;
-  readonly mark: Mark;
-}
 
 interface IndexTarget {
   readonly partition: PartitionId;
@@ -47,19 +39,11 @@ export class PartitionIndex {
   /** The prefix of the function's entity names: `function/`. */
   readonly #start: string;
   #build: Build | undefined;
-  /** The keys that may have an inherited row and have not been visited yet, with those rows. */
-  #heir: (Inheritance & { readonly names: Iterator<EntityName> }) | undefined;
-  /** Whether every key has its inherited row or is marked, so that searches need not wait for the build. */
-  #hasInherited = false;
   readonly #stale = new Set<EntityName>();
   readonly #expiring = new Map<EntityName, number>();
   #nextExpiryAt = Infinity;
 
-  constructor(
-    registered: RegisteredFunction,
-    replica: Replica<Entity>,
-    { inheritance, ...target }: IndexTarget & { readonly inheritance: Inheritance | undefined },
-  ) {
+  constructor(registered: RegisteredFunction, replica: Replica<Entity>, target: IndexTarget) {
     this.key = String(target.partition);
     this.#function = registered;
     this.#replica = replica;
@@ -70,24 +54,18 @@ export class PartitionIndex {
       left: new Set(),
       names: replica.entityNames()[Symbol.iterator](),
     };
-    this.#heir = inheritance && { ...inheritance, names: replica.entityNames()[Symbol.iterator]() };
   }
 
   get partition(): PartitionId {
     return this.#target.partition;
   }
 
-  /** Whether the partition can be searched. */
   get isBuilt(): boolean {
-    return !this.hasBuild || this.#hasInherited;
-  }
-
-  get hasBuild(): boolean {
-    return this.#build !== undefined;
+    return this.#build === undefined;
   }
 
   get isCurrent(): boolean {
-    return !this.hasBuild && this.#stale.size === 0;
+    return this.isBuilt && this.#stale.size === 0;
   }
 
   changed(name: EntityName): void {
@@ -101,7 +79,7 @@ export class PartitionIndex {
 
   /** Gives up all remaining work. */
   close(): void {
-    this.#build = this.#heir = undefined;
+    this.#build = undefined;
     this.#stale.clear();
     this.#expireAt(Infinity);
   }
@@ -120,7 +98,6 @@ export class PartitionIndex {
    * @param now the cluster's time
    */
   update(now: number, most: number): number {
-    if (this.#heir !== undefined) return this.#inherit(now, most);
     let count = 0;
     while (this.#build !== undefined && count < most)
       count += 1 + this.#buildNext(this.#build, now);
@@ -129,30 +106,6 @@ export class PartitionIndex {
       count += 1 + this.#compute(name, now);
     }
     return count;
-  }
-
-  /**
-   * Takes over the rows of keys that have not changed. The build follows in any case, because no
-   * version tells whether the earlier primary had other helpers or constants.
-   */
-  #inherit(now: number, most: number): number {
-    const { table, mark, names } = this.#heir!;
-    for (let count = 0; count < most; count++) {
-      const next = names.next();
-      if (next.done === true) {
-        this.#heir = undefined;
-        this.#hasInherited = true;
-        return count;
-      }
-      const name = next.value;
-      if (!name.startsWith(this.#start)) continue;
-      const key = name.slice(this.#start.length);
-      const row = table.byKey.get(key, key);
-      const until = visibleUntil(this.#replica, name);
-      if (this.#replica.reads.hasChangedSince(mark, name)) this.#stale.add(name);
-      else if (row !== undefined && until > now) this.#store(name, row, until);
-    }
-    return most;
   }
 
   /** Takes one step of the build, and returns its extra work like `#compute`. */

@@ -1,7 +1,7 @@
 /** Runs one node's part of a search, with pauses in which calls are served. */
 import { holdsWords } from "../../definition/words.ts";
 import { LatticeError } from "../../model/error.ts";
-import type { NodeId, PartitionId } from "../../model/ids.ts";
+import type { PartitionId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -15,23 +15,14 @@ import type { ReadTag } from "../watch/tracking/requests.ts";
 import { stepsOfWatches } from "../watch/tracking/steps.ts";
 import type { FunctionIndex, Reading } from "./function-index.ts";
 import type { Indexes } from "./indexes.ts";
-import type { Mirror } from "./local/mirror.ts";
-import type { Marks } from "./local/questions.ts";
 import { OpenMatches } from "./open-matches.ts";
 import { answerTo, pageLimit } from "./query/answer.ts";
 import { heldType, type ValueType } from "./query/expected-types.ts";
-import type { IndexTable } from "./query/index-table.ts";
 import { shareOf } from "./query/page.ts";
 import { expectedTypesOf, type FindQuery, type Query, type TotalQuery } from "./query/query.ts";
-import { searchTable } from "./query/table-search.ts";
 
 /** How long a search waits here for a build or a transaction, at most and as a share of its timeout. */
 const wait = { maxMs: 1_000, share: 1 / 4, lookMs: 50 };
-
-export interface SearchRequest extends NodeRequest {
-  /** Receives the primaries' marks if a mirror has answered. They are as new as the matches. */
-  readonly marks?: Map<NodeId, Marks>;
-}
 
 export interface Scanned extends Reading {
   readonly version: number;
@@ -95,33 +86,6 @@ export class Scanner {
     const isSure = (one: PartitionId): boolean =>
       !undecided.has(one) && !changes.isNewer(one, epoch);
     return readSure(partitions, isSure, read, undecided.size > 0);
-  }
-
-  /** Searches all partitions in a mirror. Resolves with `undefined` if the primaries must do it. */
-  scanMirror(
-    request: SearchRequest,
-    query: FindQuery | TotalQuery,
-    mirror: Mirror,
-  ): Promise<Scanned | undefined> {
-    return this.#run(request, this.#mirrorSteps(request, query, mirror), "");
-  }
-
-  *#mirrorSteps(
-    { functionName, marks }: SearchRequest,
-    query: FindQuery | TotalQuery,
-    mirror: Mirror,
-  ): Generator<void, Scanned | undefined> {
-    const { routes } = this.#runtime;
-    const { table, registered } = mirror;
-    const isExact = (): boolean => mirror.table === table && mirror.isExact;
-    if (registered !== this.#indexFor(functionName, query)?.registered || !isExact())
-      return undefined;
-    const found = yield* searchTable(table, this.#limited(query, routes.partitionCount), noScope);
-    // Further answers may have arrived while the search paused.
-    if (!isExact()) return undefined;
-    for (const part of mirror.parts) marks?.set(part.node, part.marks!);
-    const [{ version }, types] = [registered.settings, heldTypes(table, query)];
-    return { version, types, left: [], isBuilding: false, ...found };
   }
 
   /** Resolves when all these changes have ended, or after a time. */
@@ -189,14 +153,16 @@ export class Scanner {
         ...(yield* this.#indexes.keys(functionName, query, partitions)),
       };
     const index = this.#indexFor(functionName, query);
-    if (index === undefined)
-      throw new LatticeError("unavailable", `the index of ${functionName} has changed`);
+    const { columns } = index.table;
     const reading = yield* index.read(this.#limited(query, partitions.length), partitions, tag);
-    return { version, types: heldTypes(index.table, query), ...reading };
+    const types = expectedTypesOf(query).map((expected) =>
+      heldType(expected, (name, type) => columns.get(name)!.holds(type)),
+    );
+    return { version, types, ...reading };
   }
 
   /** Returns a function's index, unless a deploy has removed a needed value or changed its kind. */
-  #indexFor(functionName: string, query: FindQuery | TotalQuery): FunctionIndex | undefined {
+  #indexFor(functionName: string, query: FindQuery | TotalQuery): FunctionIndex {
     const { needs, conditions } = query;
     const names =
       query.type === "find" && query.order !== undefined ? [query.order, ...needs] : needs;
@@ -205,7 +171,8 @@ export class Scanner {
       index?.table.columns.has(name) === true &&
       holdsWords(index.registered.definition.index?.[name]) ===
         conditions.some((each) => each.name === name && each.term);
-    return names.every(fits) ? index : undefined;
+    if (index && names.every(fits)) return index;
+    throw new LatticeError("unavailable", `the index of ${functionName} has changed`);
   }
 
   /** Any node may have all matches of a short page. Of a long one, each reads only its share. */
@@ -214,14 +181,6 @@ export class Scanner {
     const share = shareOf(pageLimit(query), this.#runtime.routes.partitionCount / partitionCount);
     return { ...query, limit: Math.max(limits.pageItemsMax, share) };
   }
-}
-
-const noScope = (): undefined => undefined;
-
-function heldTypes({ columns }: IndexTable, query: FindQuery | TotalQuery): Scanned["types"] {
-  return expectedTypesOf(query).map((expected) =>
-    heldType(expected, (name, type) => columns.get(name)!.holds(type)),
-  );
 }
 
 function waitMsOf(timeoutMs: number): number {

@@ -20,9 +20,8 @@ import { expectedTypesOf, type FindQuery, type Query, type TotalQuery } from "./
 import type { Row } from "./query/row.ts";
 import type { Subtotal } from "./query/sums.ts";
 import type { Indexes } from "./indexes.ts";
-import type { LocalReads } from "./local/local-reads.ts";
 import { queryOf } from "./query-of.ts";
-import { Scanner, type Scanned, type SearchRequest } from "./scan.ts";
+import { Scanner, type Scanned } from "./scan.ts";
 import { hasTag, Shares, type Share } from "./shares.ts";
 
 /** The answer is `null` if the node does not know the digest. */
@@ -64,20 +63,18 @@ export class Searches {
   readonly #runtime: Runtime;
   readonly #scanner: Scanner;
   readonly #shares: Shares;
-  readonly #local: LocalReads;
   /** What has been logged about types. There are only a few warnings for each indexed value. */
   readonly #warnings = new Set<string>();
 
-  constructor(runtime: Runtime, indexes: Indexes, local: LocalReads) {
+  constructor(runtime: Runtime, indexes: Indexes) {
     this.#runtime = runtime;
-    this.#local = local;
     this.#scanner = new Scanner(runtime, indexes);
     this.#shares = new Shares(runtime.routes);
   }
 
   /** @param query the request's input, if the caller has parsed it already */
   async search(
-    request: SearchRequest,
+    request: NodeRequest,
     query = queryOf(this.#runtime.registry.find(request.functionName), request.input),
   ): Promise<Part | Total<IndexValue>> {
     if (query.type === "total") return this.#total(request, query);
@@ -140,9 +137,8 @@ export class Searches {
     return this.#shares.of([this.#runtime.partitions.partitionOf(`${functionName}/${prefix}`)]);
   }
 
-  async #gather(request: SearchRequest, query: Query): Promise<Gathering> {
-    request.marks?.clear();
-    const gathering = await (this.#viaMirror(request, query) ?? this.#rounds(request, query));
+  async #gather(request: NodeRequest, query: Query): Promise<Gathering> {
+    const gathering = await this.#rounds(request, query, this.#sharesOf(request, query));
     const readTag = request.requester?.readTag;
     if (gathering.missing.length === 0) this.#warnOfTypes(gathering);
     // No node reports when a partition returns.
@@ -159,35 +155,21 @@ export class Searches {
     this.#warnings.add(warning);
   }
 
-  /** Searches this node's mirror if that turns out to be exact. Returns `undefined` if it has none. */
-  #viaMirror(request: SearchRequest, query: Query): Promise<Gathering> | undefined {
-    if (query.type === "keys" || isPartial(query) || hasTag(query.prefix)) return undefined;
+  async #rounds(request: NodeRequest, query: Query, first: readonly Share[]): Promise<Gathering> {
     const { clock } = this.#runtime.platform;
-    const untilAt = clock.now() + request.timeoutMs;
-    return this.#local.mirror(request, this.#shares.all)?.then(async (mirror) => {
-      const scanned = mirror && (await this.#scanner.scanMirror(request, query, mirror));
-      if (scanned === undefined)
-        return this.#rounds({ ...request, timeoutMs: untilAt - clock.now() }, query);
-      this.#local.counts.searches += 1;
-      return { request, query, answers: [scanned], missing: [], problem: "" };
-    });
-  }
-
-  async #rounds(request: NodeRequest, query: Query): Promise<Gathering> {
-    const first = this.#sharesOf(request, query);
-    const { clock } = this.#runtime.platform;
+    const isPartial = query.type === "total" && query.partial;
     const waitMs = request.timeoutMs * timeShare;
     const until = clock.now() + Math.min(patienceMs, waitMs);
     const gathering: Gathering = { request, query, answers: [], missing: [], problem: "" };
     let pauseMs = againMs;
     for (let shares = first; ; shares = this.#shares.of(gathering.missing)) {
-      await this.#round(gathering, shares, isPartial(query) ? until - clock.now() : waitMs);
+      await this.#round(gathering, shares, isPartial ? until - clock.now() : waitMs);
       if (gathering.missing.length === 0) return gathering;
       if (clock.now() + pauseMs >= until || !request.isWanted()) break;
       await pause(this.#runtime.scheduler, pauseMs);
       if (request.requester?.readTag) pauseMs *= 2;
     }
-    if (isPartial(query)) return gathering;
+    if (isPartial) return gathering;
     throw unanswered(gathering);
   }
 
@@ -271,10 +253,6 @@ function take(
 /** Whether a handler, query or task makes the search, rather than a client. */
 export function isOfFunction({ requester }: Pick<NodeRequest, "requester">): boolean {
   return requester !== undefined && requester.chain.length > 0;
-}
-
-function isPartial(query: Query): boolean {
-  return query.type === "total" && query.partial;
 }
 
 function merged(query: Query, answers: readonly Scanned[]): Part {

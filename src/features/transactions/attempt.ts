@@ -45,6 +45,8 @@ import { TurnCalls, type CallingPart } from "./turn-calls.ts";
 export interface Coordination extends Services {
   /** The attempts that may still commit, by id. */
   readonly running: TransientMap<string, Attempt>;
+  /** For each key of a root that is preparing, the functions that resume the queries which wait for it. */
+  readonly sealed: TransientMap<EntityName, (() => void)[]>;
   readonly changes: OpenChanges;
   /** How many attempts have given way to an older one. */
   woundCount: number;
@@ -236,8 +238,7 @@ export class Attempt implements RootPart, CallingPart {
 
   /** Makes queries and searches wait for the root's own keys, before any read lock ends (rules T3, T9). */
   #seal(): void {
-    const { changes } = this.#host;
-    const { sealed } = changes;
+    const { sealed, changes } = this.#host;
     const turn = this.#turn;
     if (turn.isStateless) return;
     const own = this.#own?.keys.map(({ address }) => address.name) ?? [];
@@ -347,8 +348,7 @@ export class Attempt implements RootPart, CallingPart {
   }
 
   #close(phase: "decided" | "aborted"): void {
-    const { running, changes } = this.#host;
-    const { sealed } = changes;
+    const { running, sealed, changes } = this.#host;
     this.#enter(phase);
     running.delete(this.ticket.id);
     for (const name of this.#sealed) {

@@ -1,5 +1,6 @@
 /** Begins transactions, answers for their roots, and makes other turns wait while they commit. */
 import { assert } from "../../model/assert.ts";
+import type { EntityName } from "../../model/ids.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Transactor } from "../../runtime/hooks.ts";
@@ -28,6 +29,7 @@ export class Coordinator implements Transactor, Coordination {
   readonly changes: OpenChanges;
   readonly store: Store;
   readonly running = new TransientMap<string, Attempt>();
+  readonly sealed = new TransientMap<EntityName, (() => void)[]>();
   woundCount = 0;
   /** The term in which each query has waited. Any later transaction began to commit after it arrived. */
   readonly #waitedIn = new WeakMap<Turn, object>();
@@ -45,7 +47,7 @@ export class Coordinator implements Transactor, Coordination {
     new Participant(this, address, request, done).start();
 
   get holdsQueries(): boolean {
-    return this.changes.sealed.size > 0;
+    return this.sealed.size > 0;
   }
 
   committing(commits: readonly StateCommit[]): void {
@@ -65,7 +67,7 @@ export class Coordinator implements Transactor, Coordination {
 
   #admitsQuery(turn: Turn, open: OpenEntity): boolean {
     const intent = this.branches.intents.find(turn.request.address, open);
-    const waiting = intent?.queries ?? this.changes.sealed.get(turn.name);
+    const waiting = intent?.queries ?? this.sealed.get(turn.name);
     if (waiting === undefined || this.#waitedIn.get(turn) === open.leadership) return true;
     const resume = this.runtime.turns.park(turn);
     const { leadership } = open;

@@ -56,8 +56,6 @@ export class OpenChange {
 export class OpenChanges {
   /** A number that rises whenever this node gains or loses a partition, or its copy is replaced. */
   epoch = 0;
-  /** The keys of the roots that prepare, each with the queries that wait for it (rule T3). */
-  readonly sealed = new TransientMap<EntityName, (() => void)[]>();
   readonly #partitions: Runtime["partitions"];
   readonly #byKey = new TransientMap<EntityName, OpenChange[]>();
   /** The `epoch` that the last change of each partition has begun. */

@@ -86,11 +86,6 @@ export class NodeRequests {
     return answer as Promise<Answer>;
   }
 
-  /** Lets the next messages to a node share frames, at the price of a short delay. */
-  gather(node: NodeId): void {
-    this.#options.links.link(node)?.data?.gather();
-  }
-
   /** Sends a request without input to a node by way of another, to see whether that works. */
   probe<Answer>(node: NodeId, via: NodeId, operation: RequestName<null, Answer>): Promise<Answer> {
     const request = { operation, functionName: "", input: null, isWanted: () => true };

@@ -23,8 +23,15 @@ import type { MinCopies } from "../cluster/min-copies.ts";
 import { wakeCost } from "./intake.ts";
 import type { Partitions } from "./partitions.ts";
 
-/** Stands for the term of a follower's copy, in which nothing is committed. */
-const noLeadership = Object.freeze({});
+/** Placeholders for the fields that only writes need, used when an entity is opened for reading. */
+const readOnly = Object.freeze({
+  writer: 0,
+  usedUp: 0,
+  degraded: false,
+  watermark: 0,
+  copiesMax: 0,
+  leadership: {},
+});
 const alone: Confirmation = { type: "ok", copies: 1, synced: false, degraded: false };
 
 export interface EntityStoreOptions {
@@ -64,23 +71,12 @@ export class EntityStore implements Store {
 
   openCopy(address: EntityAddress, seen: LogPosition | undefined): OpenEntity | undefined {
     const replica = this.#partitions.replica(address.partition);
-    if (replica === undefined) return undefined;
-    const heldBy = replica.reads.readableCopies;
-    if (heldBy === 0 || (seen !== undefined && !replica.reads.hasSeen(seen))) return undefined;
+    if (replica?.reads.canRead(seen) !== true) return undefined;
     this.#partitions.intake.charge(wakeCost(replica, address.name));
+    const heldBy = replica.reads.readableCopies;
     const entity = replica.committedEntity(address.name) ?? Entity.create(address.name);
     this.#partitions.parsed.note(entity);
-    // The other fields are placeholders, which only writes would need.
-    return {
-      entity,
-      heldBy,
-      writer: 0,
-      usedUp: 0,
-      degraded: false,
-      watermark: 0,
-      copiesMax: 0,
-      leadership: noLeadership,
-    };
+    return { ...readOnly, entity, heldBy };
   }
 
   hasSeen({ partition }: EntityAddress, seen: LogPosition): boolean {

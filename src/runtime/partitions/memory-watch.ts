@@ -21,7 +21,7 @@ export const tightShare = 0.8;
 export const fullShare = 0.85;
 export const ampleShare = 0.65;
 /** The fraction of memory with live data at which the budget for keys shrinks. */
-export const scarceShare = 0.6;
+const scarceShare = 0.6;
 /**
  * The fraction of memory in use at which even caches refuse new keys. A cache normally makes room
  * by evicting other keys, but their memory is not freed immediately.

@@ -41,7 +41,6 @@ import { Intake, type IntakeOptions } from "./intake.ts";
 import { Checkpoints } from "./checkpoints.ts";
 import { KeyBudget, type KeyBudgetOptions } from "./key-budget.ts";
 import { KeyPacker } from "./key-packer.ts";
-import { MarkedPartitions } from "./marked-partitions.ts";
 import { Outgoing } from "./outgoing.ts";
 import type { PartitionEvents } from "./partition-events.ts";
 import { OpenBatches, receiptsSince } from "./receipts.ts";
@@ -112,7 +111,6 @@ export class Partitions implements Serving {
   readonly budget: KeyBudget;
   readonly checkpoints: Checkpoints;
   readonly intake: Intake;
-  readonly marked: MarkedPartitions;
   readonly #options: PartitionsOptions;
   readonly #replicas: (Replica<Entity> | undefined)[];
   readonly #ticks: ReplicaTicks;
@@ -151,7 +149,6 @@ export class Partitions implements Serving {
     this.#packer = new KeyPacker({ ...keys, timers, budget });
     const cold = options.disk?.cold;
     this.budget = budget;
-    this.marked = new MarkedPartitions(partitionCount);
     this.checkpoints = new Checkpoints({
       ...memory,
       platform,
@@ -492,7 +489,6 @@ export class Partitions implements Serving {
       }
     }
     const replica = this.#replicas[partition];
-    if (replica?.leadership !== undefined) this.marked.note(partition);
     this.#ticks.note(partition, replica?.nextTickAt ?? Infinity);
     this.#noteRetries(partition, replica?.retryBytes ?? 0);
     this.budget.totals.touch(partition);
@@ -515,7 +511,6 @@ export class Partitions implements Serving {
       this.#noteRetries(partition, this.#replicas[partition]?.retryBytes ?? 0);
     }
     this.budget.totals.touch(partition);
-    this.marked.note(partition);
     this.#options.events.committedAlone(partition, entity);
   }
 
@@ -556,7 +551,6 @@ export class Partitions implements Serving {
         events.replaced(partition);
         return;
       case "role-changed":
-        this.marked.note(partition);
         if (effect.serving === "primary" && (effect.term?.number ?? 0) > 1) this.#rounds.hurry();
         events.roleChanged(partition, effect);
         return;

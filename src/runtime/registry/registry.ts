@@ -38,8 +38,6 @@ const allOwners = 255;
 const elsewhereRetryMs = 100;
 
 export class Registry {
-  /** The cluster time of the deploy that these functions come from, if they do. */
-  releasedAt: number | undefined = undefined;
   readonly userCode = new UserCode();
   #functions: ReadonlyMap<string, RegisteredFunction>;
   /**

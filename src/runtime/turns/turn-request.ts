@@ -58,8 +58,6 @@ export interface TurnRequest {
   readonly series?: QuerySeries | undefined;
   /** Whether this query is a later one of a series, and so the rest of work that has begun. */
   readonly continuesSeries?: boolean;
-  /** Is called if the operation returns a promise. */
-  awaits?(turn: SubmittedTurn): void;
 }
 
 /** Queries that differ only in their keys. They are looked up, admitted and scheduled as one. */

@@ -147,7 +147,6 @@ export class TurnRunner {
   }
 
   #promiseOf(turn: Turn, result: PromiseLike<unknown>): Promise<unknown> {
-    turn.request.awaits?.(turn);
     if (turn.joined !== undefined && turn.part === undefined)
       this.transactions.refusePromise(turn, result);
     return Promise.resolve(result);

@@ -24,7 +24,7 @@ const names = ["text", "at", "kind"];
 
 const rowOf = (text: string, at = 0): Row => ({
   key: String(at).padStart(5, "0"),
-  values: { text: { words: wordsOf(text)! }, at, kind: at % 2 },
+  values: { text: { words: wordsOf(text)!, digest: undefined }, at, kind: at % 2 },
 });
 
 const queryOf = (words: string, options = {}, where = {}) =>

@@ -2,7 +2,7 @@
 import type { Violation } from "./machine.ts";
 import { search, type Search } from "./search.ts";
 import { tellStory, textOf } from "./traces.ts";
-import { promiseOf, shrink, walk, type Walk } from "./walk.ts";
+import { shrink, walk, type Walk } from "./walk.ts";
 
 /** Rules that are broken, or kept in another way. */
 export type Switches = Readonly<Record<string, true>>;
@@ -50,7 +50,7 @@ function reportOf(
   tell: (violation: Violation) => string,
 ): Report {
   if (violation === null) return { count, promise: null, story: null };
-  return { count, promise: promiseOf(violation), story: () => tell(violation) };
+  return { count, promise: violation.problem.slice(0, 2), story: () => tell(violation) };
 }
 
 function storyOf<World>(plan: Walk<World>, violation: Violation): string {

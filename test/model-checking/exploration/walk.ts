@@ -47,11 +47,6 @@ export function replay<World>(
   return null;
 }
 
-/** The name of the promise that is broken, with which every problem begins. */
-export function promiseOf({ problem }: Violation): string {
-  return problem.split(" ")[0]!;
-}
-
 /** Takes out whatever is not needed for a violation of the same promise. */
 export function shrink<World>(machine: Machine<World>, found: Violation): Violation {
   const seeds = [found.seed, 1, 2, 3];
@@ -61,7 +56,7 @@ export function shrink<World>(machine: Machine<World>, found: Violation): Violat
     for (let at = 0; at < best.events.length;) {
       const rest = [...best.events.slice(0, at), ...best.events.slice(at + size)];
       const next = replay(machine, rest, seeds);
-      if (next !== null && promiseOf(next) === promiseOf(found)) {
+      if (next?.problem.slice(0, 2) === found.problem.slice(0, 2)) {
         best = next;
         isShorter = true;
       } else at += size;

@@ -101,36 +101,6 @@ export const proofs: Readonly<Record<Mutant, SizedProof>> = {
     calls: ["transact"],
     trace: "call 0 0; arrive 0#1; receive 0 1 0; cut 0 1; cut 0 2; crash 0",
   },
-  skipsQuestion: {
-    promise: "P14",
-    calls: ["plain"],
-    trace: "call 0 0; arrive 0#1; receive 0 2 0; receive 0 0 2; beginRead 0 1 0; readCopy 0 1 0",
-  },
-  joinsQuestion: {
-    promise: "P14",
-    calls: ["plain"],
-    trace: `beginRead 0 1 0; question 0 1 0; mark 0 1 0; call 0 0; arrive 0#1; receive 0 2 0;
-      receive 0 0 2; beginRead 0 1 0; hearMark 0 1 0; readCopy 0 1 0; readCopy 0 1 0`,
-  },
-  ignoresMarkPosition: {
-    promise: "P14",
-    calls: ["plain"],
-    trace: `call 0 0; arrive 0#1; receive 0 2 0; receive 0 0 2; beginRead 0 1 0; question 0 1 0;
-      mark 0 1 0; hearMark 0 1 0; readCopy 0 1 0`,
-  },
-  ignoresMarkTerm: {
-    promise: "P14",
-    calls: ["plain"],
-    trace: `call 0 0; arrive 0#1; beginRead 0 1 0; question 0 1 0; mark 0 1 0; hearMark 0 1 0;
-      cut 0 1; cut 0 2; takeOver 0 2; receive 0 1 2; receive 0 2 1; receive 0 1 2; pass;
-      moveTime 0 2; receive 0 1 2; readCopy 0 1 0`,
-  },
-  readsAheadOfMark: {
-    promise: "P14",
-    calls: ["plain"],
-    trace: `beginRead 0 1 0; question 0 1 0; mark 0 1 0; hearMark 0 1 0; call 0 0; arrive 0#1;
-      receive 0 1 0; readCopy 0 1 0`,
-  },
   forwarderRestartsEnd: {
     promise: "P2",
     calls: ["plain"],

@@ -3,7 +3,6 @@ import type { Event } from "../exploration/machine.ts";
 import { arrive, ask, deliver, isOver, moveTime, nextTime, onAnswer, tellOver } from "./calls.ts";
 import { makeAttempt, makeCopy, mayCall, receiveAnswer } from "./clients.ts";
 import { committedDeliveryDeadline, forget, outboxOf, sendOf, type RunEntry } from "./copies.ts";
-import { readEvents, watchPrimaries } from "./follower-reads.ts";
 import { flush } from "./forks.ts";
 import { tell, type Place } from "./messages.ts";
 import { changeOwners, isUpToDate, nextOwnerStep } from "./owner-changes.ts";
@@ -162,7 +161,6 @@ const replicaEvents: Record<string, (place: Place, other: number, name: string) 
     advance(place);
     return true;
   },
-  ...readEvents,
   merge(place) {
     const copy = copyAt(place);
     if (copy.isDegraded) return false;
@@ -274,7 +272,6 @@ export function apply(world: World, event: Event): boolean {
   const [type, a, b, c, d] = event;
   const isDone = perform(world, type, [a, b, c, d]);
   if (isDone && !world.mayCrash && isHealthy(world)) world.mayCrash = true;
-  watchPrimaries(world);
   return isDone;
 }
 

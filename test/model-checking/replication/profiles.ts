@@ -71,18 +71,6 @@ const profiles = {
     length: 120 + (seed % 3) * 80,
     weights: { ...(seed % 2 === 0 ? calm : {}), pass: 1, forget: 1, moveTime: 1 },
   }),
-  /** Followers answer queries from their copies, amid all that happens to those. */
-  followers: (seed) => ({
-    bounds: {
-      nodes: 3 + (seed % 3),
-      replicas: 3,
-      clients: 2,
-      calls: kindsOf(3 + (seed % 4), () => "plain"),
-      isWilling: seed % 4 === 0,
-    },
-    length: 150 + (seed % 5) * 50,
-    weights: { setClock: 0, setClientClock: 0, read: 0, beginRead: 0.3 },
-  }),
 } satisfies Record<string, (seed: number) => Plan>;
 
 export type Profile = keyof typeof profiles;
@@ -115,10 +103,6 @@ const searches = {
   settled: {
     bounds: { ...tiny, calls: ["plain", "plain"] },
     budget: { ...oneOfEach, takeOver: 0, forget: 2 },
-  },
-  follower: {
-    bounds: { ...tiny, calls: ["plain"] },
-    budget: { call: 1, beginRead: 1 },
   },
   ask: { bounds: { ...tiny, calls: ["ask"] }, budget: { call: 2, ask: 2, takeOver: 1 } },
   send: {

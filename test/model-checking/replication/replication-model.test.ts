@@ -7,6 +7,5 @@ testModel(replicationModel, {
   hunts: [
     { mutant: "forksWithoutConsent", profile: "copies", promise: "P2", walks: 300 },
     { mutant: "renewsAnyway", profile: "watermark", promise: "P2", walks: 300 },
-    { mutant: "readsAheadOfMark", profile: "followers", promise: "P14", walks: 300 },
   ],
 });

@@ -17,12 +17,6 @@ export const mutants = {
   forgetsFirstRun: "a call is answered from the log, and its commit is left to the next primary",
   mergesWholeLog: "a fork is merged with the whole log that it was built on",
   servesBeforeMerge: "a primary runs calls before it has merged its own fork",
-  // Reads on a follower.
-  skipsQuestion: "a follower reads its copy without asking the primary",
-  joinsQuestion: "a read shares a question that was sent before it arrived",
-  ignoresMarkPosition: "a follower reads although it lacks some of what the primary held",
-  ignoresMarkTerm: "a follower compares its copy with the mark of another term",
-  readsAheadOfMark: "a follower shows a commit that the primary did not know to be committed",
   // The watermark.
   forwarderRestartsEnd: "a forwarder gives a call a new end",
   answerFreesAsk: "the answer to the asker frees the record of its ask",

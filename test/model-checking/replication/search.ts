@@ -4,14 +4,12 @@ import type { Budget } from "../exploration/search.ts";
 import { mayCall } from "./clients.ts";
 import { outboxOf, sendOf } from "./copies.ts";
 import { overAt } from "./events.ts";
-import { readsOf } from "./follower-reads.ts";
 import { copyAt } from "./owner-sets.ts";
 import { places } from "./settle.ts";
 import type { World } from "./world.ts";
 
 /** The clock that `setClock` gives a node: beyond the end of every call. */
 const farAhead = 9;
-const readSteps = ["question", "mark", "hearMark", "readCopy"];
 
 /** Faults need a budget; what is on its way does not. */
 export function possible(world: World, budget: Budget): Event[] {
@@ -36,10 +34,6 @@ export function possible(world: World, budget: Budget): Event[] {
     for (const type of ["takeOver", "moveTime", "forget", "degrade", "merge", "changeOwners"]) {
       events.push([type, ...at]);
     }
-    for (const to of leaders(place.partition)) events.push(["beginRead", ...at, to]);
-    for (const to of nodes.filter((node) => readsOf(place, node).length > 0)) {
-      events.push(...readSteps.map((type): Event => [type, ...at, to]));
-    }
     const copy = copyAt(place);
     for (const to of place.partition === 0 ? leaders(1) : []) {
       events.push(["ask", ...at, to]);
@@ -47,6 +41,6 @@ export function possible(world: World, budget: Budget): Event[] {
       for (const entry of overAt(place)) events.push(["tellOver", ...at, to, sendOf(entry)]);
     }
   }
-  const free = new Set(["receive", "arrive", "answer", ...readSteps]);
+  const free = new Set(["receive", "arrive", "answer"]);
   return events.filter(([type]) => free.has(type) || (budget[type] ?? 0) > 0);
 }

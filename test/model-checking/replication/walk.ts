@@ -5,7 +5,6 @@ import type { Event } from "../exploration/machine.ts";
 import { isOpen, mayCall } from "./clients.ts";
 import { watermarkOf, sendOf } from "./copies.ts";
 import { deliverable, laggards, overAt } from "./events.ts";
-import { readsOf } from "./follower-reads.ts";
 import { hasFork } from "./forks.ts";
 import type { Place } from "./messages.ts";
 import { nextOwnerStep } from "./owner-changes.ts";
@@ -21,8 +20,8 @@ const faults = [
   ...(["wake", "forget", "moveTime"] as const),
 ];
 type Fault = (typeof faults)[number];
-/** Faults that do not happen, and weights that are not drawn. Followers read only if `beginRead` is given. */
-export type GivenWeights = Readonly<Partial<Record<Fault | "beginRead", number>>>;
+/** Faults that do not happen, and weights that are not drawn. */
+export type GivenWeights = Readonly<Partial<Record<Fault, number>>>;
 /** Without these a walk comes to a standstill. */
 const leastWeights: Partial<Record<Fault, number>> = {
   link: 0.25,
@@ -36,7 +35,7 @@ const leastWeights: Partial<Record<Fault, number>> = {
 const wrongTicks = 24;
 
 /** `rate` is that of faults, against steps forward. */
-type Weights = Readonly<Record<Fault | "rate" | "beginRead", number>>;
+type Weights = Readonly<Record<Fault | "rate", number>>;
 
 /** Each walk has a mix of faults of its own (swarm testing: Groce et al., ISSTA 2012). */
 function drawWeights(chance: Chance, given: GivenWeights): Weights {
@@ -45,8 +44,7 @@ function drawWeights(chance: Chance, given: GivenWeights): Weights {
     const weight = chance() < 0.4 ? 0 : 2 ** (Math.floor(chance() * 6) - 4);
     return [fault, given[fault] ?? Math.max(weight, leastWeights[fault] ?? 0)] as const;
   });
-  const { beginRead = 0 } = given;
-  return { ...(Object.fromEntries(weights) as Record<Fault, number>), rate, beginRead };
+  return { ...(Object.fromEntries(weights) as Record<Fault, number>), rate };
 }
 
 /** Begins a walk: what it returns draws one event after the other. */
@@ -153,25 +151,6 @@ function offerReplica(place: Place, weights: Weights, draw: Draw): void {
   if (copy.table !== table) draw.offer(0.3, "learnTable", partition, node);
   if (watermarkOf(copy) >= 0) draw.offer(weights.forget * 0.5, "forget", partition, node);
   if (copy.role === "primary") offerLeader(place, weights, draw);
-  if (weights.beginRead > 0) offerFollowerReads(place, weights, draw);
-}
-
-/** A process may ask whoever believes that it leads, even if that primary has long been replaced. */
-function offerFollowerReads(place: Place, { beginRead }: Weights, draw: Draw): void {
-  const { world, partition, node } = place;
-  for (const [to, { role }] of world.partitions[partition]!.copies.entries()) {
-    const reads = readsOf(place, to);
-    const offer = (weight: number, type: string) => draw.offer(weight, type, partition, node, to);
-    if (role === "primary" && to !== node) offer(beginRead / (1 + reads.length), "beginRead");
-    if (reads.some(({ mark }) => mark === null)) {
-      offer(0.6, "question");
-      offer(0.6, "mark");
-      // A slow answer lets writes and further reads come in between.
-      offer(0.15, "hearMark");
-      offer(0.01, "loseMark");
-    }
-    if (reads.length > 0) offer(0.4, "readCopy");
-  }
 }
 
 function offerLeader(place: Place, weights: Weights, draw: Draw): void {

@@ -222,35 +222,6 @@ export interface Client {
   readonly isWilling: boolean;
 }
 
-/** Where a primary stood when it answered a question: the entries that it held, and knew to be committed. */
-export interface Mark {
-  readonly term: Term;
-  readonly length: number;
-  readonly committed: number;
-}
-
-/** A question on its way to a node or, once it has a mark, on its way back. */
-export interface Question {
-  readonly by: ProcessId;
-  readonly to: number;
-  mark: Mark | null;
-}
-
-/** A query that a process wants to answer from its own copy, with the word of the node `to`. */
-export interface FollowerRead {
-  readonly by: ProcessId;
-  readonly to: number;
-  isAsked: boolean;
-  mark: Mark | null;
-  /**
-   * For the judge: the commits that the node held when the read arrived, under the term that it led.
-   * With `acks: 1`, it has answered them all.
-   */
-  readonly answered: Readonly<Record<Term, readonly string[]>>;
-  /** For the judge: each committed state that the node has had as primary since then. */
-  readonly states: string[];
-}
-
 export interface World {
   readonly rules: Rules;
   readonly nodes: Node[];
@@ -261,8 +232,6 @@ export interface World {
   readonly calls: Call[];
   requests: Request[];
   answers: Answer[];
-  followerReads: FollowerRead[];
-  questions: Question[];
   /** A crash is allowed only after the cluster was healthy once more. */
   mayCrash: boolean;
   /** Commits that callers were told of, and that readers were shown. */
@@ -318,8 +287,6 @@ export function newWorld(bounds: Bounds): World {
     ),
     requests: [],
     answers: [],
-    followerReads: [],
-    questions: [],
     mayCrash: true,
     acknowledged: {},
     shown: {},

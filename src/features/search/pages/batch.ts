@@ -5,10 +5,8 @@
 import { decodeValue } from "../../../codec/value-bytes.ts";
 import { plainMetadataWith } from "../../../model/call-metadata.ts";
 import { LatticeError } from "../../../model/error.ts";
-import type { NodeId } from "../../../model/ids.ts";
 import { limits } from "../../../model/limits.ts";
 import type { Value } from "../../../model/value.ts";
-import type { Clock } from "../../../platform/platform.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { NodeRequest, Requester, RequestName } from "../../../runtime/operations.ts";
 import type { RegisteredFunction, Registry } from "../../../runtime/registry/registry.ts";
@@ -27,8 +25,6 @@ import { copyOf } from "../../../state/drafts/copies.ts";
 import type { Entity } from "../../../state/entity.ts";
 import { valuesOf } from "../indexed-values.ts";
 import type { Indexes } from "../indexes.ts";
-import type { CodeIds } from "../local/code-ids.ts";
-import type { Marks } from "../local/questions.ts";
 import { queryOf } from "../query-of.ts";
 import { matches, type Query } from "../query/query.ts";
 
@@ -37,8 +33,6 @@ export const batchOperation: RequestName<Batch, readonly KeyOutcome[]> = "(queri
 export const queriesAtOnce = 32;
 /** How often unfinished queries are checked for a caller who has stopped waiting. */
 const lookMs = 100;
-/** Slower queries are better spread over the primaries than run on one node. */
-const quickMs = 0.5;
 
 export interface Batch {
   readonly keys: readonly string[];
@@ -48,18 +42,10 @@ export interface Batch {
   readonly requester: Requester;
   /** The conditions by which the keys were found, if they were. */
   readonly where?: unknown;
-  /** The asker's id of the function's code, if it could run the query on its own copies. */
-  readonly code?: string;
 }
 
 export type KeyOutcome =
-  | {
-      readonly type: "ok";
-      readonly bytes: number;
-      readonly result?: Value;
-      /** Whether the asker's code has returned on this state soon, and without awaiting. */
-      readonly isQuick?: true;
-    }
+  | { readonly type: "ok"; readonly bytes: number; readonly result?: Value }
   /** The key no longer matches, so its query did not run. */
   | { readonly type: "gone" }
   | KeyFailure;
@@ -74,51 +60,22 @@ export interface Origin {
   readonly search: Query;
   /** Whether this node has found its keys itself, and has committed nothing since. */
   readonly isCurrent: () => boolean;
-  /** The marks that came with the matches of other nodes, if this node has read those in mirrors. */
-  readonly marks?: Map<NodeId, Marks>;
 }
 
-/** Whether this node's copy of a key may be read now, in the role that the node has for it. */
-type CopyCheck = (address: EntityAddress) => boolean;
-
-/** The outcome of a query on a copy that is in doubt. The primary runs it instead. */
-const inDoubt: KeyFailure = {
-  type: "failed",
-  code: "unavailable",
-  message: "the copy may differ from the primary's",
-  retryable: true,
-};
-
 /** Answers another node's request for a batch. */
-export function answerBatch(
-  runtime: Runtime,
-  request: NodeRequest<Batch>,
-  codes: CodeIds,
-): Promise<KeyOutcome[]> {
+export function answerBatch(runtime: Runtime, request: NodeRequest<Batch>): Promise<KeyOutcome[]> {
   const { functionName, input: batch } = request;
   const { keys, query, where } = batch;
   // During a deploy, the name may be that of a handler here.
   const registered = checkQuery(runtime.registry, functionName, query);
   const origin = originFrom(registered, where);
   const addresses = keys.map((key) => runtime.addresses.of(functionName, key));
-  const timed = batch.code === codes.of(functionName) ? registered : undefined;
-  return new BatchRun(runtime, request, batch, { origin, timed }).run(addresses);
-}
-
-interface RunOptions {
-  readonly origin: Origin | undefined;
-  /** Lets the queries also run on the copies that this node follows. */
-  readonly mayRead?: CopyCheck | undefined;
-  /** The code whose outcomes say `isQuick`. */
-  readonly timed?: RegisteredFunction | undefined;
+  return new BatchRun(runtime, request, batch, origin).run(addresses);
 }
 
 export class BatchRun implements QuerySeries {
   readonly batch: Omit<Batch, "keys">;
   readonly origin: Origin | undefined;
-  readonly mayRead: CopyCheck | undefined;
-  readonly timed: RegisteredFunction | undefined;
-  readonly clock: Clock;
   readonly input: Value | undefined;
   readonly metadata: TurnRequest["metadata"];
   readonly deadlineAt: number;
@@ -133,24 +90,15 @@ export class BatchRun implements QuerySeries {
   #hasFailed = false;
   #onAnswered: (() => void) | undefined = undefined;
 
-  constructor(
-    runtime: Runtime,
-    request: NodeRequest,
-    batch: BatchRun["batch"],
-    { origin, mayRead, timed }: RunOptions,
-  ) {
+  constructor(runtime: Runtime, request: NodeRequest, batch: BatchRun["batch"], origin?: Origin) {
     this.#runtime = runtime;
     this.#request = request;
     this.#arrivedAt = runtime.platform.clock.now();
     this.batch = batch;
     this.origin = origin;
-    this.mayRead = mayRead;
-    this.timed = timed;
-    this.clock = runtime.platform.clock;
     this.input = batch.input.length === 0 ? undefined : decodeValue(batch.input);
     const { principal, chain, trace, readTag } = batch.requester;
-    const readFrom = mayRead ? "any" : "primary";
-    this.metadata = plainMetadataWith({ principal, chain, trace, readTag, readFrom });
+    this.metadata = plainMetadataWith({ principal, chain, trace, readTag });
     this.deadlineAt = this.#arrivedAt + request.timeoutMs;
   }
 
@@ -239,8 +187,7 @@ export function checkQuery(
 
 /**
  * Skips the query of a page if its key has stopped matching since it was found. The conditions are
- * checked on the very state that the query would read, so no result contradicts them. Also skips a
- * query on a follower's copy that may differ from the primary's.
+ * checked on the very state that the query would read, so no result contradicts them.
  */
 export function skipUnlessMatching(
   turn: Turn,
@@ -249,14 +196,8 @@ export function skipUnlessMatching(
   indexes: Indexes,
 ): void {
   const { request, part } = turn;
-  if (request instanceof KeyQuery) {
-    if (!request.begins(turn)) return skip(turn, inDoubt);
-    // A copy is read for a page only if it has the state from which the match was computed.
-    if (turn.heldBy > 0) return;
-  }
   const origin = request instanceof KeyQuery ? request.origin : part && originOf(turn, part);
-  if (origin !== undefined && !stillMatches(turn, entity, origin, { runtime, indexes }))
-    skip(turn, { type: "gone" });
+  if (origin !== undefined && !stillMatches(turn, entity, origin, { runtime, indexes })) skip(turn);
 }
 
 function stillMatches(
@@ -269,9 +210,9 @@ function stillMatches(
   return entity.stateBytes > 0 && !hasExpired && isMatching(turn, origin, indexes);
 }
 
-function skip(turn: Turn, outcome: KeyOutcome): void {
+function skip(turn: Turn): void {
   const { request, part } = turn;
-  if (request instanceof KeyQuery) request.outcome = outcome;
+  if (request instanceof KeyQuery) request.outcome = { type: "gone" };
   else if (part?.isRoot === false) part.skip();
   turn.relayed = { from: turn.name, input: undefined };
 }
@@ -328,11 +269,6 @@ export class KeyQuery implements TurnRequest, PlainValues {
   resultBytes = 0;
   outcome: KeyOutcome | undefined = undefined;
   readonly #run: BatchRun;
-  /** Whether the query has begun on a follower's copy. */
-  #isOnCopy = false;
-  /** When the query began, while it is being timed. */
-  #beganAt = -Infinity;
-  #isQuick = false;
 
   constructor(address: EntityAddress, run: BatchRun, arrivedAt: number) {
     this.address = address;
@@ -349,51 +285,16 @@ export class KeyQuery implements TurnRequest, PlainValues {
     return this.series === undefined;
   }
 
-  /** Returns false if the turn has opened a follower's copy that may differ from the primary's. */
-  begins({ heldBy, operation }: Turn): boolean {
-    const { mayRead, timed, clock } = this.#run;
-    if (operation.function === timed) this.#beganAt = clock.now();
-    this.#isOnCopy = heldBy > 0;
-    return !this.#isOnCopy || mayRead!(this.address);
-  }
-
-  /** After an await, a copy may lack a write that the query has seen elsewhere. */
-  awaits(turn: SubmittedTurn): void {
-    this.#beganAt = -Infinity;
-    if (!this.#isOnCopy) return;
-    this.outcome = inDoubt;
-    void Promise.resolve().then(() => turn.cancel());
-  }
-
   copyInput(): Value {
     return copyOf(this.#run.input as Value);
   }
 
   takeResult(result: Value, bytes: number): void {
-    if (this.outcome === inDoubt) return;
-    this.#noteReturn();
     this.outcome = { type: "ok", result: plainCopy(result), bytes };
     this.resultBytes = bytes;
   }
 
   settle(outcome: TurnOutcome): void {
-    // A turn may fail before its copy has been checked.
-    if (outcome.type === "failed" && this.#run.mayRead?.(this.address) === false)
-      this.outcome = inDoubt;
-    if (this.outcome !== inDoubt) this.#take(outcome);
-    this.#noteReturn();
-    if (this.#isQuick && this.outcome?.type === "ok")
-      this.outcome = { isQuick: true, ...this.outcome };
-    this.#run.answered(this.outcome!);
-  }
-
-  #noteReturn(): void {
-    if (this.#beganAt === -Infinity) return;
-    this.#isQuick = this.#run.clock.now() - this.#beganAt < quickMs;
-    this.#beganAt = -Infinity;
-  }
-
-  #take(outcome: TurnOutcome): void {
     // Only handlers have other outcomes than these two.
     if (outcome.type === "failed") this.outcome = failureOf(outcome.error);
     else if (outcome.type === "ok" && outcome.value.length > 0)
@@ -403,5 +304,6 @@ export class KeyQuery implements TurnRequest, PlainValues {
         bytes: outcome.value.length,
       };
     else this.outcome ??= { type: "ok", bytes: 0 };
+    this.#run.answered(this.outcome);
   }
 }

@@ -1,20 +1,44 @@
-/** Runs one query on keys anywhere in the cluster, and puts the results into a page. */
+/** Runs one query on keys anywhere in the cluster, with one request for each of their primaries. */
 import { plainMetadata } from "../../../model/call-metadata.ts";
 import { LatticeError } from "../../../model/error.ts";
+import type { NodeId } from "../../../model/ids.ts";
 import { limits } from "../../../model/limits.ts";
 import type { Value } from "../../../model/value.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
+import type { NodeRequest } from "../../../runtime/operations.ts";
 import type { EntityAddress } from "../../../runtime/turns/entity-address.ts";
 import { plainBytes, resultOf } from "../../../runtime/turns/plain-result.ts";
 import { withoutStack } from "../../../runtime/turns/turn-failures.ts";
 import { copyOf } from "../../../state/drafts/copies.ts";
-import { failureOf, queriesAtOnce, type KeyFailure, type KeyOutcome } from "./batch.ts";
-import { KeyReads, type Gathering, type KeyRead } from "./key-reads.ts";
+import {
+  batchOperation,
+  BatchRun,
+  failureOf,
+  queriesAtOnce,
+  type Batch,
+  type KeyFailure,
+  type KeyOutcome,
+  type Origin,
+} from "./batch.ts";
 
 export interface Results {
   readonly items: { readonly key: string; readonly result?: Value }[];
   /** How many of the keys, from the first on, the items cover. The others did not fit. */
   keyCount: number;
+}
+
+/** The read of one key, which is shared by all places where the key is listed. */
+interface KeyRead {
+  readonly address: EntityAddress;
+  outcome: KeyOutcome | undefined;
+  /** Whether an item has the result, so that further items need copies. */
+  isTaken: boolean;
+}
+
+interface Gathering {
+  readonly request: NodeRequest;
+  readonly batch: Omit<Batch, "keys">;
+  readonly origin: Origin | undefined;
 }
 
 /** What an item adds to a page besides its key and result. */
@@ -38,8 +62,8 @@ export async function gatherResults(
 }
 
 /**
- * Begins to read the keys. This is not `async`, so that a waiting page does not keep the map: under
- * overload, what pages keep decides how long garbage collections pause.
+ * Asks each primary for its keys. This is not `async`, so that a waiting page does not keep the maps:
+ * under overload, what pages keep decides how long garbage collections pause.
  */
 function beginReads(
   runtime: Runtime,
@@ -50,16 +74,61 @@ function beginReads(
   const { functionName } = gathering.request;
   // A search finds each key only once.
   const byKey = gathering.origin ? undefined : new Map<string, KeyRead>();
+  const byNode = new Map<NodeId, KeyRead[]>();
   const reads = keys.map((key) => {
     const earlier = byKey?.get(key);
     if (earlier !== undefined) return earlier;
     const address = addresses.of(functionName, key);
-    const primary = routes.primaryOf(address.partition);
-    const read = { address, primary, outcome: undefined, isTaken: false };
+    const read = { address, outcome: undefined, isTaken: false };
+    const node = routes.primaryOf(address.partition);
+    if (byNode.get(node)?.push(read) === undefined) byNode.set(node, [read]);
     byKey?.set(key, read);
     return read;
   });
-  return [reads, new KeyReads(runtime, gathering).run(byKey ? [...byKey.values()] : reads)];
+  const asked: Promise<void>[] = [];
+  byNode.forEach((own, node) => asked.push(readAt(runtime, gathering, node, own)));
+  return [reads, asked.length === 1 ? asked[0]! : Promise.all(asked)];
+}
+
+/** Has a node run the query, and gives the reads their outcomes. */
+async function readAt(
+  runtime: Runtime,
+  gathering: Gathering,
+  node: NodeId,
+  reads: readonly KeyRead[],
+): Promise<void> {
+  const { request, batch, origin } = gathering;
+  const addresses = reads.map(({ address }) => address);
+  try {
+    const outcomes = await (node === runtime.self
+      ? new BatchRun(runtime, request, batch, origin).run(addresses)
+      : askNode(runtime, gathering, node, addresses));
+    outcomes.forEach((outcome, at) => (reads[at]!.outcome = outcome));
+  } catch (error) {
+    if (!(error instanceof LatticeError)) throw error;
+    // The request was valid here, so the node is out of reach or runs other code during a deploy.
+    const failure = failureOf(new LatticeError("unavailable", error.message));
+    for (const read of reads) read.outcome = failure;
+  }
+}
+
+function askNode(
+  { requests, routes }: Runtime,
+  { request, batch }: Gathering,
+  node: NodeId,
+  addresses: readonly EntityAddress[],
+): Promise<readonly KeyOutcome[]> {
+  if (node === "") throw new LatticeError("unavailable", "its partition has no primary");
+  const { functionName, timeoutMs } = request;
+  const isWanted = (): boolean =>
+    request.isWanted() && addresses.some(({ partition }) => routes.primaryOf(partition) === node);
+  const keys = addresses.map(({ key }) => key);
+  return requests.ask(
+    node,
+    batchOperation,
+    { keys, ...batch },
+    { functionName, timeoutMs, isWanted },
+  );
 }
 
 function isUnserved({ outcome }: KeyRead): boolean {

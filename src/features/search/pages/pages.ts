@@ -5,15 +5,13 @@ import type { Page, SearchInput, SearchPage } from "../../../definition/search.t
 import { plainMetadata } from "../../../model/call-metadata.ts";
 import { endsOf, spanGrowth } from "../../../model/cursor-span.ts";
 import { noBytes } from "../../../model/empty.ts";
-import { splitEntityName, type NodeId } from "../../../model/ids.ts";
+import { splitEntityName } from "../../../model/ids.ts";
 import { limits } from "../../../model/limits.ts";
 import type { Value } from "../../../model/value.ts";
 import { entityOf } from "../../../runtime/context/call-chain.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { NodeRequest } from "../../../runtime/operations.ts";
 import type { KeyRing } from "../cursor-keys/key-ring.ts";
-import type { LocalReads } from "../local/local-reads.ts";
-import type { Marks } from "../local/questions.ts";
 import { queryOf } from "../query-of.ts";
 import type { FindQuery } from "../query/query.ts";
 import type { Row } from "../query/row.ts";
@@ -108,11 +106,9 @@ export class Pages {
   readonly #runtime: Runtime;
   readonly #searches: Searches;
   readonly #keyRing: KeyRing;
-  readonly #local: LocalReads;
   #changeCount = 0;
 
-  constructor(runtime: Runtime, searches: Searches, keyRing: KeyRing, local: LocalReads) {
-    this.#local = local;
+  constructor(runtime: Runtime, searches: Searches, keyRing: KeyRing) {
     this.#keyRing = keyRing;
     this.#runtime = runtime;
     this.#searches = searches;
@@ -148,7 +144,7 @@ export class Pages {
     if (query === undefined && input !== undefined) throw invalid("page", "input needs a query");
     const batch = query === undefined ? undefined : this.#batchOf(request, query, input);
     const origin = this.#originOf(search);
-    const found = await this.#find(request, search, { cursor, count }, origin.marks);
+    const found = await this.#find(request, search, { cursor, count });
     const { items: rows, hasMore, leftOut } = found;
     const { items, keyCount } = batch
       ? await this.#results(
@@ -168,19 +164,17 @@ export class Pages {
     return page;
   }
 
-  #originOf(search: FindQuery): Required<Origin> {
+  #originOf(search: FindQuery): Origin {
     const { routes } = this.#runtime;
     const { epoch } = routes;
     const changeCount = this.#changeCount;
-    const isCurrent = (): boolean => changeCount === this.#changeCount && epoch === routes.epoch;
-    return { search, isCurrent, marks: new Map() };
+    return { search, isCurrent: () => changeCount === this.#changeCount && epoch === routes.epoch };
   }
 
   async #find(
     request: PageRequest,
     search: FindQuery,
     { cursor, count }: { readonly cursor: string | null | undefined; readonly count: boolean },
-    marks: Map<NodeId, Marks>,
   ): Promise<SearchPage<Row> & Pick<KeyPage, "count">> {
     const ends = endsOf(cursor ?? "");
     const from = ends.from && (await this.#plain(request, ends.from));
@@ -194,7 +188,7 @@ export class Pages {
       count: count || search.count,
       brief: runsQuery(request.input),
     };
-    const asked = { marks, ...request, input: inputOf(query) };
+    const asked = { ...request, input: inputOf(query) };
     const found = (await this.#searches.search(asked, query)) as SearchPage<Row>;
     return to === undefined ? found : cutToSpan(found, to, search);
   }
@@ -247,6 +241,6 @@ export class Pages {
         : this.#runtime.registry.permissionFor(functionName, batch.query);
       checkMayRead(principal, permission, functionName, keys);
     }
-    return gatherResults(this.#runtime, { request, batch, origin, local: this.#local }, keys);
+    return gatherResults(this.#runtime, { request, batch, origin }, keys);
   }
 }

@@ -1,5 +1,5 @@
 /** Merges the sorted pages of several partitions or nodes into one. */
-import { bisect, type Compare } from "./order.ts";
+import type { Compare } from "./order.ts";
 
 export interface Page<T> {
   /** The page's items, in the query's order. */
@@ -33,11 +33,12 @@ export class PageMerger<T> {
   }
 
   add({ items, hasMore }: Page<T>): void {
-    const within = this.#within(items);
-    for (const item of within) this.#items.push(item);
-    if (within.length < items.length) return;
+    for (const item of items) {
+      if (!this.#isWithin(item)) return;
+      this.#items.push(item);
+    }
     if (hasMore) this.#bound = items.at(-1);
-    // Tightening the bound keeps most items of later pages out.
+    // Tightening the bound lets most later pages be rejected at their first item.
     if (this.#items.length <= 2 * this.#rules.limit) return;
     this.#items = [...this.result().items];
     this.#bound = this.#items.at(-1);
@@ -45,7 +46,7 @@ export class PageMerger<T> {
 
   result(): Page<T> {
     const { limit, sort, bytesOf } = this.#rules;
-    const all = this.#within(sort(this.#items));
+    const all = sort(this.#items.filter(this.#isWithin));
     let count = 0;
     for (let bytes = 0; count < Math.min(limit, all.length) && bytes < pageBytes; count++) {
       bytes += bytesOf(all[count]!);
@@ -53,13 +54,8 @@ export class PageMerger<T> {
     return { items: all.slice(0, count), hasMore: count < all.length || this.#bound !== undefined };
   }
 
-  /** Cuts off the sorted items that lie behind the bound. */
-  #within(items: readonly T[]): readonly T[] {
-    const bound = this.#bound;
-    if (bound === undefined) return items;
-    const end = bisect(items, (item) => this.#rules.compare(item, bound) > 0);
-    return items.slice(0, end);
-  }
+  readonly #isWithin = (item: T): boolean =>
+    this.#bound === undefined || this.#rules.compare(item, this.#bound) <= 0;
 }
 
 /** How many items to take from each of several parts so that the merged page usually reaches its limit. */

@@ -6,12 +6,12 @@ import { compareValues } from "./order.ts";
 /** What an index holds for one of its functions. */
 export type Cell = IndexValue | readonly IndexValue[] | WordList;
 
-/** The words of a text. They are never stored, and only mirrors are sent them. */
+/** The words of a text. They never leave the node. */
 export interface WordList {
   /** The distinct words, sorted. */
   readonly words: readonly string[];
   /** A hash of the text, which spares splitting it again when another field changes. */
-  readonly digest?: number;
+  readonly digest: number | undefined;
 }
 
 /** A key with its indexed values. */

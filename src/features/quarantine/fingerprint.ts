@@ -1,7 +1,11 @@
-/** Fingerprints a function's code, so that a node can tell whether another runs the same. */
+/**
+ * Fingerprints a function's code, so that any node can tell whether it runs the code that blocked
+ * another.
+ */
 import { hash53 } from "../../codec/hash53.ts";
 import { unwrapped } from "../../definition/handler.ts";
-import type { RegisteredFunction, Registry } from "./registry.ts";
+import type { RegisteredFunction, Registry } from "../../runtime/registry/registry.ts";
+import type { CallName } from "./quarantine-table.ts";
 
 const known = new WeakMap<RegisteredFunction, Record<"ofTurns" | "ofSites", string>>();
 
@@ -10,10 +14,7 @@ const known = new WeakMap<RegisteredFunction, Record<"ofTurns" | "ofSites", stri
  * turns, the hash covers handlers, queries and `migrate`, and must match what older nodes compute.
  * @returns "" if the function is not defined on this node
  */
-export function fingerprintOf(
-  registry: Registry,
-  { functionName, operation }: { readonly functionName: string; readonly operation: string },
-): string {
+export function fingerprintOf(registry: Registry, { functionName, operation }: CallName): string {
   if (!registry.has(functionName)) return "";
   const registered = registry.find(functionName);
   let prints = known.get(registered);
