@@ -146,6 +146,7 @@ export interface Scenario {
     | "fetchAlways"
     | "keyBudgetBytes"
     | "imagePieceBytes"
+    | "sliceKeys"
     | "snapshotsUnderWayMax"
     | "tombstoneMs"
     | "lapsedKeptMs"
@@ -361,6 +362,7 @@ function drawScenario(seed: number): Scenario {
       damping: drawDamping(seededRandom(seed, "rest")),
       evictAlways: seededRandom(seed, "packing")() < packingShare,
       imagePieceBytes: random() < 0.5 ? undefined : 2 ** (6 + random() * 6),
+      sliceKeys: [1, 3, undefined, undefined][randomBelow(seededRandom(seed, "slices"), 4)],
       snapshotsUnderWayMax: random() < 0.5 ? undefined : 1 + randomBelow(random, 4),
       tombstoneMs: drawTombstoneMs(seededRandom(seed, "tombstones")),
       lapsedKeptMs: drawTombstoneMs(seededRandom(seed, "lapsed")),

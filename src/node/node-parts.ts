@@ -241,7 +241,15 @@ export class NodeParts {
     this.calls = this.#makeCallServer();
     this.outbox = this.#makeOutbox();
     const { scheduler, clusterNow } = this;
-    this.commits = new CommitNotifier({ scheduler, clusterNow, defects, partitions, hooks });
+    const sliceKeys = settings.buggify?.sliceKeys;
+    this.commits = new CommitNotifier({
+      scheduler,
+      clusterNow,
+      defects,
+      partitions,
+      hooks,
+      sliceKeys,
+    });
     this.clients = this.#makeClients();
     this.bootstrap = this.#makeBootstrap();
   }

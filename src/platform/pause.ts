@@ -24,3 +24,11 @@ export function letOthersRun({ timers }: { readonly timers: Timers }): Promise<v
     timers.afterPoll(resolve);
   });
 }
+
+/** Takes steps to their end, and awaits `between` after each. */
+export async function withPauses<T>(steps: Generator<void, T>, between: () => unknown): Promise<T> {
+  for (let step = steps.next(); ; step = steps.next()) {
+    if (step.done === true) return step.value;
+    await between();
+  }
+}

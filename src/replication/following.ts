@@ -173,34 +173,6 @@ export function tellSynced(s: PartitionState): void {
 }
 
 /**
- * Compares this copy with the primary's checksum of the same position, and requests a full snapshot
- * if they differ.
- */
-export function onDigest(
-  s: PartitionState,
-  from: ProcessId,
-  { term, position, digest, content }: Message<"digest">,
-  now: number,
-): void {
-  if (answersStale(s, from, term)) return;
-  const { copy } = s;
-  if (s.leadership !== undefined || copy === undefined || !sameTerm(copy.synced, term)) return;
-  s.isFollowing = true;
-  // The primary does not ask twice, and the first report may have been lost.
-  tellSynced(s);
-  // Digests are of committed positions: a follower that missed the commit learns of it here.
-  learnCommitted(s, Math.min(position, copy.position) + 1, now);
-  if (copy.position !== position || copy.logLength > 0) return;
-  const isEqual = copy.digest() === digest;
-  if (
-    isEqual &&
-    (content === undefined || copy.store.loadContentSum(content.share) === content.sum)
-  )
-    return;
-  replaceCopy(s, from, { type: "diverged", primary: from, position }, now);
-}
-
-/**
  * Handles `removed`, which says that all current owners hold this former owner's data. Schedules
  * the local copy to be dropped (rule 14).
  */
@@ -284,7 +256,7 @@ export function dropCopy(s: PartitionState): void {
   s.outlet.emit({ type: "replaced" });
 }
 
-function learnCommitted(s: PartitionState, count: number, now: number): void {
+export function learnCommitted(s: PartitionState, count: number, now: number): void {
   const { copy } = s;
   if (copy === undefined || count <= copy.committed) return;
   const touched: string[] = [];
@@ -309,7 +281,12 @@ function learnCommitted(s: PartitionState, count: number, now: number): void {
 }
 
 /** Reports that this copy has diverged, and requests a full snapshot. */
-function replaceCopy(s: PartitionState, from: ProcessId, why: Divergence, now: number): void {
+export function replaceCopy(
+  s: PartitionState,
+  from: ProcessId,
+  why: Divergence,
+  now: number,
+): void {
   if (s.copy === undefined || now < s.needAt) return;
   s.outlet.emit(why);
   need(s, from, { term: s.copy.synced, have: undefined }, now);

@@ -27,6 +27,8 @@ export interface ReplicaOptions<E extends ReplicatedEntity<E>> {
    * @default 0
    */
   readonly replicas?: number;
+  /** @default limits.sliceKeys */
+  readonly sliceKeys?: number | undefined;
   /** Paces snapshots, elections and handovers. Without it, none of them is delayed. */
   readonly flow?: Flow;
   /** The journal that persists the copy. Without it, the copy is only in memory. */

@@ -9,7 +9,7 @@ import { forkWriter } from "../model/writer.ts";
 import type { Owners, PartitionMessage, Standing } from "../wire/replication-messages.ts";
 import type { Election } from "./election/election.ts";
 import type { Copy } from "./copy/copy.ts";
-import { lazyImage } from "./copy/images.ts";
+import type { Checksum } from "./keys/checksum.ts";
 import type { Role, Serving } from "./effect.ts";
 import { Fork } from "./copy/fork.ts";
 import type { Handover } from "./primary/handover.ts";
@@ -19,7 +19,16 @@ import { OwnDisk } from "./copy/journal.ts";
 import { disksDecide, everyOwner, mayAgree, voiceOf } from "./owner-sets.ts";
 import type { Leadership } from "./primary/leadership.ts";
 import type { AnyEntity, ReplicatedEntity } from "./replicated-entity.ts";
-import { timing } from "./timing.ts";
+import { limits, timing } from "./timing.ts";
+
+/** A comparison of copies that has not ended (`comparing.ts`). */
+export interface Comparison {
+  readonly checksum: Checksum;
+  readonly beganAt: number;
+  dueAt: number;
+  /** On a follower, the primary's sums, once they have arrived. */
+  expected: Extract<PartitionMessage, { type: "digest" }> | undefined;
+}
 
 export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   readonly options: ReplicaOptions<E>;
@@ -135,6 +144,7 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   asked = 0;
   /** When this removed owner drops its copy; `Infinity` until the primary has dismissed it. */
   dropAt = Infinity;
+  comparison: Comparison | undefined = undefined;
 
   constructor(options: ReplicaOptions<E>) {
     this.options = options;
@@ -168,8 +178,11 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
     const { copy, promised } = this;
     if (journal === undefined) return;
     if (copy === undefined) journal.write({ type: "dropped", promised });
-    else if (journal.writeLazily) journal.writeLazily(lazyImage(copy, promised), isNews);
-    else journal.write({ type: "image", image: copy.image(undefined), promised });
+    else copy.writeImage(promised, isNews);
+  }
+
+  get sliceKeys(): number {
+    return this.options.sliceKeys ?? limits.sliceKeys;
   }
 
   get isOwner(): boolean {

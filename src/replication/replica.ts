@@ -30,6 +30,7 @@ import type { Folding } from "./keys/write-back.ts";
 import type { FrozenCopy } from "./keys/frozen-copy.ts";
 import { Salvage } from "./copy/salvage.ts";
 import type { ReplicationEffect, Role, Serving } from "./effect.ts";
+import * as comparing from "./comparing.ts";
 import * as following from "./following.ts";
 import {
   extendDeliveryDeadline,
@@ -283,9 +284,11 @@ export class Replica<E extends ReplicatedEntity<E>> {
     const { leadership, copy, options } = this.#state;
     if (leadership === undefined || copy === undefined) return false;
     const { processes } = copy.owners;
+    const isClose = (process: ProcessId): boolean =>
+      leadership.ackedBy(process) >= copy.committed - 1 ||
+      leadership.link(process)?.keepsPace === true;
     const holds = (process: ProcessId): boolean =>
-      process === options.self ||
-      (options.peers.reachable(process) && leadership.ackedBy(process) >= copy.committed - 1);
+      process === options.self || (options.peers.reachable(process) && isClose(process));
     return processes.length >= ownerCount && processes.every(holds);
   }
   /**
@@ -318,8 +321,9 @@ export class Replica<E extends ReplicatedEntity<E>> {
   /** When `tick` must be called next; `Infinity` while idle. */
   get nextTickAt(): number {
     const s = this.#state;
-    if (s.isSteady && s.leadership !== undefined) return leading.primaryTickAt(s);
-    return Math.min(leading.primaryTickAt(s), takeover.watchAt(s), s.forkAt, s.askAt, s.dropAt);
+    const at = Math.min(leading.primaryTickAt(s), s.comparison?.dueAt ?? Infinity);
+    if (s.isSteady && s.leadership !== undefined) return at;
+    return Math.min(at, takeover.watchAt(s), s.forkAt, s.askAt, s.dropAt);
   }
 
   /**
@@ -414,6 +418,11 @@ export class Replica<E extends ReplicatedEntity<E>> {
   /** The summary of a packed or cold entity. This never reads from the disk. */
   summary(name: EntityName): EntitySummary | undefined {
     return this.#state.copy?.keys.loadCatalog().summary(name);
+  }
+
+  /** Like `summary`, but it may leave out an entity that holds nothing but state. */
+  knownSummary(name: EntityName): EntitySummary | undefined {
+    return this.#state.copy?.keys.loadCatalog().knownSummary(name);
   }
 
   /**
@@ -597,6 +606,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
       flushFork(s, now);
       leading.lead(s, now);
     }
+    if (now >= (s.comparison?.dueAt ?? Infinity)) comparing.stepComparison(s, now);
     if (now >= s.dropAt) following.dropCopy(s);
     return this.#effects();
   }
@@ -650,14 +660,14 @@ export class Replica<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * Runs anti-entropy, about every 15 s: an idle primary sends its followers a digest, and a copy
+   * Runs anti-entropy, about every 15 s: a primary sends its followers a digest, and a copy
    * that has not heard from a primary asks who leads.
    * @param round the round's number, which selects a share of the entities whose contents are
    *   compared too. Without it, only the cheaper digests are compared.
    */
-  compareCopies(round?: number): Effects {
+  compareCopies(now: number, round?: number): Effects {
     const share = round === undefined ? undefined : round % limits.contentShares;
-    leading.sendDigests(this.#state, share);
+    comparing.compare(this.#state, share, now);
     following.askWhetherFollowing(this.#state);
     return this.#effects();
   }
@@ -675,6 +685,11 @@ export class Replica<E extends ReplicatedEntity<E>> {
   passivate(isBusy: Users["isBusy"], aging?: Aging): number {
     const { copy } = this.#state;
     return copy ? passivate(copy, this.#users(isBusy), aging) : 0;
+  }
+
+  /** Whether `passivate` has aged only some of the entities, and goes on with its next call. */
+  get isAging(): boolean {
+    return this.#state.copy?.store.awake.isAging ?? false;
   }
 
   /** Packs one entity unless it has to stay awake, and returns how many bytes that freed. */
@@ -802,8 +817,10 @@ export class Replica<E extends ReplicatedEntity<E>> {
         return leading.lead(s, now);
       case "merged":
         return onMerged(s, message.commits, now);
+      case "compare":
+        return comparing.onCompare(s, message, now);
       case "digest":
-        return following.onDigest(s, from, message, now);
+        return comparing.onDigest(s, from, message, now);
       case "removed":
         return following.onRemoved(s, from, message, now);
       case "hello":

@@ -77,6 +77,8 @@ export const timing = {
    * separately.
    */
   tellCommittedMs: 20,
+  /** A follower keeps pace with a busy primary if it acknowledges each position within this time. */
+  paceMs: 500,
 } as const;
 
 /**
@@ -90,6 +92,10 @@ export const limits = {
    * could cost more than the deltas.
    */
   windowBytes: 4 * 1024 * 1024,
+  /** The window grows by this for each entity, because deltas pile up behind a large snapshot. */
+  windowBytesPerKey: 32,
+  /** How many entities one step may visit. Longer passes over a partition go in slices. */
+  sliceKeys: 4_096,
   /** The maximum number of commits in a partition's uncommitted log. */
   logEntries: 65_536,
   forkCommits: 10_000,

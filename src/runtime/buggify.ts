@@ -32,6 +32,8 @@ export interface Buggify {
   readonly damping?: DampingRules | undefined;
   /** The size of the pieces in which a copy of a partition is sent. */
   readonly imagePieceBytes?: number | undefined;
+  /** How many keys of a partition one step may visit. */
+  readonly sliceKeys?: number | undefined;
   /** The maximum number of snapshots in flight to one process. */
   readonly snapshotsUnderWayMax?: number | undefined;
   /** Packs every idle key right after its use and, with `coldKeys`, evicts it from memory. */

@@ -181,6 +181,13 @@ export type PartitionMessage =
    * partial snapshot; `undefined` requests a full one.
    */
   | { readonly type: "need"; readonly term: Term; readonly have: StreamPosition | undefined }
+  /** Announces a `digest` of the position that was just sent. It needs protocol 13. */
+  | {
+      readonly type: "compare";
+      readonly term: Term;
+      readonly position: number;
+      readonly share: number | undefined;
+    }
   /**
    * Anti-entropy: the primary's digest at a committed position; a follower that differs asks for a
    * snapshot.
@@ -259,6 +266,16 @@ export interface ImageEntity {
   readonly summary?: EntitySummary | undefined;
 }
 
+/** More entities than can be encoded or stored in one step. */
+export interface ImageBulk {
+  /** There are at most this many. */
+  readonly count: number;
+  /** Can be read only once. */
+  entities(): Iterable<ImageEntity>;
+  /** Must be called when the entities have been read, or are no longer needed. */
+  release?(): void;
+}
+
 /** A copy of a partition on the wire. */
 export interface CopyImage {
   readonly genesis: string;
@@ -274,6 +291,8 @@ export interface CopyImage {
   readonly watermark: WatermarkEntry;
   /** The known-committed state of the entities, each encoded whole. */
   readonly entities: readonly ImageEntity[];
+  /** Further entities of a large image. On the wire, they are in its pieces like the others. */
+  readonly bulk?: ImageBulk;
   /** The uncommitted log, in stream order. */
   readonly log: readonly LogEntry[];
   /**

@@ -42,6 +42,7 @@ const modules: Record<ProofName, () => Promise<{ readonly proof: Proof }>> = {
   "cold-keys": () => import("./load/cold-keys.ts"),
   crowds: () => import("./load/crowds.ts"),
   "hostile-handlers": () => import("./load/hostile-handlers.ts"),
+  "large-partition": () => import("./load/large-partition.ts"),
   "reconnect-storm": () => import("./load/reconnect-storm.ts"),
   "slow-readers": () => import("./load/slow-readers.ts"),
   surface: () => import("./repository/surface.ts"),

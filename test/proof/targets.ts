@@ -129,6 +129,9 @@ export const promises = {
   "cold-keys":
     "three nodes with heaps of 256 MB each hold ten times that, through a kill, a join and a restart: " +
     "totals are exact, no process exceeds 512 MB, and no running node is suspected",
+  "large-partition":
+    "a million keys in one partition take steady transfers through a kill, a replacement, a backup " +
+    "and a restart of all: the cluster settles, and the total is exact",
   "long-chat":
     "400,000 messages in one key go through a kill, joins, a restart, a backup and an export: " +
     "every row stays as written, and no running node is suspected",

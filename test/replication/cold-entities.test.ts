@@ -7,7 +7,7 @@ import type { Chunked } from "../../src/model/chunked.ts";
 import { byteCountOf, bytesOf } from "../../src/model/cold-image.ts";
 import { PlacedImage, type Place, type StoredEntity } from "../../src/replication/keys/cold.ts";
 import { checkpoint, evict, fold, pack } from "../../src/replication/copy/eviction.ts";
-import { freeze, lazyImage } from "../../src/replication/copy/images.ts";
+import { freeze } from "../../src/replication/copy/images.ts";
 import { Copy } from "../../src/replication/copy/copy.ts";
 import type { JournalEntry, LazyImage } from "../../src/replication/copy/journal.ts";
 import { Replay } from "../../src/replication/copy/replay.ts";
@@ -19,6 +19,7 @@ import { Entity } from "../../src/state/entity.ts";
 import type { Commit } from "../../src/wire/replication-messages.ts";
 import { lowerLimits } from "../features/bucket/lower-limits.ts";
 import { caseCount } from "../support/is-thorough.ts";
+import { contentSumOf } from "./support/content-sum.ts";
 
 const shape = { text: crdt.register(""), count: crdt.counter() };
 const names = ["a", "b", "c", "d"].map((key) => `note/${key}`);
@@ -46,9 +47,7 @@ function moveWatermark(copy: Copy<Entity>, time: number): void {
 }
 
 function checksums(copy: Copy<Entity>): number[] {
-  const contents = Array.from({ length: limits.contentShares }, (_, at) =>
-    copy.store.loadContentSum(at),
-  );
+  const contents = Array.from({ length: limits.contentShares }, (_, at) => contentSumOf(copy, at));
   return [copy.digest(), ...contents];
 }
 
@@ -101,7 +100,7 @@ class Journaled {
   /** Begins a full image, or finishes the one that has begun. */
   clean(): void {
     if (this.#cleaning === undefined) {
-      this.#cleaning = { image: lazyImage(this.copy, undefined), from: this.images.length };
+      this.#cleaning = { image: this.copy.lazyImage(undefined), from: this.images.length };
       return;
     }
     const { image, from } = this.#cleaning;

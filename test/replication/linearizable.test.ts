@@ -80,7 +80,7 @@ test("followers count positions without a commit, and go on with what comes afte
   for (const process of [a, b, c]) assert.deepEqual(mesh.committed(process), ["x"]);
   const { position } = mesh.at(a).progress!;
   for (const process of [b, c]) assert.equal(mesh.at(process).progress!.position, position);
-  mesh.perform(a, mesh.at(a).compareCopies(0));
+  mesh.perform(a, mesh.at(a).compareCopies(mesh.now, 0));
   mesh.deliver();
   assert.ok(mesh.effects.every(({ effect }) => effect.type !== "diverged"));
 });

@@ -12,6 +12,7 @@ import type { StateCommit } from "../../src/state/commit.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
 import { packedDigestOf } from "../../src/state/encoding/first-commit.ts";
+import { contentSumOf } from "./support/content-sum.ts";
 
 const shape = { count: crdt.counter(), name: crdt.register("?"), text: crdt.text() };
 const names = ["a", "b", "c"].map((key) => `counter/${key}`);
@@ -52,7 +53,7 @@ test("a packed copy has the same digests and the same image, and goes on", () =>
   const check = (): void => {
     assert.equal(copy.digest(), other.digest());
     for (let share = 0; share < limits.contentShares; share++) {
-      assert.equal(copy.store.loadContentSum(share), other.store.loadContentSum(share));
+      assert.equal(contentSumOf(copy, share), contentSumOf(other, share));
     }
     assert.deepEqual(copy.image(undefined), other.image(undefined));
   };

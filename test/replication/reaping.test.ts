@@ -138,7 +138,7 @@ test("an owner that missed a forgetting is sent everything, and holds nothing mo
   assert.deepEqual([...mesh.at(c).entityNames()], [entity]);
   mesh.pass(3_000);
   for (const process of [a, b, c]) assert.deepEqual([...mesh.at(process).entityNames()], []);
-  mesh.perform(a, mesh.at(a).compareCopies());
+  mesh.perform(a, mesh.at(a).compareCopies(mesh.now));
   mesh.deliver();
   assert.equal(
     mesh.effects.some(({ effect }) => effect.type === "diverged"),

@@ -526,7 +526,7 @@ test("who takes a deposed primary for the primary is told by it who leads", () =
   assert.equal(mesh.at(a).primary, b);
   assert.equal(mesh.at(c).primary, a, "b could not tell it");
   for (let round = 0; round < 2; round++) {
-    mesh.perform(c, mesh.at(c).compareCopies());
+    mesh.perform(c, mesh.at(c).compareCopies(mesh.now));
     mesh.deliver();
   }
   assert.equal(mesh.at(c).primary, b);
@@ -537,7 +537,7 @@ test("copies that differ at one position are found and replaced (anti-entropy)",
   mesh.commit(a, "x");
   mesh.deliver();
   mesh.at(b).committedEntity(entity)?.commits.clear();
-  mesh.perform(a, mesh.at(a).compareCopies());
+  mesh.perform(a, mesh.at(a).compareCopies(mesh.now));
   mesh.deliver();
   assert.ok(mesh.effects.some(({ effect }) => effect.type === "diverged"));
   assert.deepEqual(mesh.committed(b), ["x"]);
@@ -551,13 +551,13 @@ test("contents that differ under equal digests are found within as many rounds a
   const id = [...commits.keys()][0]!;
   const damage = (): void => void commits.set(id, "something else");
   damage();
-  mesh.perform(a, mesh.at(a).compareCopies());
+  mesh.perform(a, mesh.at(a).compareCopies(mesh.now));
   mesh.deliver();
   assert.deepEqual(mesh.committed(b), ["something else"], "digests alone do not see it");
   const found = (): number =>
     mesh.effects.filter(({ effect }) => effect.type === "diverged").length;
   for (let round = 1; round <= limits.contentShares; round++) {
-    mesh.perform(a, mesh.at(a).compareCopies(round));
+    mesh.perform(a, mesh.at(a).compareCopies(mesh.now, round));
     mesh.deliver();
   }
   assert.equal(found(), 1);

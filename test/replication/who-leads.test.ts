@@ -44,7 +44,7 @@ test("who is taken for the primary and is not says so, also where it knows of no
   mesh.pass(2_000);
   assert.equal(leaders(mesh), 0, "all take somebody for the primary, and nobody asks");
   for (let round = 0; round < 2; round++) {
-    for (const owner of [a, b, c]) mesh.perform(owner, mesh.at(owner).compareCopies());
+    for (const owner of [a, b, c]) mesh.perform(owner, mesh.at(owner).compareCopies(mesh.now));
     mesh.deliver();
   }
   mesh.pass(2_000);

@@ -162,7 +162,7 @@ const copyParts = {
   entities: listOf(plain({ name: text, image: bytes })),
   log: listOf(plain({ position: count, commit })),
 };
-const copy: fc.Arbitrary<CopyImage> = record<CopyImage>(
+const copy: fc.Arbitrary<CopyImage> = record<Omit<CopyImage, "bulk">>(
   {
     genesis: text,
     synced: term,
@@ -201,6 +201,7 @@ const partitionMessages: Partitions = {
     sync: flag,
   }),
   synced: plain({ term, position: count }),
+  compare: plain({ term, position: count, share: fc.option(count, { nil: undefined }) }),
   "sets-dropped": plain({ term, position: count }),
   committed: plain({ term, committed: count }),
   ack: plain({ term, position: count }),

@@ -9,7 +9,8 @@ import type { Shape } from "../../definition/kinds.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
-import { letOthersRun, pause } from "../../platform/pause.ts";
+import { sortInSteps } from "../../model/sort-in-steps.ts";
+import { letOthersRun, pause, withPauses } from "../../platform/pause.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { asCell } from "../../state/crdt/dict-node.ts";
 import { versionField } from "../../state/crdt/field-tag.ts";
@@ -83,7 +84,8 @@ export async function* readPartition(
     (functions?.includes(splitEntityName(name).functionName) ?? true);
   let slice: AnyEntry[] = [];
   let bytes = 0;
-  for (const name of [...source.names].filter(isWanted).sort()) {
+  const sorting = sortInSteps([...source.names], isWanted);
+  for (const name of await withPauses(sorting, () => letOthersRun(reading.platform))) {
     const entity = source.glance(name);
     if (entity === undefined) continue;
     if (skip !== undefined && entity.isReserved) {

@@ -7,7 +7,6 @@ import type { Runtime } from "../../runtime/feature.ts";
 import { PacedScan, type Pace } from "../../runtime/scheduler/paced-scan.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { Timers } from "../../platform/platform.ts";
-import type { Replica } from "../../replication/replica.ts";
 import type { IndexStats } from "./index-stats.ts";
 import { indexNamesOf } from "./indexed-values.ts";
 import { answerTo, pageLimit } from "./query/answer.ts";
@@ -118,15 +117,17 @@ export class Indexes {
     query: KeysQuery,
     asked: readonly PartitionId[],
   ): Generator<void, Reading> {
-    const { partitions, routes, expiryNow } = this.#runtime;
+    const { routes, expiryNow } = this.#runtime;
     const most = shareOf(pageLimit(query), hasTag(query.prefix) ? 1 : routes.partitionCount);
     const answer = answerTo(query);
     const left: PartitionId[] = [];
     const now = expiryNow();
     for (const partition of asked) {
-      const replica = partitions.replica(partition);
-      if (replica?.showsAll !== true) left.push(partition);
-      else answer.add(this.#listOf(functionName, partition, replica).page(query, most, now));
+      let list = this.#listOf(functionName, partition);
+      // The partition may be lost or replaced during a pause.
+      for (; list?.advance() === false; list = this.#listOf(functionName, partition)) yield;
+      if (list === undefined) left.push(partition);
+      else answer.add(list.page(query, most, now));
       yield;
     }
     return { part: answer.result(), left, isBuilding: false };
@@ -143,7 +144,9 @@ export class Indexes {
     return this.#indexed.get(functionName)?.stats();
   }
 
-  #listOf(functionName: string, partition: PartitionId, replica: Replica<Entity>): KeyList {
+  #listOf(functionName: string, partition: PartitionId): KeyList | undefined {
+    const replica = this.#runtime.partitions.replica(partition);
+    if (replica?.showsAll !== true) return undefined;
     let lists = this.#lists.get(functionName);
     if (lists === undefined) {
       this.#lists.set(functionName, (lists = new Map<PartitionId, KeyList>()));

@@ -12,7 +12,8 @@ import type { Entity } from "../../state/entity.ts";
 /** The pace at which packed keys are read for their tasks, in bytes. */
 export const readingPace: Pace = { sliceSize: 256 * 1024, pauseMs: 1 };
 /** Skipping a key takes about as long as decoding this many bytes. */
-const skipBytes = 16;
+const skipBytes = 32;
+const keysPerStep = 1_024;
 
 interface Finder {
   readonly isKnown: (partition: PartitionId, name: EntityName) => boolean;
@@ -64,12 +65,13 @@ export class TakeoverScan {
 
   /** Reads a partition's keys with tasks, and yields the cost of each step in bytes. */
   *#read(partition: PartitionId, replica: Replica<Entity>): Generator<number, undefined> {
-    // The names are collected in one step, because keys are packed and unpacked between steps.
     const names: EntityName[] = [];
-    for (const [name, { hasTasks }] of replica.summaries()) if (hasTasks) names.push(name);
-    for (const { name, hasTasks, hasFailedTasks } of replica.awakeEntities())
-      if (hasTasks || hasFailedTasks) names.push(name);
-    yield replica.entityCount * skipBytes;
+    let count = 0;
+    for (const name of [...replica.entityNames()]) {
+      if (hasTasks(replica, name)) names.push(name);
+      if (++count % keysPerStep === 0) yield keysPerStep * skipBytes;
+    }
+    yield (count % keysPerStep) * skipBytes;
     for (const name of names) {
       const entity = this.#finder.isKnown(partition, name) ? undefined : replica.glance(name);
       if (entity === undefined || !(entity.hasTasks || entity.hasFailedTasks)) continue;
@@ -77,4 +79,11 @@ export class TakeoverScan {
       yield entity.byteSize;
     }
   }
+}
+
+function hasTasks(replica: Replica<Entity>, name: EntityName): boolean {
+  const awake = replica.awakeEntity(name);
+  return awake
+    ? awake.hasTasks || awake.hasFailedTasks
+    : replica.knownSummary(name)?.hasTasks === true;
 }

@@ -22,6 +22,8 @@ import type {
   LogEntry,
 } from "../../wire/replication-messages.ts";
 import { withDelta } from "../../wire/transaction.ts";
+import { Arrivals } from "../keys/arrivals.ts";
+import { Checksum } from "../keys/checksum.ts";
 import { KeyStore, type StorePorts } from "../keys/key-store.ts";
 import type { Keys } from "../keys/keys.ts";
 import type { ReplayedCommit } from "../keys/packed-store.ts";
@@ -30,7 +32,7 @@ import { withoutCommittedSets, withoutSetsUpTo } from "../owner-sets.ts";
 import { CallMemory } from "../primary/call-memory.ts";
 import type { AnyEntity, EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import { History } from "./history.ts";
-import type { Journal } from "./journal.ts";
+import type { Journal, LazyImage } from "./journal.ts";
 
 /** A log entry together with its entity's slot, so that the slot is looked up only once. */
 export interface Logged<E> extends LogEntry {
@@ -57,10 +59,6 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   #committed = 0;
   #owners: Owners;
   #newIncarnation = 0;
-  /**
-   * The cached digest, valid until more is committed. A pass over a million entities takes seconds.
-   */
-  #digested: { readonly committed: number; readonly sum: number } | undefined = undefined;
   /** On a primary, the states that some commits in the log lead to (`tips.ts`). */
   statesAfter: WeakMap<Commit, E> | undefined = undefined;
 
@@ -196,10 +194,21 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    * An order-independent checksum of the known-committed entities, equal for equal sets of commits.
    */
   digest(): number {
-    if (this.#digested?.committed === this.#committed) return this.#digested.sum;
-    const sum = this.#store.loadCatalog().digest();
-    this.#digested = { committed: this.#committed, sum };
-    return sum;
+    return this.#store.loadCatalog().digest();
+  }
+
+  /** Begins a checksum of the current position, in place of any other. It waits until that is committed. */
+  beginChecksum(share: number | undefined): Checksum {
+    const store = this.#store.loadCatalog();
+    const last = store.checksum;
+    const known = last?.phase === "done" && last.position === this.#position ? last : undefined;
+    store.checksum = new Checksum(this.#position, share);
+    if (this.#committed > this.#position) store.beginChecksum(known?.digest);
+    return store.checksum;
+  }
+
+  dropChecksum(): void {
+    this.#store.checksum = undefined;
   }
 
   /**
@@ -319,6 +328,15 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    * move.
    */
   advance(count: number, touched: EntityName[]): void {
+    const { checksum } = this.#store;
+    if (checksum?.phase === "waiting" && count > checksum.position) {
+      this.#advance(checksum.position + 1, touched);
+      this.#store.beginChecksum();
+    }
+    this.#advance(count, touched);
+  }
+
+  #advance(count: number, touched: EntityName[]): void {
     if (count <= this.#committed) return;
     this.#applyLog(count, touched);
     if (this.#committed === 0) this.history.lineage.inheritedIsCommitted();
@@ -334,7 +352,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   inherit(term: Term, owners: Owners): void {
     assert(compareTerms(term, this.#synced) > 0, "rule 7: a takeover begins a later term");
     const committed = this.#committed;
-    this.#digested = undefined;
+    this.dropChecksum();
     this.history.lineage.begin(term, this.#position, this.#committed);
     this.#log = this.log().map(({ commit, slot }) => ({ position: 0, commit, slot }));
     this.#logHead = 0;
@@ -349,17 +367,40 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   /**
    * Returns an image that brings another copy from position `have` up to date; a full image if that
    * position is unknown.
+   * @param sliceKeys more entities than this are encoded on demand, as the image's `bulk`
    */
-  image(have: StreamPosition | undefined): CopyImage {
+  image(have: StreamPosition | undefined, sliceKeys = Infinity): CopyImage {
     const from = have && this.history.lineage.sharedWith(have, this.#committed);
     const latest = this.history.latest;
     // Usually nothing was touched since, and then this costs no pass.
     const hasNews = from === undefined || (latest !== undefined && touchedAfter(latest, from));
     if (!hasNews) return this.imageWith([], from);
     const missed = this.history.missedAfter(from);
-    const image = this.imageWith(this.#store.images(from, missed), from);
+    const store = this.#store;
+    const names = from
+      ? store.touchedAfter(from).filter((name) => !missed.has(name))
+      : [...store.names()];
+    const image =
+      names.length > sliceKeys
+        ? { ...this.imageWith([], from), bulk: store.loadCatalog().bulk(names) }
+        : this.imageWith(store.images(names), from);
     const entries = [...missed.values()].flat().map((commit) => ({ position: 0, commit }));
     return { ...image, log: [...entries, ...image.log] };
+  }
+
+  /** Returns a full image for the journal. It can be read gradually while the copy keeps changing. */
+  lazyImage(promised: Term | undefined): LazyImage {
+    const store = this.#store.loadCatalog();
+    const { entities, release } = store.bulk([...store.names()]);
+    const head = { type: "image", image: this.imageWith([], undefined), promised } as const;
+    return { head, entities: entities(), packedBytes: store.memory.packedBytes, release };
+  }
+
+  /** @param isNews false if the image only repeats what the journal already holds */
+  writeImage(promised: Term | undefined, isNews: boolean): void {
+    const journal = this.#journal;
+    if (journal?.writeLazily) journal.writeLazily(this.lazyImage(promised), isNews);
+    else journal?.write({ type: "image", image: this.image(undefined), promised });
   }
 
   /**
@@ -367,7 +408,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    * @param commit the commit that was applied; none if the state was replaced
    */
   #noteChange(name: EntityName, slot: Slot<E>, commit?: Commit): void {
-    this.#store.changed(slot, commit);
+    this.#store.changed(name, slot, commit);
     this.history.noteChange(name, slot, commit);
   }
 
@@ -394,20 +435,17 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    * @param promised the term that this process has promised, if above the image's term. It is
    *   journaled again, because a full image supersedes the earlier promises on disk.
    */
-  install(image: CopyImage, touched: EntityName[] = [], promised?: Term): boolean {
-    const { from } = image;
+  install(arrived: CopyImage, touched: EntityName[] = [], promised?: Term): boolean {
+    const { from } = arrived;
+    const packed = adoptable<E>(arrived);
+    const image = packed ? arrived : withoutBulk(arrived);
     // Decode first, as that may throw: unreadable bytes must not leave half a copy.
     const arrivals = image.entities.map((entity) => this.#decode(entity, from === undefined));
-    this.#digested = undefined;
-    const mayHaveEmpty = this.logLength > 0;
+    this.dropChecksum();
     const goesOn = sameTerm(this.#synced, image.synced);
     const known = goesOn ? Math.max(this.#committed, image.committed) : image.committed;
-    if (from === undefined) {
-      // Frozen views keep the old store, which no longer changes.
-      this.#store = new KeyStore(this.#factory, this.calls, this.#ports);
-      this.calls.clear();
-      this.history.restart(image);
-    } else {
+    if (from === undefined) this.#restart(image, packed);
+    else {
       this.#applyLog(from.committed, touched);
       this.history.lineage.continueWith(from, image);
     }
@@ -418,20 +456,33 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.#owners = image.owners;
     this.#newIncarnation = image.newIncarnation;
     this.calls.set(image.watermark);
-    for (const { slot } of this.log()) slot.pending--;
+    const discarded = this.log();
+    for (const { slot } of discarded) slot.pending--;
     for (const arrival of arrivals) {
       this.#installEntity(arrival);
       touched.push(arrival.name);
     }
     if (from === undefined) this.#store.tidy();
     else this.#store.compact();
-    const journaled = this.#withPlacers(image);
+    const journaled = packed ? undefined : this.#withPlacers(image);
     this.#installLog(image.log, touched);
-    if (mayHaveEmpty) this.#dropEmptySlots();
-    this.#journal?.write({ type: "image", image: journaled, promised });
+    this.#dropEmptySlots(discarded);
+    if (journaled) this.#journal?.write({ type: "image", image: journaled, promised });
+    else this.writeImage(promised, true);
     this.#advanceCalls(image.committed);
     this.advance(known, touched);
     return from === undefined;
+  }
+
+  /** Makes way for a full image. Frozen views keep the old store, which no longer changes. */
+  #restart(image: CopyImage, packed: Arrivals<E> | undefined): void {
+    this.calls.clear();
+    this.history.restart(image);
+    const touched = { touchedIn: image.synced, touchedAt: image.position };
+    this.#store =
+      packed?.store.handOver(this.calls, this.#ports, touched) ??
+      new KeyStore(this.#factory, this.calls, this.#ports);
+    if (packed) this.history.latest = touched;
   }
 
   /** Applies the missed commits in an image's log, and adopts the rest as the uncommitted log. */
@@ -491,8 +542,11 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /** Drops entities whose only commits were discarded. */
-  #dropEmptySlots(): void {
-    for (const [name, slot] of this.#store.awake) if (isEmpty(slot)) this.#store.delete(name);
+  #dropEmptySlots(discarded: readonly LogEntry[]): void {
+    for (const { commit } of discarded) {
+      const slot = this.#store.peek(commit.entity);
+      if (slot !== undefined && isEmpty(slot)) this.#store.delete(commit.entity);
+    }
   }
 
   #touch(slot: Slot<E>): void {
@@ -597,6 +651,19 @@ export function refitCommit<E extends ReplicatedEntity<E>>(
 ): Commit {
   const delta = entity?.refit(commit);
   return delta === undefined ? commit : withDelta(commit, delta);
+}
+
+/** The entities of a full image that were packed as they arrived. */
+function adoptable<E extends ReplicatedEntity<E>>({
+  from,
+  bulk,
+}: CopyImage): Arrivals<E> | undefined {
+  return from === undefined && bulk instanceof Arrivals ? (bulk as Arrivals<E>) : undefined;
+}
+
+/** Lists all entities of an image. */
+function withoutBulk({ bulk, ...image }: CopyImage): CopyImage {
+  return bulk ? { ...image, entities: [...image.entities, ...bulk.entities()] } : image;
 }
 
 /** Whether the slot holds neither committed state nor pending commits. */

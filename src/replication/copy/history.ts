@@ -74,7 +74,7 @@ export class History<E extends ReplicatedEntity<E>> {
     if (!this.hasChangedSince(at)) return [];
     const reaped = this.#latestReaped;
     if (!this.includes(at) || (reaped && touchedAfter(reaped, at))) return undefined;
-    return [...this.#copy.store.touchedAfter(at)];
+    return this.#copy.store.touchedAfter(at);
   }
 
   /** The commits of an entity with tables that may come after a position, if all are kept. */

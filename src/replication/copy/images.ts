@@ -1,5 +1,5 @@
 /** Takes images of a copy that are read gradually, and decides whether an image fits a copy. */
-import { sameTerm, type Term } from "../../model/term.ts";
+import { sameTerm } from "../../model/term.ts";
 import type {
   Commit,
   CopyImage,
@@ -10,7 +10,6 @@ import type {
 import type { FrozenCopy } from "../keys/frozen-copy.ts";
 import type { ReplicatedEntity } from "../replicated-entity.ts";
 import type { Copy } from "./copy.ts";
-import type { LazyImage } from "./journal.ts";
 
 /** A part of the state with which a new partition begins. */
 export interface SavedPart {
@@ -39,18 +38,6 @@ export function freeze<E extends ReplicatedEntity<E>>(
   const ahead = new Map(copy.log().map(({ commit, slot }) => [commit.entity, slot]));
   for (const [name, slot] of ahead) frozen.set(name, slot.newest);
   return frozen;
-}
-
-/** Returns a full image for the journal. It can be read gradually while the copy keeps changing. */
-export function lazyImage(copy: Copy, promised: Term | undefined): LazyImage {
-  const store = copy.store.loadCatalog();
-  const frozen = store.freeze({ grew: () => undefined, isCurrent: () => false });
-  return {
-    head: { type: "image", image: copy.imageWith([], undefined), promised },
-    entities: frozen.takeImages([...store.names()]),
-    packedBytes: store.memory.packedBytes,
-    release: () => frozen.release(),
-  };
 }
 
 /** Adds saved state to the copy of a partition that has not begun to serve (rule 19). */

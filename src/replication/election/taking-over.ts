@@ -212,7 +212,7 @@ export function onFetch(
     s.outlet.send(from, { type: "stale", standing: s.standing() });
     return;
   }
-  s.outlet.send(from, { type: "copy", term, copy: copy.image(have) });
+  s.outlet.send(from, { type: "copy", term, copy: copy.image(have, s.sliceKeys) });
 }
 
 /**

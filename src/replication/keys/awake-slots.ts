@@ -1,6 +1,7 @@
 /** The entities that a copy holds as objects: how much memory they take, and which are idle. */
 import type { EntityName } from "../../model/ids.ts";
 import type { AnyEntity, ReplicatedEntity } from "../replicated-entity.ts";
+import { limits } from "../timing.ts";
 import type { Slot } from "./slot.ts";
 
 /** The estimated memory of a slot with an empty entity. */
@@ -21,8 +22,10 @@ export type Aging = "all" | "ended";
 export class AwakeSlots<E extends ReplicatedEntity<E>> {
   readonly #slots = new Map<EntityName, Slot<E>>();
   #bytes = 0;
-  /** False while no entity has woken or changed since `ended` found none. */
-  #mayHaveEnded = false;
+  /** The entities that were deleted or expired at some time since `ended` last looked. */
+  #ended: Set<EntityName> | undefined = undefined;
+  /** The entities that have yet to grow older in the current round, the next one last. */
+  #unaged: EntityName[] = [];
 
   get size(): number {
     return this.#slots.size;
@@ -32,43 +35,62 @@ export class AwakeSlots<E extends ReplicatedEntity<E>> {
     return this.#bytes;
   }
 
+  get isAging(): boolean {
+    return this.#unaged.length > 0;
+  }
+
+  names(): IterableIterator<EntityName> {
+    return this.#slots.keys();
+  }
+
   [Symbol.iterator](): IterableIterator<readonly [EntityName, Slot<E>]> {
     return this.#slots.entries();
   }
 
   add(name: EntityName, slot: Slot<E>): void {
     this.#slots.set(name, slot);
-    this.weigh(slot);
+    this.changed(name, slot);
   }
 
   delete(name: EntityName, slot: Slot<E>): void {
     this.#slots.delete(name);
+    this.#ended?.delete(name);
     this.#bytes -= slot.heapBytes;
     slot.heapBytes = 0;
   }
 
-  /** Updates the estimate after the slot's committed state has changed. */
+  /** Notes that the slot's committed state has changed. */
+  changed(name: EntityName, slot: Slot<E>): void {
+    if (slot.committed?.hasEnded === true) (this.#ended ??= new Set()).add(name);
+    this.weigh(slot);
+  }
+
+  /** Updates the estimate of the slot's memory. */
   weigh(slot: Slot<E>): void {
-    this.#mayHaveEnded = true;
     const bytes = slot.committed === undefined ? 0 : memoryOf(slot.committed);
     if (bytes === slot.heapBytes) return;
     this.#bytes += bytes - slot.heapBytes;
     slot.heapBytes = bytes;
   }
 
-  /** The deleted and expired entities. This costs a pass only if there may be any. */
+  /** The deleted and expired entities. */
   ended(): (readonly [EntityName, Slot<E>])[] {
-    if (!this.#mayHaveEnded) return [];
     const found = [];
-    for (const entry of this.#slots) if (entry[1].committed?.hasEnded === true) found.push(entry);
-    this.#mayHaveEnded = found.length > 0;
+    for (const name of this.#ended ?? []) {
+      const slot = this.#slots.get(name);
+      if (slot?.committed?.hasEnded === true) found.push([name, slot] as const);
+      else this.#ended!.delete(name);
+    }
     return found;
   }
 
-  /** Ends a round, and returns the aging entities that were neither read nor changed in it. */
+  /**
+   * Ends a round, and returns the aging entities that were neither read nor changed in it. Many
+   * entities age in slices, one for each call while `isAging`.
+   */
   endRound(aging: Aging): (readonly [EntityName, Slot<E>])[] {
     const idle = [];
-    for (const entry of aging === "all" ? this.#slots : this.ended()) {
+    for (const entry of aging === "all" ? this.#nextUnaged() : this.ended()) {
       const slot = entry[1];
       if (slot.idleRounds >= (slot.retryBytes > 0 ? roundsWithCalls : 1)) idle.push(entry);
       slot.idleRounds += 1;
@@ -76,12 +98,20 @@ export class AwakeSlots<E extends ReplicatedEntity<E>> {
     return idle;
   }
 
+  *#nextUnaged(): Generator<readonly [EntityName, Slot<E>]> {
+    if (!this.isAging) this.#unaged = [...this.names()].reverse();
+    for (const name of this.#unaged.splice(-limits.sliceKeys).reverse()) {
+      const slot = this.#slots.get(name);
+      if (slot !== undefined) yield [name, slot];
+    }
+  }
+
   /**
    * Yields the entities, roughly the least recently used first. This is the second-chance
    * algorithm: an entity that was used since its last turn goes to the back of the queue.
    */
   *leastUsed(): Generator<readonly [EntityName, Slot<E>]> {
-    let chancesLeft = this.#slots.size;
+    let chancesLeft = Math.min(this.#slots.size, limits.sliceKeys);
     for (const [name, slot] of this.#slots) {
       if (chancesLeft-- > 0 && slot.idleRounds === 0) {
         slot.idleRounds = 1;

@@ -45,8 +45,10 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
   }
 
   /** The names of all entities at the time of the freeze, and of some that were created later. */
-  names(): ReadonlySet<EntityName> {
-    return new Set([...this.#options.slots.names(), ...this.#images.keys()]);
+  names(): readonly EntityName[] {
+    const { slots } = this.#options;
+    const gone = [...this.#images.keys()].filter((name) => slots.touched(name) === undefined);
+    return [...slots.names()].concat(gone);
   }
 
   /**

@@ -9,15 +9,14 @@
 import { assert } from "../../model/assert.ts";
 import { byteCountOf, bytesOf } from "../../model/cold-image.ts";
 import type { EntitySummary } from "../../model/entity-summary.ts";
-import { hashText } from "../../model/hash-text.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { Commit, ImageEntity, StreamPosition } from "../../wire/replication-messages.ts";
 import type { CallMemory } from "../primary/call-memory.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
-import { limits } from "../timing.ts";
 import { AwakeSlots } from "./awake-slots.ts";
 import { mayKeepChanges } from "./changed-image.ts";
+import type { Checksum } from "./checksum.ts";
 import { PlacedImage, type ColdPort, type Place } from "./cold.ts";
 import { addModulo, digestPart, withoutModulo } from "./copy-digest.ts";
 import type { CopyMemory } from "./copy-memory.ts";
@@ -73,13 +72,12 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
   readonly #factory: EntityFactory<E>;
   readonly #calls: CallMemory<E>;
   readonly #ports: StorePorts<E>;
-  readonly #entries = new Entries<E>();
-  readonly #byName = this.#entries.byName;
+  readonly #entries: Entries<E>;
+  readonly #byName: Entries<E>["byName"];
   readonly reader: RecordReader<E>;
-  readonly writeBack = new WriteBack(this.#entries, (name) => {
-    this.#summarize(name);
-    return this.reader.snapshot(name)!.load();
-  });
+  readonly writeBack: WriteBack<E>;
+  /** The latest checksum, which must learn of changes while it is summing. */
+  checksum: Checksum | undefined = undefined;
   #tall: Set<EntityName> | undefined = undefined;
   /** No stored entity may be reaped up to this time. */
   #reapableAfter = Infinity;
@@ -89,11 +87,34 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
   #storedSum = 0;
   #isUnread = false;
 
-  constructor(factory: EntityFactory<E>, calls: CallMemory<E>, ports: StorePorts<E>) {
+  constructor(
+    factory: EntityFactory<E>,
+    calls: CallMemory<E>,
+    ports: StorePorts<E>,
+    entries = new Entries<E>(),
+  ) {
     this.#factory = factory;
     this.#calls = calls;
     this.#ports = ports;
-    this.reader = new RecordReader(this.#entries, factory, calls, ports);
+    this.#entries = entries;
+    this.#byName = entries.byName;
+    this.reader = new RecordReader(entries, factory, calls, ports);
+    this.writeBack = new WriteBack(entries, (name) => {
+      this.#summarize(name);
+      return this.reader.snapshot(name)!.load();
+    });
+  }
+
+  /** Moves all entities, which must be packed, to a store for a copy. They count as changed at `touched`. */
+  handOver(calls: CallMemory<E>, ports: StorePorts<E>, touched: Touched): KeyStore<E> {
+    const store = new KeyStore(this.#factory, calls, ports, this.#entries);
+    store.#lastVersion = this.#lastVersion;
+    store.#storedSum = this.#storedSum;
+    store.#reapableAfter = this.#reapableAfter;
+    store.writeBack.hasNews = true;
+    calls.notePacked(this.#calls.packedUntil);
+    for (const top of this.#byName.values()) this.#records.touch(top as number, touched);
+    return store;
   }
 
   get size(): number {
@@ -156,9 +177,9 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
    * Notes that the slot's committed state has changed.
    * @param commit the commit that was applied; none if the state was replaced
    */
-  changed(slot: Slot<E>, commit?: Commit): void {
+  changed(name: EntityName, slot: Slot<E>, commit?: Commit): void {
     slot.idleRounds = 0;
-    this.awake.weigh(slot);
+    this.awake.changed(name, slot);
     if (slot.record === undefined) return;
     if (commit && commit.kind === undefined && this.#mayKeep(slot.record, commit))
       slot.record = this.#putCommit(ownedCommit(commit), slot, slot.record);
@@ -171,21 +192,22 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
   }
 
   loadStateBytes(name: EntityName): number {
-    return (this.#knownSummary(name) ?? this.loadBriefly(name))?.stateBytes ?? 0;
+    return (this.knownSummary(name) ?? this.loadBriefly(name))?.stateBytes ?? 0;
   }
 
   /**
-   * A checksum of the contents of the entities in bucket number `share`. Entity names are hashed
-   * into `limits.contentShares` buckets.
+   * Lets `checksum` begin with the committed states as they are now. The catalog must be loaded.
+   * @param digest their digest, if it is known
    */
-  loadContentSum(share: number): number {
-    let sum = 0;
-    for (const name of this.names()) {
-      if (hashText(name) % limits.contentShares !== share) continue;
-      const hash = this.reader.loadStateHash(name);
-      if (hash !== undefined) sum = addModulo(sum, digestPart(name, hash));
-    }
-    return sum;
+  beginChecksum(digest?: number): void {
+    this.checksum!.begin({
+      digest: digest ?? this.#storedSum,
+      undigested: digest === undefined ? [...this.awake.names()] : [],
+      names: () => this.names(),
+      digestOf: (name) => (this.peek(name)?.committed ?? this.knownSummary(name))?.digest,
+      loadHash: (name) => this.reader.loadStateHash(name),
+      watermark: () => (this.#calls.time === this.#calls.committed ? this.#calls.time : undefined),
+    });
   }
 
   digest(): number {
@@ -213,8 +235,16 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     return frozen;
   }
 
-  /** Lets every frozen view save the entity's committed state. Call this before changing it. */
+  /** The images that these entities have now, encoded on demand. The catalog must be loaded. */
+  bulk(names: readonly EntityName[]) {
+    const frozen = this.freeze({ grew: () => undefined, isCurrent: () => false });
+    const entities = () => frozen.takeImages(names);
+    return { count: names.length, entities, release: () => frozen.release() };
+  }
+
+  /** Lets the frozen views and the checksum save an entity's state. Call this before changing it. */
   preserve(name: EntityName): void {
+    this.checksum?.preserve(name);
     if (this.#frozen !== undefined) for (const frozen of this.#frozen) frozen.preserve(name);
   }
 
@@ -244,22 +274,24 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
   }
 
   /** The entities that may have changed after a position. */
-  *touchedAfter(at: StreamPosition): Generator<EntityName> {
-    for (const [name, entry] of this.#byName) {
+  touchedAfter(at: StreamPosition): EntityName[] {
+    const names: EntityName[] = [];
+    this.#byName.forEach((entry, name) => {
       const touched = typeof entry === "number" ? this.#records.touched(entry) : entry;
-      if (touchedAfter(touched, at)) yield name;
-    }
+      if (touchedAfter(touched, at)) names.push(name);
+    });
+    return names;
   }
 
   /** The summary of a stored entity, unless a replay has left it without one. */
-  #knownSummary(name: EntityName): EntitySummary | undefined {
+  knownSummary(name: EntityName): EntitySummary | undefined {
     const entry = this.#byName.get(name);
     return typeof entry === "number" ? this.#records.summary(entry) : undefined;
   }
 
   summary(name: EntityName): EntitySummary | undefined {
     this.#summarize(name);
-    return this.#knownSummary(name);
+    return this.knownSummary(name);
   }
 
   /** The summaries of the stored entities, except plain ones that a replay has left without one. */
@@ -287,18 +319,10 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     return this.reader.image(name);
   }
 
-  /**
-   * The images of the known-committed entities that changed after `from`, or of all if `from` is
-   * `undefined`.
-   * @param except entities to leave out
-   */
-  images(
-    from: StreamPosition | undefined,
-    except: ReadonlyMap<EntityName, unknown>,
-  ): ImageEntity[] {
+  /** The images of those of the named entities that have a committed state. */
+  images(names: readonly EntityName[]): ImageEntity[] {
     const images = [];
-    for (const name of from ? this.touchedAfter(from) : this.names()) {
-      if (except.has(name)) continue;
+    for (const name of names) {
       const image = this.image(name);
       if (image !== undefined) images.push({ name, image });
     }
@@ -317,7 +341,7 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
       // An unread store computes its sum later, so nothing has to be decoded for it.
       const old = this.#isUnread
         ? undefined
-        : (this.#knownSummary(name) ?? this.reader.load(name, entry));
+        : (this.knownSummary(name) ?? this.reader.load(name, entry));
       this.#withdraw(name, entry, old?.digest ?? 0);
       this.#records.free(entry);
     } else if (entry !== undefined) {

@@ -51,6 +51,8 @@ export interface Catalog<E> extends Pick<Keys<E>, "peek"> {
   };
   /** The summary of a packed or cold entity. */
   summary(name: EntityName): EntitySummary | undefined;
+  /** Like `summary`, but it may leave out an entity that holds only state, which saves decoding it. */
+  knownSummary(name: EntityName): EntitySummary | undefined;
   /** The summaries of the packed and cold entities. It may leave out those that hold only state. */
   summaries(): Iterable<readonly [EntityName, EntitySummary]>;
   /** The packed and cold entities that were deleted before `time`. */

@@ -88,6 +88,8 @@ export const flags = {
 } as const;
 /** Larger contents get an array of their own, which costs about 250 bytes but is never moved. */
 export const inlineBytesMax = 2048;
+/** A larger buffer keeps its spare room, because trimming it and growing it again both copy it. */
+const trimBytesMax = 8 * 1024 * 1024;
 
 export class PackedStore {
   #terms: Term[] = [];
@@ -300,7 +302,7 @@ export class PackedStore {
 
   /** Shrinks the buffer to its contents. */
   trim(): void {
-    if (this.#end < this.#bytes.length) this.#resize(this.#end);
+    if (this.#end < this.#bytes.length && this.#end <= trimBytesMax) this.#resize(this.#end);
   }
 
   /** Returns an empty store with just enough room to `take` the records that are in use here. */

@@ -63,6 +63,10 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
     return this.#retryBytes;
   }
 
+  get packedUntil(): number {
+    return this.#packedUntil;
+  }
+
   /** Whether advancing the watermark could free a call record or a deleted entity. */
   get isDue(): boolean {
     return this.isAwaited || this.#retryBytes > 0 || this.time < this.#packedUntil;

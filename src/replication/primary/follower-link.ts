@@ -7,6 +7,11 @@ import type { ProcessId } from "../../model/ids.ts";
 import type { StreamPosition } from "../../wire/replication-messages.ts";
 import { timing } from "../timing.ts";
 
+/** A follower keeps pace after this many quick laps in a row. */
+const lapsMin = 8;
+/** The time that a follower may take to install one entity of a large snapshot. */
+const installMs = 0.02;
+
 export class FollowerLink {
   readonly process: ProcessId;
   /**
@@ -38,10 +43,22 @@ export class FollowerLink {
   #repeats = 0;
   #unackedBytes = 0;
   #lagging = false;
+  /** The extra time that the follower has for the snapshot that it was last sent. */
+  #graceMs = 0;
+  /** A lap lasts until the follower has acknowledged all that it had been sent when the lap began. */
+  #lapEnd = -1;
+  /** When the current lap must end to count as quick. */
+  lapDueAt = -Infinity;
+  #quickLaps = 0;
 
   constructor(process: ProcessId, before: StreamPosition | undefined) {
     this.process = process;
     this.before = before;
+  }
+
+  /** Whether the follower stays close behind a stream that never pauses. */
+  get keepsPace(): boolean {
+    return this.#quickLaps >= lapsMin;
   }
 
   /**
@@ -59,7 +76,9 @@ export class FollowerLink {
     if (this.#unackedBytes > windowBytes) this.#lagging = true;
   }
 
-  sentSnapshot(position: number, now: number): void {
+  sentSnapshot(position: number, now: number, bulkCount = 0): void {
+    this.#graceMs = Math.floor(bulkCount * installMs);
+    this.#quickLaps = 0;
     this.#repeats++;
     this.progressAt = now;
     this.sent = position;
@@ -80,13 +99,22 @@ export class FollowerLink {
     this.acked = position;
     if (position > this.sent) this.sent = position;
     this.progressAt = now;
-    this.#repeats = 0;
+    this.#repeats = this.#graceMs = 0;
+    if (position === this.sent) this.#quickLaps = 0;
+    else if (position >= this.#lapEnd) this.#endLap(now);
     return true;
+  }
+
+  #endLap(now: number): void {
+    this.#quickLaps = now < this.lapDueAt ? Math.min(lapsMin, this.#quickLaps + 1) : 0;
+    this.#lapEnd = this.sent;
+    this.lapDueAt = now + timing.paceMs;
   }
 
   /** When a follower that stays silent is due another snapshot. */
   get resyncAt(): number {
-    return this.progressAt + timing.resyncMs * Math.min(timing.resyncGrowthMax, 2 ** this.#repeats);
+    const growth = Math.min(timing.resyncGrowthMax, 2 ** this.#repeats);
+    return this.progressAt + this.#graceMs + timing.resyncMs * growth;
   }
 
   /** Whether the follower has acknowledged all that it was sent, but is still behind `position`. */

@@ -63,6 +63,7 @@ export interface LeadershipOptions<E extends ReplicatedEntity<E>> {
   readonly forks: ForkRules<E>;
   readonly flow: Flow | undefined;
   readonly disk: OwnDisk;
+  readonly sliceKeys: number;
 }
 
 export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Progress, Service<E> {
@@ -88,6 +89,10 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
    * may not serve without a majority meanwhile. The replica updates this flag after every event.
    */
   awaitsDisks = false;
+  /** Whether the owner set has yet to change. The replica updates this flag after every event. */
+  isMoving = false;
+  /** Until when commits wait for a follower to catch up; `Infinity` if they do not. */
+  #heldUntilAt = Infinity;
   /**
    * The highest sequence number that this term's writer id used on any entity that has since been
    * permanently removed. New entities start above it, so that a recreated entity never reuses a
@@ -107,6 +112,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   readonly #forks: ForkRules<E>;
   readonly #flow: Flow | undefined;
   readonly #disk: OwnDisk;
+  readonly #sliceKeys: number;
   /** The primary's record of each follower. There are so few that an array is faster than a map. */
   #links: readonly FollowerLink[] = [];
   /**
@@ -169,6 +175,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     this.#forks = forks;
     this.#flow = flow;
     this.#disk = disk;
+    this.#sliceKeys = options.sliceKeys;
     this.tips = new Tips(entities, copy);
     this.#beganInMemory = leadsFromMemory(copy.owners, this.term.process, peers);
     if (this.#beganInMemory) disk.ask(copy.at);
@@ -334,9 +341,9 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
 
   /** Sends a follower a snapshot that brings its copy up to date from position `have` (rule 2). */
   sendSnapshot(link: FollowerLink, have: StreamPosition | undefined, now: number): void {
-    const copy = this.#copy.image(have);
+    const copy = this.#copy.image(have, this.#sliceKeys);
     this.#outlet.send(link.process, { type: "snapshot", term: this.term, copy });
-    link.sentSnapshot(copy.position, now);
+    link.sentSnapshot(copy.position, now, copy.bulk?.count);
     this.watchAcks(now);
   }
 
@@ -532,7 +539,8 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
    * committed.
    */
   advance(now: number): boolean {
-    const count = this.#committedCount();
+    this.#heldUntilAt = Infinity;
+    const count = this.isMoving ? this.#heldCount(now) : this.#committedCount();
     const before = this.#copy.committed;
     this.#dropSets(count);
     if (count > before) {
@@ -573,7 +581,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   }
 
   get nextTickAt(): number {
-    return Math.min(this.waiters.deadlineAt, this.tellAt, this.resyncAt);
+    return Math.min(this.waiters.deadlineAt, this.tellAt, this.resyncAt, this.#heldUntilAt);
   }
 
   /** Records that the follower's disk holds this term up to `position`. */
@@ -644,7 +652,9 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     now: number,
   ): void {
     const sync = isAsked || this.#needsDisks;
-    const { position, committed, calls } = this.#copy;
+    const { position, committed, calls, history, keys } = this.#copy;
+    const windowBytes =
+      limits.windowBytes + history.tableBytesMax + limits.windowBytesPerKey * keys.size;
     const message = {
       type: "delta",
       term: this.term,
@@ -659,7 +669,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     for (const link of this.#links) {
       if (!link.takes(position)) continue;
       this.#outlet.send(link.process, message satisfies PartitionMessage);
-      link.sentDelta(position, bytes, limits.windowBytes + this.#copy.history.tableBytesMax, now);
+      link.sentDelta(position, bytes, windowBytes, now);
     }
     this.#told = committed;
     this.tellAt = Infinity;
@@ -680,6 +690,21 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     for (const { process } of this.#links) {
       this.#outlet.send(process, { type: "committed", term: this.term, committed });
     }
+  }
+
+  /**
+   * Like `#committedCount`, but waits for the followers that keep pace. The owners change only when
+   * those have caught up (rule 13), which in a partition that is always busy they never would.
+   */
+  #heldCount(now: number): number {
+    let count = this.#committedCount();
+    for (const { keepsPace, acked, lapDueAt } of this.#links) {
+      const held = Math.max(acked + 1, this.committed);
+      if (!keepsPace || now >= lapDueAt || held >= count) continue;
+      count = held;
+      this.#heldUntilAt = lapDueAt;
+    }
+    return count;
   }
 
   /**

@@ -41,6 +41,7 @@ export function beginLeadership(
     forks: s.options.forks,
     flow: s.options.flow,
     disk: s.disk,
+    sliceKeys: s.sliceKeys,
   });
   s.leadership = leadership;
   s.handover = new Handover(leadership, copy, { now, giver, gaveAwayAt: s.gaveAwayAt });
@@ -92,6 +93,7 @@ export function noteService(s: PartitionState): void {
   const { leadership, copy } = s;
   if (leadership === undefined || copy === undefined) return;
   leadership.isServing = s.serving === "primary";
+  leadership.isMoving = s.isMoving;
   leadership.awaitsDisks = isAwaitingDisks(s);
   leadership.watermark = copy.calls.watermark.time;
   const isOwing = s.isMoving || s.departed.size > 0 || s.fork !== undefined || s.forkAt < Infinity;
@@ -288,28 +290,6 @@ export function onNeed(
 ): void {
   const link = s.leadership?.link(from);
   if (link !== undefined) s.leadership?.sendSnapshot(link, have, now);
-}
-
-/**
- * Sends the primary's checksum to all caught-up followers, for anti-entropy. It also reminds them
- * which replaced owner sets no longer count in quorums. It costs a pass over the entities.
- */
-export function sendDigests(s: PartitionState, share: number | undefined): void {
-  const { leadership, copy } = s;
-  if (leadership === undefined || copy === undefined || !leadership.isCommitted) return;
-  const links = leadership.links().filter(({ acked }) => acked === copy.position);
-  if (links.length === 0) return;
-  const message = {
-    type: "digest",
-    term: leadership.term,
-    position: copy.position,
-    digest: copy.digest(),
-    content: share === undefined ? undefined : { share, sum: copy.store.loadContentSum(share) },
-  } as const;
-  for (const { process } of links) {
-    s.outlet.send(process, message);
-    leadership.tellSetsDropped(process);
-  }
 }
 
 /**

@@ -19,6 +19,7 @@ import { lengthOf } from "../../model/chunked.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import type { Eviction } from "../../replication/keys/cold.ts";
 import type { Journal, JournalEntry, LazyImage } from "../../replication/copy/journal.ts";
+import { limits } from "../../replication/timing.ts";
 import { logSizes, type DiskLog } from "../../storage/disk-log.ts";
 import {
   bytesOfEntity,
@@ -139,7 +140,8 @@ export class PartitionJournal implements Journal {
     for (let next = entities.next(); next.done !== true; next = entities.next()) {
       encoded.push(next.value);
       bytes += bytesOfEntity(next.value);
-      if (!this.#needsParts(bytes) && !this.#mayGoCold(next.value)) continue;
+      const isLong = encoded.length > limits.sliceKeys && this.#host.allowParts();
+      if (!isLong && !this.#needsParts(bytes) && !this.#mayGoCold(next.value)) continue;
       this.#supersede();
       const records = cutIntoParts(head, chain(encoded, entities), this.#host.hasColdKeys);
       const unpin = this.#host.pin();

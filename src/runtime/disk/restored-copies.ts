@@ -5,6 +5,7 @@ import { memoryShares, sharesAtStart } from "../../model/memory-shares.ts";
 import type { Folder } from "../../platform/folder.ts";
 import { letOthersRun } from "../../platform/pause.ts";
 import type { NodePlatform } from "../../platform/platform.ts";
+import { limits } from "../../replication/timing.ts";
 import { pack } from "../../replication/copy/eviction.ts";
 import type { Replay } from "../../replication/copy/replay.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -77,8 +78,9 @@ export class RestoredCopies {
         replay.end();
         const { copy } = replay;
         // A former primary is likely to lead again, and reading its entities then would delay
-        // calls and heartbeats.
-        if (copy !== undefined && nodeOf(copy.synced.process) === node) copy.keys.loadCatalog();
+        // calls and heartbeats. So would reading those of any large partition.
+        const isLarge = (copy?.keys.size ?? 0) > limits.sliceKeys;
+        if (copy && (isLarge || nodeOf(copy.synced.process) === node)) copy.keys.loadCatalog();
       });
       replays.set(partition, records.replay);
       progress(replays.size, this.#partitions.size);

@@ -11,9 +11,8 @@ import { PacedScan, type Pace } from "../scheduler/paced-scan.ts";
 import { DormantKeys, type DormantKeysOptions } from "./dormant-keys.ts";
 import type { Partitions } from "./partitions.ts";
 
+/** Counts steps, each of which replays a partition or a slice of a large one. */
 const takeoverPace: Pace = { sliceSize: 4, pauseMs: 2 };
-/** A large partition counts as one more for each of this many keys. */
-const keysPerUnit = 2_048;
 
 export interface CommitNotifierOptions extends DormantKeysOptions {
   readonly defects: Defects;
@@ -25,15 +24,21 @@ export class CommitNotifier {
   readonly dormantKeys: DormantKeys;
   readonly #options: CommitNotifierOptions;
   readonly #takeoverScan: PacedScan<PartitionId>;
+  /** The unfinished replays. */
+  readonly #replays = new Map<PartitionId, Iterator<void>>();
 
   constructor(options: CommitNotifierOptions) {
     this.#options = options;
     this.dormantKeys = new DormantKeys(options, this.#announce);
     this.#takeoverScan = new PacedScan(options.scheduler, takeoverPace, (partition) => {
-      this.#replay(partition);
-      return (
-        1 + Math.floor((options.partitions.replica(partition)?.entityCount ?? 0) / keysPerUnit)
-      );
+      const replay = this.#replays.get(partition) ?? this.dormantKeys.takeOver(partition);
+      this.#replays.set(partition, replay);
+      if (replay.next().done === true) {
+        this.#replays.delete(partition);
+        return 1;
+      }
+      if (this.#replays.has(partition)) this.#takeoverScan.add(partition);
+      return takeoverPace.sliceSize;
     });
   }
 
@@ -65,16 +70,10 @@ export class CommitNotifier {
    */
   reset(partition: PartitionId, leads = this.#options.partitions.isPrimary(partition)): void {
     this.dormantKeys.end(partition);
+    this.#replays.delete(partition);
     if (leads) this.#takeoverScan.add(partition);
     else this.#takeoverScan.delete(partition);
     for (const onPartition of this.#options.hooks.onPartition) onPartition(partition, leads);
-  }
-
-  #replay(partition: PartitionId): void {
-    this.dormantKeys.begin(partition);
-    for (const entity of this.#options.partitions.replica(partition)?.awakeEntities() ?? []) {
-      this.#announce(partition, entity);
-    }
   }
 
   readonly #announce = (partition: PartitionId, entity: Entity): void => {

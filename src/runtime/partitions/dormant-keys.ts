@@ -8,6 +8,7 @@
  */
 import type { EntitySummary } from "../../model/entity-summary.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
+import { limits } from "../../replication/timing.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { HookLists } from "../hooks.ts";
 import { PacedScan, type Pace } from "../scheduler/paced-scan.ts";
@@ -17,7 +18,7 @@ import type { Partitions } from "./partitions.ts";
 const scanPeriodMs = 60_000;
 /** Keys wake at least this early, so that pacing does not make their timers late. */
 const leadMs = 10_000;
-/** Counts summaries. */
+/** Counts keys. */
 const scanPace: Pace = { sliceSize: 8_192, pauseMs: 1, firstPauseMs: 0 };
 /** Counts bytes, with `keyCostBytes` added for each key. */
 const announcePace: Pace = { sliceSize: 256 * 1024, pauseMs: 1, firstPauseMs: 0 };
@@ -26,6 +27,8 @@ const keyCostBytes = 512;
 export interface DormantKeysOptions {
   readonly scheduler: Scheduler;
   readonly clusterNow: () => number;
+  /** @default limits.sliceKeys */
+  readonly sliceKeys?: number | undefined;
   readonly partitions: Pick<Partitions, "replica" | "partitionOf">;
   readonly hooks: Pick<HookLists, "onDormant" | "wakeAt" | "upkeepAt">;
 }
@@ -37,6 +40,12 @@ interface Led {
   readonly nextScan: Job;
   /** Is due with the first timer or task of a dormant key, so that a sleeping node wakes for it. */
   readonly firstWork: Job;
+  /** During the takeover, the packed keys that are sorted into dormant and due. Later, all are. */
+  sorted: Set<EntityName> | undefined;
+  /** The keys that the scan under way has yet to visit. */
+  unscanned: Iterator<EntityName, undefined> | undefined;
+  /** Whether a scan has to begin, after the one under way. */
+  isScanDue: boolean;
 }
 
 export class DormantKeys {
@@ -62,20 +71,39 @@ export class DormantKeys {
     return !this.#scans.isIdle || !this.#announcements.isIdle;
   }
 
-  /** Takes over the packed keys of a partition that this node leads. */
-  begin(partition: PartitionId): void {
-    const scan = (): void => this.#scans.add(led);
+  /**
+   * Announces the awake keys of a partition that this node has begun to lead, and sorts the packed
+   * ones into dormant and due. It yields after each slice, and keys may wake or be packed then.
+   */
+  *takeOver(partition: PartitionId): Generator<void, void> {
+    const scan = (): void => {
+      led.isScanDue = true;
+      this.#scans.add(led);
+    };
     const led: Led = {
       partition,
       dueSoon: new Set(),
       nextScan: { ...newJob(scan), isUpkeep: true },
       firstWork: newJob(scan),
+      sorted: new Set(),
+      unscanned: undefined,
+      isScanDue: false,
     };
     this.#led.set(partition, led);
-    for (const [name, summary] of this.#summaries(partition)) {
-      this.packed(partition, name, summary);
+    const replica = this.#options.partitions.replica(partition);
+    let count = 0;
+    for (const name of [...(replica?.entityNames() ?? [])]) {
+      const entity = replica!.awakeEntity(name);
+      const summary = entity || isSorted(led, name) ? undefined : replica!.knownSummary(name);
+      if (entity !== undefined) this.#announce(partition, entity);
+      else if (summary !== undefined) this.packed(partition, name, summary);
+      if (++count % this.#sliceKeys === 0) yield;
     }
-    for (const name of led.dueSoon) this.#announcements.add(name);
+    led.sorted = undefined;
+  }
+
+  get #sliceKeys(): number {
+    return this.#options.sliceKeys ?? limits.sliceKeys;
   }
 
   end(partition: PartitionId): void {
@@ -89,14 +117,17 @@ export class DormantKeys {
   packed(partition: PartitionId, name: EntityName, summary: EntitySummary): void {
     const led = this.#led.get(partition);
     if (led === undefined || !concernsFeatures(summary)) return;
-    if (this.#postpone(led, name, summary)) this.#tell(partition, name, summary, true);
-    else led.dueSoon.add(name);
+    led.sorted?.add(name);
+    if (this.#postpone(led, name, summary)) return this.#tell(partition, name, summary, true);
+    led.dueSoon.add(name);
+    // During the takeover, the features may not know the key yet.
+    if (led.sorted !== undefined) this.#announcements.add(name);
   }
 
   unpacked(partition: PartitionId, name: EntityName, summary: EntitySummary): void {
     const led = this.#led.get(partition);
     if (led === undefined || !concernsFeatures(summary)) return;
-    if (!led.dueSoon.delete(name)) this.#wake(partition, name, summary);
+    if (isSorted(led, name) && !led.dueSoon.delete(name)) this.#wake(partition, name, summary);
   }
 
   /** Announces a key to the features again, unless it is dormant. A packed key stays packed. */
@@ -107,7 +138,8 @@ export class DormantKeys {
   /** The packed keys of a led partition that concern features and are not dormant. */
   *notDormant(partition: PartitionId): Iterable<readonly [EntityName, EntitySummary]> {
     const led = this.#led.get(partition);
-    if (led === undefined) yield* this.#summaries(partition);
+    if (led === undefined || led.sorted !== undefined)
+      for (const entry of this.#summaries(partition)) if (!led?.sorted?.has(entry[0])) yield entry;
     for (const name of led?.dueSoon ?? []) {
       const summary = this.#options.partitions.replica(partition)?.summary(name);
       if (summary !== undefined) yield [name, summary];
@@ -127,18 +159,29 @@ export class DormantKeys {
     return true;
   }
 
+  /** Scans one slice of a partition, and returns how many keys it has visited. */
   #scan(led: Led): number {
-    const { partition, dueSoon } = led;
-    this.#cancelJobs(led);
-    let count = 1;
-    for (const [name, summary] of this.#summaries(partition)) {
-      count += 1;
-      if (!concernsFeatures(summary) || dueSoon.has(name)) continue;
-      if (this.#postpone(led, name, summary)) continue;
-      dueSoon.add(name);
-      this.#wake(partition, name, summary);
+    const replica = this.#options.partitions.replica(led.partition);
+    if (led.unscanned === undefined) {
+      this.#cancelJobs(led);
+      led.isScanDue = false;
+      led.unscanned = [...(replica?.entityNames() ?? [])].values();
     }
-    return count;
+    let count = 0;
+    for (; led.unscanned !== undefined && count < this.#sliceKeys; count++) {
+      const name = led.unscanned.next().value;
+      if (name === undefined) led.unscanned = undefined;
+      else this.#wakeIfDue(led, name, replica?.knownSummary(name));
+    }
+    if (led.unscanned !== undefined || led.isScanDue) this.#scans.add(led);
+    return led.unscanned === undefined ? count : scanPace.sliceSize;
+  }
+
+  #wakeIfDue(led: Led, name: EntityName, summary: EntitySummary | undefined): void {
+    if (summary === undefined || !concernsFeatures(summary) || !isSorted(led, name)) return;
+    if (led.dueSoon.has(name) || this.#postpone(led, name, summary)) return;
+    led.dueSoon.add(name);
+    this.#wake(led.partition, name, summary);
   }
 
   #wake(partition: PartitionId, name: EntityName, summary: EntitySummary): void {
@@ -170,6 +213,10 @@ export class DormantKeys {
     this.#options.scheduler.cancel(nextScan);
     this.#options.scheduler.cancel(firstWork);
   }
+}
+
+function isSorted({ sorted }: Led, name: EntityName): boolean {
+  return sorted?.has(name) ?? true;
 }
 
 /** Whether a key has timers, an expiry, events, tasks, or pending or failed sends, or is reserved. */

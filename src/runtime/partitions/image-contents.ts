@@ -10,11 +10,13 @@ import { byteCountOf, bytesOf } from "../../model/cold-image.ts";
 import type { Commit, CopyImage, LogEntry } from "../../wire/replication-messages.ts";
 import { deltaBytesOf, withDelta } from "../../wire/transaction.ts";
 
-export type ImageContents = Pick<CopyImage, "entities" | "log">;
+export type ImageContents = Pick<CopyImage, "entities" | "log" | "bulk">;
 export type ImageEntity = CopyImage["entities"][number];
 
 /** The estimated encoding overhead of one entity or commit. */
 const itemBytes = 32;
+/** The assumed size of an entity that is not encoded yet. */
+const bulkEntityBytes = 256;
 /** Chunks up to this size are not cut, so that even a page with one huge row arrives whole. */
 const chunkBytesMax = 2 * 1024 * 1024;
 
@@ -74,8 +76,8 @@ export function contentsOfCommits(commits: readonly Commit[]): ImageContents {
 }
 
 /** Estimates the encoded size of a partition image. */
-export function imageBytes({ entities, log }: ImageContents): number {
-  let bytes = 0;
+export function imageBytes({ entities, log, bulk }: ImageContents): number {
+  let bytes = (bulk?.count ?? 0) * bulkEntityBytes;
   for (const entity of entities) bytes += bytesOfEntity(entity);
   for (const commit of log) bytes += bytesOfCommit(commit);
   return bytes;

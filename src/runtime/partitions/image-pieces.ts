@@ -14,6 +14,8 @@ import { bytesOf, isCold } from "../../model/cold-image.ts";
 import type { EntitySummary } from "../../model/entity-summary.ts";
 import type { EntityName, PartitionId, ProcessId } from "../../model/ids.ts";
 import type {
+  ImageBulk,
+  ImageEntity,
   ImageMessage,
   ImagePiece,
   LongMessage,
@@ -54,9 +56,10 @@ export function fitsOnePiece(message: LongMessage, pieceBytes: number): boolean 
   return imageBytes(contentsOf(message)) <= pieceBytes;
 }
 
-/** Whether a message has entities whose bytes are still to be read from the log. */
+/** Whether a message may have entities whose bytes are still to be read from the log. */
 export function hasCold(message: LongMessage): boolean {
-  return isImage(message) && message.copy.entities.some(({ image }) => isCold(image));
+  const { entities, bulk } = contentsOf(message);
+  return bulk !== undefined || entities.some(({ image }) => isCold(image));
 }
 
 /**
@@ -70,7 +73,8 @@ export function* cutImage(
   pieceBytes: number,
   cutsEntities = true,
 ): Generator<ImagePiece, undefined> {
-  const { entities, log } = contentsOf(message);
+  const contents = contentsOf(message);
+  const [entities, log] = [entitiesOf(contents), contents.log];
   const nothing: ImageContents = { entities: [], log: [] };
   let index = 0;
   let last = nothing;
@@ -81,6 +85,11 @@ export function* cutImage(
   yield { type: "piece", image, index, ...last, rest: withContents(message, nothing) };
 }
 
+function* entitiesOf({ entities, bulk }: ImageContents): Generator<ImageEntity> {
+  yield* entities;
+  for (const { name, image } of bulk?.entities() ?? []) yield { name, image };
+}
+
 interface Entry {
   readonly partition: PartitionId;
   readonly message: PartitionMessage | ImagePiece;
@@ -89,6 +98,13 @@ interface Entry {
 /** Returns the summary of an entity that may be installed packed, and otherwise `undefined`. */
 type Summarize = (name: EntityName, image: Chunked) => EntitySummary | undefined;
 
+/** Where the entities of a large image are kept as they arrive. */
+interface Bulks {
+  /** How many entities an image has before it needs a bulk. */
+  readonly sliceKeys: number;
+  create(): ImageBulk & { add(entity: ImageEntity): boolean };
+}
+
 /** An image of which some pieces have arrived. */
 interface Begun {
   readonly partition: PartitionId;
@@ -96,6 +112,7 @@ interface Begun {
   readonly contents: JoinedContents;
   pieceCount: number;
   summarizedCount: number;
+  bulk?: ReturnType<Bulks["create"]>;
 }
 
 /**
@@ -106,8 +123,10 @@ export class ImageAssembly {
   /** The unfinished image of each sender. A process sends one image after the other. */
   readonly #begun = new Map<ProcessId, Begun>();
   readonly #summarize: Summarize | undefined;
+  readonly #bulks: Bulks | undefined;
 
-  constructor(summarize?: Summarize) {
+  constructor(summarize?: Summarize, bulks?: Bulks) {
+    this.#bulks = bulks;
     this.#summarize = summarize;
   }
 
@@ -144,26 +163,35 @@ export class ImageAssembly {
     this.#summarizeUpTo(begun, begun.contents.entities.length - (rest === undefined ? 1 : 0));
     if (rest === undefined) return undefined;
     this.drop(from);
-    return withContents(rest, begun.contents);
+    const { entities, log } = begun.contents;
+    return withContents(rest, { entities, log, ...(begun.bulk && { bulk: begun.bulk }) });
   }
 
   #summarizeUpTo(begun: Begun, count: number): void {
     const { entities } = begun.contents;
-    for (; begun.summarizedCount < count; begun.summarizedCount++) {
-      const { name, image } = entities[begun.summarizedCount]!;
+    const bulks = this.#bulks;
+    const unfinished = entities.splice(Math.max(count, begun.summarizedCount));
+    for (const { name, image } of entities.splice(begun.summarizedCount)) {
       const summary = this.#summarize?.(name, bytesOf(image));
-      if (summary !== undefined) entities[begun.summarizedCount] = { name, image, summary };
+      const entity = summary === undefined ? { name, image } : { name, image, summary };
+      const isLarge = bulks !== undefined && entities.length >= bulks.sliceKeys;
+      if (!isLarge || !(begun.bulk ??= bulks.create()).add(entity)) entities.push(entity);
     }
+    begun.summarizedCount = entities.length;
+    entities.push(...unfinished);
   }
 }
 
-function contentsOf(message: LongMessage): ImageContents {
+export function contentsOf(message: LongMessage): ImageContents {
   if (isImage(message)) return message.copy;
   return contentsOfCommits(message.type === "forked" ? message.commits : [message.commit!]);
 }
 
-function withContents(message: LongMessage, { entities, log }: ImageContents): LongMessage {
-  if (isImage(message)) return { ...message, copy: { ...message.copy, entities, log } };
-  const commits = log.map(({ commit }) => commit);
+function withContents(message: LongMessage, contents: ImageContents): LongMessage {
+  if (isImage(message)) {
+    const { bulk: _, ...head } = message.copy;
+    return { ...message, copy: { ...head, ...contents } };
+  }
+  const commits = contents.log.map(({ commit }) => commit);
   return message.type === "forked" ? { ...message, commits } : { ...message, commit: commits[0] };
 }

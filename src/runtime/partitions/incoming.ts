@@ -12,10 +12,12 @@ import type { Chunked } from "../../model/chunked.ts";
 import type { EntitySummary } from "../../model/entity-summary.ts";
 import type { EntityName, PartitionId, ProcessId } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
+import { Arrivals } from "../../replication/keys/arrivals.ts";
 import type { Slot } from "../../replication/keys/slot.ts";
 import type { ReplicationEffect } from "../../replication/effect.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { Delta } from "../../replication/steady.ts";
+import { limits } from "../../replication/timing.ts";
 import { stampOf } from "../../state/encoding/delta-stamp.ts";
 import { Entity } from "../../state/entity.ts";
 import type {
@@ -35,6 +37,8 @@ type Entries = ReplicationMessage["entries"];
 
 export interface IncomingOptions {
   readonly replicas: readonly (Replica<Entity> | undefined)[];
+  /** @default limits.sliceKeys */
+  readonly sliceKeys?: number | undefined;
   readonly batches: Pick<OpenBatches, "close">;
   /**
    * Delivers a message to the partition's replica, which may not exist yet, and performs the
@@ -56,7 +60,7 @@ export interface IncomingOptions {
 
 export class Incoming {
   readonly #options: IncomingOptions;
-  readonly #images = new ImageAssembly(summarize);
+  readonly #images: ImageAssembly;
   readonly #slots: (Slot<Entity> | undefined)[] = new Array<undefined>(groupSize).fill(undefined);
   /**
    * A meaningless sum of the prefetched values, which keeps the compiler from removing the reads.
@@ -65,6 +69,8 @@ export class Incoming {
 
   constructor(options: IncomingOptions) {
     this.#options = options;
+    const { sliceKeys = limits.sliceKeys } = options;
+    this.#images = new ImageAssembly(summarize, { sliceKeys, create: () => new Arrivals(Entity) });
   }
 
   receive(from: ProcessId, { entries, batch, receipt }: ReplicationMessage, now: number): void {

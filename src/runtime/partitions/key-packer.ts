@@ -76,7 +76,11 @@ export class KeyPacker {
   #packIdle(partition: PartitionId): number {
     const { replicas, isBusy } = this.#options;
     const aging = this.#aging.delete(partition) ? "all" : "ended";
-    return replicas[partition]?.passivate(isBusy, aging) ?? 0;
+    const count = replicas[partition]?.passivate(isBusy, aging) ?? 0;
+    if (replicas[partition]?.isAging !== true) return count;
+    this.#aging.add(partition);
+    this.#scan.add(partition);
+    return pace.sliceSize;
   }
 
   readonly #putBack = (): void => {

@@ -17,6 +17,7 @@ import type {
   ReplicationMessage,
 } from "../../wire/replication-messages.ts";
 import {
+  contentsOf,
   cutEntitiesSince,
   cutImage,
   fitsOnePiece,
@@ -36,6 +37,8 @@ const entitiesPerBatch = 8;
 /** A snapshot waits at most this long for a node that is behind, so that copies still get repaired. */
 export const pauseMsMax = 5_000;
 const pausePollMs = 10;
+/** The first protocol version with the message `compare`. */
+const compareSince = 13;
 
 export interface OutgoingOptions {
   readonly timers: Timers;
@@ -101,6 +104,8 @@ export class Outgoing {
   }
 
   push(to: ProcessId, partition: PartitionId, message: PartitionMessage): void {
+    // An older node compares its copy only if it is still at the position of the digest.
+    if (message.type === "compare" && this.#protocolOf(to) < compareSince) return;
     const queue = this.#queueTo(to);
     // A fork is offered again every second, and a large one may take longer to send.
     if (message.type === "forked" && queue.holdsFork(partition)) return;
@@ -136,6 +141,10 @@ export class Outgoing {
     for (const process of this.#queues.keys()) this.drop(process);
   }
 
+  #protocolOf(to: ProcessId): number {
+    return this.#options.protocolOf?.(to) ?? Infinity;
+  }
+
   #queueTo(to: ProcessId): SendQueue {
     let queue = this.#queues.get(to);
     if (queue === undefined) this.#queues.set(to, (queue = new SendQueue()));
@@ -148,9 +157,13 @@ export class Outgoing {
     const { imagePieceBytes: most = imagePieceBytes } = this.#options;
     const isCold = hasCold(message);
     if (!isCold && fitsOnePiece(message, most)) return queue.push({ partition, message });
-    const cutsEntities = (this.#options.protocolOf?.(to) ?? Infinity) >= cutEntitiesSince;
+    const cutsEntities = this.#protocolOf(to) >= cutEntitiesSince;
     const pieces = cutImage(message, this.#cutCount++, most, cutsEntities);
-    const release = isCold ? this.#options.pin?.() : undefined;
+    const unpin = isCold ? this.#options.pin?.() : undefined;
+    const release = (): void => {
+      contentsOf(message).bulk?.release?.();
+      unpin?.();
+    };
     queue.pushLarge({ partition, message, pieces, release });
   }
 

@@ -210,9 +210,10 @@ export class Partitions implements Serving {
       compare: (partition, round) => {
         if (options.recovery?.()?.isRush === true) return;
         if (round === undefined && this.#replicas[partition]?.role !== "primary") return;
-        this.#act(partition, (replica) => replica.compareCopies(round));
         const isOften = buggify?.watermarkLagMs !== undefined;
         if (round !== undefined || isOften) this.#forget(partition, round);
+        // This comes second, because contents can be compared only while the watermark stands still.
+        this.#act(partition, (replica, now) => replica.compareCopies(now, round));
       },
     });
   }
@@ -646,6 +647,7 @@ export class Partitions implements Serving {
     const { events } = this.#options;
     return new Incoming({
       replicas: this.#replicas,
+      sliceKeys: this.#options.buggify?.sliceKeys,
       batches: this.#batches,
       deliver: (from, partition, message, now) => {
         this.#replicas[partition] ??= Replica.absent(this.#replicaOptions(partition));
@@ -681,6 +683,7 @@ export class Partitions implements Serving {
       forks: forkRules,
       table: this.#placement?.ownersOf(partition) ?? noNodes,
       replicas: this.#options.replicas,
+      sliceKeys: this.#options.buggify?.sliceKeys,
       ...(disk && { journal: disk.journalOf(partition) }),
       ...(disk?.cold && { cold: disk.cold }),
       onGrowth: (bytes) => {

@@ -136,11 +136,16 @@ export class SendQueue {
   #takeMessages(): readonly OutgoingEntry[] {
     const batch = [];
     let bytes = 0;
-    for (const [partition, [item]] of this.#held) {
-      if (isTransfer(item!)) continue;
-      batch.push(item!);
-      bytes += sizeOf(item!.message);
-      this.#shift(partition);
+    for (const [partition, held] of this.#held) {
+      let count = 0;
+      // Many thousands of deltas may have piled up behind an image, so small ones leave together.
+      for (const endBytes = bytes + largeBytes; bytes < endBytes; count++) {
+        const item = held[count];
+        if (item === undefined || isTransfer(item)) break;
+        batch.push(item);
+        bytes += sizeOf(item.message);
+      }
+      if (count > 0) this.#shift(partition, count);
       if (bytes >= messageBytes) break;
     }
     return batch;
@@ -170,10 +175,10 @@ export class SendQueue {
     return undefined;
   }
 
-  /** Removes the partition's first message, and moves the partition to the back of the queue. */
-  #shift(partition: PartitionId): void {
+  /** Removes the partition's first messages, and moves the partition to the back of the queue. */
+  #shift(partition: PartitionId, count = 1): void {
     const held = this.#held.get(partition)!;
-    held.shift();
+    held.splice(0, count);
     this.#held.delete(partition);
     if (held.length > 0) this.#held.set(partition, held);
   }

@@ -1,6 +1,8 @@
 /** Visits the keys of one function in a partition that this node leads, without holding up calls. */
 import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
+import { sortInSteps } from "../../model/sort-in-steps.ts";
+import { withPauses } from "../../platform/pause.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { Runtime } from "../feature.ts";
@@ -26,8 +28,10 @@ export async function* walkKeys(
   const led = (): Replica<Entity> => ledReplica({ partitions, self }, partition);
   const start = `${functionName}/`;
   const [wanted, last] = [start + prefix, start + after];
-  const names = [...led().entityNames()].filter((name) => name.startsWith(wanted) && name > last);
-  for (const name of names.sort()) {
+  const isWanted = (name: string): boolean => name.startsWith(wanted) && name > last;
+  const sorting = sortInSteps([...led().entityNames()], isWanted);
+  const names = await withPauses(sorting, () => pacer.mustWait() && pacer.wait(functionName));
+  for (const name of names) {
     if (pacer.mustWait()) await pacer.wait(functionName);
     const entity = led().glance(name);
     if (entity !== undefined) yield [name.slice(start.length), entity];

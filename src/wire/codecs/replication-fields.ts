@@ -157,7 +157,7 @@ export const entities = list<ImageEntity>(
 );
 export const log = list(struct<LogEntry>({ position: varint, commit }), itemsMax);
 
-export const copy: Field<CopyImage> = struct<CopyImage>({
+export const copy: Field<CopyImage> = struct<Omit<CopyImage, "bulk">>({
   genesis,
   synced: term,
   position: varint,
@@ -247,6 +247,7 @@ const partitionMessage = union<PartitionMessage | ImagePiece>({
   hello: { code: 17, fields: { standing } },
   synced: { code: 19, field: progress("synced") },
   "sets-dropped": { code: 20, fields: { term, position: varint } },
+  compare: { code: 21, fields: { term, position: varint, share: optional(varint) } },
   piece: {
     code: 18,
     fields: {

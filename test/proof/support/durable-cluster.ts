@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import type { NodeProcess } from "../../../scripts/cluster/node-process.ts";
 import { patienceMs } from "../../../scripts/cluster/patience.ts";
+import { until } from "../../../scripts/cluster/until.ts";
 import { RealCluster, type RealClusterOptions } from "../../support/real-cluster.ts";
 
 export interface DurableClusterOptions extends Omit<RealClusterOptions, "nodes" | "nodeArgs"> {
@@ -60,9 +61,20 @@ export class DurableCluster {
 
   /** Kills a node and lets an empty one join in its place, which has to copy everything. */
   async replace(index: number): Promise<void> {
+    await this.wipe(index);
+    await this.restart([index]);
+  }
+
+  /** Kills a node, and removes its folder. */
+  async wipe(index: number): Promise<void> {
     await this.nodes[index]!.kill();
     await rm(path.join(this.#folder, `node-${index}`), { recursive: true });
-    await this.restart([index]);
+  }
+
+  /** Starts killed nodes, and waits until every partition has its copies, whoever leads it. */
+  async bringBack(indexes: readonly number[]): Promise<void> {
+    await Promise.all(indexes.map((index) => this.#cluster.restart(index)));
+    await until("every partition has its copies", 3 * patienceMs, () => this.#cluster.isWhole());
   }
 
   /** Kills these nodes, starts them from their folders, and waits until all copies are equal. */

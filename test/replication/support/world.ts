@@ -618,7 +618,7 @@ export class World {
   compare(i: number): boolean {
     const { up, paused, replica } = this.process(i);
     if (!up || paused) return false;
-    this.perform(i, replica.compareCopies());
+    this.perform(i, replica.compareCopies(this.now));
     replica.passivate(() => false);
     return true;
   }

@@ -5,7 +5,6 @@ import { defineFunction } from "../../../src/definition/define-function.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { blankSummary } from "../../../src/model/entity-summary.ts";
 import { Copy } from "../../../src/replication/copy/copy.ts";
-import { lazyImage } from "../../../src/replication/copy/images.ts";
 import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { Entity } from "../../../src/state/entity.ts";
 import { logSizes } from "../../../src/storage/disk-log.ts";
@@ -96,7 +95,7 @@ test("no segment is deleted while an image may still read from it", async (t) =>
     oldCountAtEnd = oldCount();
   }
   const copy = new Copy(Entity, "genesis", { number: 1, process: "a#1" }, "a#1");
-  const longer = { ...lazyImage(copy, undefined), entities: entities() };
+  const longer = { ...copy.lazyImage(undefined), entities: entities() };
   parts().foundation.disk!.journalOf(1).writeLazily!(longer, false);
   parts().partitions.writeImage(0);
   parts().foundation.disk!.note({});

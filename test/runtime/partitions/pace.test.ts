@@ -198,8 +198,8 @@ test("what is left to do in partitions that a node begins to lead is taken up a 
   const time = new VirtualTime({ seed: 1 });
   const taken: string[] = [];
   const replica = {
-    summaries: () => [],
-    awakeEntities: () => ["f/a", "f/b"].map((name) => Entity.create(name)),
+    entityNames: () => ["f/a", "f/b"],
+    awakeEntity: (name: string) => Entity.create(name),
   };
   const timers = new Scheduler(time.timers, () => time.now);
   const hooks = new HookLists();

@@ -2,7 +2,9 @@
  * The sorted keys of one function in one partition. The name strings are shared with the replica,
  * so a key takes 8 bytes.
  */
+import { assert } from "../../../model/assert.ts";
 import type { EntityName } from "../../../model/ids.ts";
+import { sortInSteps } from "../../../model/sort-in-steps.ts";
 import { bisect, compareTexts, compareToPrefix, sortTexts } from "./order.ts";
 import type { Page } from "./page.ts";
 import type { KeysQuery } from "./query.ts";
@@ -10,23 +12,56 @@ import type { KeysQuery } from "./query.ts";
 /** Returns the cluster time at which an entity's state expires, or 0 if it has no state. */
 export type VisibleUntil = (name: EntityName) => number;
 
+/** Far more than a partition commits between two steps, so that a build ends. */
+const missedPerStep = 4_096;
+
 export class KeyList {
   /** The prefix of the function's entity names: `function/`. */
   readonly #start: string;
   readonly #visibleUntil: VisibleUntil;
-  readonly #names: EntityName[];
+  #names: EntityName[] = [];
+  readonly #steps: Iterator<void>;
+  /** The keys that have changed while the list is being built. */
+  #missed: Set<EntityName> | undefined = new Set();
   readonly #expiring = new Map<EntityName, number>();
 
   /** @param names the partition's entity names; those of other functions are ignored */
   constructor(functionName: string, names: Iterable<EntityName>, visibleUntil: VisibleUntil) {
     this.#start = `${functionName}/`;
     this.#visibleUntil = visibleUntil;
-    const own = [...names].filter((name) => name.startsWith(this.#start));
-    this.#names = sortTexts(own.filter((name) => this.#look(name)));
+    this.#steps = this.#build([...names]);
+  }
+
+  /** Takes one step of the build, and returns whether the list can be read. */
+  advance(): boolean {
+    const { done } = this.#steps.next();
+    assert(
+      done !== true || this.#missed === undefined,
+      "a list whose build has failed is not read",
+    );
+    return done === true;
+  }
+
+  *#build(names: readonly EntityName[]): Generator<void, void> {
+    const isListed = (name: EntityName): boolean =>
+      name.startsWith(this.#start) && this.#look(name);
+    this.#names = yield* sortInSteps(names, isListed, { compare: compareTexts, sort: sortTexts });
+    let count = 0;
+    for (const name of this.#missed!) {
+      this.#missed!.delete(name);
+      this.#update(name);
+      if (++count % missedPerStep === 0) yield;
+    }
+    this.#missed = undefined;
   }
 
   /** Adds or removes a changed entity, which must belong to this list's function. */
   changed(name: EntityName): void {
+    if (this.#missed === undefined) this.#update(name);
+    else this.#missed.add(name);
+  }
+
+  #update(name: EntityName): void {
     this.#expiring.delete(name);
     const at = bisect(this.#names, (other) => compareTexts(other, name) >= 0);
     const wasThere = this.#names[at] === name;

@@ -5,7 +5,6 @@
 import { cpSync, rmSync } from "node:fs";
 import path from "node:path";
 import { nodeFolder } from "../../../../src/platform/node/node-folder.ts";
-import { lazyImage } from "../../../../src/replication/copy/images.ts";
 import { nodePlatform } from "../../../../src/platform/node/node-platform.ts";
 import { stagesBy } from "../../../../src/runtime/cluster/format-stage.ts";
 import { cutIntoParts } from "../../../../src/runtime/disk/image-parts.ts";
@@ -30,7 +29,7 @@ for (const id of ["a", "b"]) {
   });
   await log.read(ignore);
   for (const [partition, { copy, promised }] of disk.restored) {
-    const { head, entities } = lazyImage(copy!, promised);
+    const { head, entities } = copy!.lazyImage(promised);
     const parts = [...cutIntoParts(head, entities)];
     for (const { bytes, kind } of [...parts, ...parts.slice(0, -1)])
       log.append(partition, bytes, kind);
