@@ -14,6 +14,7 @@ import { conflictsOf } from "./conflicts.ts";
 import { connectorsOf } from "./connectors.ts";
 import { failingKeysOf } from "./failing-keys.ts";
 import { fullOutboxesOf } from "./full-outboxes.ts";
+import { largePartitionRemarks } from "./large-partition.ts";
 import { quarantineOf } from "./quarantine.ts";
 import { lostSendsOf, refusedOf } from "./refused.ts";
 import { strainRemarks } from "./strained-nodes.ts";
@@ -37,6 +38,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     connectors,
     counts,
     strain,
+    largest,
     conflicts,
     failing,
     savedAside,
@@ -51,6 +53,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     connectorsOf(node, principal),
     taskFieldsOf(node),
     survey(node, "strain"),
+    survey(node, "largestPartition"),
     conflictsOf(node, principal),
     failingKeysOf(node, principal),
     savedAsideOf(node),
@@ -65,6 +68,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     ...savedAside,
     ...conflicts,
     ...strainRemarks(strain),
+    ...largePartitionRemarks(largest),
     ...failedTasks.handled,
   ];
   const findings: readonly Finding[] = [

@@ -117,6 +117,10 @@ function reportersOf(parts: NodeParts, life: Life) {
       clockSkewMs: parts.clockWatch.wallSkewMs,
       isExposed: parts.settings.insecure && !isLoopbackHost(parts.settings.host),
     }),
+    largestPartition: () =>
+      [...parts.partitions.held()]
+        .map(([partition, { entityCount: keyCount }]) => ({ partition, keyCount }))
+        .reduce((a, b) => (b.keyCount > a.keyCount ? b : a), { partition: 0, keyCount: 0 }),
     load: () => gauge.report(),
     keyLoad: () => keyGauge.report(),
     history: () => ({ startedAt: parts.turns.meter.metering.since, entries: history.entries }),

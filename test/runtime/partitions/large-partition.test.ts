@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { KeyList } from "../../../src/features/search/query/key-list.ts";
+import { doctorOf } from "../../../src/gateway/views/doctor.ts";
+import { anybody } from "../../../src/runtime/clients/access.ts";
 import { Copy } from "../../../src/replication/copy/copy.ts";
 import { KeyStore } from "../../../src/replication/keys/key-store.ts";
 import { RecordReader } from "../../../src/replication/keys/record-reader.ts";
@@ -90,6 +92,20 @@ test("a large image is encoded and stored piece by piece", async (t) => {
   replica("b").checkKeys();
   assert.equal(replica("b").digest, replica("a").digest);
   assert.ok(work() >= 2 * keyCount && most <= 8, `${most} of ${work()} keys in one step`);
+});
+
+test("the doctor warns of a partition near the tested size, and finds the cluster healthy", async (t) => {
+  const { cluster, time, replica } = await open(t, ["a", "b", "c"], 2);
+  async function warningsAt(keyCount: number) {
+    Object.defineProperty(replica("b"), "entityCount", { value: keyCount, configurable: true });
+    const { healthy, findings } = await time.settled(doctorOf(cluster.life("a").node!, anybody));
+    assert.ok(healthy);
+    return findings.filter(({ isWarning }) => isWarning).map(({ what }) => what);
+  }
+  assert.deepEqual(await warningsAt(799_999), []);
+  assert.deepEqual(await warningsAt(800_000), [
+    "partition 0 holds 800,000 keys, and partitions are tested up to 1,000,000 keys",
+  ]);
 });
 
 test("the keys of a large partition are listed in steps, with the changes in between", () => {
