@@ -744,7 +744,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
   /**
    * A primary's periodic cleanup of expired call records and deleted entities. Entities are removed
    * only while all owners are up to date, because an owner that missed a removal would need a full
-   * snapshot. It costs a pass over the entities.
+   * snapshot.
    */
   forget(what: Forgetting, now: number): Effects {
     const s = this.#state;

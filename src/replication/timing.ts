@@ -120,7 +120,7 @@ export const limits = {
   contentShares: 64,
   /**
    * How many deleted entities a partition removes per round, or a quarter of its entities if that
-   * is more.
+   * is more. It removes at most `sliceKeys` in one step, and then goes on after a pause.
    */
   reaped: 256,
   /**

@@ -74,14 +74,12 @@ export class AwakeSlots<E extends ReplicatedEntity<E>> {
   }
 
   /** The deleted and expired entities. */
-  ended(): (readonly [EntityName, Slot<E>])[] {
-    const found = [];
+  *ended(): Generator<readonly [EntityName, Slot<E>]> {
     for (const name of this.#ended ?? []) {
       const slot = this.#slots.get(name);
-      if (slot?.committed?.hasEnded === true) found.push([name, slot] as const);
+      if (slot?.committed?.hasEnded === true) yield [name, slot];
       else this.#ended!.delete(name);
     }
-    return found;
   }
 
   /**

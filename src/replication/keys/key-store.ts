@@ -79,6 +79,8 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
   /** The latest checksum, which must learn of changes while it is summing. */
   checksum: Checksum | undefined = undefined;
   #tall: Set<EntityName> | undefined = undefined;
+  /** The stored entities that will be reaped some day. */
+  #deleted: Set<EntityName> | undefined = undefined;
   /** No stored entity may be reaped up to this time. */
   #reapableAfter = Infinity;
   /** The point-in-time views that backups or the journal are reading; usually none. */
@@ -110,6 +112,7 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     const store = new KeyStore(this.#factory, calls, ports, this.#entries);
     store.#lastVersion = this.#lastVersion;
     store.#storedSum = this.#storedSum;
+    store.#deleted = this.#deleted;
     store.#reapableAfter = this.#reapableAfter;
     store.writeBack.hasNews = true;
     calls.notePacked(this.#calls.packedUntil);
@@ -302,17 +305,17 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     }
   }
 
-  /** The stored entities that were deleted before `time`. It costs a pass only if there may be any. */
-  reapable(time: HybridTime): (readonly [EntityName, EntitySummary])[] {
-    if (time <= this.#reapableAfter) return [];
-    const found = [];
-    this.#reapableAfter = Infinity;
-    for (const entry of this.summaries()) {
-      const { reapableAfter } = entry[1];
-      if (reapableAfter < time) found.push(entry);
-      this.#reapableAfter = Math.min(this.#reapableAfter, reapableAfter);
+  /** The stored entities that were deleted before `time`. No entity may be stored meanwhile. */
+  *reapable(time: HybridTime): Generator<readonly [EntityName, EntitySummary]> {
+    if (time <= this.#reapableAfter) return;
+    let first = Infinity;
+    for (const name of this.#deleted ?? []) {
+      const summary = this.knownSummary(name);
+      if (summary === undefined) continue;
+      first = Math.min(first, summary.reapableAfter);
+      if (summary.reapableAfter < time) yield [name, summary];
     }
-    return found;
+    this.#reapableAfter = first;
   }
 
   image(name: EntityName): ImageEntity["image"] | undefined {
@@ -504,11 +507,13 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     this.#calls.notePacked(summary.hashFrom);
     this.#storedSum = addModulo(this.#storedSum, digestPart(name, summary.digest));
     this.#reapableAfter = Math.min(this.#reapableAfter, summary.reapableAfter);
+    if (summary.reapableAfter < Infinity) (this.#deleted ??= new Set()).add(name);
   }
 
   #withdraw(name: EntityName, top: number, digest: number): void {
     this.#entries.withdraw(name, top);
     this.#tall?.delete(name);
+    this.#deleted?.delete(name);
     this.#storedSum = withoutModulo(this.#storedSum, digestPart(name, digest));
   }
 

@@ -56,7 +56,7 @@ export interface Catalog<E> extends Pick<Keys<E>, "peek"> {
   /** The summaries of the packed and cold entities. It may leave out those that hold only state. */
   summaries(): Iterable<readonly [EntityName, EntitySummary]>;
   /** The packed and cold entities that were deleted before `time`. */
-  reapable(time: HybridTime): (readonly [EntityName, EntitySummary])[];
+  reapable(time: HybridTime): Iterable<readonly [EntityName, EntitySummary]>;
   /** An order-independent checksum of the committed entities, equal for equal sets of commits. */
   digest(): number;
 }

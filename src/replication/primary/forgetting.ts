@@ -21,10 +21,7 @@ export interface Forgetting {
   readonly isBusy: (name: EntityName) => boolean;
 }
 
-/**
- * Permanently removes a limited number of deleted entities, with one commit each. It costs a pass
- * over the awake entities, if any of them has changed.
- */
+/** Permanently removes a limited number of deleted entities, with one commit each. */
 export function reap(
   { leadership, copy, outlet }: PartitionState,
   { deletedBefore, isBusy }: Omit<Forgetting, "endedBefore">,
@@ -33,7 +30,7 @@ export function reap(
   if (leadership === undefined || copy === undefined) return;
   const { writer } = leadership;
   const old: EntityName[] = [];
-  const countMax = Math.max(limits.reaped, copy.keys.size / 4);
+  const countMax = Math.min(limits.sliceKeys, Math.max(limits.reaped, copy.keys.size / 4));
   wakeDeleted(copy, deletedBefore, countMax);
   for (const [name, slot] of copy.keys.loadCatalog().awake.ended()) {
     if (old.length >= countMax) break;
@@ -54,10 +51,12 @@ export function reap(
 
 /** Wakes a limited number of the packed and cold entities that can be reaped now. */
 function wakeDeleted(copy: Copy, before: HybridTime, countMax: number): void {
-  const deleted = copy.keys.loadCatalog().reapable(before);
-  const ready = deleted.filter(([, { hashFrom }]) => hashFrom <= copy.calls.committed);
-  if (ready.length < deleted.length) copy.calls.isAwaited = true;
-  for (const [name] of ready.slice(0, countMax)) copy.keys.load(name);
+  let count = 0;
+  for (const [name, { hashFrom }] of copy.keys.loadCatalog().reapable(before)) {
+    if (hashFrom > copy.calls.committed) copy.calls.isAwaited = true;
+    else if (++count <= countMax) copy.keys.load(name);
+    else return;
+  }
 }
 
 function deletedIn(slot: Slot<AnyEntity>, before: HybridTime): AnyEntity | undefined {

@@ -20,7 +20,7 @@ import type { ReplicationEffect } from "../../replication/effect.ts";
 import type { Peers } from "../../replication/peers.ts";
 import type { ReplicaOptions } from "../../replication/options.ts";
 import { Replica } from "../../replication/replica.ts";
-import { timing } from "../../replication/timing.ts";
+import { limits as replicationLimits, timing } from "../../replication/timing.ts";
 import { partitionOf } from "../../ring/partition.ts";
 import type { Placement } from "../../ring/placement.ts";
 import { Entity } from "../../state/entity.ts";
@@ -99,6 +99,8 @@ const answers: ReadonlySet<PartitionMessage["type"]> = new Set(["ack", "need", "
 const failedActPauseMs = 1_000;
 /** How often work that is postponed during a restart checks whether it may proceed. */
 const recoveryPollMs = 100;
+/** The pause after a full slice of deleted entities was removed, in which the followers catch up. */
+const reapPauseMs = 500;
 const noNodes: readonly NodeId[] = Object.freeze([]);
 /**
  * The empty list that a follower reports in place of the names of changed entities. The names are
@@ -211,7 +213,10 @@ export class Partitions implements Serving {
         if (options.recovery?.()?.isRush === true) return;
         if (round === undefined && this.#replicas[partition]?.role !== "primary") return;
         const isOften = buggify?.watermarkLagMs !== undefined;
-        if (round !== undefined || isOften) this.#forget(partition, round);
+        if (round !== undefined || isOften) {
+          this.#forget(partition);
+          if (!this.#isUnopened) this.#packer.endRound(partition, round);
+        }
         // This comes second, because contents can be compared only while the watermark stands still.
         this.#act(partition, (replica, now) => replica.compareCopies(now, round));
       },
@@ -564,14 +569,21 @@ export class Partitions implements Serving {
         events.diverged(partition, effect.primary);
         return;
       case "reaped":
-        events.reaped(effect.count);
+        this.#reaped(partition, effect.count);
         return;
       default:
         events.fork(partition, effect);
     }
   }
 
-  #forget(partition: PartitionId, round: number | undefined): void {
+  #reaped(partition: PartitionId, count: number): void {
+    const { events, timers } = this.#options;
+    events.reaped(count);
+    if (count >= replicationLimits.sliceKeys)
+      timers.after(reapPauseMs, () => this.#forget(partition));
+  }
+
+  #forget(partition: PartitionId): void {
     const { clusterTime, isBusy, isTight, tightTombstoneMs, buggify } = this.#options;
     const time = clusterTime();
     const keptMs = isTight(partition) ? tightTombstoneMs : (buggify?.tombstoneMs ?? tombstoneMs);
@@ -579,7 +591,6 @@ export class Partitions implements Serving {
     const lagMs = buggify?.watermarkLagMs ?? limits.watermarkLagMs;
     const what = { deletedBefore, endedBefore: Math.floor(time - lagMs), isBusy };
     this.#act(partition, (replica, now) => replica.forget(what, now));
-    if (!this.#isUnopened) this.#packer.endRound(partition, round);
   }
 
   #tick(partition: PartitionId): void {

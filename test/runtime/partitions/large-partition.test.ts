@@ -8,12 +8,14 @@ import { anybody } from "../../../src/runtime/clients/access.ts";
 import { Copy } from "../../../src/replication/copy/copy.ts";
 import { KeyStore } from "../../../src/replication/keys/key-store.ts";
 import { RecordReader } from "../../../src/replication/keys/record-reader.ts";
+import { limits } from "../../../src/replication/timing.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 const tally = defineFunction({
   state: { count: crdt.counter() },
   handlers: {
     add: (ctx): void => ctx.state.count.add(1),
+    remove: (ctx): void => ctx.delete(),
     addLater: (ctx, ms: number): void => void ctx.schedule("add", { inMs: ms }),
   },
   queries: { count: (ctx) => ctx.state.count.value },
@@ -26,7 +28,7 @@ async function open(t: TestContext, ids: readonly string[], keyCount: number) {
     partitionCount: 1,
     verifyFrames: false,
     link: { delayMs: () => 20, bytesPerMs: 1_000_000 },
-    buggify: { sliceKeys: 8 },
+    buggify: { sliceKeys: 8, tombstoneMs: 120_000 },
   });
   const { time } = cluster;
   for (const id of ids) cluster.start(id, { join: ids, createWith: ids.length });
@@ -92,6 +94,16 @@ test("a large image is encoded and stored piece by piece", async (t) => {
   replica("b").checkKeys();
   assert.equal(replica("b").digest, replica("a").digest);
   assert.ok(work() >= 2 * keyCount && most <= 8, `${most} of ${work()} keys in one step`);
+});
+
+test("many deleted keys are removed a slice at a time, without waiting for the next round", async (t) => {
+  const keyCount = 21_000;
+  const { time, replica, each } = await open(t, ["a"], keyCount);
+  await each((key) => key.remove());
+  while (replica("a").entityCount === keyCount) await time.sleep(100);
+  assert.equal(replica("a").entityCount, keyCount - limits.sliceKeys);
+  await time.sleep(500);
+  assert.equal(replica("a").entityCount, keyCount - 2 * limits.sliceKeys);
 });
 
 test("the doctor warns of a partition near the tested size, and finds the cluster healthy", async (t) => {
