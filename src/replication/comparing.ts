@@ -18,8 +18,11 @@ import { timing } from "./timing.ts";
 
 type Message<T extends PartitionMessage["type"]> = Extract<PartitionMessage, { type: T }>;
 
-/** The pause between two slices, and between two looks at a position that is not committed yet. */
-const pauseMs = { summing: 1, waiting: 50 };
+/**
+ * The pause between two slices, which leaves most of the time to calls, and between two looks at a
+ * position that is not committed yet.
+ */
+const pauseMs = { summing: 20, waiting: 50 };
 
 /** Begins a comparison at the primary's newest position, unless one is under way. */
 export function compare(s: PartitionState, share: number | undefined, now: number): void {

@@ -24,8 +24,9 @@ export class AwakeSlots<E extends ReplicatedEntity<E>> {
   #bytes = 0;
   /** The entities that were deleted or expired at some time since `ended` last looked. */
   #ended: Set<EntityName> | undefined = undefined;
-  /** The entities that have yet to grow older in the current round, the next one last. */
-  #unaged: EntityName[] = [];
+  /** The entities that have yet to grow older in the current round. */
+  #unaged: Iterator<readonly [EntityName, Slot<E>], undefined> | undefined = undefined;
+  #unagedCount = 0;
 
   get size(): number {
     return this.#slots.size;
@@ -36,7 +37,7 @@ export class AwakeSlots<E extends ReplicatedEntity<E>> {
   }
 
   get isAging(): boolean {
-    return this.#unaged.length > 0;
+    return this.#unaged !== undefined;
   }
 
   names(): IterableIterator<EntityName> {
@@ -97,11 +98,14 @@ export class AwakeSlots<E extends ReplicatedEntity<E>> {
   }
 
   *#nextUnaged(): Generator<readonly [EntityName, Slot<E>]> {
-    if (!this.isAging) this.#unaged = [...this.names()].reverse();
-    for (const name of this.#unaged.splice(-limits.sliceKeys).reverse()) {
-      const slot = this.#slots.get(name);
-      if (slot !== undefined) yield [name, slot];
+    if (!this.isAging) this.#unagedCount = this.size;
+    const unaged = (this.#unaged ??= this.#slots.entries());
+    for (let left = limits.sliceKeys; left > 0 && this.#unagedCount > 0; left--) {
+      this.#unagedCount -= 1;
+      const entry = unaged.next().value;
+      if (entry !== undefined) yield entry;
     }
+    if (this.#unagedCount === 0) this.#unaged = undefined;
   }
 
   /**

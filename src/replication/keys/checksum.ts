@@ -7,8 +7,8 @@ import type { EntityName } from "../../model/ids.ts";
 import { limits } from "../timing.ts";
 import { addModulo, digestPart } from "./copy-digest.ts";
 
-/** The work for one entity, in keys: passing over its name, and hashing its contents. */
-const cost = { name: 1 / 4, contents: 8 };
+/** What passing over a name, taking a digest and hashing an entity's contents count as, in keys. */
+const cost = { name: 1 / 4, digest: 3, contents: 8 };
 
 /** The entities at the checksum's position, and their committed states now. */
 export interface ChecksumSource {
@@ -62,7 +62,7 @@ export class Checksum {
     this.#saved.set(name, { digest: source.digestOf(name), hash });
   }
 
-  /** Goes on for about as long as the digests of so many entities take. It may read the disk. */
+  /** Does the work of so many keys. It may read the disk. */
   step(keyCount: number): void {
     this.#budget = keyCount;
     this.#steps?.next();
@@ -76,7 +76,7 @@ export class Checksum {
     for (const name of source.undigested) {
       const saved = this.#saved.get(name);
       this.digest = add(this.digest, name, saved ? saved.digest : source.digestOf(name));
-      if (--this.#budget < 0) yield;
+      if ((this.#budget -= cost.digest) < 0) yield;
     }
     this.#saved.clear();
     this.#source = this.#steps = undefined;

@@ -19,6 +19,8 @@ import type { KeyBudget } from "./key-budget.ts";
 const roundsPerAge = 20;
 /** Counts packed keys. */
 const pace: Pace = { sliceSize: limits.passivated, pauseMs: 4, firstPauseMs: 0 };
+/** The pause between two slices of a large partition. A million keys then age in about a round. */
+const slicePauseMs = 60;
 /** A woken key that is still in use after this time stays awake. */
 const briefMs = 100;
 
@@ -43,6 +45,8 @@ export class KeyPacker {
   readonly #scan: PacedScan<PartitionId>;
   /** The partitions in which all keys age at the next visit. Deleted and expired keys always do. */
   readonly #aging = new Set<PartitionId>();
+  /** The large partitions that wait for their next slice. */
+  readonly #resting = new Set<PartitionId>();
   /** The keys to put back. Those that are still in use are tried again when the next key wakes. */
   readonly #woken: Woken[] = [];
   #isDue = false;
@@ -58,6 +62,7 @@ export class KeyPacker {
 
   /** Call this for every partition in every round of `CopyRounds`. */
   endRound(partition: PartitionId, round = 0): void {
+    if (this.#resting.has(partition)) return;
     const { budget, buggify } = this.#options;
     const isTime = (round + partition) % roundsPerAge === 0 || buggify?.packsEarly === true;
     if (isTime || budget.isCrowded) this.#aging.add(partition);
@@ -77,10 +82,17 @@ export class KeyPacker {
     const { replicas, isBusy } = this.#options;
     const aging = this.#aging.delete(partition) ? "all" : "ended";
     const count = replicas[partition]?.passivate(isBusy, aging) ?? 0;
-    if (replicas[partition]?.isAging !== true) return count;
-    this.#aging.add(partition);
-    this.#scan.add(partition);
-    return pace.sliceSize;
+    if (replicas[partition]?.isAging === true) this.#goOnLater(partition);
+    return count;
+  }
+
+  #goOnLater(partition: PartitionId): void {
+    this.#resting.add(partition);
+    this.#options.timers.after(slicePauseMs, () => {
+      this.#resting.delete(partition);
+      this.#aging.add(partition);
+      this.#scan.add(partition);
+    });
   }
 
   readonly #putBack = (): void => {
