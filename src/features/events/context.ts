@@ -19,9 +19,10 @@ import type { Turn } from "../../runtime/turns/turn.ts";
 import type { TurnServices, ValueCodec } from "../../runtime/turns/turn-services.ts";
 import { eventNamesOf, followersOf, schemaOfEvent } from "./declared.ts";
 import { followCall, followOf, followOperation, type Follow } from "./messages.ts";
+import type { EventServices } from "./services.ts";
 
 export function eventMembers(
-  services: TurnServices,
+  services: EventServices,
 ): Record<"emit" | "follow" | "unfollow", ContextMember> {
   const nameOf = (definition: AnyFunction, key: string): EntityName => {
     checkKey(key);
@@ -94,7 +95,7 @@ function checked(schema: StandardSchema, type: string, data: unknown): unknown {
  * handler can await, and by an outbox message, which is committed with the handler's changes and so
  * survives a crash.
  */
-function follow(turn: Turn, services: TurnServices, source: EntityName): Promise<void> {
+function follow(turn: Turn, services: EventServices, source: EntityName): Promise<void> {
   const { registry, platform } = services;
   const { address } = turn.request;
   const { functionName, key } = splitEntityName(source);
@@ -110,7 +111,7 @@ function follow(turn: Turn, services: TurnServices, source: EntityName): Promise
     throw turn.passOnRefusedWrite(new LatticeError("unavailable", message));
   }
   const token = (followed.get(source) as string | undefined) ?? platform.ids.unique();
-  const input = followOf(address, token, true);
+  const input = followOf(services, address, token, true);
   send(turn, services, source, input);
   followed.write(source, token);
   const call = { functionName, key, operation: followOperation, input, options: {} };
@@ -118,7 +119,7 @@ function follow(turn: Turn, services: TurnServices, source: EntityName): Promise
 }
 
 /** Ends the subscription to a source, and returns whether there was one. */
-function unfollow(turn: Turn, services: TurnServices, source: EntityName): boolean {
+function unfollow(turn: Turn, services: EventServices, source: EntityName): boolean {
   const { followed } = turn.draft!;
   const token = followed.get(source) as string | undefined;
   if (token === undefined) return false;
@@ -128,8 +129,13 @@ function unfollow(turn: Turn, services: TurnServices, source: EntityName): boole
 }
 
 /** Tells an event source that the turn's entity has unsubscribed. */
-export function leave(turn: Turn, services: TurnServices, source: EntityName, token: string): void {
-  send(turn, services, source, followOf(turn.request.address, token, false));
+export function leave(
+  turn: Turn,
+  services: EventServices,
+  source: EntityName,
+  token: string,
+): void {
+  send(turn, services, source, followOf(services, turn.request.address, token, false));
 }
 
 function send(turn: Turn, { values }: TurnServices, source: EntityName, input: Follow): void {

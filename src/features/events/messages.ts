@@ -1,6 +1,8 @@
 /** The calls by which events get from their source to its followers. Only nodes make them. */
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
+import { partitionOf } from "../../ring/partition.ts";
+import type { Runtime } from "../../runtime/feature.ts";
 import type { SendRequest } from "../../state/envelope/send.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { ValueCodec } from "../../runtime/turns/turn-services.ts";
@@ -131,11 +133,15 @@ export function followerOfRelay(relayKey: string): string {
 }
 
 export function followOf(
-  { name, partition }: EntityAddress,
+  { routes }: Pick<Runtime, "routes">,
+  { name, functionName, key }: EntityAddress,
   token: string,
   joins: boolean,
 ): Follow {
-  return [name, token, partition % relaysMax, joins];
+  // A follower must find its relay again after a restore into another number of partitions. Only
+  // clusters of 16 differ, because released versions have stored their followers in 16 relays.
+  const relayCount = routes.partitionCount === 16 ? 16 : relaysMax;
+  return [name, token, partitionOf(functionName, key, relayCount), joins];
 }
 
 export function followCall(source: EntityName, follow: Follow, values: ValueCodec): SendRequest {

@@ -73,7 +73,7 @@ export function eventOperations(services: EventServices): Record<string, Interna
  * Unpacks a relayed event's source and data for its handler. If the key no longer follows that
  * source, the handler is skipped and the source is notified.
  */
-export function unwrapEvent(turn: Turn, services: TurnServices): void {
+export function unwrapEvent(turn: Turn, services: EventServices): void {
   if (!turn.request.operation.startsWith(messages.heardPrefix)) return;
   const [source, token, data] = inputOf(turn, services) as Heard;
   const follows = turn.draft!.followed.get(source) === token;

@@ -8,7 +8,6 @@ import { limits } from "../../model/limits.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { Feed } from "../../state/envelope/feed.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
-import type { TurnServices } from "../../runtime/turns/turn-services.ts";
 import { canCatchUp, Delivery } from "./delivery.ts";
 import { followCall, followOf, tables } from "./messages.ts";
 import { Queues } from "./queues.ts";
@@ -78,12 +77,13 @@ export function needsPump(
  */
 export function followAgain(
   turn: Turn,
-  { values }: TurnServices,
+  services: Pick<EventServices, "values" | "routes">,
   followed: Readonly<Record<EntityName, string>>,
 ): void {
   const draft = turn.draft!;
   for (const [source, token] of Object.entries(followed)) {
-    const call = followCall(source, followOf(turn.request.address, token, true), values);
+    const follow = followOf(services, turn.request.address, token, true);
+    const call = followCall(source, follow, services.values);
     if (draft.canSend(call)) draft.send(call);
     else if (!draft.isFork) draft.feed.set(tables.untold, source, token);
     else {
@@ -98,7 +98,12 @@ function tellSources(turn: Turn, services: EventServices): void {
   const { feed } = draft;
   if (feed.isEmpty(tables.untold)) return;
   for (const source of feed.keys(tables.untold, Window.toSources(draft.entity, services).room)) {
-    const follow = followOf(turn.request.address, feed.get(tables.untold, source) as string, true);
+    const follow = followOf(
+      services,
+      turn.request.address,
+      feed.get(tables.untold, source) as string,
+      true,
+    );
     const call = followCall(source, follow, services.values);
     if (!draft.canSend(call)) return;
     draft.send(call);
