@@ -40,7 +40,8 @@ export class Progress {
     const parts = [`${keys.toLocaleString("en-US")} keys`];
     if (passedMs > 0)
       parts.push(`${Math.round(keys / (passedMs / 1_000)).toLocaleString("en-US")}/s`);
-    if (share === undefined) return parts.join("  ");
+    // Work that is counted in partitions stays at 0 to its end if there is only one.
+    if (share === undefined || share === 0) return parts.join("  ");
     const done = share - this.#shareAtStart;
     const leftMs = done > 0 ? (passedMs / done) * (1 - share) : Infinity;
     if (passedMs > estimateAfterMs && leftMs < Infinity)

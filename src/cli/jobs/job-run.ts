@@ -146,7 +146,7 @@ export class JobRun {
 
   async #walk(cursor: Cursor): Promise<void> {
     const { cluster, job, plan, rate } = this.#options;
-    const limit = Math.ceil(rate / partitionsAtOnce);
+    const limit = Math.ceil(rate / Math.min(partitionsAtOnce, plan.partitions.length));
     while (this.#open.has(cursor) && !this.#stop.signal.aborted) {
       const beganAt = performance.now();
       cursor.since ??= this.#since;

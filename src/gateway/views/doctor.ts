@@ -67,7 +67,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
   const warnings: readonly Remark[] = [
     ...savedAside,
     ...conflicts,
-    ...strainRemarks(strain),
+    ...strainRemarks(strain, node.parts.settings.partitionCount),
     ...largePartitionRemarks(largest),
     ...failedTasks.handled,
   ];

@@ -24,14 +24,18 @@ interface Measure {
   readonly advice: string;
 }
 
-export function strainRemarks(nodes: Survey<"strain">): readonly Remark[] {
+export function strainRemarks(nodes: Survey<"strain">, partitionCount: number): readonly Remark[] {
   return [...nodes].flatMap(([id, strain]) => {
     const peers = [...nodes.values()].filter((other) => other !== strain);
-    return [...slowness(id, strain, peers), ...overload(id, strain)];
+    return [...slowness(id, strain, peers), ...overload(id, strain, partitionCount)];
   });
 }
 
-function overload(id: string, { refusedCount, longQueuedCount }: Strain): readonly Remark[] {
+function overload(
+  id: string,
+  { refusedCount, longQueuedCount }: Strain,
+  partitionCount: number,
+): readonly Remark[] {
   const signs: string[] = [];
   if (refusedCount > 0) signs.push(`it refused ${counted(refusedCount, "call")}`);
   if (longQueuedCount >= longQueuedCountMin) {
@@ -39,11 +43,14 @@ function overload(id: string, { refusedCount, longQueuedCount }: Strain): readon
     signs.push(`${calls} queued for ${durationText(longQueuedMs)} or more`);
   }
   if (signs.length === 0) return [];
+  const spread =
+    partitionCount === 1
+      ? "restore a backup into more partitions, so that all nodes run handlers"
+      : "add nodes";
   return [
     {
       what: `${id} is overloaded: in the last ${durationText(strainWindowMs)}, ${signs.join(", and ")}`,
-      advice:
-        "speed up slow handlers, spread a busy key over several keys, or add nodes; to see what takes the time",
+      advice: `speed up slow handlers, spread a busy key over several keys, or ${spread}; to see what takes the time`,
       command: ["slow"],
     },
   ];

@@ -66,6 +66,10 @@ function troublesOfNode(
     advice: `restart ${node} or, if its disk is permanently lost, run`,
     command: ["forget", node],
   }));
+  const spread =
+    status.partitionCount === 1
+      ? "restore a backup into more partitions and nodes"
+      : "start another node";
   const troubles: readonly (readonly [boolean, string, string])[] = [
     [
       status.disk?.problem !== undefined,
@@ -96,8 +100,8 @@ function troublesOfNode(
       status.full,
       "is low on memory and refuses new keys",
       status.coldReads === undefined
-        ? "give it more memory, start another node, or let idle keys move to disk with --cold-keys"
-        : "give it more memory, or start another node",
+        ? `give it more memory, ${spread}, or let idle keys move to disk with --cold-keys`
+        : `give it more memory, or ${spread}`,
     ],
     [
       status.counters.defects > 0,
