@@ -1,7 +1,7 @@
 /**
  * Starts a node as `startNode` of `latticework/node` does, from the same parts, and keeps hold of
  * its insides: the process that started it may ask what this process itself holds. Such a node may
- * have fewer partitions than `startNode` allows, for smokes, and be killed as often as a proof likes.
+ * be killed as often as a proof likes.
  */
 import { connectToWatch } from "../../src/client/watching-client.ts";
 import type { NodeOptions } from "latticework/node";

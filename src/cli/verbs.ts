@@ -264,7 +264,8 @@ export const verbs: readonly Verb[] = [
       {
         flags: "--partitions <count>",
         says:
-          "slices of the key space, the same on all nodes: 1024 unless the data folder or the bucket " +
+          "slices of the key space, a power of two from 1 to 4096, the same on all nodes: " +
+          "1024 unless the data folder or the bucket " +
           "has another number; a new cluster of up to 16 nodes is faster with 128",
       },
       {

@@ -69,7 +69,7 @@ export interface NodeOptions<F extends Functions = Functions, Exact extends Exac
   /** Copies of every partition, 1 … 7; must be the same on all nodes. @default 3 */
   readonly replicas?: number | undefined;
   /**
-   * The number of partitions that keys are spread over: a power of two, 16 … 4096, fixed for the
+   * The number of partitions that keys are spread over: a power of two, 1 … 4096, fixed for the
    * life of a cluster and the same on all nodes. Fewer make replicated calls cheaper and startup
    * faster; more spread the load more evenly. 128 suits up to 16 nodes.
    * @default the number stored in `dataDir` or the bucket, else 1024
@@ -191,7 +191,6 @@ export interface NodeSettings extends NetworkSettings, ServerlessSettings, Bucke
 const defaultJoinWaitMs = 3_000;
 const defaultLeaveBudgetMs = 30_000;
 const replicasMax = 7;
-const partitionsMin = 16;
 const partitionsMax = 4_096;
 const computeThreadsMax = 256;
 const zoneLengthMax = 128;
@@ -221,9 +220,9 @@ const rules = {
   },
   replicas: { ...integer(1, replicasMax), default: 3 },
   partitions: {
-    wanted: `a power of two from ${partitionsMin} to ${partitionsMax}`,
+    wanted: `a power of two from 1 to ${partitionsMax}`,
     accepts: (value: unknown): value is number =>
-      integer(partitionsMin, partitionsMax).accepts(value) && isPartitionCount(value),
+      integer(1, partitionsMax).accepts(value) && isPartitionCount(value),
     got: shownForNumber,
   },
   acks: {

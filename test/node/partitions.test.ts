@@ -45,6 +45,6 @@ test("a node with another number is told both, and which option to change", asyn
 test("the number is a power of two", async () => {
   await assert.rejects(startNode({ ...options, partitions: 100 }), {
     code: "invalid_argument",
-    message: /partitions must be a power of two from 16 to 4096/,
+    message: /partitions must be a power of two from 1 to 4096/,
   });
 });
