@@ -9,12 +9,17 @@ import { settled } from "./latticework.ts";
 /** Decisions are removed soon after the answer, and that belongs to the cost of a transaction. */
 const cleanUpMs = 150;
 
-export function durableNodes(functions: Functions, nodeCount: number): Omit<Subject, "connect"> {
+export function durableNodes(
+  functions: Functions,
+  nodeCount: number,
+  partitions?: 1,
+): Omit<Subject, "connect"> {
   return {
     async serve(join) {
       const node = await startNode({
         functions,
         join,
+        partitions,
         dataDir: ownFolder(),
         acks: "durable",
         listen: { port: 0 },

@@ -11,11 +11,17 @@ import { settled } from "./latticework.ts";
 /** A status costs about five flights, and counts as the node's time, so it is read seldom. */
 const lookMs = 100;
 
-export function flights(nodeCount: number): Subject {
+export function flights(nodeCount: number, partitions?: 1): Subject {
   let node: { status(): NodeStatus };
   return {
     async serve(join) {
-      const started = await startNode({ functions, listen: { port: 0 }, join, logger: "silent" });
+      const started = await startNode({
+        functions,
+        listen: { port: 0 },
+        join,
+        ...(partitions && { partitions }),
+        logger: "silent",
+      });
       if (join.length === nodeCount - 1) await settled(started, nodeCount);
       node = started;
       return started.address;

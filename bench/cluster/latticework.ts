@@ -5,8 +5,9 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { connect, type Client } from "../../src/entry/client.ts";
-import type { Authenticate, Node } from "../../src/entry/node.ts";
+import type { Authenticate, Node, NodeStatus } from "../../src/entry/node.ts";
 import { defaultPartitionCount, partitionOf } from "../../src/ring/partition.ts";
+import { placementOf } from "../../src/ring/placement.ts";
 import { eachIndex } from "../lib/each-index.ts";
 import { keyCount, keyOf } from "../lib/load.ts";
 import { startNode } from "../lib/start-node.ts";
@@ -185,9 +186,18 @@ function eachKey(run: (key: string) => Promise<unknown>): Promise<void> {
 /** Resolves when all nodes know each other and every partition has its owners. */
 export async function settled(node: Pick<Node<Functions>, "status">, count: number): Promise<void> {
   for (let waitedMs = 0; waitedMs < settleTimeoutMs; waitedMs += settlePollMs) {
-    const { members, primaries, underReplicated } = node.status();
-    if (members.length === count && primaries.length > 0 && underReplicated.length === 0) return;
+    const status = node.status();
+    const { members, underReplicated } = status;
+    if (members.length === count && hasItsRole(status) && underReplicated.length === 0) return;
     await pause(settlePollMs);
   }
   throw new Error(`${count} nodes did not settle within 30 s`);
+}
+
+/** A node must lead something, unless the only partition belongs to another. Then it needs a copy. */
+function hasItsRole({ node, members, primaries, copies, partitionCount }: NodeStatus): boolean {
+  if (partitionCount !== 1) return primaries.length > 0;
+  const placed = members.map(({ id }) => ({ id, weight: 1, zone: "" }));
+  const [first] = placementOf(placed, { partitionCount }).ownersOf(0);
+  return first === node ? primaries.length > 0 : copies > 0;
 }

@@ -17,6 +17,8 @@ export interface ClusterBench {
   readonly places?: readonly Place[];
   /** The loads under which each subject first warms up. @default 64 callers of the usual keys */
   readonly warmUpLoads?: readonly Load[];
+  /** Instead, each subject warms up with so many calls of each of its loads, however long they take. */
+  readonly warmUpCount?: number;
   /** Also measures the servers' memory. That happens once, at the end, because collections slow down later calls. */
   readonly weighsServers?: boolean;
   /** Lets a single server use all cores, which is fair to servers with many threads. */

@@ -144,5 +144,7 @@ function serverFlagsOf(name: SubjectName): readonly string[] {
   // While a node waits for its turn, V8 would shrink its heap and drop compiled code. A web
   // application then needs several repetitions to warm up again.
   if (isScaleOut(name)) return ["--no-memory-reducer"];
-  return /^(?:flights-on-(?:one|three)|tree-flights)/.test(name) ? youngGenerationFlags() : [];
+  return /^(?:flights-on-(?:one|three)|flights-one-partition|tree-flights)/.test(name)
+    ? youngGenerationFlags()
+    : [];
 }

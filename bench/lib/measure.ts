@@ -43,6 +43,9 @@ const firstRoundsMax = 10;
 /** Runs shorter than this, as the tests and the smoke size make them, do one round. */
 const shortMs = 500;
 const warmUpLoad: Load = { type: "closed", concurrency: 64 };
+/** A warm-up by count asks for so many calls at a time, so that a slow subject meets no timeout. */
+const roundCallCount = 2_000;
+const smokeWarmUpCount = 50;
 /** What a measurement warms up with, as a share of its time: others ran in between. */
 const warmUpShare = 0.2;
 /** Of loads that depend on the age of the servers, whatever the length of the others. */
@@ -67,7 +70,12 @@ export interface Outcome {
  */
 export async function measure(bench: ClusterBench, options: MeasureOptions): Promise<Outcome> {
   const { places, repetitions, measureMs, progress } = options;
-  const { sharesCores = false, deadlineS = Infinity, warmUpLoads = [warmUpLoad] } = bench;
+  const {
+    sharesCores = false,
+    deadlineS = Infinity,
+    warmUpLoads = [warmUpLoad],
+    warmUpCount,
+  } = bench;
   const timeout = deadlineS < Infinity && { timeoutMs: hurriedTimeoutMs };
   const timing = { warmUpMs: measureMs * warmUpShare, measureMs };
   const fleets = new Map<SubjectName, Fleet>();
@@ -84,8 +92,13 @@ export async function measure(bench: ClusterBench, options: MeasureOptions): Pro
       fleets.set(subject, fleet);
       for (const [index, answer] of (await fleet.sample()).entries())
         assert.deepEqual(answer, (firstAnswers[index] ??= answer));
-      for (const load of warmUpLoads)
-        await warmUp(fleet, measureMs, options.smoke ? smallLoad(load) : load);
+      if (warmUpCount === undefined) {
+        for (const load of warmUpLoads)
+          await warmUp(fleet, measureMs, options.smoke ? smallLoad(load) : load);
+      } else {
+        for (const { load } of cellsOf(subject))
+          await warmUpByCount(fleet, load, options.smoke ? smokeWarmUpCount : warmUpCount);
+      }
     } catch (error) {
       failures.push(`${subject} did not start (${String(error)})`);
       for (const cell of cellsOf(subject)) cells.delete(cell);
@@ -108,10 +121,11 @@ export async function measure(bench: ClusterBench, options: MeasureOptions): Pro
 
   try {
     for (const subject of bench.subjects) await start(subject);
-    // Each operation runs code of its own.
+    // Each operation runs code of its own, and a warm-up by count leaves the other subjects idle for minutes.
     await eachCell(async (fleet, { load }) => {
       const hasOperation = load.type === "closed" && load.operation !== undefined;
-      if (hasOperation) await fleet.run(load, { warmUpMs: 0, measureMs: 4 * measureMs });
+      if (hasOperation || warmUpCount !== undefined)
+        await fleet.run(load, { warmUpMs: 0, measureMs: 4 * measureMs });
     });
     for (let repetition = 0; repetition < repetitions; repetition++) {
       const begunS = process.uptime();
@@ -148,6 +162,14 @@ export async function warmUp(fleet: Fleet, measureMs: number, load = warmUpLoad)
   let calls = 0;
   for (let round = 0; round < (isShort ? 1 : firstRoundsMax) && calls < firstCalls; round++) {
     calls += (await fleet.run(load, timing)).callsInAll;
+  }
+}
+
+async function warmUpByCount(fleet: Fleet, load: Load, count: number): Promise<void> {
+  assert(load.type === "closed", "only a closed load has a count");
+  for (let left = count; left > 0; left -= roundCallCount) {
+    const callCount = Math.min(left, roundCallCount);
+    await fleet.run({ ...load, callCount }, { warmUpMs: 0, measureMs: 0 });
   }
 }
 

@@ -16,19 +16,19 @@ const tasks = () => import("../cluster/tasks.ts");
 const copies = async (options: Copies) => (await import("../cluster/copies.ts")).copies(options);
 const stream = () => import("../cluster/stream.ts");
 const transfers = () => import("../cluster/transfers.ts");
-const flights = async (nodeCount: number) =>
-  (await import("../cluster/flights.ts")).flights(nodeCount);
+const flights = async (nodeCount: number, partitions?: 1) =>
+  (await import("../cluster/flights.ts")).flights(nodeCount, partitions);
 const flow = () => import("../cluster/flow.ts");
 const busy = async (work: "calls" | "pages") => (await import("../cluster/busy.ts")).busyWith(work);
 const sites = () => import("../cluster/realworld/sites.ts");
 const orders = () => import("../cluster/realworld/orders.ts");
 const carts = () => import("../cluster/carts/on-latticework.ts");
-const bank = (nodeCount: number) => async (_file: string, smoke: boolean) =>
-  (await import("../cluster/bank/on-latticework.ts")).onLatticework(nodeCount, smoke);
+const bank = (nodeCount: number, partitions?: 1) => async (_file: string, smoke: boolean) =>
+  (await import("../cluster/bank/on-latticework.ts")).onLatticework(nodeCount, smoke, partitions);
 const bankOnPostgres = (standbyCount: number) => async (_file: string, smoke: boolean) =>
   (await import("../cluster/bank/on-postgres.ts")).onPostgres(standbyCount, smoke);
-const tpcc = (nodeCount: number) => async (_file: string, smoke: boolean) =>
-  (await import("../cluster/tpcc/on-latticework.ts")).onLatticework(nodeCount, smoke);
+const tpcc = (nodeCount: number, partitions?: 1) => async (_file: string, smoke: boolean) =>
+  (await import("../cluster/tpcc/on-latticework.ts")).onLatticework(nodeCount, smoke, partitions);
 const tpccOnPostgres = (standbyCount: number) => async (_file: string, smoke: boolean) =>
   (await import("../cluster/tpcc/on-postgres.ts")).onPostgres(standbyCount, smoke);
 const restate = () => import("../peers/restate.ts");
@@ -82,14 +82,17 @@ const subjects = {
   "latticework-bank-by-send": [3, async () => (await transfers()).bank("send")],
   "bank-on-one": [1, bank(1)],
   "bank-on-three": [3, bank(3)],
+  "bank-one-partition": [3, bank(3, 1)],
   "bank-postgres": [1, bankOnPostgres(0)],
   "bank-postgres-standbys": [1, bankOnPostgres(2)],
   "tpcc-on-one": [1, tpcc(1)],
   "tpcc-on-three": [3, tpcc(3)],
+  "tpcc-one-partition": [3, tpcc(3, 1)],
   "tpcc-postgres": [1, tpccOnPostgres(0)],
   "tpcc-postgres-standbys": [1, tpccOnPostgres(2)],
   "flights-on-one": [1, () => flights(1)],
   "flights-on-three": [3, () => flights(3)],
+  "flights-one-partition": [3, () => flights(3, 1)],
   // These nodes are replaced before each pass.
   "flights-on-three-new": [3, () => flights(3)],
   "latticework-in-process": [0, async () => (await product()).inOneProcess],

@@ -82,6 +82,9 @@ const flights: Pair = ["flights-on-three", "flights-on-redis"];
 const bankOnOne: Pair = ["bank-on-one", "bank-postgres"];
 const bankOnThree: Pair = ["bank-on-three", "bank-postgres-standbys"];
 const tpccOnThree: Pair = ["tpcc-on-three", "tpcc-postgres-standbys"];
+const flightsInOnePartition: Pair = ["flights-one-partition", "flights-on-redis"];
+const bankInOnePartition: Pair = ["bank-one-partition", "bank-postgres-standbys"];
+const tpccInOnePartition: Pair = ["tpcc-one-partition", "tpcc-postgres-standbys"];
 
 /** A row that compares two systems. Its load is named by an operation, or by a number of callers. */
 type Work = readonly [work: string, peer: string, Pair, load?: string | number];
@@ -92,12 +95,17 @@ const works: Record<string, readonly Work[]> = {
     ["the same site: favoriting an article", "Node.js and PostgreSQL", site, "favorite"],
     ["adding to a cart, one node", "Node.js and Redis", cartsByClient, "add to a map of 20"],
     ["durable transfers, one node", "PostgreSQL", bankOnOne, "uniform"],
+    ["durable transfers, three nodes", "PostgreSQL, two standbys", bankOnThree, "uniform"],
+    ["the same in one partition", "PostgreSQL, two standbys", bankInOnePartition, "uniform"],
     ["a mix derived from TPC-C, three nodes", "PostgreSQL, two standbys", tpccOnThree],
+    ["the same in one partition", "PostgreSQL, two standbys", tpccInOnePartition],
     ["the flights of `npm start`, three nodes", "Redis, two replicas", flights],
+    ["the same in one partition", "Redis, two replicas", flightsInOnePartition],
     ["counters, one node", "Redis", ["latticework", "redis"], many],
   ],
   flights: [
     ["three warm nodes", "Redis", flights],
+    ["three warm nodes, one partition", "Redis", flightsInOnePartition],
     ["three new nodes", "Redis", ["flights-on-three-new", "flights-on-redis"]],
     ["one warm node", "Redis", ["flights-on-one", "flights-on-redis"]],
   ],
@@ -108,6 +116,14 @@ const works: Record<string, readonly Work[]> = {
     ["uniform transfers, three nodes", "two standbys", bankOnThree, "uniform"],
     ["Zipf transfers, three nodes", "two standbys", bankOnThree, "zipf"],
     ["the mix, three nodes", "two standbys", tpccOnThree],
+    [
+      "uniform transfers, three nodes, one partition",
+      "two standbys",
+      bankInOnePartition,
+      "uniform",
+    ],
+    ["Zipf transfers, three nodes, one partition", "two standbys", bankInOnePartition, "zipf"],
+    ["the mix, three nodes, one partition", "two standbys", tpccInOnePartition],
   ],
 };
 

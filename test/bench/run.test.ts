@@ -81,6 +81,7 @@ for (const name of ["bank", "tpcc"]) {
     const { status, stdout, stderr } = bench(name, ...smallest, "--ms", "20");
     assert.equal(status, 0, stderr);
     assert.match(stdout, /-on-three +.*c = /);
+    assert.match(stdout, /-one-partition +.*c = /);
   });
 }
 

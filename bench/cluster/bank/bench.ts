@@ -1,6 +1,6 @@
 /** Transfers between any two accounts, as in SpacetimeDB's benchmark. */
 import { atPlaces, everyPlace, type ClusterBench, type Target } from "../../lib/cluster-bench.ts";
-import { closed } from "../../lib/load.ts";
+import { closed, type ClosedLoad } from "../../lib/load.ts";
 import type { Operation } from "./customers.ts";
 
 const name = "bank";
@@ -36,6 +36,8 @@ const targets: Target[] = [
       atLeast: 1,
     }),
   ),
+  inOnePartition(uniform, 1.2),
+  inOnePartition(zipf, 3),
 ];
 
 export const bankBench: ClusterBench = {
@@ -44,12 +46,31 @@ export const bankBench: ClusterBench = {
     "Transactions between two of 100,000 accounts, on 1 and 3 nodes and on PostgreSQL, all durable",
   ...atPlaces([
     ...everyPlace(
-      ["bank-on-one", "bank-postgres", "bank-on-three", "bank-postgres-standbys"],
+      [
+        "bank-on-one",
+        "bank-postgres",
+        "bank-on-three",
+        "bank-one-partition",
+        "bank-postgres-standbys",
+      ],
       [uniform, zipf],
     ),
     ...targets.map(({ to }) => to!),
   ]),
   references: ["bank-postgres", "bank-postgres-standbys"],
+  warmUpCount: 10_000,
   sharesCores: true,
   targets,
 };
+
+/** The ratio of calls per processor second is PostgreSQL's time for a call divided by ours. */
+function inOnePartition(load: ClosedLoad, atLeast: number): Target {
+  return {
+    name,
+    says: `3 nodes, one partition: ${load.operation!} transfers per processor second, beside 2 standbys`,
+    measured: "serverUsPerCall",
+    of: ["bank-postgres-standbys", load],
+    to: ["bank-one-partition", load],
+    atLeast,
+  };
+}

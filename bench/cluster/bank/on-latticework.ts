@@ -26,10 +26,10 @@ const account = defineFunction({
 const functions = { account };
 const bulkConcurrency = 512;
 
-export function onLatticework(nodeCount: number, smoke: boolean): Subject {
+export function onLatticework(nodeCount: number, smoke: boolean, partitions?: 1): Subject {
   const count = accountCountOf(smoke);
   return {
-    ...durableNodes(functions, nodeCount),
+    ...durableNodes(functions, nodeCount, partitions),
     async connect(nodes) {
       const client = await connect<typeof functions>({ nodes });
       const at = (id: number) => client.get("account", keyOf(id));

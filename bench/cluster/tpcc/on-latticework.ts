@@ -23,10 +23,10 @@ type CompanyClient = Client<typeof functions>;
 
 const rowsPerCall = 1_000;
 
-export function onLatticework(nodeCount: number, smoke: boolean): Subject {
+export function onLatticework(nodeCount: number, smoke: boolean, partitions?: 1): Subject {
   const scale = scaleOf(smoke);
   return {
-    ...durableNodes(functions, nodeCount),
+    ...durableNodes(functions, nodeCount, partitions),
     async connect(nodes) {
       const client = await connect<typeof functions>({ nodes });
       return new Terminals(await loadCompany(client, scale), scale);
