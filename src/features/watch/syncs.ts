@@ -89,14 +89,24 @@ export class Syncs {
       if (selection.target.principal !== undefined) watchers.invalidate(selection);
       return true;
     }
-    const outcome = await tracked.catchUp();
-    if (outcome === "degraded") return false;
-    if (outcome === "doubtful") {
-      // Another run settles the doubt, unless this node is on the smaller side of a split.
-      if (!(await this.#confirmAll())) return false;
-      watchers.invalidate(selection);
+    const { platform, scheduler } = this.#runtime;
+    const untilAt = platform.clock.now() + syncTimeoutMs;
+    while (platform.clock.now() < untilAt) {
+      const outcome = await tracked.catchUp();
+      if (outcome === "degraded") return false;
+      if (outcome === "doubtful") {
+        // Another run settles the doubt, unless this node is on the smaller side of a split.
+        if (!(await this.#confirmAll())) return false;
+        // A node that leads nothing cannot tell its side, so it waits for the doubt to end.
+        if (servedPartitions(this.#runtime).length === 0) {
+          await pause(scheduler, queryAgainMs);
+          continue;
+        }
+        watchers.invalidate(selection);
+      }
+      return !servesDegraded(this.#runtime);
     }
-    return !servesDegraded(this.#runtime);
+    return false;
   }
 
   /** Resolves with whether all that this node still serves has a majority. */
