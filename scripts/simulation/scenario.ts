@@ -204,6 +204,7 @@ const transferShare = 0.4;
 const claimShare = 0.2;
 const watchedShare = 0.15;
 const deployShare = 0.15;
+const onePartitionShare = 0.045;
 /** The share of the runs with disks in which keys go cold. */
 const coldShare = 0.6;
 /** The share of the other runs in which keys are packed after every commit. */
@@ -311,6 +312,8 @@ function drawScenario(seed: number): Scenario {
   return {
     seed,
     ...harm,
+    partitionCount:
+      seededRandom(seed, "few partitions")() < onePartitionShare ? 1 : harm.partitionCount,
     replicas: drawReplicas(random, harm.nodeCount),
     entityCount: 20 + randomBelow(random, 12),
     serveShare: random() < 0.3 ? 0 : random(),

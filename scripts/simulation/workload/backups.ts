@@ -83,7 +83,7 @@ export class Backups {
     const lines: string[] = [];
     const options = { functions: Object.keys(backedUpFunctions), after: "", cut: cut.id };
     for (const [partition, holder] of cut.holders.entries()) {
-      if (partition === 1) this.#pay(bank);
+      if (partition === Math.min(1, cut.holders.length - 1)) this.#pay(bank);
       await this.#pause((this.#random() * 8_000) / cut.holders.length);
       const life = lives.get(holder);
       while (life?.state === "paused") await this.#pause(500);
