@@ -4,6 +4,8 @@ import {
   append,
   callOf,
   confirm,
+  homeKeysOf,
+  intentKeysOf,
   newest,
   termOf,
   tipOf,
@@ -29,11 +31,13 @@ interface Place {
 
 type Step = (place: Place) => "done" | "waits" | "fails";
 
-function planOf({ keys, written }: Program, broken: Switches): (readonly [Step, number])[] {
+function planOf(program: Program, broken: Switches): (readonly [Step, number])[] {
+  const { keys, written } = program;
   const root = keys[0]!;
   const each = (step: Step, all: readonly number[]) => all.map((at) => [step, at] as const);
-  const others = written.filter((at) => at !== root);
-  const read = keys.filter((at) => !written.includes(at));
+  const others = intentKeysOf(program);
+  const home = written.length > 0 ? homeKeysOf(program) : [];
+  const read = keys.filter((at) => !written.includes(at) && !home.includes(at));
   const phases = [[...each(prepare, others), ...each(awaitIntent, others)], each(validate, read)];
   if (broken["validatesFirst"]) phases.reverse();
   return [...each(lock, keys), [seal, root], ...phases.flat(), [decide, root], [answer, root]];
@@ -97,7 +101,15 @@ const lock: Step = ({ world, broken, program, run, at, term, primary }) => {
   return "done";
 };
 
-const seal: Step = ({ broken, primary, run }) => {
+/** The primary on which an attempt has locked a key. */
+const lockerOf = ({ keys }: World, { terms }: Run, at: number): Primary =>
+  keys[at]!.primaries[terms[at]!]!;
+
+const seal: Step = ({ world, broken, program, primary, run }) => {
+  for (const at of homeKeysOf(program)) {
+    const held = lockerOf(world, run, at).locks.find(({ attempt }) => attempt === run.attempt);
+    if (held?.isExclusive && !broken["homeAnswersQueries"]) held.holdsQueries = true;
+  }
   const own = primary.locks.find(({ attempt }) => attempt === run.attempt);
   if (own?.isExclusive && !broken["rootAnswersQueries"]) own.holdsQueries = true;
   return "done";
@@ -119,8 +131,13 @@ const validate: Step = ({ world, broken, program, primary, run, key, term }) => 
   return confirm(key, term, onDisk) || broken["trustsDeposedReads"] ? "done" : "fails";
 };
 
-const decide: Step = ({ world, broken, program, run, key, primary }) => {
+const decide: Step = ({ world, broken, program, run, key, term, primary }) => {
   if (program.written.length === 0) return "done";
+  const home = homeKeysOf(program);
+  for (const at of home) {
+    if (!unlock(lockerOf(world, run, at), run) && !broken["trustsLostHomeLocks"]) return "fails";
+    if (run.terms[at] !== term && !broken["homeInAnyTerm"]) return "fails";
+  }
   if (!unlock(primary, run)) return "fails";
   world.released.push(run.attempt);
   const decider = broken["decidesInAnyTerm"] ? key.primaries.at(-1)! : primary;
@@ -129,6 +146,10 @@ const decide: Step = ({ world, broken, program, run, key, primary }) => {
     writes: [...writes, `T${run.attempt}`],
     decisions: [...decisions, run.attempt],
   });
+  for (const at of home.filter((each) => program.written.includes(each))) {
+    const beside = world.keys[at]!.primaries[term]!;
+    append(beside, { writes: [...tipOf(beside).writes, `T${run.attempt}`] });
+  }
   return "done";
 };
 
@@ -150,6 +171,6 @@ const answer: Step = ({ world, broken, program, run, key, term }) => {
 };
 
 export function isDelivered({ programs, applied }: World, attempt: Attempt): boolean {
-  const participants = programs[transactionOf(attempt)]!.written.slice(1);
+  const participants = intentKeysOf(programs[transactionOf(attempt)]!);
   return participants.every((at) => applied.includes(`${attempt} ${at}`));
 }

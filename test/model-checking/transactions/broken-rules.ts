@@ -5,6 +5,8 @@ interface BrokenRule extends Proof {
   readonly fault: string;
   /** How many of the model's transactions take part. @default 3 */
   readonly programCount?: number;
+  /** Whether the transactions are those that call a key of their root's partition. */
+  readonly hasHomeKeys?: boolean;
 }
 
 export const brokenRules: Readonly<Record<string, BrokenRule>> = {
@@ -57,6 +59,24 @@ export const brokenRules: Readonly<Record<string, BrokenRule>> = {
     fault: "the root decides before what it has read is on disk",
     promise: "X2",
     trace: "write 2; go 0; go 0; go 0; go 0; go 0; go 0; go 0; cut 2",
+  },
+  homeAnswersQueries: {
+    fault: "a changed key of the root's partition answers queries while the root prepares",
+    promise: "X2",
+    hasHomeKeys: true,
+    trace: "go 0; go 0; go 0; go 0; go 0; go 0; go 0; go 0; write 2; read 3",
+  },
+  trustsLostHomeLocks: {
+    fault: "the root decides although a key of its partition has lost its lock",
+    promise: "X2",
+    hasHomeKeys: true,
+    trace: "go 0; go 0; drop 3; write 3",
+  },
+  homeInAnyTerm: {
+    fault: "the root decides for a key of its partition that was locked in another term",
+    promise: "X2",
+    hasHomeKeys: true,
+    trace: "failover 0; write 3; go 0; go 0 1",
   },
   decidesInAnyTerm: {
     fault: "the root decides in another term than it began in",

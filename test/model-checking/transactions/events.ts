@@ -6,7 +6,10 @@ import {
   append,
   callOf,
   confirm,
+  intentKeysOf,
+  keysBeside,
   newest,
+  shareLog,
   takeOver,
   termOf,
   tipOf,
@@ -68,7 +71,7 @@ const steps: Readonly<Record<string, Step>> = {
     const term = termOf(key) - age;
     const attempt = world.keys
       .flatMap((root) => (root === key ? [] : newest(root).decisions))
-      .filter((each) => world.programs[transactionOf(each)]!.written.includes(at))
+      .filter((each) => intentKeysOf(world.programs[transactionOf(each)]!).includes(at))
       .find((each) => !world.applied.includes(`${each} ${at}`));
     if (attempt === undefined || term < 0) return false;
     const root = world.keys[world.programs[transactionOf(attempt)]!.keys[0]!]!;
@@ -119,18 +122,20 @@ const steps: Readonly<Record<string, Step>> = {
     return true;
   },
 
-  failover({ keys }, _, at, keepsAll) {
-    const key = keys[at]!;
+  failover(world, _, at, keepsAll) {
+    for (const key of keysBeside(world, at))
     takeOver(key, key.primaries.at(-1)!.log.slice(0, keepsAll ? undefined : key.committed));
     return true;
   },
 
   /** All owners of a key lose power. A disk that holds more than the majority's may win. */
-  cut({ keys }, _, at, keepsAll) {
-    const key = keys[at]!;
+  cut(world, _, at, keepsAll) {
+    for (const key of keysBeside(world, at)) {
     for (let term = termOf(key); term > key.syncedTerm; term--) key.lostTerms.push(term);
     takeOver(key, keepsAll ? key.primaries[key.syncedTerm]!.log : key.synced);
-    return confirm(key, termOf(key), true);
+confirm(key, termOf(key), true);
+}
+return true;
   },
 };
 
@@ -145,5 +150,11 @@ export function possible({ programs, keys }: World): Event[] {
 }
 
 export function apply(world: World, [type, at, variant = 0]: Event, broken: Switches): boolean {
-  return steps[type]!(world, broken, Number(at), Number(variant));
+  const hasHappened = steps[type]!(world, broken, Number(at), Number(variant));
+  const [first, fourth] = keysBeside(world, 0);
+  if (fourth !== undefined) {
+    shareLog(first!, fourth);
+    shareLog(fourth, first!);
+  }
+  return hasHappened;
 }

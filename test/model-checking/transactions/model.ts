@@ -19,10 +19,21 @@ const programs: readonly Program[] = [
   { keys: [2, 0], written: [2] },
 ];
 
-function machineOf(count: number, broken: Switches): Machine<World> {
+/**
+ * Keys 0 and 3 share a partition. One root changes the other of the two, and one only reads it. A
+ * third stores intents in both, and an audit reads them.
+ */
+const homePrograms: readonly Program[] = [
+  { keys: [0, 3, 1, 2], written: [0, 3, 1] },
+  { keys: [3, 0, 1], written: [3, 1] },
+  { keys: [1, 3, 0], written: [1, 3, 0] },
+  { keys: [3, 1, 0], written: [] },
+];
+
+function machineOf(all: readonly Program[], count: number, broken: Switches): Machine<World> {
   return {
     bounds: { count, broken },
-    begin: () => begin(programs.slice(0, count)),
+    begin: () => begin(all.slice(0, count)),
     apply: (world, event) => apply(world, event, broken),
     judge: (world) => judge(world, broken),
     tell: (world, event) => {
@@ -33,15 +44,15 @@ function machineOf(count: number, broken: Switches): Machine<World> {
 }
 
 /** @param weights how much likelier than a fault each other event is */
-function profileOf(weights: Budget): Model["profiles"][string] {
-  const events = possible(begin(programs)).flatMap((event) => {
+function profileOf(weights: Budget, all = programs): Model["profiles"][string] {
+  const events = possible(begin(all)).flatMap((event) => {
     const weight = weights[event[0]] ?? 1;
     return new Array<Event>(event[2] === 0 ? weight : Math.ceil(weight / 4)).fill(event);
   });
   return (seed, broken) =>
     exploreWalk<World>(
       {
-        ...machineOf(programs.length, broken),
+        ...machineOf(all, all.length, broken),
         length: 200,
         steer: (chance) => () => events[Math.floor(chance() * events.length)],
       },
@@ -49,11 +60,11 @@ function profileOf(weights: Budget): Model["profiles"][string] {
     );
 }
 
-function searchOf(count: number, budget: Budget): Model["searches"][string] {
+function searchOf(count: number, budget: Budget, all = programs): Model["searches"][string] {
   return (statesMax, broken) =>
     exploreSearch<World>(
       {
-        ...machineOf(count, broken),
+        ...machineOf(all, count, broken),
         budget: { write: 0, read: 0, search: 0, drop: 0, crash: 0, failover: 0, cut: 0, ...budget },
         possible: (world, left) => possible(world).filter(([type]) => left[type] !== 0),
       },
@@ -69,8 +80,9 @@ export const transactionModel: Model = {
   ),
   promiseOf: (name) => brokenRules[name]!.promise,
   prove: (name) => {
-    const { programCount = 3, ...proof } = brokenRules[name]!;
-    return holds(proof, machineOf(programCount, {}), machineOf(programCount, { [name]: true }));
+    const { programCount = 3, hasHomeKeys, ...proof } = brokenRules[name]!;
+ const all = hasHomeKeys ? homePrograms : programs;
+    return holds(proof, machineOf(all, programCount, {}), machineOf(all, programCount, { [name]: true }));
   },
   variants: {},
   profiles: {
@@ -85,11 +97,14 @@ export const transactionModel: Model = {
       hear: 8,
     }),
     faults: profileOf({ go: 24, search: 4, deliver: 4, forget: 4, ask: 8, hear: 8, failover: 2 }),
+ home: profileOf({ go: 48, write: 6, read: 8, search: 6, deliver: 8, forget: 4, ask: 8, hear: 8 }, homePrograms),
   },
   searches: {
     faults: searchOf(1, { go: 14, failover: 1, cut: 1 }),
     calls: searchOf(1, { go: 12, write: 1, read: 2, drop: 1 }),
     searches: searchOf(1, { go: 12, search: 2, failover: 1 }),
     rivals: searchOf(2, { go: 24 }),
+ homeFaults: searchOf(1, { go: 14, failover: 1, cut: 1 }, homePrograms),
+ homeCalls: searchOf(1, { go: 12, write: 1, read: 1, search: 1 }, homePrograms),
   },
 };

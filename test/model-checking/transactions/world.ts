@@ -1,5 +1,6 @@
 /**
- * Three keys in three partitions, with replication taken as given. A failover keeps the committed
+ * Three keys in three partitions, and for some programs a fourth in the partition of the first.
+ * Replication is taken as given. A failover keeps the committed
  * prefix of a log, and a power cut the synced one. A deposed primary goes on as in a split, but can
  * confirm nothing. Every write appends its name to a list, so a read shows the order of all writes.
  */
@@ -83,7 +84,8 @@ export interface World {
 
 export function begin(programs: readonly Program[]): World {
   const empty: State = { writes: [], intent: null, decisions: [] };
-  const keys = [0, 1, 2].map(() => ({
+  const length = programs.some((program) => program.keys.includes(3)) ? 4 : 3;
+  const keys = Array.from({ length }, () => ({
     primaries: [{ log: [empty], locks: [] }],
     committed: 1,
     synced: [empty],
@@ -96,6 +98,7 @@ export function begin(programs: readonly Program[]): World {
 }
 
 export const transactionOf = (attempt: Attempt): number => parseInt(attempt);
+export const partitionOf = (at: number): number => at % 3;
 export const termOf = ({ primaries }: Key): number => primaries.length - 1;
 export const tipOf = ({ log }: Primary): State => log.at(-1)!;
 export const newest = ({ primaries }: Key): State => tipOf(primaries.at(-1)!);
@@ -111,6 +114,31 @@ export function confirm(key: Key, term: number, onDisk: boolean): boolean {
   key.committed = log.length;
   if (onDisk) Object.assign(key, { synced: [...log], syncedTerm: term });
   return true;
+}
+
+/** The keys in the partition of a key, including itself. */
+export function keysBeside({ keys }: World, at: number): Key[] {
+  return keys.filter((_, other) => partitionOf(other) === partitionOf(at));
+}
+
+/** The called keys in the partition of a program's root. */
+export function homeKeysOf({ keys: [root, ...called] }: Program): number[] {
+  return called.filter((at) => partitionOf(at) === partitionOf(root!));
+}
+
+/** The keys in which a program stores an intent. */
+export function intentKeysOf({ keys, written }: Program): number[] {
+  return written.filter((at) => partitionOf(at) !== partitionOf(keys[0]!));
+}
+
+/** Makes the logs of two keys act as one. What an event has appended to them takes one position. */
+export function shareLog(key: Key, other: Key): void {
+  for (const [term, primary] of key.primaries.entries())
+    if (primary.log.length < other.primaries[term]!.log.length) append(primary, {});
+  key.committed = Math.max(key.committed, other.committed);
+  if ((other.syncedTerm - key.syncedTerm || other.synced.length - key.synced.length) <= 0) return;
+  key.syncedTerm = other.syncedTerm;
+  key.synced = key.primaries[key.syncedTerm]!.log.slice(0, other.synced.length);
 }
 
 export function takeOver(key: Key, log: readonly State[]): void {
