@@ -24,6 +24,7 @@ import type { StateCommit } from "../../state/commit.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Branch } from "./branch.ts";
 import { excess, leftRunning, locksLost } from "./failures.ts";
+import { takeHomeKeys, type HomeKeys } from "./home-keys.ts";
 import { betweenTurns, isStillLed, openLed, safeAcks } from "./led-keys.ts";
 import type { LockedKey } from "./locked-key.ts";
 import {
@@ -80,7 +81,7 @@ export class Attempt implements RootPart, CallingPart {
   readonly #deadlineAt: number;
   #phase: Phase = "calling";
   /** The keys whose queries wait for the decision. */
-  #sealed: readonly EntityName[] = [];
+  readonly #sealed: EntityName[] = [];
   #own: RootKeys | undefined = undefined;
   /** The keys that an earlier attempt has used with `ctx.transact`, which cannot wait for a lock. */
   #lockedFirst: readonly EntityAddress[] = [];
@@ -90,6 +91,7 @@ export class Attempt implements RootPart, CallingPart {
   /** The only branch and its keys, if they commit together with the root. */
   #together: { readonly branch: Branch; readonly keys: readonly LockedKey[] } | undefined =
     undefined;
+  #home: HomeKeys | undefined = undefined;
 
   constructor(host: Coordination, turn: Turn, ticket: Ticket, deadlineAt: number) {
     this.#host = host;
@@ -201,27 +203,40 @@ export class Attempt implements RootPart, CallingPart {
     if (branches.length === 0 || (failure !== undefined && isCutShort(failure))) return undefined;
     // A refusal rests on what was read, like a result.
     if (!commits) return this.#validate();
-    return this.#findsOneCommit() ? undefined : this.#prepare();
+    const local = this.#localBranch();
+    if (local === undefined) return this.#prepare();
+    if (this.#findsOneCommit(local)) return undefined;
+    this.#home = takeHomeKeys(local, this.#turn.request.address.partition);
+    this.#forgetIfDropped(local);
+    return this.#prepare();
   }
 
   #detach(own: RootKeys): void {
     own.detach();
+    this.#forgetIfDropped(own.branch);
+  }
+
+  /** Leaves a branch out of the preparation if the root has taken all its keys. */
+  #forgetIfDropped({ isDropped, name }: Branch): void {
     const { branches } = this.calls;
-    if (own.branch.isDropped)
+    if (isDropped)
       branches.splice(
-        branches.findIndex(([node]) => node === own.branch.name[0]),
+        branches.findIndex(([node]) => node === name[0]),
         1,
       );
   }
 
-  #findsOneCommit(): boolean {
+  /** The attempt's branch on this node, unless it has none or has lost it. */
+  #localBranch(): Branch | undefined {
     const { runtime, branches } = this.#host;
-    const [node, id] = this.calls.branches[0]!;
-    const isOnlyHere = this.calls.branches.length === 1 && node === runtime.self;
-    const branch = isOnlyHere ? branches.find(this.ticket.id, id) : undefined;
-    if (branch === undefined) return false;
+    const name = this.calls.branches.find(([node]) => node === runtime.self);
+    return name && branches.find(this.ticket.id, name[1]);
+  }
+
+  #findsOneCommit(branch: Branch): boolean {
+    if (this.calls.branches.length > 1) return false;
     const keys = [...branch.keys.values()];
-    if (fitsOneCommit(runtime, this.#turn, keys)) this.#together = { branch, keys };
+    if (fitsOneCommit(this.#host.runtime, this.#turn, keys)) this.#together = { branch, keys };
     return this.#together !== undefined;
   }
 
@@ -236,18 +251,26 @@ export class Attempt implements RootPart, CallingPart {
     if (!isLone && reading.length > 0) await this.#askAll(reading, false, "on disk");
   }
 
-  /** Makes queries and searches wait for the root's own keys, before any read lock ends (rules T3, T9). */
+  /** Makes queries and searches wait for the keys that commit with the root, before any read lock ends (rules T3, T9). */
   #seal(): void {
-    const { sealed, changes } = this.#host;
+    const { runtime, changes } = this.#host;
     const turn = this.#turn;
-    if (turn.isStateless) return;
-    const own = this.#own?.keys.map(({ address }) => address.name) ?? [];
-    this.#sealed = [this.ticket.root, ...own];
-    for (const name of this.#sealed) {
-      assert(sealed.get(name) === undefined, "T3: one root at a time prepares a key");
-      sealed.set(name, []);
+    for (const key of this.#home?.keys ?? []) {
+      if (key.commits.length === 0) continue;
+      this.#holdQueries(key.address.name);
+      changes.drafted(key.withCommits(openLed(runtime, key.address)).entity);
     }
+    if (turn.isStateless) return;
+    this.#holdQueries(this.ticket.root);
+    for (const { address } of this.#own?.keys ?? []) this.#holdQueries(address.name);
     for (const { draft } of [turn, ...(turn.joined ?? [])]) changes.drafted(draft!);
+  }
+
+  #holdQueries(name: EntityName): void {
+    const { sealed } = this.#host;
+    assert(sealed.get(name) === undefined, "T3: one root at a time prepares a key");
+    sealed.set(name, []);
+    this.#sealed.push(name);
   }
 
   async #validate(): Promise<void> {
@@ -271,7 +294,7 @@ export class Attempt implements RootPart, CallingPart {
         return requests.ask(node, prepareRequest, preparation, { timeoutMs });
       }),
     );
-    let [keyCount, bytes] = [0, 0];
+    let [keyCount, bytes] = [this.#home?.keyCount ?? 0, this.#home?.bytes ?? 0];
     for (const answer of answers) {
       this.#turn.noteSeen(answer.seen);
       keyCount += answer.keyCount - (answer.pageKeyCount ?? 0);
@@ -293,11 +316,17 @@ export class Attempt implements RootPart, CallingPart {
     if (this.#written.length > 0) draft.writeLedger(this.ticket.id, this.#written);
     turn.deadlineAt = this.#deadlineAt;
     const acks = safeAcks(runtime, address);
+    for (const key of this.#calledKeys) key.check(openLed(runtime, key.address));
+    if (this.#home !== undefined) return stricterAcks(acks, this.#home.acks);
     if (this.#together === undefined) return acks;
     const { branch, keys } = this.#together;
     if (branch.isDropped || !fitsOneCommit(runtime, turn, keys)) throw locksLost();
-    for (const key of keys) key.check(openLed(runtime, key.address));
     return stricterAcks(acks, branch.acks);
+  }
+
+  /** The called keys that commit with the root, and so have no intent. */
+  get #calledKeys(): readonly LockedKey[] {
+    return (this.#together ?? this.#home)?.keys ?? [];
   }
 
   commit(own: readonly StateCommit[], acks: Acks): boolean {
@@ -306,25 +335,26 @@ export class Attempt implements RootPart, CallingPart {
     const writesNothing = turn.answer!.fromDedupe || turn.operation.isQuery;
     assert(this.#phase === "deciding" || writesNothing, "T5: a root commits only its decision");
     if (!turn.isStateless) changes.committing(own);
-    this.#close("decided");
-    if (this.#together === undefined) return false;
-    const { branch, keys } = this.#together;
+    const keys = this.#calledKeys;
     for (const key of keys) changes.committing(key.commits);
+    this.#close("decided");
     const hasCommitted = commitAtOnce(runtime, turn, keys, { own, acks });
-    branch.drop();
+    this.#together?.branch.drop();
     return hasCommitted;
   }
 
   confirmed(confirmation: Confirmation, answer: (confirmation: Confirmation) => void): void {
     if (confirmation.type !== "ok" || this.#phase !== "decided") return answer(confirmation);
+    if (this.#turn.answer!.fromDedupe || this.#written.length > 0) this.#deliver(confirmation, answer);
+    else answer(confirmation);
+    for (const key of this.#calledKeys) key.runAfterCommit();
+  }
+
+  /** Has the intents applied, and then answers. */
+  #deliver(confirmation: Confirmation & { type: "ok" }, answer: (confirmation: Confirmation) => void): void {
     const { decisions } = this.#host;
     const { address } = this.#turn.request;
     const isRetry = this.#turn.answer!.fromDedupe;
-    if (!isRetry && this.#written.length === 0) {
-      answer(confirmation);
-      for (const key of this.#together?.keys ?? []) key.runAfterCommit();
-      return;
-    }
     assert(!confirmation.degraded, "T6: a decision is applied only once a majority holds it");
     const delivery = isRetry
       ? decisions.deliverAll(address)
@@ -358,6 +388,7 @@ export class Attempt implements RootPart, CallingPart {
       for (const resume of queries) resume();
     }
     this.#own?.release();
+    for (const key of this.#home?.keys ?? []) key.release();
   }
 }
 

@@ -4,6 +4,8 @@
  *
  *     a called key    its intent is committed ───────────────▶ the commit that ends it is confirmed
  *     a root's keys   it prepares ─▶ it commits ─────────────▶ that commit is confirmed
+ *
+ * The called keys of the root's partition count among the root's keys.
  */
 import { noop } from "../../model/empty.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
@@ -11,14 +13,14 @@ import { TransientMap } from "../../platform/transient-map.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
 import type { StateCommit } from "../../state/commit.ts";
-import type { Draft } from "../../state/draft.ts";
+import { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
 import { attemptOfIntent } from "../../state/envelope/ledger.ts";
 import { ifCommitted } from "../../state/settled.ts";
 
 /** Where an open change is kept. */
 type Source =
-  | { readonly type: "draft"; readonly draft: Draft }
+  | { readonly type: "draft"; readonly draft: Draft | Entity }
   | { readonly type: "commit"; readonly commit: StateCommit }
   | { readonly type: "intent"; readonly attempt: string };
 
@@ -122,9 +124,10 @@ export class OpenChanges {
     return entity && ifCommitted(entity);
   }
 
-  /** Notes the draft of a root that is about to release its read locks. */
-  drafted(draft: Draft): void {
-    if (draft.hasChanges) this.#add(draft.entity.name, { type: "draft", draft });
+  /** Notes what a root that is about to release its read locks will commit: a draft, or a called key's new state. */
+  drafted(draft: Draft | Entity): void {
+    if (!(draft instanceof Draft)) this.#add(draft.name, { type: "draft", draft });
+    else if (draft.hasChanges) this.#add(draft.entity.name, { type: "draft", draft });
   }
 
   /** Ends a draft that has not become a commit. */
