@@ -143,8 +143,8 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state">, Claim
    * does. It must have the same `{tag}` as this key, both functions need `whenSplit: "refuse"`, and
    * the handler must be synchronous unless it runs within a `transaction`.
    *
-   * @throws LatticeError `invalid_argument` if one of these conditions is not met; `aborted`, which
-   *   is retried, while a handler that awaits something holds that key
+   * @throws LatticeError `invalid_argument` if one of these conditions is not met; `aborted` while
+   *   that key is busy. The handler then runs again, even if it catches the error
    * @example
    * ```ts
    * import { crdt, defineFunction } from "latticework";

@@ -37,6 +37,7 @@ import { KeyWork } from "../runtime/scheduler/work-queue.ts";
 import { Place as BacklogPlace, CallerLine } from "../runtime/turns/backlog.ts";
 import { EntityAddress } from "../runtime/turns/entity-address.ts";
 import { EntityQueue, Line } from "../runtime/turns/entity-queue.ts";
+import { KeyWait, WaitLock } from "../runtime/turns/key-waits.ts";
 import { Turn, TurnExtras } from "../runtime/turns/turn.ts";
 import { StateCommit } from "../state/commit.ts";
 import { CausalVector } from "../state/crdt/causal-vector.ts";
@@ -105,6 +106,8 @@ const transient = [
   EntityAddress,
   EntityQueue,
   Line,
+  KeyWait,
+  WaitLock,
   Turn,
   TurnExtras,
   StateCommit,

@@ -61,10 +61,16 @@ export class EntityQueue {
     return this.locks?.held.some(({ owner }) => owner === undefined) === true;
   }
 
-  /** The turn that runs next. A transaction that has given way lets nested calls go first. */
+  /** Whether a call that is ahead of all waiting turns waits for the lock (`key-waits.ts`). */
+  get hasKeptPlace(): boolean {
+    return this.locks?.wanted.some(({ keepsPlace }) => keepsPlace) === true;
+  }
+
+  /** The turn that runs next. A call that has given way lets only nested calls go first. */
   get first(): Turn | undefined {
     const turn = this.#all.first();
-    return turn?.part === undefined ? turn : (this.#nested.first() ?? turn);
+    if (this.#nested.count === 0) return turn;
+    return turn?.part !== undefined || this.hasKeptPlace ? this.#nested.first() : turn;
   }
 
   get oldestNested(): Turn | undefined {

@@ -76,6 +76,11 @@ export class KeyLocks {
     return first?.mode === "exclusive" ? first : undefined;
   }
 
+  /** How many locks wait for a key. */
+  wantedCount(name: EntityName): number {
+    return this.#queues.all.get(name)?.locks?.wanted.length ?? 0;
+  }
+
   /** Grants what can be granted, and ends every wait that could become a deadlock. */
   review(queue: EntityQueue): void {
     if (queue.locks === undefined && queue.running?.part === undefined) return;
@@ -139,7 +144,8 @@ export class KeyLocks {
   #comesAfterTurns(rank: Rank, queue: EntityQueue): boolean {
     const { first } = queue;
     if (first === undefined) return false;
-    return isYounger(rank, this.#queues.ageOf(first)) || isOutranked(rank, queue);
+    if (isOutranked(rank, queue)) return true;
+    return isYounger(rank, this.#queues.ageOf(first)) && !queue.hasKeptPlace;
   }
 
   #queueOf({ address: { name } }: Lock): EntityQueue {

@@ -113,6 +113,8 @@ export interface Lock {
   readonly deadlineAt: number;
   /** When that call asked for the lock. */
   readonly wantedAt: number;
+  /** Whether the lock stands for a call of this key, which later calls from outside must not overtake. */
+  readonly keepsPlace?: boolean;
   granted(): void;
   /** Is called instead of `granted` if the call could not end in time. */
   shed(): void;

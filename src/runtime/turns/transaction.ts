@@ -2,8 +2,8 @@
  * The mechanism of `ctx.transact`: a running turn changes other entities of its partition in its own commit.
  *
  * Each other entity gets a stand-in: a turn that has a draft and passes through the hooks, but runs no
- * handler. The handler must be synchronous, so no other entity is locked or waited for, and transactions
- * cannot deadlock. Only within a `transaction`, which locks the entities, may it await.
+ * handler. The handler must be synchronous, so it needs no locks. If it meets a held entity, it runs again
+ * later (`key-waits.ts`). Only within a `transaction`, which locks the entities, may it await.
  * A turn without stand-ins never enters this file.
  */
 import type { Acks } from "../../model/acks.ts";
@@ -17,7 +17,7 @@ import { reentry } from "../context/ask.ts";
 import type { HookLists } from "../hooks.ts";
 import type { RegisteredOperation } from "../registry/registry.ts";
 import type { EntityAddress } from "./entity-address.ts";
-import { nothing, notServed, splitRefused, turnError } from "./turn-failures.ts";
+import { nothing, notServed, splitRefused, turnError, withoutStack } from "./turn-failures.ts";
 import { admissionOf, draftOf, refusalTo } from "./turn-opening.ts";
 import { ownTurn, type TurnRequest } from "./turn-request.ts";
 import type { TurnServices } from "./turn-services.ts";
@@ -33,6 +33,8 @@ export type Change = StateCommit | StateCommit[];
 interface TurnSource {
   turnOf(request: TurnRequest, operation: RegisteredOperation): Turn;
   queueOf(name: EntityName): EntityQueue | undefined;
+  /** Whether an entity is held, other than for the plain handler that is running. */
+  isHeld(name: EntityName): boolean;
   /** Counts a transaction that was refused because one of its entities was locked. */
   aborted(): void;
 }
@@ -61,8 +63,9 @@ export class Transactions {
     const { chain } = turn.request.metadata;
     if (chain.includes(address.name)) throw reentry(address.name, chain);
     const standIn = this.#standInFor(turn, address);
-    if (part !== undefined ? !part.lockNow(address) : this.#turns.queueOf(address.name)?.isHeld) {
-      this.#turns.aborted();
+    if (part !== undefined ? !part.lockNow(address) : this.#turns.isHeld(address.name)) {
+      if (part === undefined) turn.heldKey ??= address;
+      else this.#turns.aborted();
       throw isHeld(standIn);
     }
     this.#begin(standIn);
@@ -166,7 +169,7 @@ function neverSettled(): void {
 export function isHeld(turn: Turn): LatticeError {
   const why =
     "a transaction or a handler that awaits something holds the key, or its onExpire is due";
-  return turnError(turn, "aborted", `${why}; ${nothing}, try again`);
+  return withoutStack(() => turnError(turn, "aborted", `${why}; ${nothing}, try again`));
 }
 
 function awaitsWhileJoined(turn: Turn): LatticeError {

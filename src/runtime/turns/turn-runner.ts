@@ -25,7 +25,7 @@ import { callDigest, okOutcome, type Outcome } from "../../state/envelope/outcom
 import type { HookLists, Prelude } from "../hooks.ts";
 import { isFinal } from "../outbox/redelivery.ts";
 import { isLocalRefusal, markIfDeliberate } from "./deliberate-refusal.ts";
-import type { OpenEntity } from "./entity-address.ts";
+import type { EntityAddress, OpenEntity } from "./entity-address.ts";
 import { plainBytes } from "./plain-result.ts";
 import type { Confirmation, TurnOutcome } from "./ports.ts";
 import { acksRecordOf, dedupeName, recordedAcks, recordOf } from "./call-records.ts";
@@ -49,6 +49,8 @@ export interface TurnEnds {
   readonly isStopped: boolean;
   /** Reports the outcome of a turn, exactly once. */
   settle(turn: Turn, outcome: TurnOutcome): void;
+  /** Reports that a turn is about to fail because of a held key. Its call may get a successor. */
+  metHeldKey(turn: Turn, held: EntityAddress): void;
   /** Reports that a turn has run and is waiting for replication. */
   isConfirming(turn: Turn): void;
   /**
@@ -186,6 +188,7 @@ export class TurnRunner {
     const error = this.#errorOf(turn, turn.rollback?.isRetried ? turn.rollback.error : thrown);
     const needsCopies = turn.hasRun || isRefusedSend(turn, error);
     if (error.retryable || error.indeterminate || !needsCopies) {
+      if (turn.heldKey !== undefined) this.#ends.metHeldKey(turn, turn.heldKey);
       this.#ends.settle(turn, failed(error));
       return;
     }

@@ -19,6 +19,7 @@ import { traceIdOf } from "../../model/traceparent.ts";
 import { notInWheel, type WheelEntry } from "../../platform/deadline-wheel.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Age } from "./age.ts";
+import type { EntityAddress } from "./entity-address.ts";
 import { isHeld } from "../context/call-chain.ts";
 import type { Ask, Confirmed, CopyStanding, Confirmation } from "./ports.ts";
 import type { RegisteredOperation } from "../registry/registry.ts";
@@ -248,6 +249,15 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
 
   set successor(next: Turn | undefined) {
     this.#open().successor = next;
+  }
+
+  /** The held key that `ctx.transact` has met outside a transaction, which has doomed this run. */
+  get heldKey(): EntityAddress | undefined {
+    return this.#extras?.heldKey;
+  }
+
+  set heldKey(address: EntityAddress | undefined) {
+    this.#open().heldKey = address;
   }
 
   get signal(): AbortSignal {
@@ -656,6 +666,7 @@ export class TurnExtras {
   joined: Turn[] | undefined = undefined;
   part: TransactionPart | undefined = undefined;
   successor: Turn | undefined = undefined;
+  heldKey: EntityAddress | undefined = undefined;
   relayed: Relayed | undefined = undefined;
   seen: readonly SeenPosition[] | undefined = undefined;
   trace: Trace | undefined = undefined;

@@ -54,6 +54,7 @@ import { TurnRunner, type TurnEnds } from "./turn-runner.ts";
 import type { TurnServices } from "./turn-services.ts";
 import { KeyLocks } from "./key-locks.ts";
 import { isWaitingRoot, KeyShedding } from "./key-shedding.ts";
+import { KeyWaits } from "./key-waits.ts";
 import type { TransactionPart } from "./transaction-part.ts";
 
 /** How long a node with a full backlog works without yielding before it refuses clients' calls. */
@@ -85,6 +86,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   readonly #slice: TimeSlice;
   readonly #backlog = new Backlog();
   readonly #fetchWaits: FetchWaits;
+  readonly #keyWaits: KeyWaits;
   readonly #shedding = new Shedding();
   readonly #asyncCosts = new WeakMap<RegisteredOperation, AsyncCost>();
 
@@ -122,6 +124,12 @@ export class Turns implements TurnWatcher, TurnEnds {
         this.#takeUpIfFree();
       },
     });
+    this.#keyWaits = new KeyWaits({
+      locks: this.locks,
+      timeAt: (now) => services.store.timeAt(now),
+      soon: (turn, work) => this.#soon(turn, work),
+      begin: (turn) => this.#beginLocked(turn),
+    });
     this.#runner = this.#runnerOn(services.store);
     this.#statelessRunner = this.#runnerOn(new StatelessStore(services.store));
     this.meter = new TurnMeter(services, hooks);
@@ -133,6 +141,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     const transactions = new Transactions(services, this.#hooks, {
       turnOf: (request, operation) => this.#maker.turnOf(request, operation),
       queueOf: (name) => this.#queues.get(name),
+      isHeld: (name) => this.#queues.get(name)?.isHeld === true && !this.#keyWaits.isOwnLock(name),
       aborted: () => void (this.outcomes.abortedCount += 1),
     });
     return new TurnRunner(services, this.#hooks, this, transactions);
@@ -316,6 +325,24 @@ export class Turns implements TurnWatcher, TurnEnds {
     if (!keepsPlace) this.#postpone(next, this.#now());
   }
 
+  metHeldKey(turn: Turn, held: EntityAddress): void {
+    const hasAwaited = this.#queues.get(turn.name)?.running === turn;
+    if (hasAwaited || this.#isStopped || !this.#keyWaits.mayWait(turn, held)) {
+      this.outcomes.abortedCount += 1;
+      return;
+    }
+    const next = (turn.successor = this.#maker.turnOf(turn.request, turn.operation));
+    this.#enlist(next);
+    this.#open.watch(next, this.#now());
+    this.#keyWaits.add(next, held);
+  }
+
+  #beginLocked(turn: Turn): void {
+    const now = this.#now();
+    if (now >= this.#shedding.lastStartAt(turn)) this.settle(turn, failed(this.#overdue(turn, now)));
+    else this.#beginUnlessMoving(turn, this.#queues.get(turn.name), now);
+  }
+
   /** Puts a turn that was about to run back at the front of its queue, which must be held. */
   requeue(turn: Turn): void {
     this.park(turn);
@@ -328,12 +355,16 @@ export class Turns implements TurnWatcher, TurnEnds {
     this.meter.pause(turn, now);
     turn.enter("waiting");
     this.#open.watch(turn, now);
-    return () => {
-      this.#backlog.addRest(turn, () => {
+    return () =>
+      this.#soon(turn, () => {
         if (turn.phase === "waiting") this.#begin(turn, undefined, this.#now());
       });
-      this.#takeUpIfFree();
-    };
+  }
+
+  /** Does some work in a turn's share of the time when no turn is running, possibly at once. */
+  #soon(turn: Turn, work: () => void): void {
+    this.#backlog.addRest(turn, work);
+    this.#takeUpIfFree();
   }
 
   cancelled(turn: Turn): void {
