@@ -55,6 +55,7 @@ import type { TurnServices } from "./turn-services.ts";
 import { KeyLocks } from "./key-locks.ts";
 import { isWaitingRoot, KeyShedding } from "./key-shedding.ts";
 import { KeyWaits } from "./key-waits.ts";
+import { RootLines } from "./root-lines.ts";
 import type { TransactionPart } from "./transaction-part.ts";
 
 /** How long a node with a full backlog works without yielding before it refuses clients' calls. */
@@ -87,6 +88,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   readonly #backlog = new Backlog();
   readonly #fetchWaits: FetchWaits;
   readonly #keyWaits: KeyWaits;
+  readonly #rootLines: RootLines;
   readonly #shedding = new Shedding();
   readonly #asyncCosts = new WeakMap<RegisteredOperation, AsyncCost>();
 
@@ -129,6 +131,13 @@ export class Turns implements TurnWatcher, TurnEnds {
       timeAt: (now) => services.store.timeAt(now),
       soon: (turn, work) => this.#soon(turn, work),
       begin: (turn) => this.#beginLocked(turn),
+    });
+    this.#rootLines = new RootLines({
+      now: () => this.#now(),
+      afterJobs: (run) => void Promise.resolve().then(() => timers.defer(run)),
+      soon: (turn, work) => this.#soon(turn, work),
+      held: (turn) => this.#open.watchWaiting(turn, this.#now()),
+      place: (turn) => this.#placeLate(turn, this.#now()),
     });
     this.#runner = this.#runnerOn(services.store);
     this.#statelessRunner = this.#runnerOn(new StatelessStore(services.store));
@@ -573,6 +582,7 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   /** Runs a turn, or queues it if its entity is busy. */
   #place(turn: Turn, now: number): void {
+    if (this.#rootLines.hold(turn)) return;
     const mayWait = this.#queues.size > 0 && turn.isExclusive;
     const queue = mayWait ? this.#queues.get(turn.queueName) : undefined;
     if (queue === undefined || (turn.operation.passesIntents === true && queue.hasIntent)) {
@@ -662,6 +672,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     const pausedAt = this.#now();
     this.meter.pause(turn, pausedAt);
     this.#leaveTimeFor(turn, pausedAt);
+    if (turn.part?.isRoot === true) this.#rootLines.began(turn);
     if (runner !== this.#statelessRunner)
       this.#services.moves?.began(request.address.partition, turn, operation);
     if (turn.isExclusive) this.#holdEntity(turn, queue);
@@ -732,6 +743,11 @@ export class Turns implements TurnWatcher, TurnEnds {
   /** Releases the entity and its partition, if `turn` holds them. */
   #free(turn: Turn): void {
     this.#services.moves?.ended(turn.request.address.partition, turn);
+    this.#freeEntity(turn);
+    if (turn.part?.isRoot === true) this.#rootLines.ended(turn);
+  }
+
+  #freeEntity(turn: Turn): void {
     const queue = this.#queues.get(turn.queueName);
     if (queue?.running !== turn) return;
     queue.running = undefined;
