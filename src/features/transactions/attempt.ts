@@ -141,7 +141,13 @@ export class Attempt implements RootPart, CallingPart {
     await new Promise<void>((resolve) => (this.#own!.onLocked = () => turn.resume(resolve)));
     turn.endAsk(waiting);
     turn.checkActive();
-    return this.calls.runFirstStep(code);
+    // A rival that gave way within this step would raise an error, which would count as the handler's.
+    const resume = this.#host.runtime.turns.pause();
+    try {
+      return this.calls.runFirstStep(code);
+    } finally {
+      resume();
+    }
   }
 
   /** Returns whether the attempt goes on all the same. */
@@ -345,13 +351,17 @@ export class Attempt implements RootPart, CallingPart {
 
   confirmed(confirmation: Confirmation, answer: (confirmation: Confirmation) => void): void {
     if (confirmation.type !== "ok" || this.#phase !== "decided") return answer(confirmation);
-    if (this.#turn.answer!.fromDedupe || this.#written.length > 0) this.#deliver(confirmation, answer);
+    if (this.#turn.answer!.fromDedupe || this.#written.length > 0)
+      this.#deliver(confirmation, answer);
     else answer(confirmation);
     for (const key of this.#calledKeys) key.runAfterCommit();
   }
 
   /** Has the intents applied, and then answers. */
-  #deliver(confirmation: Confirmation & { type: "ok" }, answer: (confirmation: Confirmation) => void): void {
+  #deliver(
+    confirmation: Confirmation & { type: "ok" },
+    answer: (confirmation: Confirmation) => void,
+  ): void {
     const { decisions } = this.#host;
     const { address } = this.#turn.request;
     const isRetry = this.#turn.answer!.fromDedupe;

@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
+import { seededRandom } from "../../../src/platform/seeded-random.ts";
+import { caseCount } from "../../support/is-thorough.ts";
 import { code, openSeats, seat, type Context } from "./seats.ts";
 import { outcomeOf } from "./wallets.ts";
 
@@ -28,7 +30,7 @@ async function open() {
       }),
     abortedCount: () => node().status().counters.aborted,
     /** Resolves with the virtual time that some calls take. */
-    async msOf(...calls: Promise<unknown>[]): Promise<number> {
+    msOf: async (...calls: Promise<unknown>[]): Promise<number> => {
       const beganAt = time.now;
       await seats.run(Promise.all(calls));
       seats.assertNoDefects();
@@ -102,7 +104,9 @@ test("a nested call does not wait, because the holder may need its caller", asyn
     }),
   );
   await time.sleep(10);
-  const outer = get("outer").plainly(code((ctx) => ctx.get(seat, "{t}a").plainly(adding("", "{t}b"))));
+  const outer = get("outer").plainly(
+    code((ctx) => ctx.get(seat, "{t}a").plainly(adding("", "{t}b"))),
+  );
   assert.ok((await msOf(holder, outer)) < 2_000);
   assert.deepEqual(await prices(["{t}b", "outer"]), [1, 1]);
 });
@@ -125,7 +129,9 @@ test("a call that times out or is cancelled while it waits has no effect, and fr
   const late = get("{t}a").with({ timeoutMs: 500 }).plainly(adding("late", "{t}b"));
   await assert.rejects(run(late), { code: "overloaded", indeterminate: false });
   const abort = new AbortController();
-  const cancelled = outcomeOf(get("{t}a").with({ signal: abort.signal }).plainly(adding("cancelled", "{t}b")));
+  const cancelled = outcomeOf(
+    get("{t}a").with({ signal: abort.signal }).plainly(adding("cancelled", "{t}b")),
+  );
   await time.sleep(100);
   abort.abort();
   assert.ok((await msOf(cancelled, get("{t}a").add(1))) < 10);
@@ -183,4 +189,54 @@ test("no call overtakes an onExpire that meets a held key", async () => {
   await Promise.all([held, client.get("stock", "other").renew()]);
   await cluster.advance(60_000);
   assert.equal(await client.get("stock", "{t}").count(), 2);
+});
+
+test("random mixes of ctx.transact, transactions and nested calls all end, and lose nothing", async () => {
+  const seats = await openSeats(3);
+  const { get, run, time, node, ids, prices, keyOn } = seats;
+  const random = seededRandom(1, "mixes");
+  const below = (count: number): number => Math.floor(random() * count);
+  const keys = ["{t}a", "{t}b", "{t}c", "{t}d", "{t}e"];
+  const far = ids.map((id) => keyOn(id));
+  /** Makes a call that adds 1 to each of two keys. */
+  const call = (): Promise<unknown> => {
+    const left = [...keys];
+    const [own, one, other] = [5, 4, 3].map((count) => left.splice(below(count), 1)[0]!) as [
+      string,
+      string,
+      string,
+    ];
+    const [ms, farKey] = [below(2) * below(150), far[below(3)]!];
+    const joining = code((ctx) => {
+      for (const each of [ctx, ctx.transact(seat, other)]) each.state.price.add(1);
+      ctx.transact(seat, left[0]!);
+    });
+    const calling = code(async (ctx) => {
+      await ctx.get(seat, other).add(1);
+      await ctx.sleep(ms);
+      await ctx.get(seat, farKey).add(1);
+    });
+    const asking = (how: "plainly" | "atomically", inner: number) =>
+      code((ctx) => ctx.sleep(ms).then(() => ctx.get(seat, one)[how](inner)));
+    const codes = [
+      joining,
+      joining,
+      joining,
+      calling,
+      asking("plainly", joining),
+      asking("atomically", calling),
+    ];
+    return get(own)[below(3) === 0 ? "atomically" : "plainly"](codes[below(codes.length)]!);
+  };
+  const roundCount = caseCount(160);
+  for (let round = 0; round < roundCount; round++) {
+    const calls = Array.from({ length: 12 }, () => time.sleep(below(2) * below(400)).then(call));
+    await run(Promise.all(calls));
+  }
+  const total = (await prices([...keys, ...far])).reduce((sum, price) => sum + price);
+  assert.equal(total, roundCount * 12 * 2);
+  await time.sleep(1_000);
+  for (const id of ids)
+    for (const key of keys) assert.equal(node(id).parts.turns.queuedCount(`seat/${key}`), 0);
+  seats.assertNoDefects();
 });
