@@ -65,8 +65,7 @@ export class RootLines {
   }
 
   #linesUp(turn: Turn): boolean {
-    const isConcerned = turn.operation.isTransaction === true || this.#lastOfKey.get(turn.name) !== undefined;
-    if (!isConcerned || turn === this.#leaving || !mayLineUp(turn)) return false;
+    if (!this.#belongsInLine(turn)) return false;
     const line = this.#lines.get(turn.request.address.partition);
     if (line === undefined) return false;
     this.#host.held(turn);
@@ -76,6 +75,15 @@ export class RootLines {
     if (line.ahead !== undefined && (isFirst || this.#waitingCount > waitingMax))
       this.#awaitAhead(line, line.ahead);
     return true;
+  }
+
+  /** New roots that may write line up, and so do the later calls that would wait for their keys. */
+  #belongsInLine(turn: Turn): boolean {
+    const { isQuery, isTransaction = false } = turn.operation;
+    if (isQuery && !isTransaction) return false;
+    const isWritingRoot = isTransaction && !isQuery;
+    if (!isWritingRoot && this.#lastOfKey.get(turn.name) === undefined) return false;
+    return turn !== this.#leaving && turn.part === undefined && !turn.isNested;
   }
 
   /** Notes a root whose handler has begun. */
@@ -88,7 +96,9 @@ export class RootLines {
   /** Notes a root that has committed or failed. */
   ended(root: Turn): void {
     const line = this.#lines.get(root.request.address.partition);
-    if (line?.ahead === root) this.#advance(line);
+    if (line?.ahead !== root) return;
+    // After a wound, the line waits out its rounds, so that the rivals can finish.
+    if (root.successor === undefined || line.waiting.length === 0) this.#advance(line);
   }
 
   #awaitAhead(line: RootLine, ahead: Turn): void {
@@ -119,15 +129,12 @@ export class RootLines {
       if (turn.phase === "waiting") this.#host.place(turn);
     } finally {
       this.#leaving = undefined;
-      if (turn.phase === "running" && turn.part !== undefined) {
+      // A root in its key's queue counts too. Otherwise the whole line would move into such queues.
+      const isUnderWay = turn.phase === "running" || (turn.isQueued && line.waiting.length > 0);
+      if (isUnderWay && turn.operation.isTransaction === true) {
         line.ahead = turn;
         if (line.waiting.length > 0) this.#awaitAhead(line, turn);
       } else this.#advance(line);
     }
   }
-}
-
-/** Whether a turn is a handler that has not begun, and for which no other turn holds a key. */
-function mayLineUp({ operation, part, isNested }: Turn): boolean {
-  return !operation.isQuery && part === undefined && !isNested;
 }

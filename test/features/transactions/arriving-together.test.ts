@@ -8,7 +8,8 @@ const upTo = (length: number): number[] => Array.from({ length }, (_, at) => at)
 
 for (const nodeCount of [1, 3]) {
   test(`transfers within a tag each run once, on ${nodeCount} node(s)`, async () => {
-    const { get, run, prices, assertNoDefects } = await openSeats(nodeCount);
+    const seats = await openSeats(nodeCount);
+    const { get, run, prices } = seats;
     const keyAt = (at: number): string => `{t}${at % 5}`;
     const receive = code(async (ctx) => ctx.state.price.add(await Promise.resolve(2)));
     let runCount = 0;
@@ -23,7 +24,7 @@ for (const nodeCount of [1, 3]) {
     );
     await run(Promise.all(transfers));
     assert.deepEqual([runCount, await prices(upTo(5).map(keyAt))], [60, [12, 12, 12, 12, 12]]);
-    assertNoDefects();
+    seats.assertNoDefects();
   });
 }
 
@@ -56,10 +57,16 @@ for (const count of [30, 3_000]) {
     const { get, run } = await openSeats(1);
     const orders: number[][] = [[], [], []];
     const calls = upTo(count).map((at) =>
-      get(`{t}${at % 3}`)[at % 2 === 0 ? "atomically" : "plainly"](code(() => orders[at % 3]!.push(at))),
+      get(`{t}${at % 3}`)[at % 2 === 0 ? "atomically" : "plainly"](
+        code(() => orders[at % 3]!.push(at)),
+      ),
     );
     await run(Promise.all(calls));
-    for (const order of orders) assert.deepEqual(order, order.toSorted((a, b) => a - b));
+    for (const order of orders)
+      assert.deepEqual(
+        order,
+        order.toSorted((a, b) => a - b),
+      );
   });
 }
 
@@ -74,4 +81,22 @@ test("a transaction that is cancelled in line does not run, and the next does", 
   ];
   assert.deepEqual(await run(Promise.all(calls.map(outcomeOf))), ["ok", "cancelled", "ok"]);
   assert.deepEqual(await prices(["{t}b", "{t}c"]), [0, 1]);
+});
+
+test("steady transactions stop wounding each other once a jam is over", async () => {
+  const { get, run } = await openSeats(1);
+  const keyAt = (at: number): string => `{t}${at % 7}`;
+  const jam = upTo(7).map((at) => get(keyAt(at)).plainly(code((ctx) => ctx.sleep(10))));
+  let lateRunCount = 0;
+  const callers = upTo(32).map(async (caller) => {
+    for (const round of upTo(20)) {
+      const transfer = code((ctx) => {
+        if (round >= 10) lateRunCount += 1;
+        return ctx.get(seat, keyAt(caller + round + 1 + (round % 5))).add(1);
+      });
+      await get(keyAt(caller + round)).atomically(transfer);
+    }
+  });
+  await run(Promise.all([...jam, ...callers]));
+  assert.equal(lateRunCount, 32 * 10);
 });
