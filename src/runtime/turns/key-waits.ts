@@ -9,7 +9,7 @@ import { assert } from "../../model/assert.ts";
 import { noop } from "../../model/empty.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
-import type { HybridTime } from "../../model/time.ts";
+import { hybridTicksPerMs, type HybridTime } from "../../model/time.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import type { KeyLocks } from "./key-locks.ts";
 import type { Contender, Lock, LockMode, Rank } from "./transaction-part.ts";
@@ -55,7 +55,10 @@ export class KeyWaits {
   mayWait(turn: Turn, held: EntityAddress): boolean {
     if (turn.isNested || turn.isOwn || turn.mayHaveChangedOthers) return false;
     const lockCount = this.running?.locks.length ?? 0;
-    return lockCount < limits.transactionKeysMax && this.host.locks.wantedCount(held.name) < locksAheadMax;
+    return (
+      lockCount < limits.transactionKeysMax &&
+      this.host.locks.wantedCount(held.name) < locksAheadMax
+    );
   }
 
   /** Makes `next`, which has taken over the call of the running turn, wait for a key. */
@@ -65,7 +68,8 @@ export class KeyWaits {
   }
 
   #rankOf({ request: { arrivedAt }, deadlineAt }: Turn): Rank {
-    const ageTime = this.host.timeAt(arrivedAt + Math.min(courtesyMs, (deadlineAt - arrivedAt) / 4));
+    const laterMs = Math.min(courtesyMs, (deadlineAt - arrivedAt) / 4);
+    const ageTime = this.host.timeAt(arrivedAt) + Math.round(laterMs * hybridTicksPerMs);
     return { ageTime, ageId: "", transaction: `${++this.#madeCount}`, run: 1, isNested: false };
   }
 }
@@ -87,7 +91,9 @@ export class KeyWait {
   lock(turn: Turn, addresses: readonly EntityAddress[]): void {
     this.#turn = turn;
     this.#stopWatching = turn.onRevoke(() => this.#end());
-    const added = addresses.map((address) => new WaitLock(this, address, address.name === turn.name));
+    const added = addresses.map(
+      (address) => new WaitLock(this, address, address.name === turn.name),
+    );
     this.locks.push(...added);
     for (const lock of added) this.#waits.host.locks.want(lock);
   }

@@ -348,7 +348,8 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   #beginLocked(turn: Turn): void {
     const now = this.#now();
-    if (now >= this.#shedding.lastStartAt(turn)) this.settle(turn, failed(this.#overdue(turn, now)));
+    if (now >= this.#shedding.lastStartAt(turn))
+      this.settle(turn, failed(this.#overdue(turn, now)));
     else this.#beginUnlessMoving(turn, this.#queues.get(turn.name), now);
   }
 

@@ -15,7 +15,8 @@ async function open(options: Parameters<typeof openSeats>[1] = {}) {
   const seats = await openSeats(3, options);
   const tag = seats.keyOn("a", "{t", "}");
   const [root, home, far] = [`${tag}root`, `${tag}home`, seats.keyOn("b")];
-  const branchesOn = (id: string) => (seats.node(id).parts.hooks.transactor as Coordinator).branches;
+  const branchesOn = (id: string) =>
+    (seats.node(id).parts.hooks.transactor as Coordinator).branches;
   const addAll = async (ctx: Context): Promise<void> => {
     for (const key of [home, far, home]) await ctx.get(seat, key).add(1);
   };
@@ -37,7 +38,10 @@ for (const [step, expected] of [
     const seats = await open({ hasDisks: true });
     const { run, cluster, ids, home, far } = seats;
     await run(stall(cluster.running(), step, () => seats.begin(seats.addAll)));
-    assert.deepEqual(ids.map((id) => seats.branchesOn(id).intents.count), [0, 1, 0]);
+    assert.deepEqual(
+      ids.map((id) => seats.branchesOn(id).intents.count),
+      [0, 1, 0],
+    );
     const target = await openSeats(1, { partitionCount: 8 });
     await restoreCut(target, await takeBackup(seats));
     assert.deepEqual(await target.prices([home, far]), expected);
@@ -65,7 +69,9 @@ for (const name of ["seat", "desk"]) {
 test("a home key that was only read answers queries, and stays locked until the decision", async () => {
   const { run, get, time, root, home, far, begin, slowDown } = await open();
   slowDown();
-  const copied = begin(async (ctx) => ctx.get(seat, far).add(1 + (await ctx.get(seat, home).price())));
+  const copied = begin(async (ctx) =>
+    ctx.get(seat, far).add(1 + (await ctx.get(seat, home).price())),
+  );
   await time.sleep(100);
   const soon = get(home).with({ timeoutMs: 100 });
   assert.equal(await run(soon.price()), 0);
@@ -123,7 +129,7 @@ test("the decision waits for the acks of a home key's function", async () => {
     ...options,
     handlers: {
       addAll: transaction(async (ctx) => {
-        for (const key of ["{t}", ..."abcd"]) await ctx.get(strict, key).add();
+        for (const key of ["{t}", "a", "b", "c", "d"]) await ctx.get(strict, key).add();
       }),
     },
   });

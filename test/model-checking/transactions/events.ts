@@ -124,18 +124,18 @@ const steps: Readonly<Record<string, Step>> = {
 
   failover(world, _, at, keepsAll) {
     for (const key of keysBeside(world, at))
-    takeOver(key, key.primaries.at(-1)!.log.slice(0, keepsAll ? undefined : key.committed));
+      takeOver(key, key.primaries.at(-1)!.log.slice(0, keepsAll ? undefined : key.committed));
     return true;
   },
 
   /** All owners of a key lose power. A disk that holds more than the majority's may win. */
   cut(world, _, at, keepsAll) {
     for (const key of keysBeside(world, at)) {
-    for (let term = termOf(key); term > key.syncedTerm; term--) key.lostTerms.push(term);
-    takeOver(key, keepsAll ? key.primaries[key.syncedTerm]!.log : key.synced);
-confirm(key, termOf(key), true);
-}
-return true;
+      for (let term = termOf(key); term > key.syncedTerm; term--) key.lostTerms.push(term);
+      takeOver(key, keepsAll ? key.primaries[key.syncedTerm]!.log : key.synced);
+      confirm(key, termOf(key), true);
+    }
+    return true;
   },
 };
 

@@ -81,8 +81,12 @@ export const transactionModel: Model = {
   promiseOf: (name) => brokenRules[name]!.promise,
   prove: (name) => {
     const { programCount = 3, hasHomeKeys, ...proof } = brokenRules[name]!;
- const all = hasHomeKeys ? homePrograms : programs;
-    return holds(proof, machineOf(all, programCount, {}), machineOf(all, programCount, { [name]: true }));
+    const all = hasHomeKeys ? homePrograms : programs;
+    return holds(
+      proof,
+      machineOf(all, programCount, {}),
+      machineOf(all, programCount, { [name]: true }),
+    );
   },
   variants: {},
   profiles: {
@@ -97,14 +101,17 @@ export const transactionModel: Model = {
       hear: 8,
     }),
     faults: profileOf({ go: 24, search: 4, deliver: 4, forget: 4, ask: 8, hear: 8, failover: 2 }),
- home: profileOf({ go: 48, write: 6, read: 8, search: 6, deliver: 8, forget: 4, ask: 8, hear: 8 }, homePrograms),
+    home: profileOf(
+      { go: 48, write: 6, read: 8, search: 6, deliver: 8, forget: 4, ask: 8, hear: 8 },
+      homePrograms,
+    ),
   },
   searches: {
     faults: searchOf(1, { go: 14, failover: 1, cut: 1 }),
     calls: searchOf(1, { go: 12, write: 1, read: 2, drop: 1 }),
     searches: searchOf(1, { go: 12, search: 2, failover: 1 }),
     rivals: searchOf(2, { go: 24 }),
- homeFaults: searchOf(1, { go: 14, failover: 1, cut: 1 }, homePrograms),
- homeCalls: searchOf(1, { go: 12, write: 1, read: 1, search: 1 }, homePrograms),
+    homeFaults: searchOf(1, { go: 14, failover: 1, cut: 1 }, homePrograms),
+    homeCalls: searchOf(1, { go: 12, write: 1, read: 1, search: 1 }, homePrograms),
   },
 };
