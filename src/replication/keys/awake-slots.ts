@@ -100,7 +100,7 @@ export class AwakeSlots<E extends ReplicatedEntity<E>> {
   *#nextUnaged(): Generator<readonly [EntityName, Slot<E>]> {
     if (!this.isAging) this.#unagedCount = this.size;
     const unaged = (this.#unaged ??= this.#slots.entries());
-    for (let left = limits.sliceKeys; left > 0 && this.#unagedCount > 0; left--) {
+    for (let count = 0; count < limits.sliceKeys && this.#unagedCount > 0; count++) {
       this.#unagedCount -= 1;
       const entry = unaged.next().value;
       if (entry !== undefined) yield entry;

@@ -98,7 +98,7 @@ export function begin(programs: readonly Program[]): World {
 }
 
 export const transactionOf = (attempt: Attempt): number => parseInt(attempt);
-export const partitionOf = (at: number): number => at % 3;
+const partitionOf = (at: number): number => at % 3;
 export const termOf = ({ primaries }: Key): number => primaries.length - 1;
 export const tipOf = ({ log }: Primary): State => log.at(-1)!;
 export const newest = ({ primaries }: Key): State => tipOf(primaries.at(-1)!);
