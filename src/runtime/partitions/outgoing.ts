@@ -58,6 +58,8 @@ export interface OutgoingOptions {
    * One that has begun is finished, because the receiver cannot free its memory before that.
    */
   isBehind?(to: ProcessId): boolean;
+  /** Whether further commits follow in this round of the event loop, and should share the message. */
+  readonly expectsMore?: (() => boolean) | undefined;
   /** Keeps all cold entities readable where they are now, until the result is called. */
   pin?(): (() => void) | undefined;
   /** Called when a cold entity could not be read. The queue that it was in has been dropped. */
@@ -113,11 +115,15 @@ export class Outgoing {
     else queue.push({ partition, message });
     if (this.#flushDue) return;
     this.#flushDue = true;
-    this.#options.timers.defer(() => {
-      this.#flushDue = false;
-      for (const process of this.#queues.keys()) this.flush(process);
-    });
+    const { timers, expectsMore } = this.#options;
+    if (expectsMore?.() === true) timers.afterPoll(this.#flushAll);
+    else timers.defer(this.#flushAll);
   }
+
+  readonly #flushAll = (): void => {
+    this.#flushDue = false;
+    for (const process of this.#queues.keys()) this.flush(process);
+  };
 
   /** Sends the messages queued for process `to`, until the link is full. */
   flush(to: ProcessId): void {

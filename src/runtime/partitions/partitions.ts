@@ -70,6 +70,8 @@ export interface PartitionsOptions {
    */
   readonly isTight: (partition: PartitionId) => boolean;
   readonly tightTombstoneMs: number;
+  /** Whether further commits follow in this round of the event loop. */
+  readonly expectsCommits?: () => boolean;
   /**
    * Whether the partition may be handed over to a new primary now. If not, `Partitions.look` is
    * called to retry the handover once it is allowed.
@@ -178,6 +180,7 @@ export class Partitions implements Serving {
         return this.#send(to, hasReceipts ? this.#batches.open(to, entries) : { entries });
       },
       isBehind: (to) => this.intake.isOtherBehind(nodeOf(to)),
+      expectsMore: options.expectsCommits,
       pin: () => options.disk?.pin(),
       failed: (error) => options.defects.note(error),
       sentPiece: (to, partition) => this.#notePiece(partition, to),

@@ -59,6 +59,10 @@ export class RootLines {
     this.#host = host;
   }
 
+  get isEmpty(): boolean {
+    return this.#waitingCount === 0;
+  }
+
   /** Takes a turn that has to wait, or returns false. */
   hold(turn: Turn): boolean {
     return this.#lines.size > 0 && this.#linesUp(turn);

@@ -334,6 +334,11 @@ export class Turns implements TurnWatcher, TurnEnds {
     if (!keepsPlace) this.#postpone(next, this.#now());
   }
 
+  /** Whether transactions wait in line, and are about to commit one by one. */
+  get hasRootsInLine(): boolean {
+    return !this.#rootLines.isEmpty;
+  }
+
   metHeldKey(turn: Turn, held: EntityAddress): void {
     const hasAwaited = this.#queues.get(turn.name)?.running === turn;
     if (hasAwaited || this.#isStopped || !this.#keyWaits.mayWait(turn, held)) {

@@ -100,3 +100,21 @@ test("steady transactions stop wounding each other once a jam is over", async ()
   await run(Promise.all([...jam, ...callers]));
   assert.equal(lateRunCount, 32 * 10);
 });
+
+test("transactions that run one after another still reach a follower together", async () => {
+  const sizes: number[] = [];
+  const { get, run, keyOn } = await openSeats(3, {
+    buggify: {
+      losesBatch({ entries }, to) {
+        const { length } = entries.filter(({ message }) => message.type === "delta");
+        if (length > 0 && to.startsWith("b#")) sizes.push(length);
+        return false;
+      },
+    },
+  });
+  const tag = keyOn("a", "{t", "}");
+  const pay = code((ctx) => ctx.get(seat, `${ctx.key} payee`).add(1));
+  sizes.length = 0;
+  await run(Promise.all(upTo(40).map((at) => get(`${tag}${at}`, "a").atomically(pay))));
+  assert.ok(sizes.length > 0 && sizes.length <= 10, `the messages had ${sizes.join()} deltas`);
+});
