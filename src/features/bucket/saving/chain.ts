@@ -77,7 +77,8 @@ export class Chain {
    * last commit whose answer was lost turns out to have succeeded.
    */
   async isInherited(): Promise<boolean> {
-    if (!this.#hasTriedToClose) return false;
+    // While all nodes leave, the coordinator changes, so another node may have made that commit.
+    if (!this.#hasTriedToClose && !areAllLeaving(this.#runtime.cluster.members)) return false;
     const archive = this.#archive;
     const { at = 0, generation = 1 } = this.parent?.instant ?? {};
     const found = await archive.readHead();
