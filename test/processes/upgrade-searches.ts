@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
+import { patienceMs } from "../../scripts/cluster/patience.ts";
 import type { Site } from "./upgrade-site.ts";
 
 type SiteClient = Awaited<ReturnType<Site["connect"]>>;
@@ -10,24 +11,26 @@ type Balances = ReadonlyMap<string, number>;
 const prefix = "searched ";
 const keys = Array.from({ length: 30 }, (_, at) => `${prefix}${at}`);
 const pauseMs = 200;
+/** Each reader has one node, and so must wait out its restart. */
+const timeoutMs = patienceMs;
 
 /** The ways to read all balances. A wallet that has received nothing may be left out. */
 const reads: Record<string, (client: SiteClient) => Promise<Balances>> = {
   async find(client) {
     const found = new Map<string, number>();
-    for await (const { key, values } of client.find("wallet", {}, { prefix })) {
+    for await (const { key, values } of client.find("wallet", {}, { prefix, timeoutMs })) {
       assert.ok(!found.has(key), `${key} was found twice`);
       found.set(key, values.balance);
     }
     return found;
   },
   async page(client) {
-    const search = client.find("wallet", { balance: { gt: 0 } }, { prefix });
+    const search = client.find("wallet", { balance: { gt: 0 } }, { prefix, timeoutMs });
     const { items } = await search.page({ query: "balance" });
     return new Map(items.map(({ key, result }) => [key, result]));
   },
   async queryMany(client) {
-    const results = await client.queryMany("wallet", keys, "balance");
+    const results = await client.queryMany("wallet", keys, "balance", undefined, { timeoutMs });
     return new Map(keys.map((key, at) => [key, results[at]!]));
   },
 };
@@ -63,7 +66,7 @@ export async function searchUnderWrites(t: TestContext, site: Site) {
       }
     }
     const least = sumOf(acknowledged);
-    const { sum } = await readers[at]!.total("wallet", { prefix, sum: "balance" });
+    const { sum } = await readers[at]!.total("wallet", { prefix, sum: "balance", timeoutMs });
     checkBetween(`the total through n${at}`, least, sum, sumOf(begun));
     roundCounts[at]!++;
   }
