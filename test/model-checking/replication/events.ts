@@ -147,6 +147,18 @@ const replicaEvents: Record<string, (place: Place, other: number, name: string) 
     return true;
   },
   keepRole: (place) => change(copyAt(place), "handingTo", -1),
+  /** Commits wait for a follower that keeps pace. Here that may be any follower, at any moment. */
+  hold(place, other) {
+    const copy = copyAt(place);
+    const follower = processOn(place.world, other);
+    const mayHold = copy.role === "primary" && copy.heldFor < 0 && follower in copy.acked;
+    return mayHold && change(copy, "heldFor", follower);
+  },
+  release(place) {
+    if (!change(copyAt(place), "heldFor", -1)) return false;
+    advance(place);
+    return true;
+  },
   learnTable: (place) => {
     const { table } = place.world.partitions[place.partition]!;
     return change(copyAt(place), "table", table);

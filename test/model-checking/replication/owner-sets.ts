@@ -71,8 +71,15 @@ export function agrees(
   );
 }
 
-/** Rule 4: so many entries are held by a majority in this term; -1 if not even the snapshot is. */
+/** So many entries count as committed. A primary may hold back those that one follower lacks. */
 export function committedLength(place: Place): number {
+  const { heldFor, acked, committed } = copyAt(place);
+  const length = agreedLength(place);
+  return heldFor < 0 ? length : Math.min(length, Math.max(acked[heldFor] ?? -1, committed));
+}
+
+/** Rule 4: so many entries are held by a majority in this term; -1 if not even the snapshot is. */
+function agreedLength(place: Place): number {
   const copy = copyAt(place);
   const self = selfOf(place);
   const held = (owner: ProcessId) => (owner === self ? copy.log.length : (copy.acked[owner] ?? -1));

@@ -71,6 +71,7 @@ function duties(place: Place, isIdle: boolean, chance: Chance): Event[] {
   const at = [partition, node] as const;
   const events: Event[] = [
     ["keepRole", ...at],
+    ["release", ...at],
     ["repair", ...at],
     ["changeOwners", ...at],
     ["merge", ...at],

@@ -129,6 +129,7 @@ export function stepDown(place: Place): void {
   copy.waiting = [];
   copy.role = "follower";
   copy.handingTo = -1;
+  copy.heldFor = -1;
   copy.acked = {};
   copy.deliveries = {};
   copy.primary = -1;

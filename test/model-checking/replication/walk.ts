@@ -17,7 +17,7 @@ const faults = [
   ...(["suspect", "trust", "cut", "cutOneWay", "link", "crash", "restart", "pause"] as const),
   ...(["resume", "setTable", "handOver", "degrade", "read", "takeOver", "abandon"] as const),
   ...(["copy", "giveUp", "cutOff", "pass", "setClock", "setClientClock", "sleep"] as const),
-  ...(["wake", "forget", "moveTime"] as const),
+  ...(["wake", "forget", "moveTime", "hold"] as const),
 ];
 type Fault = (typeof faults)[number];
 /** Faults that do not happen, and weights that are not drawn. */
@@ -162,6 +162,8 @@ function offerLeader(place: Place, weights: Weights, draw: Draw): void {
   draw.offer(weights.moveTime * 0.5, "moveTime", partition, node);
   if (laggards(place).length > 0) draw.offer(0.3, "repair", partition, node);
   if (nextOwnerStep(place) !== undefined) draw.offer(0.6, "changeOwners", partition, node);
+  if (copy.heldFor >= 0) draw.offer(0.05, "release", partition, node);
+  else draw.offer(weights.hold * 0.2, "hold", partition, node, draw.pick(place.world.nodes.length));
   if (copy.handingTo >= 0) draw.offer(0.1, "keepRole", partition, node);
   for (const owner of weights.handOver > 0 ? ownersOf(copy) : []) {
     if (!mayHandOver(place, owner)) continue;

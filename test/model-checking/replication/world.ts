@@ -147,6 +147,8 @@ export interface Copy {
   /** It has heard of an owner set without itself. */
   isRemoved: boolean;
   handingTo: ProcessId;
+  /** The follower for which a primary holds its commits back, or -1. */
+  heldFor: ProcessId;
   table: readonly number[];
   commitCount: number;
   turn: Turn | null;
@@ -344,6 +346,7 @@ export function newCopy(table: readonly number[]): Copy {
     isDegraded: false,
     isRemoved: false,
     handingTo: -1,
+    heldFor: -1,
     table,
     commitCount: 0,
     turn: null,
