@@ -692,6 +692,12 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#state.copy?.store.awake.isAging ?? false;
   }
 
+  /** Whether further calls of `passivate` have memory to free, even if they pack nothing. */
+  get isTidying(): boolean {
+    const { copy } = this.#state;
+    return copy !== undefined && (copy.store.isCompacting || copy.calls.isExpiring);
+  }
+
   /** Packs one entity unless it has to stay awake, and returns how many bytes that freed. */
   putBack(name: EntityName, isBusy: Users["isBusy"]): number {
     const { copy } = this.#state;

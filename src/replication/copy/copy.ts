@@ -31,8 +31,12 @@ import { Slot, touchedAfter } from "../keys/slot.ts";
 import { withoutCommittedSets, withoutSetsUpTo } from "../owner-sets.ts";
 import { CallMemory } from "../primary/call-memory.ts";
 import type { AnyEntity, EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
+import { limits } from "../timing.ts";
 import { History } from "./history.ts";
 import type { Journal, LazyImage } from "./journal.ts";
+
+/** With each commit, this many entities drop expired call records, if one slice was not enough. */
+const expiredPerCommit = 16;
 
 /** A log entry together with its entity's slot, so that the slot is looked up only once. */
 export interface Logged<E> extends LogEntry {
@@ -184,10 +188,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   #advanceCalls(count: number): void {
-    if (this.#store.isFrozen) {
-      for (const name of this.calls.aboutToForget(count)) this.#store.preserve(name);
-    }
-    this.calls.advance(count);
+    if (this.calls.advance(count)) this.calls.expire(limits.sliceKeys, this.#store);
+    else if (this.calls.isExpiring) this.calls.expire(expiredPerCommit, this.#store);
   }
 
   /**
@@ -368,8 +370,9 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    * Returns an image that brings another copy from position `have` up to date; a full image if that
    * position is unknown.
    * @param sliceKeys more entities than this are encoded on demand, as the image's `bulk`
+   * @param changedMax if more entities than this differ, the image is a full one
    */
-  image(have: StreamPosition | undefined, sliceKeys = Infinity): CopyImage {
+  image(have: StreamPosition | undefined, sliceKeys = Infinity, changedMax = Infinity): CopyImage {
     const from = have && this.history.lineage.sharedWith(have, this.#committed);
     const latest = this.history.latest;
     // Usually nothing was touched since, and then this costs no pass.
@@ -380,6 +383,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     const names = from
       ? store.touchedAfter(from).filter((name) => !missed.has(name))
       : [...store.names()];
+    if (from && names.length > changedMax) return this.image(undefined, sliceKeys);
     const image =
       names.length > sliceKeys
         ? { ...this.imageWith([], from), bulk: store.loadCatalog().bulk(names) }

@@ -4,10 +4,15 @@ import type { Aging } from "../keys/awake-slots.ts";
 import { packIdle, packLeastUsed, type Users } from "../keys/packing.ts";
 import type { Folding, WriteBack } from "../keys/write-back.ts";
 import type { AnyEntity } from "../replicated-entity.ts";
+import { limits } from "../timing.ts";
 import type { Copy } from "./copy.ts";
 
-/** Packs some of the entities that have not been used since they last aged, and returns how many. */
+/**
+ * Packs some of the entities that have not been used since they last aged, and returns how many. It
+ * also frees a slice of the expired call records and of the room between packed entities.
+ */
 export function passivate(copy: Copy, users: Users, aging: Aging = "all"): number {
+  copy.calls.expire(limits.sliceKeys, copy.store);
   const count = packIdle(copy.store.loadCatalog(), users, aging);
   copy.history.dropCommitsOfCold();
   return count;

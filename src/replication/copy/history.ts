@@ -9,6 +9,7 @@ import type { Commit, ImageEntity, StreamPosition } from "../../wire/replication
 import type { KeyStore } from "../keys/key-store.ts";
 import { touchedAfter, type Slot, type Touched } from "../keys/slot.ts";
 import type { ReplicatedEntity } from "../replicated-entity.ts";
+import { limits } from "../timing.ts";
 import { Lineage } from "./lineage.ts";
 import { RecentCommits, recentLimits } from "./recent-commits.ts";
 
@@ -72,9 +73,27 @@ export class History<E extends ReplicatedEntity<E>> {
    */
   changedSince(at: StreamPosition): EntityName[] | undefined {
     if (!this.hasChangedSince(at)) return [];
+    return this.#reachesBack(at) ? this.#copy.store.touchedAfter(at) : undefined;
+  }
+
+  /** Like `changedSince`, but yields after each slice. It may also name entities that change meanwhile. */
+  *changedSinceInSteps(at: StreamPosition): Generator<void, EntityName[] | undefined> {
+    const { store } = this.#copy;
+    if (store.size <= limits.sliceKeys || !this.hasChangedSince(at) || !this.#reachesBack(at))
+      return this.changedSince(at);
+    const changed: EntityName[] = [];
+    let count = 0;
+    for (const name of [...store.names()]) {
+      const touched = store.touched(name);
+      if (touched === undefined || touchedAfter(touched, at)) changed.push(name);
+      if (++count % limits.sliceKeys === 0) yield;
+    }
+    return changed;
+  }
+
+  #reachesBack(at: StreamPosition): boolean {
     const reaped = this.#latestReaped;
-    if (!this.includes(at) || (reaped && touchedAfter(reaped, at))) return undefined;
-    return this.#copy.store.touchedAfter(at);
+    return this.includes(at) && !(reaped && touchedAfter(reaped, at));
   }
 
   /** The commits of an entity with tables that may come after a position, if all are kept. */

@@ -1,33 +1,34 @@
 /**
- * Packs the small entities of a large image while its pieces arrive. If the image turns out to be a
- * full one, a copy adopts them as they are, so installing it takes little time.
+ * Packs the entities of a large image while its pieces arrive, or while a start reads them. If the
+ * image is a full one, a copy adopts them as they are, so installing it takes little time.
  */
 import { byteCountOf } from "../../model/cold-image.ts";
 import type { ImageBulk, ImageEntity } from "../../wire/replication-messages.ts";
+import { recentLimits } from "../copy/recent-commits.ts";
 import { CallMemory } from "../primary/call-memory.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import { KeyStore } from "./key-store.ts";
-import { inlineBytesMax } from "./packed-store.ts";
-import type { Touched } from "./slot.ts";
-
-/** Stands for the image's position, which arrives with the last piece. */
-const unknown: Touched = { touchedIn: { number: 0, process: "" }, touchedAt: 0 };
+import { onArrival } from "./packed-store.ts";
 
 export class Arrivals<E extends ReplicatedEntity<E>> implements ImageBulk {
   readonly store: KeyStore<E>;
+  readonly #isReplay: boolean;
 
-  constructor(factory: EntityFactory<E>) {
+  /** @param isReplay whether entities without a summary are taken too, to be checked later */
+  constructor(factory: EntityFactory<E>, isReplay = false) {
     this.store = new KeyStore(factory, new CallMemory<E>(), {});
+    this.#isReplay = isReplay;
   }
 
   get count(): number {
     return this.store.size;
   }
 
-  /** Returns false for an entity that must be awake, or is large enough to hold tables. */
+  /** Returns false for an entity that must be awake, or whose tables need their recent commits. */
   add(entity: ImageEntity): boolean {
-    if (entity.summary === undefined || byteCountOf(entity.image) > inlineBytesMax) return false;
-    this.store.put(entity, unknown);
+    if (entity.summary === undefined && !this.#isReplay) return false;
+    if (byteCountOf(entity.image) >= recentLimits.tableBytesMin) return false;
+    this.store.put(entity, onArrival);
     return true;
   }
 

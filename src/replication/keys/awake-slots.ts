@@ -74,9 +74,11 @@ export class AwakeSlots<E extends ReplicatedEntity<E>> {
     slot.heapBytes = bytes;
   }
 
-  /** The deleted and expired entities. */
+  /** The deleted and expired entities; of very many, those that ended or woke first. */
   *ended(): Generator<readonly [EntityName, Slot<E>]> {
+    let left = limits.sliceKeys;
     for (const name of this.#ended ?? []) {
+      if (left-- === 0) return;
       const slot = this.#slots.get(name);
       if (slot?.committed?.hasEnded === true) yield [name, slot];
       else this.#ended!.delete(name);

@@ -4,8 +4,12 @@
  */
 import { assert } from "../../model/assert.ts";
 import type { EntityName } from "../../model/ids.ts";
+import { limits } from "../timing.ts";
 import { flags, PackedStore } from "./packed-store.ts";
 import type { Slot } from "./slot.ts";
+
+/** A compaction moves on by one entity whenever this many bytes are freed, and so keeps ahead. */
+const freedBytesPerMove = 16;
 
 /** `CopyMemory` explains these figures. */
 class Totals {
@@ -39,9 +43,17 @@ export class Entries<E> {
   readonly totals = new Totals();
   /** The stored entities that count in `changeBytes`, least recently used first. */
   readonly changed = new Set<EntityName>();
-  /** Compacting replaces this store, and changes all offsets. */
-  records = new PackedStore();
+  /** Compacting changes the offsets of these records, so do not keep one. */
+  readonly records = new PackedStore();
   #evictable: Set<EntityName> | undefined = undefined;
+  /** The entities that the compaction under way has yet to visit. */
+  #unmoved: Iterator<[EntityName, Slot<E> | number], undefined> | undefined = undefined;
+  /** How many bytes were free after the last step of that compaction. */
+  #freedBytes = 0;
+
+  get isCompacting(): boolean {
+    return this.#unmoved !== undefined;
+  }
 
   /** The packed entities, least recently used first. The list is kept from the first call on. */
   listEvictable(): ReadonlySet<EntityName> {
@@ -94,15 +106,35 @@ export class Entries<E> {
     slot.record = undefined;
   }
 
-  /** Reclaims the room of freed records, if there is enough of it to pay for a pass. */
-  compact(): void {
-    const old = this.records;
-    if (!old.isSparse) return;
-    this.records = old.successor();
-    for (const [name, entry] of this.byName) {
-      if (typeof entry === "number") this.byName.set(name, this.records.take(old, entry));
-      else if (entry.record !== undefined) entry.record = this.records.take(old, entry.record);
+  /**
+   * Reclaims the room of freed records, if there is enough of it to pay for a pass. The first step
+   * of that pass is a slice, and each later one matches what was freed since the last.
+   * @param countMin how many entities this step visits in any case
+   */
+  compact(countMin = 0): void {
+    const { records } = this;
+    if (this.isCompacting) {
+      this.#move(countMin + (records.freedBytes - this.#freedBytes) / freedBytesPerMove);
+    } else if (records.isSparse) {
+      records.beginCompaction();
+      this.#unmoved = this.byName.entries();
+      this.#move(limits.sliceKeys);
     }
+  }
+
+  #move(count: number): void {
+    const { records } = this;
+    for (let left = count; left > 0; left--) {
+      const next = this.#unmoved!.next().value;
+      if (next === undefined) {
+        this.#unmoved = undefined;
+        return records.endCompaction();
+      }
+      const [name, entry] = next;
+      if (typeof entry === "number") this.byName.set(name, records.move(entry));
+      else if (entry.record !== undefined) entry.record = records.move(entry.record);
+    }
+    this.#freedBytes = records.freedBytes;
   }
 
   /** Asserts that the totals, the queues and the buffer agree with the entries. */

@@ -14,6 +14,8 @@ import type { RecordReader, Snapshot } from "./record-reader.ts";
 
 /** The estimated memory that a saved entity image takes in addition to its own bytes. */
 const imageOverheadBytes = 200;
+/** It costs more to note that all smaller images were taken than to save some of them in vain. */
+const notedBytesMin = 512;
 
 export interface FrozenCopyOptions<E extends ReplicatedEntity<E>> {
   readonly factory: EntityFactory<E>;
@@ -69,8 +71,10 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
    */
   *takeImages(names: readonly EntityName[]): Generator<StoredEntity> {
     for (const name of names) {
-      const entity = this.#images.has(name) ? this.#saved(name) : this.#current(name);
-      this.#images.set(name, undefined);
+      const isSaved = this.#images.has(name);
+      const entity = isSaved ? this.#saved(name) : this.#current(name);
+      if (isSaved || (entity && byteCountOf(entity.image) > notedBytesMin))
+        this.#images.set(name, undefined);
       if (entity !== undefined) yield entity;
     }
   }

@@ -14,6 +14,7 @@ import type { HybridTime } from "../../model/time.ts";
 import type { Commit, ImageEntity, StreamPosition } from "../../wire/replication-messages.ts";
 import type { CallMemory } from "../primary/call-memory.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
+import { limits } from "../timing.ts";
 import { AwakeSlots } from "./awake-slots.ts";
 import { mayKeepChanges } from "./changed-image.ts";
 import type { Checksum } from "./checksum.ts";
@@ -79,8 +80,8 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
   /** The latest checksum, which must learn of changes while it is summing. */
   checksum: Checksum | undefined = undefined;
   #tall: Set<EntityName> | undefined = undefined;
-  /** The stored entities that will be reaped some day. */
-  #deleted: Set<EntityName> | undefined = undefined;
+  /** The stored entities that will be reaped some day, each with its `reapableAfter`. */
+  #deleted: Map<EntityName, HybridTime> | undefined = undefined;
   /** No stored entity may be reaped up to this time. */
   #reapableAfter = Infinity;
   /** The point-in-time views that backups or the journal are reading; usually none. */
@@ -114,17 +115,15 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     store.#storedSum = this.#storedSum;
     store.#deleted = this.#deleted;
     store.#reapableAfter = this.#reapableAfter;
+    store.#isUnread = this.#isUnread;
     store.writeBack.hasNews = true;
     calls.notePacked(this.#calls.packedUntil);
-    for (const top of this.#byName.values()) this.#records.touch(top as number, touched);
+    this.#records.arrivedAt = touched;
     return store;
   }
 
   get size(): number {
     return this.#byName.size;
-  }
-  get isFrozen(): boolean {
-    return this.#frozen !== undefined;
   }
   get memory(): CopyMemory {
     const { packedBytes, evictingBytes, changeBytes, coldKeys, coldBytes, inlineBytes } =
@@ -309,11 +308,9 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
   *reapable(time: HybridTime): Generator<readonly [EntityName, EntitySummary]> {
     if (time <= this.#reapableAfter) return;
     let first = Infinity;
-    for (const name of this.#deleted ?? []) {
-      const summary = this.knownSummary(name);
-      if (summary === undefined) continue;
-      first = Math.min(first, summary.reapableAfter);
-      if (summary.reapableAfter < time) yield [name, summary];
+    for (const [name, after] of this.#deleted ?? []) {
+      first = Math.min(first, after);
+      if (after < time) yield [name, this.knownSummary(name)!];
     }
     this.#reapableAfter = first;
   }
@@ -414,9 +411,16 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
 
   /** Checks the entities that a replay left undecoded, and wakes those that may not be stored. */
   loadCatalog(): this {
-    if (!this.#isUnread) return this;
-    let sum = 0;
+    if (this.#isUnread) for (const _ of this.loadCatalogInSteps());
+    return this;
+  }
+
+  /** Like `loadCatalog`, but yields after each slice. Nothing else may use the store meanwhile. */
+  *loadCatalogInSteps(): Generator<void, void> {
+    if (!this.#isUnread) return;
+    let [sum, count] = [0, 0];
     for (const [name, top] of this.#byName) {
+      if (++count % limits.sliceKeys === 0) yield;
       if (typeof top !== "number") continue;
       const digest = this.#knownDigest(name, top) ?? this.#rebuild(name, top);
       if (digest !== undefined) sum = addModulo(sum, digestPart(name, digest));
@@ -424,7 +428,6 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     this.#storedSum = sum;
     this.#isUnread = false;
     this.tidy();
-    return this;
   }
 
   /** The entity's digest, if its records can stay as they are. */
@@ -457,10 +460,14 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     this.#entries.compact();
   }
 
-  /** Compacts the records, and gives up the room that was reserved for more. */
+  get isCompacting(): boolean {
+    return this.#entries.isCompacting;
+  }
+
+  /** Compacts a slice of the records, and gives up the room that was reserved for more. */
   tidy(): void {
-    this.compact();
-    this.#records.trim();
+    this.#entries.compact(limits.sliceKeys);
+    if (!this.isCompacting && !this.awake.isAging) this.#records.trim();
   }
 
   check(): void {
@@ -507,7 +514,8 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     this.#calls.notePacked(summary.hashFrom);
     this.#storedSum = addModulo(this.#storedSum, digestPart(name, summary.digest));
     this.#reapableAfter = Math.min(this.#reapableAfter, summary.reapableAfter);
-    if (summary.reapableAfter < Infinity) (this.#deleted ??= new Set()).add(name);
+    if (summary.reapableAfter < Infinity)
+      (this.#deleted ??= new Map()).set(name, summary.reapableAfter);
   }
 
   #withdraw(name: EntityName, top: number, digest: number): void {

@@ -46,7 +46,7 @@ export interface Keys<E> {
 /** What is known of all entities without reading the disk. */
 export interface Catalog<E> extends Pick<Keys<E>, "peek"> {
   readonly awake: Iterable<readonly [EntityName, Slot<E>]> & {
-    /** The deleted and expired ones. */
+    /** The deleted and expired ones, or a slice of them. */
     ended(): Iterable<readonly [EntityName, Slot<E>]>;
   };
   /** The summary of a packed or cold entity. */

@@ -1,5 +1,5 @@
 /**
- * The records of packed and cold entities, side by side in one buffer. As objects, they would take
+ * The records of packed and cold entities, side by side in an `Arena`. As objects, they would take
  * several times the memory and burden the garbage collector. A record is identified by its offset.
  *
  *     touched at f64 · touched in u32 · length u32 · flags u8 · summary length u8 ·
@@ -28,6 +28,7 @@ import {
 } from "../../model/entity-summary.ts";
 import type { Term } from "../../model/term.ts";
 import type { Commit } from "../../wire/replication-messages.ts";
+import { Arena } from "./arena.ts";
 import type { Place } from "./cold.ts";
 import type { Touched } from "./slot.ts";
 
@@ -88,24 +89,28 @@ export const flags = {
 } as const;
 /** Larger contents get an array of their own, which costs about 250 bytes but is never moved. */
 export const inlineBytesMax = 2048;
-/** A larger buffer keeps its spare room, because trimming it and growing it again both copy it. */
-const trimBytesMax = 8 * 1024 * 1024;
+/** Stands for the position of an image, which arrives after its entities. */
+export const onArrival: Touched = { touchedIn: { number: 0, process: "" }, touchedAt: -1 };
 
 export class PackedStore {
-  #terms: Term[] = [];
-  #bytes: Uint8Array = noBytes;
-  #view = new DataView(this.#bytes.buffer);
-  #end = 0;
+  /** When the records that were stored as touched `onArrival` last changed. */
+  arrivedAt = onArrival;
+  readonly #terms: Term[] = [];
+  readonly #arena = new Arena();
   #freedBytes = 0;
   readonly #large = new Map<number, Chunked | ColdImage>();
 
   get bufferBytes(): number {
-    return this.#bytes.length;
+    return this.#arena.reservedBytes;
   }
 
-  /** Whether so much of the buffer has been freed that compacting is worthwhile. */
+  get freedBytes(): number {
+    return this.#freedBytes;
+  }
+
+  /** Whether so much of the memory has been freed that compacting is worthwhile. */
   get isSparse(): boolean {
-    return this.#freedBytes > this.#end / 4;
+    return this.#freedBytes > this.#arena.usedBytes / 4;
   }
 
   putImage({ version, summary, bytes, place }: ImageRecord, touched: Touched): number {
@@ -115,7 +120,7 @@ export class PackedStore {
       bytes && ownedIfLarge(bytes),
     );
     if (summary !== undefined) this.#writeSummary(offset, summary);
-    this.#view.setFloat64(offset + at.version, version);
+    this.#arena.setFloat64(offset + at.version, version);
     if (place !== undefined) this.setPlace(offset, place);
     return this.touch(offset, touched);
   }
@@ -126,8 +131,8 @@ export class PackedStore {
    */
   putCommit({ writer, sequence, delta }: NewCommit, touched: Touched, below?: number): number {
     const offset = this.#put(flags.commit | (below === undefined ? 0 : flags.stacked), 0, delta);
-    this.#view.setFloat64(offset + at.writer, writer);
-    this.#view.setFloat64(offset + at.sequence, sequence);
+    this.#arena.setFloat64(offset + at.writer, writer);
+    this.#arena.setFloat64(offset + at.sequence, sequence);
     if (below !== undefined) this.#layOn(below, offset);
     return this.touch(offset, touched);
   }
@@ -135,15 +140,15 @@ export class PackedStore {
   /** Replaces a top record with one that has this summary, and returns its offset. */
   summarize(top: number, summary: EntitySummary, interim?: InterimHash): number {
     const length = lengthOfSummary(summary) + (interim ? interimBytes : 0);
-    const offset = this.#put(this.#bytes[top + at.flags]!, length, this.bytes(top));
+    const offset = this.#put(this.#arena.getUint8(top + at.flags), length, this.bytes(top));
     // The new flags must stay: a small delta that a replay held by reference has become inline.
-    this.#bytes.copyWithin(offset, top, top + at.flags);
-    this.#bytes.copyWithin(offset + at.version, top + at.version, this.#summaryStart(top));
+    this.#copy(top, offset, at.flags);
+    this.#copy(top + at.version, offset + at.version, this.#summaryStart(top) - top - at.version);
     this.#writeSummary(offset, summary);
     if (interim !== undefined) {
       const start = this.#summaryEnd(offset) - interimBytes;
-      this.#view.setFloat64(start, interim.hash);
-      this.#view.setFloat64(start + 8, interim.until);
+      this.#arena.setFloat64(start, interim.hash);
+      this.#arena.setFloat64(start + 8, interim.until);
     }
     this.#freeOne(top);
     return offset;
@@ -167,25 +172,25 @@ export class PackedStore {
   touch(offset: number, { touchedIn, touchedAt }: Touched): number {
     let term = this.#terms.lastIndexOf(touchedIn);
     if (term < 0) term = this.#terms.push(touchedIn) - 1;
-    this.#view.setFloat64(offset, touchedAt);
-    this.#view.setUint32(offset + at.term, term);
+    this.#arena.setFloat64(offset, touchedAt);
+    this.#arena.setUint32(offset + at.term, term);
     return offset;
   }
 
   touched(offset: number): Touched {
-    const touchedIn = this.#terms[this.#view.getUint32(offset + at.term)]!;
-    return { touchedIn, touchedAt: this.#view.getFloat64(offset) };
+    const touchedAt = this.#arena.getFloat64(offset);
+    if (touchedAt === onArrival.touchedAt) return this.arrivedAt;
+    return { touchedIn: this.#terms[this.#arena.getUint32(offset + at.term)]!, touchedAt };
   }
 
   byteCount(offset: number): number {
-    return this.#view.getUint32(offset + at.length);
+    return this.#arena.getUint32(offset + at.length);
   }
 
   /** The record's contents; `undefined` if they are only in the log. */
   bytes(offset: number): Chunked | undefined {
     if (!this.is(offset, flags.inline)) return this.#loadLarge(offset);
-    const start = this.#summaryEnd(offset);
-    return this.#bytes.subarray(start, start + this.byteCount(offset));
+    return this.#arena.subarray(this.#summaryEnd(offset), this.byteCount(offset));
   }
 
   /** Reads the deltas that a replay has left in the log, where cleaning would not keep them. */
@@ -200,31 +205,33 @@ export class PackedStore {
   }
 
   hasSummary(offset: number): boolean {
-    return this.#bytes[offset + at.summaryLength] !== 0;
+    return this.#arena.getUint8(offset + at.summaryLength) !== 0;
   }
 
   summary(offset: number): EntitySummary | undefined {
-    const length = this.#bytes[offset + at.summaryLength]!;
+    const length = this.#arena.getUint8(offset + at.summaryLength);
     if (length === 0) return undefined;
     const read = length < summaryBytes ? readShortSummary : readSummary;
-    return read(this.#view, this.#summaryStart(offset));
+    return this.#arena.withView(this.#summaryStart(offset), read);
   }
 
   /** The entity's `stateHash` at a watermark, if the record tells it. */
   stateHash(offset: number, watermark: number): number | undefined {
     const summary = this.summary(offset);
     if (summary !== undefined && watermark >= summary.hashFrom) return summary.hash;
-    const ownBytes = this.#bytes[offset + at.summaryLength]! - interimBytes;
+    const ownBytes = this.#arena.getUint8(offset + at.summaryLength) - interimBytes;
     if (ownBytes !== shortSummaryBytes && ownBytes !== summaryBytes) return undefined;
     const start = this.#summaryStart(offset) + ownBytes;
-    return watermark <= this.#view.getFloat64(start + 8) ? this.#view.getFloat64(start) : undefined;
+    return watermark <= this.#arena.getFloat64(start + 8)
+      ? this.#arena.getFloat64(start)
+      : undefined;
   }
 
   /** The version of the entity up to this record; 0 if its base is no image. */
   version(offset: number): number {
     const base = this.base(offset);
     if (this.is(base, flags.commit)) return 0;
-    return this.#view.getFloat64(base + at.version) + this.height(offset);
+    return this.#arena.getFloat64(base + at.version) + this.height(offset);
   }
 
   /** The commits in a stack, oldest first. */
@@ -232,58 +239,58 @@ export class PackedStore {
     return this.#stack(top)
       .filter((offset) => this.is(offset, flags.commit))
       .map((offset) => ({
-        writer: this.#view.getFloat64(offset + at.writer),
-        sequence: this.#view.getFloat64(offset + at.sequence),
+        writer: this.#arena.getFloat64(offset + at.writer),
+        sequence: this.#arena.getFloat64(offset + at.sequence),
         delta: this.bytes(offset) as Uint8Array,
       }));
   }
 
   base(top: number): number {
-    return this.is(top, flags.stacked) ? this.#view.getUint32(top + at.base) : top;
+    return this.is(top, flags.stacked) ? this.#arena.getUint32(top + at.base) : top;
   }
 
   /** The number of records on the base. */
   height(top: number): number {
-    return this.is(top, flags.stacked) ? this.#view.getUint32(top + at.height) : 0;
+    return this.is(top, flags.stacked) ? this.#arena.getUint32(top + at.height) : 0;
   }
 
   /** The size of the records on the base, without their summaries. */
   stackedBytes(top: number): number {
-    return this.is(top, flags.stacked) ? this.#view.getUint32(top + at.stackedBytes) : 0;
+    return this.is(top, flags.stacked) ? this.#arena.getUint32(top + at.stackedBytes) : 0;
   }
 
   is(offset: number, flag: number): boolean {
-    return (this.#bytes[offset + at.flags]! & flag) !== 0;
+    return (this.#arena.getUint8(offset + at.flags) & flag) !== 0;
   }
 
   mark(offset: number, flag: number): number {
-    this.#bytes[offset + at.flags]! |= flag;
+    this.#arena.setUint8(offset + at.flags, this.#arena.getUint8(offset + at.flags) | flag);
     return offset;
   }
 
   clear(offset: number, flag: number): number {
-    this.#bytes[offset + at.flags]! &= ~flag;
+    this.#arena.setUint8(offset + at.flags, this.#arena.getUint8(offset + at.flags) & ~flag);
     return offset;
   }
 
   /** Where the image lies in the log. The record must be placed. */
   place(offset: number): Place {
-    const address = this.#view.getFloat64(offset + at.address);
-    const crc = this.#view.getUint32(offset + at.crc);
+    const address = this.#arena.getFloat64(offset + at.address);
+    const crc = this.#arena.getUint32(offset + at.crc);
     return { address, byteCount: this.byteCount(offset), crc };
   }
 
   /** Whether a place may hold this image. Two folds of one version can differ in their call records. */
   mayBeAt(offset: number, { byteCount, crc }: Place): boolean {
     if (!this.is(offset, flags.placed)) return true;
-    return byteCount === this.byteCount(offset) && crc === this.#view.getUint32(offset + at.crc);
+    return byteCount === this.byteCount(offset) && crc === this.#arena.getUint32(offset + at.crc);
   }
 
   /** Notes where the image lies in the log, and completes its eviction if one is under way. */
   setPlace(offset: number, { address, byteCount, crc }: Place): void {
-    this.#view.setFloat64(offset + at.address, address);
-    this.#view.setUint32(offset + at.crc, crc);
-    this.#view.setUint32(offset + at.length, byteCount);
+    this.#arena.setFloat64(offset + at.address, address);
+    this.#arena.setUint32(offset + at.crc, crc);
+    this.#arena.setUint32(offset + at.length, byteCount);
     this.clear(offset, flags.writing);
     this.mark(offset, flags.placed);
     if (this.is(offset, flags.evicting)) this.evict(offset);
@@ -297,34 +304,40 @@ export class PackedStore {
     }
     if (this.is(offset, flags.inline)) this.#freedBytes += this.byteCount(offset);
     this.#large.delete(offset);
-    this.#bytes[offset + at.flags] = flags.placed | flags.cold;
+    this.#arena.setUint8(offset + at.flags, flags.placed | flags.cold);
   }
 
-  /** Shrinks the buffer to its contents. */
+  /** Gives up the room that was reserved for more records. */
   trim(): void {
-    if (this.#end < this.#bytes.length && this.#end <= trimBytesMax) this.#resize(this.#end);
+    this.#arena.trim();
   }
 
-  /** Returns an empty store with just enough room to `take` the records that are in use here. */
-  successor(): PackedStore {
-    const store = new PackedStore();
-    store.#terms = this.#terms;
-    store.#resize(this.#end - this.#freedBytes);
-    return store;
+  /** Begins a compaction. Every stack must then pass through `move` before `endCompaction`. */
+  beginCompaction(): void {
+    this.#arena.retire(this.#arena.usedBytes - this.#freedBytes);
   }
 
-  /** Copies a record and those below it from this store's predecessor, and returns its new offset. */
-  take(old: PackedStore, top: number): number {
+  /** Takes a record and those below it out of the memory that is being emptied. Returns its offset. */
+  move(top: number): number {
+    const stack = this.#stack(top);
+    if (!stack.some((offset) => this.#arena.isRetired(offset))) return top;
     let below: number | undefined;
-    for (const from of old.#stack(top)) {
-      const size = old.#sizeOf(from);
-      const offset = this.#allocate(size);
-      this.#bytes.set(old.#bytes.subarray(from, from + size), offset);
-      const large = old.#large.get(from);
+    for (const from of stack) {
+      const size = this.#sizeOf(from);
+      const offset = this.#arena.allocate(size);
+      this.#copy(from, offset, size);
+      const large = this.#large.get(from);
       if (large !== undefined) this.#large.set(offset, large);
+      this.#freeOne(from);
       below = below === undefined ? offset : this.#layOn(below, offset);
     }
     return below!;
+  }
+
+  endCompaction(): void {
+    const { usedBytes } = this.#arena;
+    this.#arena.dropRetired();
+    this.#freedBytes -= usedBytes - this.#arena.usedBytes;
   }
 
   /** Asserts that these stacks are sound, and that the store holds nothing else. */
@@ -338,37 +351,40 @@ export class PackedStore {
       assert(!is(flags.placed) || this.hasSummary(offset), "a placed image has a summary");
       assert(!is(flags.evicting) || is(flags.writing), "an eviction waits only for a write");
     }
-    assert(bytes === this.#end, "every record is either freed or belongs to one entity");
+    assert(
+      bytes === this.#arena.usedBytes,
+      "every record is either freed or belongs to one entity",
+    );
   }
 
   /** The offsets of a stack's records, from its base up. */
   #stack(top: number): number[] {
     const offsets = [top];
     for (let offset = top; this.is(offset, flags.stacked); offsets.push(offset))
-      offset = this.#view.getUint32(offset + at.below);
+      offset = this.#arena.getUint32(offset + at.below);
     return offsets.reverse();
   }
 
   #layOn(below: number, offset: number): number {
     const bytes = this.stackedBytes(below) + headerBytes.stacked + this.byteCount(offset);
-    this.#view.setUint32(offset + at.below, below);
-    this.#view.setUint32(offset + at.base, this.base(below));
-    this.#view.setUint32(offset + at.height, this.height(below) + 1);
-    this.#view.setUint32(offset + at.stackedBytes, bytes);
+    this.#arena.setUint32(offset + at.below, below);
+    this.#arena.setUint32(offset + at.base, this.base(below));
+    this.#arena.setUint32(offset + at.height, this.height(below) + 1);
+    this.#arena.setUint32(offset + at.stackedBytes, bytes);
     return offset;
   }
 
   #put(bits: number, summaryLength: number, bytes: Chunked | ColdImage | undefined): number {
     const isInline = bytes instanceof Uint8Array && bytes.length <= inlineBytesMax;
-    const offset = this.#allocate(
+    const offset = this.#arena.allocate(
       lengthOfHeader(bits) + summaryLength + (isInline ? bytes.length : 0),
     );
-    this.#view.setUint32(offset + at.length, byteCountOf(bytes ?? noBytes));
-    this.#bytes[offset + at.flags] = bits;
-    this.#bytes[offset + at.summaryLength] = summaryLength;
+    this.#arena.setUint32(offset + at.length, byteCountOf(bytes ?? noBytes));
+    this.#arena.setUint8(offset + at.flags, bits);
+    this.#arena.setUint8(offset + at.summaryLength, summaryLength);
     if (isInline) {
       this.mark(offset, flags.inline);
-      this.#bytes.set(bytes, this.#summaryEnd(offset));
+      this.#arena.set(this.#summaryEnd(offset), bytes);
     } else if (bytes === undefined) this.mark(offset, flags.cold);
     else this.#large.set(offset, bytes);
     return offset;
@@ -380,16 +396,17 @@ export class PackedStore {
   }
 
   #writeSummary(offset: number, summary: EntitySummary): void {
-    const isShort = this.#bytes[offset + at.summaryLength]! < summaryBytes;
-    (isShort ? writeShortSummary : writeSummary)(this.#view, this.#summaryStart(offset), summary);
+    const isShort = this.#arena.getUint8(offset + at.summaryLength) < summaryBytes;
+    const write = isShort ? writeShortSummary : writeSummary;
+    this.#arena.withView(this.#summaryStart(offset), (view, start) => write(view, start, summary));
   }
 
   #summaryStart(offset: number): number {
-    return offset + lengthOfHeader(this.#bytes[offset + at.flags]!);
+    return offset + lengthOfHeader(this.#arena.getUint8(offset + at.flags));
   }
 
   #summaryEnd(offset: number): number {
-    return this.#summaryStart(offset) + this.#bytes[offset + at.summaryLength]!;
+    return this.#summaryStart(offset) + this.#arena.getUint8(offset + at.summaryLength);
   }
 
   #sizeOf(offset: number): number {
@@ -397,18 +414,8 @@ export class PackedStore {
     return this.#summaryEnd(offset) - offset + inlineBytes;
   }
 
-  #allocate(size: number): number {
-    const offset = this.#end;
-    if (offset + size > this.#bytes.length) this.#resize(Math.ceil(1.5 * (offset + size)));
-    this.#end += size;
-    return offset;
-  }
-
-  #resize(byteCount: number): void {
-    const bytes = new Uint8Array(byteCount);
-    bytes.set(this.#bytes.subarray(0, this.#end));
-    this.#bytes = bytes;
-    this.#view = new DataView(bytes.buffer);
+  #copy(from: number, to: number, byteCount: number): void {
+    this.#arena.set(to, this.#arena.subarray(from, byteCount));
   }
 }
 

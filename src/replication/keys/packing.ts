@@ -28,7 +28,7 @@ export function packIdle<E extends ReplicatedEntity<E>>(
     if (awake.size <= countMin || awake.bytes <= bytesMin) break;
     if (release(name, slot, users)) slots.pack(name, slot);
   }
-  if (!awake.isAging) slots.tidy();
+  slots.tidy();
   return before - awake.size;
 }
 

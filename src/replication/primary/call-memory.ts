@@ -28,6 +28,8 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
   isAwaited = false;
   /** The entities that keep retry records for more than their last call. */
   readonly #remembering = new Map<EntityName, Slot<E>>();
+  /** Those of them that have yet to drop what expired before the committed watermark. */
+  #unexpired: EntityName[] | undefined = undefined;
 
   /**
    * The newest watermark (the expiry cutoff for deduplicated calls) with its log position, whether
@@ -94,27 +96,37 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
     this.note(name, slot);
   }
 
-  /** The entities whose call records may expire once the positions below `count` are committed. */
-  aboutToForget(count: number): Iterable<EntityName> {
-    const { time, position } = this.#watermark;
-    return position < count && time > this.#committed ? this.#remembering.keys() : [];
+  /** Notes that the positions below `count` are committed. Returns whether they raise the watermark. */
+  advance(count: number): boolean {
+    const { time, deliveryDeadline, position } = this.#watermark;
+    if (position >= count) return false;
+    this.#committedDeliveryDeadline = deliveryDeadline;
+    if (time <= this.#committed) return false;
+    this.#committed = time;
+    this.#unexpired = [...this.#remembering.keys()].reverse();
+    return true;
+  }
+
+  /** Whether `expire` has work left. */
+  get isExpiring(): boolean {
+    return this.#unexpired !== undefined;
   }
 
   /**
-   * Notes that the positions below `count` are committed. If they include a new watermark, expired
-   * call records are dropped.
+   * Drops the expired call records of so many entities, the oldest first. It does no harm to keep
+   * them for longer.
+   * @param views is told of each entity before it changes
    */
-  advance(count: number): void {
-    const { time, deliveryDeadline, position } = this.#watermark;
-    if (position >= count) return;
-    this.#committedDeliveryDeadline = deliveryDeadline;
-    if (time <= this.#committed) return;
-    this.#committed = time;
-    for (const [name, slot] of this.#remembering) {
-      slot.committed?.expireCalls(time);
-      slot.tip?.expireCalls(time);
+  expire(count: number, views: { preserve(name: EntityName): void }): void {
+    for (const name of this.#unexpired?.splice(-count) ?? []) {
+      const slot = this.#remembering.get(name);
+      if (slot === undefined) continue;
+      views.preserve(name);
+      slot.committed?.expireCalls(this.#committed);
+      slot.tip?.expireCalls(this.#committed);
       this.note(name, slot);
     }
+    if (this.#unexpired?.length === 0) this.#unexpired = undefined;
   }
 
   /** Keeps the watermark moving up to `until`, so that a packed entity's call records expire. */
@@ -125,6 +137,7 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
   /** Resets the accounting of call records, because a full image replaces all entities. */
   clear(): void {
     this.#remembering.clear();
+    this.#unexpired = undefined;
     this.#retryBytes = 0;
     this.#committed = 0;
     this.#committedDeliveryDeadline = 0;

@@ -45,6 +45,8 @@ export class FollowerLink {
   #lagging = false;
   /** The extra time that the follower has for the snapshot that it was last sent. */
   #graceMs = 0;
+  /** Whether the follower was sent a large snapshot, and has not caught up since. */
+  wasSentBulk = false;
   /** A lap lasts until the follower has acknowledged all that it had been sent when the lap began. */
   #lapEnd = -1;
   /** When the current lap must end to count as quick. */
@@ -78,6 +80,7 @@ export class FollowerLink {
 
   sentSnapshot(position: number, now: number, bulkCount = 0): void {
     this.#graceMs = Math.floor(bulkCount * installMs);
+    this.wasSentBulk ||= bulkCount > 0;
     this.#quickLaps = 0;
     this.#repeats++;
     this.progressAt = now;
@@ -102,6 +105,7 @@ export class FollowerLink {
     this.#repeats = this.#graceMs = 0;
     if (position === this.sent) this.#quickLaps = 0;
     else if (position >= this.#lapEnd) this.#endLap(now);
+    if (this.keepsPace || (position === this.sent && !this.#lagging)) this.wasSentBulk = false;
     return true;
   }
 

@@ -31,8 +31,8 @@ export function reap(
   const { writer } = leadership;
   const old: EntityName[] = [];
   const countMax = Math.min(limits.sliceKeys, Math.max(limits.reaped, copy.keys.size / 4));
-  wakeDeleted(copy, deletedBefore, countMax);
-  for (const [name, slot] of copy.keys.loadCatalog().awake.ended()) {
+  const woken = wakeDeleted(copy, deletedBefore, countMax);
+  for (const [name, slot] of new Map([...copy.keys.loadCatalog().awake.ended(), ...woken])) {
     if (old.length >= countMax) break;
     const entity = deletedIn(slot, deletedBefore);
     if (entity === undefined || isBusy(name)) continue;
@@ -49,14 +49,15 @@ export function reap(
   if (old.length > 0) outlet.emit({ type: "reaped", count: old.length });
 }
 
-/** Wakes a limited number of the packed and cold entities that can be reaped now. */
-function wakeDeleted(copy: Copy, before: HybridTime, countMax: number): void {
-  let count = 0;
+/** Wakes and returns a limited number of the packed and cold entities that can be reaped now. */
+function wakeDeleted(copy: Copy, before: HybridTime, countMax: number) {
+  const woken = new Map<EntityName, Slot<AnyEntity>>();
   for (const [name, { hashFrom }] of copy.keys.loadCatalog().reapable(before)) {
     if (hashFrom > copy.calls.committed) copy.calls.isAwaited = true;
-    else if (++count <= countMax) copy.keys.load(name);
-    else return;
+    else if (woken.size < countMax) woken.set(name, copy.keys.load(name)!);
+    else break;
   }
+  return woken;
 }
 
 function deletedIn(slot: Slot<AnyEntity>, before: HybridTime): AnyEntity | undefined {

@@ -53,6 +53,9 @@ interface Merge {
   readonly position: number;
 }
 
+/** A follower gets a full image if it lacks more than this many slices, and an eighth of all keys. */
+const partialSlicesMax = 8;
+
 export interface LeadershipOptions<E extends ReplicatedEntity<E>> {
   readonly term: Term;
   readonly writer: WriterId;
@@ -341,7 +344,10 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
 
   /** Sends a follower a snapshot that brings its copy up to date from position `have` (rule 2). */
   sendSnapshot(link: FollowerLink, have: StreamPosition | undefined, now: number): void {
-    const copy = this.#copy.image(have, this.#sliceKeys);
+    // A partial image is installed in one step. But a follower that was outrun during a large image
+    // would be outrun by the next full one too.
+    const changedMax = Math.max(partialSlicesMax * this.#sliceKeys, this.#copy.keys.size / 8);
+    const copy = this.#copy.image(have, this.#sliceKeys, link.wasSentBulk ? Infinity : changedMax);
     this.#outlet.send(link.process, { type: "snapshot", term: this.term, copy });
     link.sentSnapshot(copy.position, now, copy.bulk?.count);
     this.watchAcks(now);

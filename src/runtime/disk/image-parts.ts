@@ -21,6 +21,8 @@ import { encodeStored, type Placement, type StoredHead } from "./stored-codec.ts
  * with a large commit or page can exceed this size.
  */
 export const partBytes = 256 * 1024;
+/** The least that an entity counts as in a part, because many small ones take long to encode. */
+const entityBytesMin = 512;
 
 export interface LogRecord {
   readonly bytes: Chunked;
@@ -42,24 +44,27 @@ export function* cutIntoParts(
   const isWhole = entry.type === "image" && entry.image.from === undefined;
   const head = withContents(entry, { entities: [], log: [] });
   yield { bytes: encodePart({ type: "first", head }), kind: isWhole ? "image-begin" : "plain" };
-  yield* mayGoCold ? cutStored({ type: "stored" }, entities) : middleParts(entities, []);
+  for (const run of runsOf(entities))
+    yield* mayGoCold ? storedParts({ type: "stored" }, run) : middleParts(run, []);
   yield* middleParts([], contentsOf(entry).log);
   yield { bytes: encodePart({ type: "last" }), kind: isWhole ? "image-end" : "plain" };
 }
 
 /** Cuts an eviction into records, each of which is valid without the others. */
-export function cutEviction({ committed, entities }: Eviction): Generator<LogRecord, void> {
-  return cutStored({ type: "evicted", committed }, entities);
+export function* cutEviction({ committed, entities }: Eviction): Generator<LogRecord, void> {
+  for (const run of runsOf(entities)) yield* storedParts({ type: "evicted", committed }, run);
+}
+
+function runsOf(entities: Iterable<ImageEntity>): Iterable<ImageEntity[]> {
+  return cutList(entities, (entity) => Math.max(entityBytesMin, bytesOfEntity(entity)), partBytes);
 }
 
 /** Entities with a summary are never split. The others become ordinary parts. */
-function* cutStored(head: StoredHead, entities: Iterable<ImageEntity>): Generator<LogRecord, void> {
-  for (const run of cutList(entities, bytesOfEntity, partBytes)) {
-    const stored = run.filter(({ summary }) => summary !== undefined);
-    const others = run.filter(({ summary }) => summary === undefined);
-    if (stored.length > 0) yield { ...encodeStored(head, stored), kind: "plain" };
-    yield* middleParts(others, []);
-  }
+function* storedParts(head: StoredHead, run: readonly ImageEntity[]): Generator<LogRecord, void> {
+  const stored = run.filter(({ summary }) => summary !== undefined);
+  const others = run.filter(({ summary }) => summary === undefined);
+  if (stored.length > 0) yield { ...encodeStored(head, stored), kind: "plain" };
+  yield* middleParts(others, []);
 }
 
 function* middleParts(

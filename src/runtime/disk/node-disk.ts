@@ -117,7 +117,7 @@ export class NodeDisk {
         this.#failed(error);
       },
     });
-    this.#pacer = new PartPacer(this.#log, platform.timers);
+    this.#pacer = new PartPacer(this.#log, platform);
     this.#reader = new ColdReader(this.#log, platform, (error) => {
       this.#pacer.abort();
       this.#events?.unreadable(error);

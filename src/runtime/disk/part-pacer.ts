@@ -4,7 +4,7 @@
  * is.
  */
 import { pause } from "../../platform/pause.ts";
-import type { Timers } from "../../platform/platform.ts";
+import type { NodePlatform } from "../../platform/platform.ts";
 import type { DiskLog } from "../../storage/disk-log.ts";
 import type { PartitionJournal } from "./partition-journal.ts";
 
@@ -12,18 +12,20 @@ const roundBytesMin = 1024 * 1024;
 const roundBytesMax = 16 * 1024 * 1024;
 /** A round takes at least this share of the queued new data, so that a joining node keeps up. */
 const queueShare = 1 / 8;
+/** A round ends early after this time, once it has written as much as the changes. */
+const roundMs = 10;
 const pollMs = 1;
 
 export class PartPacer {
   readonly #log: DiskLog;
-  readonly #timers: Timers;
+  readonly #platform: Pick<NodePlatform, "clock" | "timers">;
   /** The journals with queued records, in round-robin order. */
   readonly #journals = new Set<PartitionJournal>();
   #running: Promise<void> | undefined;
 
-  constructor(log: DiskLog, timers: Timers) {
+  constructor(log: DiskLog, platform: Pick<NodePlatform, "clock" | "timers">) {
     this.#log = log;
-    this.#timers = timers;
+    this.#platform = platform;
   }
 
   get isIdle(): boolean {
@@ -64,7 +66,7 @@ export class PartPacer {
   async #run(): Promise<void> {
     let roundMark = 0;
     while (!this.isIdle) {
-      await pause(this.#timers, pollMs);
+      await pause(this.#platform.timers, pollMs);
       if (this.#log.isWaiting(roundMark)) continue;
       try {
         this.#writeRound();
@@ -78,14 +80,20 @@ export class PartPacer {
   }
 
   #writeRound(): void {
+    const { clock } = this.#platform;
     // Images get as much of a busy disk as changes do, or the log would outgrow its cleaning.
-    const dueBytes = Math.max(this.#log.figures.waitingBytes, this.waitingBytes * queueShare);
-    let left = Math.min(Math.max(dueBytes, roundBytesMin), roundBytesMax);
+    const changeBytes = this.#log.figures.waitingBytes;
+    const dueBytes = Math.max(changeBytes, this.waitingBytes * queueShare, roundBytesMin);
+    const endsAt = clock.now() + roundMs;
+    let bytes = 0;
+    const isOver = (more = 0): boolean =>
+      bytes + more >= Math.min(dueBytes, roundBytesMax) ||
+      (bytes + more > changeBytes && clock.now() >= endsAt);
     for (const journal of this.#journals) {
-      left -= journal.writeQueued(left);
+      bytes += journal.writeQueued(isOver);
       this.#journals.delete(journal);
       if (!journal.isIdle) this.#journals.add(journal);
-      if (left <= 0) break;
+      if (isOver()) break;
     }
     this.#log.hurry();
   }

@@ -162,14 +162,11 @@ export class PartitionJournal implements Journal {
     return this.#written;
   }
 
-  /**
-   * Appends queued records until `bytesMin` bytes are written or the queue is empty. Returns the
-   * bytes written.
-   */
-  writeQueued(bytesMin: number): number {
+  /** Appends queued records until their bytes are enough or the queue is empty. Returns those bytes. */
+  writeQueued(areEnough: (bytes: number) => boolean): number {
     let bytes = 0;
     let doneCount = 0;
-    while (bytes < bytesMin && doneCount < this.#queue.length) {
+    while ((bytes === 0 || !areEnough(bytes)) && doneCount < this.#queue.length) {
       const { done, value: record } = this.#queue[doneCount]!.records.next();
       if (done === true) {
         doneCount += 1;
@@ -228,7 +225,8 @@ export class PartitionJournal implements Journal {
     if (this.#queue.length > 1) return;
     // The first part fixes the image's place among the partition's entries. With cold keys, even
     // small images have parts, and need not wait for their turn.
-    this.writeQueued(this.#host.hasColdKeys && !this.#host.log.isBehind ? partBytes : 1);
+    const bytesMin = this.#host.hasColdKeys && !this.#host.log.isBehind ? partBytes : 1;
+    this.writeQueued((bytes) => bytes >= bytesMin);
     if (!this.isIdle) this.#host.queued(this);
   }
 

@@ -6,9 +6,11 @@
 import { ByteWriter } from "../../codec/byte-writer.ts";
 import { isCold } from "../../model/cold-image.ts";
 import type { PageDirectory } from "../../model/paged-image.ts";
+import { Arrivals } from "../../replication/keys/arrivals.ts";
 import { PlacedImage, type Place } from "../../replication/keys/cold.ts";
-import type { JournalEntry } from "../../replication/copy/journal.ts";
+import type { ImageEntry, JournalEntry } from "../../replication/copy/journal.ts";
 import { Replay, type ReplayedEntry } from "../../replication/copy/replay.ts";
+import { limits } from "../../replication/timing.ts";
 import { Entity } from "../../state/entity.ts";
 import { packedDigestOf } from "../../state/encoding/first-commit.ts";
 import { directoryOf } from "../../state/encoding/page-directory.ts";
@@ -141,7 +143,7 @@ export class PartitionRecords {
     let bytes = 0;
     for (const piece of [...this.#pieces.splice(0), this.#writer.take()]) {
       if (piece instanceof Uint8Array) decodeEntries(piece, take);
-      else take(piece);
+      else take(isLargeFullImage(piece) ? await withBulk(piece, pause) : piece);
       bytes += workOf(piece);
       if (bytes < stepBytes) continue;
       bytes = 0;
@@ -153,6 +155,22 @@ export class PartitionRecords {
 
 function isFullImage(entry: LongEntry): boolean {
   return entry.type === "image" && entry.image.from === undefined;
+}
+
+function isLargeFullImage(entry: ReplayedEntry): entry is ImageEntry {
+  if (entry.type !== "image" || !isFullImage(entry)) return false;
+  return entry.image.entities.length > limits.sliceKeys;
+}
+
+/** Packs the entities of an image a slice at a time, so that installing it is a short step. */
+async function withBulk(entry: ImageEntry, pause: () => Promise<void>): Promise<ImageEntry> {
+  const bulk = new Arrivals(Entity, true);
+  const entities = [];
+  for (const [at, entity] of entry.image.entities.entries()) {
+    if (!bulk.add(entity)) entities.push(entity);
+    if (at % limits.sliceKeys === 0) await pause();
+  }
+  return { ...entry, image: { ...entry.image, entities, bulk } };
 }
 
 /**

@@ -3,9 +3,10 @@ import { LatticeError } from "../../model/error.ts";
 import { nodeOf, type NodeId, type PartitionId } from "../../model/ids.ts";
 import { memoryShares, sharesAtStart } from "../../model/memory-shares.ts";
 import type { Folder } from "../../platform/folder.ts";
-import { letOthersRun } from "../../platform/pause.ts";
+import { letOthersRun, withPauses } from "../../platform/pause.ts";
 import type { NodePlatform } from "../../platform/platform.ts";
 import { limits } from "../../replication/timing.ts";
+import type { Copy } from "../../replication/copy/copy.ts";
 import { pack } from "../../replication/copy/eviction.ts";
 import type { Replay } from "../../replication/copy/replay.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -13,6 +14,9 @@ import { isOverfull, keyBudgetOf } from "../partitions/key-budget.ts";
 import type { ColdReader } from "./cold-reader.ts";
 import type { FirstBatch } from "./first-batch.ts";
 import { PartitionRecords } from "./partition-records.ts";
+
+/** A start packs about this much between two pauses. */
+const packedAtOnceBytes = 2 * 1024 * 1024;
 
 export interface RestoreOptions {
   readonly folder: Folder;
@@ -74,17 +78,19 @@ export class RestoredCopies {
   ): Promise<Map<PartitionId, Replay<Entity>>> {
     const replays = new Map<PartitionId, Replay<Entity>>();
     for (const [partition, records] of this.#partitions) {
-      await this.#apply(partition, records, (replay) => {
-        replay.end();
+      await this.#apply(partition, records, async (replay) => {
         const { copy } = replay;
+        if (copy === undefined) return;
+        await this.#pack(copy, Infinity);
+        replay.end();
         // A former primary is likely to lead again, and reading its entities then would delay
         // calls and heartbeats. So would reading those of any large partition.
-        const isLarge = (copy?.keys.size ?? 0) > limits.sliceKeys;
-        if (copy && (isLarge || nodeOf(copy.synced.process) === node)) copy.keys.loadCatalog();
+        if (copy.keys.size > limits.sliceKeys || nodeOf(copy.synced.process) === node)
+          await withPauses(copy.store.loadCatalogInSteps(), this.#pause);
       });
       replays.set(partition, records.replay);
       progress(replays.size, this.#partitions.size);
-      await letOthersRun(this.#options.platform);
+      await this.#pause();
     }
     return replays;
   }
@@ -93,7 +99,7 @@ export class RestoredCopies {
   async #apply(
     partition: PartitionId,
     records: PartitionRecords,
-    complete?: (replay: Replay<Entity>) => void,
+    complete?: (replay: Replay<Entity>) => Promise<void>,
   ): Promise<void> {
     const { replay } = records;
     const ownBytes = (): number => replay.copy?.keys.memory.awakeBytes ?? 0;
@@ -107,20 +113,31 @@ export class RestoredCopies {
       complete === undefined &&
       otherBytes + otherPackedBytes + packedBytes() <= memoryShares.keys * platform.heapBytesMax;
     try {
-      await records.apply(() => letOthersRun(platform));
+      await records.apply(this.#pause);
       // Packing more often than once a batch would decode a busy key again and again.
       while (replay.copy !== undefined) {
-        pack(replay.copy, otherBytes + ownBytes() - bytesMax);
+        await this.#pack(replay.copy, otherBytes + ownBytes() - bytesMax);
         if (mayStack() || !replay.copy.store.loadTall()) break;
-        await letOthersRun(platform);
+        await this.#pause();
       }
-      complete?.(replay);
+      await complete?.(replay);
     } catch (cause) {
       throw this.#unreadable(partition, cause);
     }
     this.#awakeBytes = otherBytes + ownBytes();
     this.#packedBytes = otherPackedBytes + packedBytes();
   }
+
+  /** Packs about so many bytes of a copy's keys, or all that may be packed. */
+  async #pack(copy: Copy<Entity>, bytes: number): Promise<void> {
+    for (let left = bytes; left > 0; await this.#pause()) {
+      const freedBytes = pack(copy, Math.min(left, packedAtOnceBytes));
+      if (freedBytes < packedAtOnceBytes) return;
+      left -= freedBytes;
+    }
+  }
+
+  readonly #pause = (): Promise<void> => letOthersRun(this.#options.platform);
 
   #checkRoom(): void {
     const { folder, platform } = this.#options;

@@ -3,7 +3,8 @@
  * slice of such work, the node brings its keys back within their budget (`key-budget.ts`).
  *
  * With `coldKeys`, calls and replication wait between slices, in their order. That bounds how long
- * cold reads block one turn of the event loop. While this node or another is behind, calls wait
+ * cold reads block one turn of the event loop. Without it, only a burst of replication waits, such
+ * as the deltas behind a large image. While this node or another is behind, calls wait
  * longer (backpressure), but never indefinitely, so one stalled disk cannot stop the cluster.
  */
 import type { EntityName, NodeId } from "../../model/ids.ts";
@@ -23,6 +24,8 @@ const sliceReadMs = 2;
 /** The longest time that calls wait between two slices. */
 const holdMsMax = 200;
 const pollMs = 2;
+/** Without `coldKeys`, replication waits once this many slices' worth has come in one turn. */
+const burstSlices = 8;
 /**
  * A follower is behind once replication has been waiting here for this many full slices in a row,
  * or once the waiting messages would fill that many.
@@ -87,7 +90,8 @@ export class Intake {
 
   /** Whether a replication message has to be passed to `postpone`. */
   get mustWait(): boolean {
-    return this.#waiting.length > 0 || (this.#options.cold !== undefined && this.#isSpent);
+    if (this.#waiting.length > 0) return true;
+    return this.#options.cold ? this.#isSpent : this.#spentBytes >= burstSlices * sliceBytesMax;
   }
 
   get #isSpent(): boolean {

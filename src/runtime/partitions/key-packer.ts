@@ -62,11 +62,10 @@ export class KeyPacker {
 
   /** Call this for every partition in every round of `CopyRounds`. */
   endRound(partition: PartitionId, round = 0): void {
-    if (this.#resting.has(partition)) return;
     const { budget, buggify } = this.#options;
     const isTime = (round + partition) % roundsPerAge === 0 || buggify?.packsEarly === true;
     if (isTime || budget.isCrowded) this.#aging.add(partition);
-    this.#scan.add(partition);
+    if (!this.#resting.has(partition)) this.#scan.add(partition);
   }
 
   /** Notes that a packed or cold key was woken. */
@@ -81,8 +80,10 @@ export class KeyPacker {
   #packIdle(partition: PartitionId): number {
     const { replicas, isBusy } = this.#options;
     const aging = this.#aging.delete(partition) ? "all" : "ended";
-    const count = replicas[partition]?.passivate(isBusy, aging) ?? 0;
-    if (replicas[partition]?.isAging === true) this.#goOnLater(partition);
+    const replica = replicas[partition];
+    const count = replica?.passivate(isBusy, aging) ?? 0;
+    if (replica?.isAging === true) this.#aging.add(partition);
+    if (replica?.isAging === true || replica?.isTidying === true) this.#goOnLater(partition);
     return count;
   }
 
@@ -90,7 +91,6 @@ export class KeyPacker {
     this.#resting.add(partition);
     this.#options.timers.after(slicePauseMs, () => {
       this.#resting.delete(partition);
-      this.#aging.add(partition);
       this.#scan.add(partition);
     });
   }
