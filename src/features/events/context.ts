@@ -18,7 +18,7 @@ import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { TurnServices, ValueCodec } from "../../runtime/turns/turn-services.ts";
 import { eventNamesOf, followersOf, schemaOfEvent } from "./declared.ts";
-import { followCall, followOf, followOperation, type Follow } from "./messages.ts";
+import { followCall, followOf, followOperation, newToken, type Follow } from "./messages.ts";
 import type { EventServices } from "./services.ts";
 
 export function eventMembers(
@@ -96,7 +96,7 @@ function checked(schema: StandardSchema, type: string, data: unknown): unknown {
  * survives a crash.
  */
 function follow(turn: Turn, services: EventServices, source: EntityName): Promise<void> {
-  const { registry, platform } = services;
+  const { registry } = services;
   const { address } = turn.request;
   const { functionName, key } = splitEntityName(source);
   const subscriptions = followersOf(registry, functionName).get(address.functionName) ?? [];
@@ -110,7 +110,7 @@ function follow(turn: Turn, services: EventServices, source: EntityName): Promis
     const message = "ctx.follow needs a majority of the owners: try again later";
     throw turn.passOnRefusedWrite(new LatticeError("unavailable", message));
   }
-  const token = (followed.get(source) as string | undefined) ?? platform.ids.unique();
+  const token = (followed.get(source) as string | undefined) ?? newToken(services, address);
   const input = followOf(services, address, token, true);
   send(turn, services, source, input);
   followed.write(source, token);

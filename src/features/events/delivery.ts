@@ -10,6 +10,7 @@ import {
   missedOperation,
   relayFunction,
   tables,
+  twinOfRelay,
   type Enrol,
   type Missed,
 } from "./messages.ts";
@@ -70,22 +71,27 @@ export class Delivery {
   #enrol(): void {
     const { feed, hybridTime } = this.#draft;
     const { follower } = this.#route;
-    const waiting = tables.enrolments(follower);
+    const [waiting, relays] = [tables.enrolments(follower), tables.relays(follower)];
     for (const [index, member] of feed
       .keys(waiting, Math.min(this.#window.room, enrolmentsPerCommit))
       .entries()) {
       const [key, from] = feed.get(waiting, member) as readonly [string, number];
       const id = `${hybridTime}.${index}`;
-      const input = this.#services.values.encode([
-        this.#turn.name,
-        member,
-        from,
-        id,
-      ] satisfies Enrol);
-      if (!this.#send({ functionName: relayFunction, key, operation: enrolOperation, input }))
-        return;
+      const firsts = new Map([[key, from]]);
+      const twin = twinOfRelay(key, member);
+      if (twin !== undefined && feed.get(relays, twin) !== undefined) firsts.set(twin, 0);
+      const calls = Array.from(firsts, ([relay, first]) => {
+        const input = this.#services.values.encode([
+          this.#turn.name,
+          member,
+          first,
+          id,
+        ] satisfies Enrol);
+        return { functionName: relayFunction, key: relay, operation: enrolOperation, input };
+      });
+      if (!this.#send(...calls)) return;
       feed.remove(waiting, member);
-      feed.set(tables.relays(follower), key, id);
+      for (const relay of firsts.keys()) feed.set(relays, relay, id);
     }
   }
 

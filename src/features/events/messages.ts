@@ -132,16 +132,45 @@ export function followerOfRelay(relayKey: string): string {
   return relayKey.slice(0, relayKey.indexOf(" "));
 }
 
+/**
+ * Makes the token of a new subscription. It ends with the number of its relay, which a restore into
+ * another number of partitions so cannot change.
+ */
+export function newToken(
+  services: Pick<Runtime, "routes" | "platform">,
+  follower: EntityAddress,
+): string {
+  return `${services.platform.ids.unique()}.${relayByKey(services, follower)}`;
+}
+
+/** The relay that a token names. The tokens of releases up to 0.5.0 name none. */
+function relayIn(token: string): number | undefined {
+  const [, relay] = token.split(".");
+  return relay === undefined ? undefined : Number(relay);
+}
+
+/** Picks the same relay as releases up to 0.5.0, which use only 16 in a cluster of 16 partitions. */
+function relayByKey({ routes }: Pick<Runtime, "routes">, follower: EntityAddress): number {
+  const relayCount = routes.partitionCount === 16 ? 16 : relaysMax;
+  return partitionOf(follower.functionName, follower.key, relayCount);
+}
+
+/**
+ * The other relay in which a subscription may be, if its token names none, after a restore from or
+ * into a cluster of 16 partitions.
+ */
+export function twinOfRelay(relayKey: string, member: string): string | undefined {
+  if (relayIn(splitMember(member).token) !== undefined) return undefined;
+  return relayKey.replace(/\d+$/, (relay) => String(Number(relay) ^ 16));
+}
+
 export function followOf(
-  { routes }: Pick<Runtime, "routes">,
-  { name, functionName, key }: EntityAddress,
+  services: Pick<Runtime, "routes">,
+  follower: EntityAddress,
   token: string,
   joins: boolean,
 ): Follow {
-  // A follower must find its relay again after a restore into another number of partitions. Only
-  // clusters of 16 differ, because released versions have stored their followers in 16 relays.
-  const relayCount = routes.partitionCount === 16 ? 16 : relaysMax;
-  return [name, token, partitionOf(functionName, key, relayCount), joins];
+  return [follower.name, token, relayIn(token) ?? relayByKey(services, follower), joins];
 }
 
 export function followCall(source: EntityName, follow: Follow, values: ValueCodec): SendRequest {

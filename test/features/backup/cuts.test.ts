@@ -8,9 +8,12 @@ import { crdt } from "../../../src/definition/kinds.ts";
 import type { RestoreOptions } from "../../../src/features/backup/restore-key.ts";
 import type { ImageEntry } from "../../../src/features/backup/state-entry.ts";
 import type { Cut } from "../../../src/features/backup/take-cut.ts";
+import { tables } from "../../../src/features/events/messages.ts";
 import { entryOf, lineOf } from "../../../src/gateway/admin/state-lines.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
+import { TurnContext } from "../../../src/runtime/context/turn-context.ts";
 import { Entity } from "../../../src/state/entity.ts";
+import { Feed } from "../../../src/state/envelope/feed.ts";
 import { plainOf } from "../../../src/state/plain.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { jitteryLink } from "../../../src/testing/simulated-network.ts";
@@ -59,6 +62,12 @@ const auditor = defineFunction({
   follows: [on(account.events.paid, "see")],
   handlers: {
     audit: (ctx, key: string) => ctx.follow(account, key),
+    /** Makes `audit` use a token as releases up to 0.5.0 made them. */
+    keepPlainToken(ctx, key: string): void {
+      const { draft } = TurnContext.turnOf(ctx as unknown as TurnContext);
+      draft!.followed.write(`account/${key}`, `token-${ctx.key}`);
+    },
+    ignore: (ctx, key: string) => ctx.unfollow(account, key),
     async see(ctx, amount: number) {
       await ctx.sleep(500);
       ctx.state.seen.add(amount);
@@ -98,8 +107,8 @@ class Bank {
     this.cluster = cluster;
   }
 
-  static async start(ids = ["a", "b", "c"], afterMs = 0): Promise<Bank> {
-    const options = { functions, seed: 1 + afterMs, partitionCount, verifyFrames: false };
+  static async start(ids = ["a", "b", "c"], afterMs = 0, count = partitionCount): Promise<Bank> {
+    const options = { functions, seed: 1 + afterMs, partitionCount: count, verifyFrames: false };
     const cluster = await SimulatedCluster.create({ ...options, buggify: { tombstoneMs: 1_000 } });
     await cluster.time.sleep(afterMs);
     for (const id of ids) cluster.start(id, { join: id === "a" ? [] : ["a"] });
@@ -108,8 +117,12 @@ class Bank {
     return new Bank(cluster);
   }
 
-  static async restored(lines: readonly string[], afterMs = 400 * dayMs): Promise<Bank> {
-    const bank = await Bank.start(["a"], afterMs);
+  static async restored(
+    lines: readonly string[],
+    afterMs = 400 * dayMs,
+    count = partitionCount,
+  ): Promise<Bank> {
+    const bank = await Bank.start(["a"], afterMs, count);
     await bank.restore("reserve", lines);
     await bank.restore("fill", lines);
     await bank.sleep(30_000);
@@ -409,6 +422,39 @@ test("events under way arrive once, followers go on following, and readers' curs
   assert.equal(((await anew.done(again.next())).value as { data: number }).data, 10);
   await again.return?.();
 });
+
+const auditorIn = (bank: Bank, key: string) => bank.node().get<typeof auditor>("auditor", key);
+
+for (const [from, to] of [
+  [16, 1],
+  [1, 16],
+]) {
+  for (const isReleased of [false, true]) {
+    const whose = isReleased ? "of release 0.5.0 " : "";
+    test(`followers ${whose}keep one relay after a restore from ${from} into ${to} partitions`, async () => {
+      const bank = await Bank.start(["a"], 0, from);
+      const all = <T>(own: Bank, call: (handle: ReturnType<typeof auditorIn>) => Promise<T>) =>
+        own.done(Promise.all(keys.map((key) => call(auditorIn(own, key)))));
+      if (isReleased) await all(bank, (each) => each.keepPlainToken("ann"));
+      await all(bank, (each) => each.audit("ann"));
+      await bank.sleep(1_000);
+      const lines = await bank.backUp();
+      const anew = await Bank.restored(lines, dayMs, to);
+      await all(anew, (each) => each.audit("ann"));
+      await anew.done(anew.account("ann").emit(1));
+      await anew.sleep(5_000);
+      assert.deepEqual(new Set(await all(anew, (each) => each.seen())), new Set([1]));
+
+      const other = await Bank.restored(lines, dayMs, to);
+      await all(other, (each) => each.ignore("ann"));
+      await other.sleep(5_000);
+      const replicas = Array.from(other.node().parts.partitions.held(), ([, replica]) => replica);
+      for (const replica of replicas)
+        for (const name of [...replica.entityNames()])
+          assert.ok(new Feed(replica.glance(name)?.feedIfAny).isEmpty(tables.members), name);
+    });
+  }
+}
 
 test("a call with an idempotency key is recognized after a prompt restore", async () => {
   const bank = await Bank.start();
