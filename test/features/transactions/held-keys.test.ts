@@ -171,7 +171,12 @@ test("no call overtakes an onExpire that meets a held key", async () => {
     ...options,
     handlers: {
       hold: (ctx) => ctx.sleep(3_000),
-      renew: (ctx): Promise<void> => ctx.get(basket, "{t}").add(),
+      async renew(ctx): Promise<void> {
+        // A chain's age counts from its first call, and only an older one could take a waiting call's key.
+        await ctx.get(basket, "other").add();
+        await ctx.sleep(1_500);
+        await ctx.get(basket, "{t}").add();
+      },
     },
     queries: { count: (ctx) => ctx.state.count.value },
   });
@@ -185,7 +190,6 @@ test("no call overtakes an onExpire that meets a held key", async () => {
   const { client } = cluster;
   await client.get("basket", "{t}").add();
   const held = client.get("stock", "{t}").hold();
-  await cluster.advance(1_100);
   await Promise.all([held, client.get("stock", "other").renew()]);
   await cluster.advance(60_000);
   assert.equal(await client.get("stock", "{t}").count(), 2);
