@@ -41,6 +41,7 @@ import type { Deploys } from "../features/deploy/deploys.ts";
 import { deployFeature } from "../features/deploy/feature.ts";
 import type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
 import { checkSender, failedSendsOf } from "../features/failed-sends/failed-sends.ts";
+import { failedSendsFeature } from "../features/failed-sends/feature.ts";
 import { searchFeature } from "../features/search/feature.ts";
 import { traced } from "../platform/traced-call.ts";
 import { lacksYjs } from "../state/lacks-yjs.ts";
@@ -344,7 +345,7 @@ export class LatticeNode {
    * @throws LatticeError `invalid_argument` for an invalid filter
    */
   failedSends(filter: FailedSendFilter): readonly FailedSend[] {
-    return failedSendsOf(this.#parts.partitions, filter);
+    return failedSendsOf(this.#parts.feature(failedSendsFeature)?.index, filter);
   }
 
   /**

@@ -1,6 +1,7 @@
 import type { EntitySummary } from "../../model/entity-summary.ts";
 import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import type { Entity } from "../../state/entity.ts";
 import { Feed } from "../../state/envelope/feed.ts";
 import { eventNamesOf, followersOf } from "./declared.ts";
 import type { EventStats } from "./event-stats.ts";
@@ -8,14 +9,30 @@ import { followerOfRelay, relayFunction } from "./messages.ts";
 
 const none: EventStats = { kept: 0, bytes: 0, waiting: 0, missed: 0 };
 
-/** Counts the events of the keys that this node leads, by function. */
+/** The counts of one led partition. */
+interface Counts {
+  readonly byFunction: Map<string, EventStats>;
+  /** What each key that is not dormant has added. That of a dormant key is in its summary. */
+  readonly byKey: Map<EntityName, EventStats>;
+}
+
+/** Counts the events of the keys that this node leads, by function, as the keys change. */
 export class EventCounts {
   readonly #runtime: Runtime;
-  /** The totals of each partition's dormant keys, which are too many to scan. */
-  readonly #dormant = new Map<PartitionId, Map<string, EventStats>>();
+  readonly #partitions = new Map<PartitionId, Counts>();
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
+  }
+
+  committed(partition: PartitionId, { name, feedIfAny, dead }: Entity): void {
+    if (feedIfAny === undefined) return this.#set(partition, name, undefined);
+    const feed = new Feed(feedIfAny);
+    // Such a key is removed without notice.
+    if (dead && !feed.isNeeded) return this.#set(partition, name, undefined);
+    const { count: kept, missedCount: missed } = feed;
+    const stats = { kept, bytes: feedIfAny.bytes, waiting: waitingCountOf(feed), missed };
+    this.#set(partition, name, stats);
   }
 
   countDormant(
@@ -24,27 +41,24 @@ export class EventCounts {
     summary: EntitySummary,
     sign: 1 | -1,
   ): void {
-    const totals = this.#dormant.get(partition) ?? new Map<string, EventStats>();
-    const owner = ownerOf(name);
-    totals.set(owner, add(totals.get(owner) ?? none, statsOfPacked(summary), sign));
-    this.#dormant.set(partition, totals);
+    this.#set(partition, name, undefined);
+    this.#add(partition, name, statsOfPacked(summary), sign);
   }
 
   reset(partition: PartitionId): void {
-    this.#dormant.delete(partition);
+    this.#partitions.delete(partition);
   }
 
-  /** Scans the keys that are not dormant, if any function in `wanted` uses events. */
+  /** Returns the totals of those functions in `wanted` that use events. */
   statsOf(wanted: readonly string[]): ReadonlyMap<string, EventStats> {
-    const { registry, partitions } = this.#runtime;
+    const { registry } = this.#runtime;
     const sources = registry.names.filter((name) => eventNamesOf(registry.find(name)).length > 0);
     const names = sources
       .flatMap((name) => [name, ...followersOf(registry, name).keys()])
       .filter((name) => wanted.includes(name));
     const all = new Map(names.map((name) => [name, { ...none }]));
-    for (const [partition, { serving }] of all.size === 0 ? [] : partitions.held()) {
-      if (serving !== "primary") continue;
-      for (const [owner, stats] of this.#partsOf(partition)) {
+    for (const { byFunction } of this.#partitions.values()) {
+      for (const [owner, stats] of byFunction) {
         const total = all.get(owner);
         if (total !== undefined) all.set(owner, add(total, stats));
       }
@@ -52,21 +66,21 @@ export class EventCounts {
     return all;
   }
 
-  *#partsOf(partition: PartitionId): Iterable<readonly [owner: string, stats: EventStats]> {
-    const { partitions, dormantKeys } = this.#runtime;
-    yield* this.#dormant.get(partition) ?? [];
-    for (const [name, summary] of dormantKeys.notDormant(partition)) {
-      if (summary.feedBytes > 0) yield [ownerOf(name), statsOfPacked(summary)];
-    }
-    for (const { name, feedIfAny } of partitions.replica(partition)!.awakeEntities()) {
-      if (feedIfAny === undefined) continue;
-      const feed = new Feed(feedIfAny);
-      const { count: kept, missedCount: missed } = feed;
-      yield [
-        ownerOf(name),
-        { kept, bytes: feedIfAny.bytes, waiting: waitingCountOf(feed), missed },
-      ];
-    }
+  #set(partition: PartitionId, name: EntityName, stats: EventStats | undefined): void {
+    const byKey = this.#partitions.get(partition)?.byKey;
+    const former = byKey?.get(name);
+    if (former !== undefined) this.#add(partition, name, former, -1);
+    if (stats !== undefined) this.#add(partition, name, stats, 1).byKey.set(name, stats);
+    else if (former !== undefined) byKey!.delete(name);
+  }
+
+  #add(partition: PartitionId, name: EntityName, stats: EventStats, sign: 1 | -1): Counts {
+    let counts = this.#partitions.get(partition);
+    if (counts === undefined)
+      this.#partitions.set(partition, (counts = { byFunction: new Map(), byKey: new Map() }));
+    const owner = ownerOf(name);
+    counts.byFunction.set(owner, add(counts.byFunction.get(owner) ?? none, stats, sign));
+    return counts;
   }
 }
 

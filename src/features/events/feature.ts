@@ -39,8 +39,10 @@ export const eventsFeature = (runtime: Runtime) => {
     beforeCommit: (turn) => {
       if (turn.draft!.usesFeed) pump(turn, services, driver.owns(turn.draft!));
     },
-    onCommit: (_, { name, feedIfAny }, cause) => {
-      if (feedIfAny !== undefined && cause !== "fork" && !runtime.isHeld()) driver.changed(name);
+    onCommit: (partition, entity, cause) => {
+      if (cause === "fork") return;
+      counts.committed(partition, entity);
+      if (entity.feedIfAny !== undefined && !runtime.isHeld()) driver.changed(entity.name);
     },
     onPartition: (partition, leads) => {
       counts.reset(partition);

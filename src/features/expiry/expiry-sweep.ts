@@ -16,6 +16,7 @@ import { newJob, type Job } from "../../runtime/scheduler/scheduler.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
+import { sliceKeys } from "../../runtime/scheduler/walk-keys.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
 
@@ -37,6 +38,8 @@ interface Pass {
   readonly names: Iterator<EntityName>;
   /** The number of changes in the current batch that are not committed yet. */
   openCount: number;
+  /** Whether all names have been visited. */
+  isOver: boolean;
 }
 
 export class ExpirySweep {
@@ -111,7 +114,7 @@ export class ExpirySweep {
     if (replica === undefined || !partitions.isPrimary(partition)) return;
     let pass = this.#passes.get(partition);
     if (pass === undefined) {
-      pass = { names: replica.entityNames()[Symbol.iterator](), openCount: 0 };
+      pass = { names: replica.entityNames()[Symbol.iterator](), openCount: 0, isOver: false };
       this.#passes.set(partition, pass);
       // The pass schedules the next one for entities that are not due yet.
       this.#cancelLook(partition);
@@ -119,20 +122,23 @@ export class ExpirySweep {
     const now = clusterNow();
     const due = this.#takeDue(partition, pass, now);
     pass.openCount = due.length;
-    if (due.length === 0) this.#passes.delete(partition);
+    if (due.length === 0 && pass.isOver) this.#passes.delete(partition);
+    else if (due.length === 0) this.#scan.add(partition);
     for (const entity of due) this.#step(partition, entity, now);
   }
 
-  #takeDue(partition: PartitionId, { names }: Pass, now: number): readonly Entity[] {
+  #takeDue(partition: PartitionId, pass: Pass, now: number): readonly Entity[] {
     const { partitions, turns } = this.#runtime;
     const replica = partitions.replica(partition)!;
     const due: Entity[] = [];
     let bytes = 0;
-    while (due.length < atOnce && bytes < bytesAtOnce) {
-      const next = names.next();
+    for (let left = sliceKeys; left > 0; left--) {
+      if (due.length === atOnce || bytes >= bytesAtOnce) break;
+      const next = pass.names.next();
+      pass.isOver = next.done === true;
       if (next.done === true) break;
       const name = next.value;
-      const expiry = replica.awakeEntity(name) ?? replica.summary(name);
+      const expiry = replica.awakeEntity(name) ?? replica.knownSummary(name);
       if (expiry === undefined) continue;
       const at = this.#nextStepAt(partition, name, expiry);
       // A busy entity is left for the next pass, because its handler would hold up the batch.

@@ -6,11 +6,10 @@ import { errorCodes, LatticeError } from "../../model/error.ts";
 import { entityName, splitEntityName, type EntityName } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import { sendIdText } from "../../runtime/outbox/outbox-caller.ts";
-import type { Entity } from "../../state/entity.ts";
 import type { FailedSend as KeptSend } from "../../state/envelope/failed-sends.ts";
 import { eachFailed } from "../../state/envelope/outbox.ts";
 import type { FailedSend, FailedSendFilter } from "./failed-send.ts";
-import type { Runtime } from "../../runtime/feature.ts";
+import type { FailedSendIndex } from "./failed-send-index.ts";
 
 const text = {
   wanted: "a string",
@@ -20,35 +19,23 @@ const text = {
 const rules = { function: text, key: text, limit: { ...integer(1), default: 1_000 } };
 
 /**
- * Lists the refused sends of the entities that this node leads, grouped by sender, oldest first. It
- * scans every entity.
+ * Lists the refused sends of the entities that this node leads, grouped by sender, oldest first.
  * @throws LatticeError `invalid_argument` for an invalid filter
  */
 export function failedSendsOf(
-  partitions: Runtime["partitions"],
+  index: FailedSendIndex | undefined,
   filter: FailedSendFilter,
 ): readonly FailedSend[] {
   const { limit } = checkOptions("failedSends", filter, rules, '{ function: "cart" }');
   const found: FailedSend[] = [];
-  for (const entity of ledEntities(partitions, filter)) {
-    for (const send of eachFailed(entity.outbox)) {
+  for (const sender of index?.senders() ?? []) {
+    if (!isWanted(sender.name, filter)) continue;
+    for (const send of eachFailed(sender)) {
       if (found.length === limit) return found;
-      found.push(listed(entity.name, send));
+      found.push(listed(sender.name, send));
     }
   }
   return found;
-}
-
-function* ledEntities(
-  partitions: Runtime["partitions"],
-  filter: FailedSendFilter,
-): IterableIterator<Entity> {
-  for (const [, replica] of partitions.held()) {
-    if (replica.serving !== "primary") continue;
-    for (const entity of replica.awakeEntities()) if (isWanted(entity.name, filter)) yield entity;
-    for (const [name, { hasFailedSends }] of replica.summaries())
-      if (hasFailedSends && isWanted(name, filter)) yield replica.glance(name)!;
-  }
 }
 
 function isWanted(name: EntityName, { function: functionName, key }: FailedSendFilter): boolean {

@@ -16,8 +16,8 @@ import type { Job } from "../../model/job.ts";
 import { idOf } from "../../runtime/context/call-id.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
-import { ledReplica } from "../../runtime/scheduler/walk-keys.ts";
-import { listIn, readList, writeList } from "./stored-list.ts";
+import { keptBetweenSteps, ledReplica } from "../../runtime/scheduler/walk-keys.ts";
+import { numbersOf, partsIn, readList, writeList } from "./stored-list.ts";
 
 type ListedJob = Required<Pick<Job, "id" | "functionName" | "prefix">>;
 type Listing = ListedJob & { readonly partition: PartitionId };
@@ -98,7 +98,7 @@ export async function listPartition(runtime: Runtime, listing: Listing): Promise
   }
   if (hashes.length === 0) return false;
   const name = keyListOf(runtime, listing);
-  if (listIn(ledReplica(runtime, partition).glance(name)) === undefined)
+  if (partsIn(ledReplica(runtime, partition).glance(name)) === undefined)
     await writeList(runtime, name, hashes);
   return true;
 }
@@ -111,16 +111,27 @@ export async function startingKeys(
   runtime: Runtime,
   listing: Listing,
 ): Promise<(name: EntityName) => boolean> {
-  const { partition } = listing;
-  const list = listIn(ledReplica(runtime, partition).glance(keyListOf(runtime, listing)));
-  if (list !== undefined) {
-    const hashes = new Set(list);
+  const { functionName, partition } = listing;
+  const id = keyListOf(runtime, listing);
+  const parts = partsIn(ledReplica(runtime, partition).glance(id));
+  if (parts !== undefined) {
+    const work = { functionName, partition, id, isNew: false };
+    const hashes = await keptBetweenSteps(runtime, work, () => hashesIn(parts));
     return (name) => hashes.has(hash53(name));
   }
   const name = emptyListOf(runtime, listing);
   const empty = name === undefined ? undefined : await readList(runtime, name);
   const wasEmpty = empty?.includes(partition) === true;
   return () => !wasEmpty;
+}
+
+function* hashesIn(parts: readonly Uint8Array[]): Generator<void, ReadonlySet<number>> {
+  const hashes = new Set<number>();
+  for (const part of parts) {
+    if (hashes.size > 0) yield;
+    for (const hash of numbersOf(part)) hashes.add(hash);
+  }
+  return hashes;
 }
 
 /** Finds a name for a partition's list that lies in that partition. */

@@ -1,4 +1,4 @@
-/** Runs one step of a job on the primary of a partition. The node keeps nothing between steps. */
+/** Runs one step of a job on the primary of a partition. Any later primary can run the next. */
 import { noop } from "../../model/empty.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";

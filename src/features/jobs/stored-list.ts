@@ -56,16 +56,23 @@ export async function readList(
 
 /** The list that an entity holds, or `undefined` if none has been written completely. */
 export function listIn(entity: Entity | undefined): number[] | undefined {
+  return partsIn(entity)?.flatMap(numbersOf);
+}
+
+/** Like `listIn`, but leaves the parts to be decoded one by one. */
+export function partsIn(entity: Entity | undefined): Uint8Array[] | undefined {
   const records = entity?.dedupe.records() ?? [];
   const last = records.find(({ number }) => number === 1);
   if (last === undefined) return undefined;
-  const list: number[] = [];
-  for (const { caller, outcome } of records) {
-    if (caller !== last.caller || outcome.type !== "ok") continue;
-    for (const reader = new ByteReader(outcome.value); reader.remaining > 0;)
-      list.push(reader.f64());
-  }
-  return list;
+  return records.flatMap(({ caller, outcome }) =>
+    caller === last.caller && outcome.type === "ok" ? [outcome.value] : [],
+  );
+}
+
+export function numbersOf(part: Uint8Array): number[] {
+  const numbers: number[] = [];
+  for (const reader = new ByteReader(part); reader.remaining > 0;) numbers.push(reader.f64());
+  return numbers;
 }
 
 export function listOperations(runtime: Runtime): Record<string, TurnOperation> {

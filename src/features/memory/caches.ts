@@ -17,6 +17,8 @@ import {
   type NodeId,
   type PartitionId,
 } from "../../model/ids.ts";
+import { sliceKeys } from "../../runtime/scheduler/walk-keys.ts";
+import { PacedScan, type Pace } from "../../runtime/scheduler/paced-scan.ts";
 import type { Draft } from "../../state/draft.ts";
 
 /** The fraction of a node's memory that should be in use after cache eviction. */
@@ -30,11 +32,20 @@ const growth = 1.05;
 const tidyMin = 64;
 /** A cache shrinks by this many evictions at a time, because each needs memory until it is done. */
 const evictingMax = 64;
+/** Counts slices of names. */
+const pace: Pace = { sliceSize: 1, pauseMs: 1 };
 
 /** The cached entities of a partition that this node leads. */
 interface Cache {
   /** The names of the cached entities, least recently used first. */
   readonly names: Set<EntityName>;
+  /** The entities that were last called before this node led them. They are evicted first. */
+  readonly older: Set<EntityName>;
+  /** Where eviction goes on. A new iterator would first pass over all names that were deleted. */
+  cursor: { readonly of: Set<EntityName>; readonly names: Iterator<EntityName> } | undefined;
+  useCount: number;
+  /** The share of memory that a short owner has in use, until the cache has been counted for it. */
+  share: number | undefined;
   /** The cache's current capacity, in entities. */
   most: number;
   /** The number of names at which the cache is next scanned for deleted entities. */
@@ -46,12 +57,17 @@ export class Caches {
   readonly #caches = new Map<PartitionId, Cache>();
   /** The partitions whose caches may be above their capacity. */
   readonly #overfull = new Set<PartitionId>();
+  readonly #passes: PacedScan<Iterator<void>>;
   #isShrinking = false;
   #evictingCount = 0;
   #evictedCount = 0;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
+    this.#passes = new PacedScan(runtime.scheduler, pace, (pass) => {
+      this.#advance(pass);
+      return 1;
+    });
   }
 
   /** The number of entities evicted since the node started. */
@@ -66,15 +82,13 @@ export class Caches {
   used({ partition, name }: EntityAddress): void {
     const entity = this.#runtime.partitions.replica(partition)?.tip(name, false);
     if (entity === undefined || entity.stateBytes === 0) return;
-    let cache = this.#caches.get(partition);
-    if (cache === undefined) {
-      cache = { names: new Set(), most: Infinity, tidyAt: tidyMin };
-      this.#caches.set(partition, cache);
-    }
-    cache.names.delete(name);
+    const cache = this.#cacheOf(partition);
+    if (!cache.names.delete(name)) cache.older.delete(name);
     cache.names.add(name);
-    if (cache.names.size >= cache.tidyAt) this.#tidy(partition, cache);
-    if (cache.names.size > cache.most) this.#evictOldest(cache, noop);
+    // An iterator that stands still keeps all former tables of its set.
+    if (++cache.useCount % sliceKeys === 0) cache.cursor = undefined;
+    if (sizeOf(cache) >= cache.tidyAt) this.#advance(this.#tidy(partition, cache));
+    if (sizeOf(cache) > cache.most) this.#evictOldest(cache, noop);
   }
 
   partitionEnded(partition: PartitionId): void {
@@ -87,11 +101,11 @@ export class Caches {
     for (const [partition, { owners }] of partitions.held()) {
       const isOwner = owners?.processes.some((process) => nodeOf(process) === node) === true;
       if (!isOwner || !partitions.isPrimary(partition)) continue;
-      const cache = this.#whole(partition);
-      cache.most = Math.floor((cache.names.size * targetShare) / share);
-      this.#overfull.add(partition);
+      const cache = this.#cacheOf(partition);
+      const isCounting = cache.share !== undefined;
+      cache.share = share;
+      if (!isCounting) this.#advance(this.#resize(partition, cache));
     }
-    this.#shrink();
   }
 
   hasRoom(): void {
@@ -100,30 +114,65 @@ export class Caches {
     }
   }
 
-  /**
-   * Rebuilds a partition's cache to include entities last called before this node led it. They are
-   * evicted first.
-   */
-  #whole(partition: PartitionId): Cache {
-    const { registry, partitions } = this.#runtime;
-    const known = this.#caches.get(partition)?.names ?? new Set();
-    const all = [...(partitions.replica(partition)?.entityNames() ?? [])];
-    const older = all.filter(
-      (name) => !known.has(name) && isCache(registry, splitEntityName(name).functionName),
-    );
-    const cache = { names: new Set([...older, ...known]), most: Infinity, tidyAt: 0 };
-    this.#caches.set(partition, cache);
-    this.#tidy(partition, cache);
+  #cacheOf(partition: PartitionId): Cache {
+    let cache = this.#caches.get(partition);
+    if (cache === undefined) {
+      cache = {
+        names: new Set(),
+        older: new Set(),
+        cursor: undefined,
+        useCount: 0,
+        share: undefined,
+        most: Infinity,
+        tidyAt: tidyMin,
+      };
+      this.#caches.set(partition, cache);
+    }
     return cache;
   }
 
+  /** Takes one step of a pass now, and the others later. */
+  #advance(pass: Iterator<void>): void {
+    if (pass.next().done !== true) this.#passes.add(pass);
+  }
+
+  /** Finds all cached entities of a partition, and then evicts as many as the shortage asks for. */
+  *#resize(partition: PartitionId, cache: Cache): Generator<void, void> {
+    const { registry, partitions } = this.#runtime;
+    const all = [...(partitions.replica(partition)?.entityNames() ?? [])];
+    yield* this.#visit(partition, cache, all, (name) => {
+      if (!cache.names.has(name) && isCache(registry, splitEntityName(name).functionName))
+        cache.older.add(name);
+    });
+    yield* this.#tidy(partition, cache);
+    cache.most = Math.floor((sizeOf(cache) * targetShare) / cache.share!);
+    cache.share = undefined;
+    this.#overfull.add(partition);
+    this.#shrink();
+  }
+
   /** Removes from a cache the names of entities that no longer have state. */
-  #tidy(partition: PartitionId, cache: Cache): void {
+  *#tidy(partition: PartitionId, cache: Cache): Generator<void, void> {
     const replica = this.#runtime.partitions.replica(partition);
-    for (const name of cache.names) {
-      if (replica?.stateBytes(name) === 0) cache.names.delete(name);
+    cache.tidyAt = 2 * sizeOf(cache) + tidyMin;
+    yield* this.#visit(partition, cache, [...cache.older, ...cache.names], (name) => {
+      if (replica?.stateBytes(name) === 0 && !cache.names.delete(name)) cache.older.delete(name);
+    });
+    cache.tidyAt = 2 * sizeOf(cache) + tidyMin;
+  }
+
+  /** Visits names in slices, for as long as this node keeps the cache. */
+  *#visit(
+    partition: PartitionId,
+    cache: Cache,
+    names: readonly EntityName[],
+    visit: (name: EntityName) => void,
+  ): Generator<void, void> {
+    for (let from = 0; from < names.length; from += sliceKeys) {
+      if (from > 0) yield;
+      if (this.#caches.get(partition) !== cache) return;
+      for (const name of names.slice(from, from + sliceKeys)) visit(name);
     }
-    cache.tidyAt = 2 * cache.names.size + tidyMin;
   }
 
   #shrink(): void {
@@ -133,7 +182,7 @@ export class Caches {
     while (this.#overfull.size > 0 && this.#evictingCount < evictingMax) {
       const [partition = 0] = this.#overfull;
       const cache = this.#caches.get(partition);
-      if (cache === undefined || cache.names.size <= cache.most) this.#overfull.delete(partition);
+      if (cache === undefined || sizeOf(cache) <= cache.most) this.#overfull.delete(partition);
       else {
         this.#evictingCount += 1;
         this.#evictOldest(cache, this.#evicted);
@@ -147,13 +196,19 @@ export class Caches {
     this.#shrink();
   };
 
-  #evictOldest({ names }: Cache, done: () => void): void {
+  #evictOldest(cache: Cache, done: () => void): void {
+    const names = cache.older.size > 0 ? cache.older : cache.names;
     const { turns, addresses } = this.#runtime;
-    const [name] = names;
-    names.delete(name!);
+    if (cache.cursor?.of !== names) cache.cursor = { of: names, names: names.values() };
+    const name = cache.cursor.names.next().value as EntityName;
+    names.delete(name);
     this.#evictedCount += 1;
-    turns.runInternal(addresses.ofName(name!), evict, done);
+    turns.runInternal(addresses.ofName(name), evict, done);
   }
+}
+
+function sizeOf({ names, older }: Cache): number {
+  return names.size + older.size;
 }
 
 function isCache(registry: Registry, functionName: string): boolean {

@@ -334,7 +334,7 @@ export class FunctionIndex {
     this.#onWork(this);
   }
 
-  /** Marks the expired keys of one partition. Returns false if no partition has any. */
+  /** Marks some expired keys of one partition. Returns false if no partition has any. */
   #noteExpired(now: number): boolean {
     if (this.nextExpiryAt > now) return false;
     const index = this.#expiring.itemAt(0);

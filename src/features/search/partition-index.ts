@@ -4,8 +4,9 @@ import { computeFromExcerpt, computeValues, type Computed } from "./indexed-valu
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { Replica } from "../../replication/replica.ts";
+import { sliceKeys } from "../../runtime/scheduler/walk-keys.ts";
 import type { Row } from "./query/row.ts";
-import type { SortedList } from "./query/sorted-list.ts";
+import { SortedList } from "./query/sorted-list.ts";
 import { readExcerpt } from "../../state/encoding/excerpt.ts";
 import type { Entity } from "../../state/entity.ts";
 
@@ -41,6 +42,8 @@ export class PartitionIndex {
   #build: Build | undefined;
   readonly #stale = new Set<EntityName>();
   readonly #expiring = new Map<EntityName, number>();
+  /** The names of `#expiring` by their time, except those that are marked as expired. */
+  readonly #byExpiry = new SortedList<{ readonly key: EntityName }>();
   #nextExpiryAt = Infinity;
 
   constructor(registered: RegisteredFunction, replica: Replica<Entity>, target: IndexTarget) {
@@ -160,6 +163,12 @@ export class PartitionIndex {
 
   #store(name: EntityName, computed: Computed, expireAt = Infinity): void {
     this.#stale.delete(name);
+    const formerAt = this.#expiring.get(name);
+    const listed = formerAt === undefined ? undefined : this.#byExpiry.get(formerAt, name);
+    if (listed === undefined || formerAt !== expireAt) {
+      if (listed !== undefined) this.#byExpiry.delete(formerAt!, listed);
+      if (expireAt < Infinity) this.#byExpiry.add(expireAt, listed ?? { key: name });
+    }
     if (expireAt < Infinity) this.#expiring.set(name, expireAt);
     else this.#expiring.delete(name);
     if (expireAt < this.#nextExpiryAt) this.#expireAt(expireAt);
@@ -168,14 +177,15 @@ export class PartitionIndex {
     this.#target.store([name.charAt(length), name.slice(length + 1)].join(""), computed);
   }
 
-  /** Marks the expired keys for reindexing, because no commit announces them. */
+  /** Marks a slice of the expired keys for reindexing, because no commit announces them. */
   noteExpired(now: number): void {
-    let next = Infinity;
-    for (const [name, at] of this.#expiring) {
-      if (at <= now) this.#stale.add(name);
-      else next = Math.min(next, at);
+    const list = this.#byExpiry;
+    const firstAt = (): number => (list.size === 0 ? Infinity : (list.valueAt(0) as number));
+    for (let left = sliceKeys; left > 0 && firstAt() <= now; left--) {
+      this.#stale.add(list.itemAt(0).key);
+      list.delete(firstAt(), list.itemAt(0));
     }
-    this.#expireAt(next);
+    this.#expireAt(firstAt());
   }
 
   #expireAt(time: number): void {

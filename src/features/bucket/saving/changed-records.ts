@@ -12,17 +12,17 @@ import { RowLog, type History } from "./row-log.ts";
 export interface Changes {
   readonly history: History;
   readonly since: StreamPosition;
-  readonly names: Iterable<EntityName>;
+  readonly names: readonly EntityName[];
 }
 
 /** What a live copy knows to have changed, unless it has been replaced by one without the cut's `mark`. */
-export function changesOf(
+export function* changesOf(
   history: History | undefined,
   mark: StreamPosition,
   since: StreamPosition | null | undefined,
-): Changes | undefined {
+): Generator<void, Changes | undefined> {
   if (!since || history?.includes(mark) !== true) return undefined;
-  const names = history.changedSince(since);
+  const names = yield* history.changedSinceInSteps(since);
   return names && { history, since, names };
 }
 

@@ -1,7 +1,8 @@
 /** Uploads what has changed in the partitions that this node holds of a cut. Calls go on meanwhile. */
 import { LatticeError } from "../../../model/error.ts";
 import type { EntityName, PartitionId } from "../../../model/ids.ts";
-import { letOthersRun } from "../../../platform/pause.ts";
+import { letOthersRun, withPauses } from "../../../platform/pause.ts";
+import { sliceKeys } from "../../../runtime/scheduler/walk-keys.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { HeldCuts } from "../../backup/held-cuts.ts";
 import type { Archive } from "../archive.ts";
@@ -64,7 +65,11 @@ export class Uploader {
     const { at: mark, watermark, newIncarnation } = frozen;
     const replica = partitions.replica(partition)!;
     const history = frozen.uncommitted ? undefined : replica.history;
-    const changes = changesOf(history, mark, this.#order.since[partition]);
+    const between = (): Promise<void> => letOthersRun(platform);
+    const changes = await withPauses(
+      changesOf(history, mark, this.#order.since[partition]),
+      between,
+    );
     const names = changes ? changes.names : frozen.uncommitted?.changed;
     const isWhole = names === undefined;
     const kind = isWhole ? "base" : isCheckpoint ? "checkpoint" : "changes";
@@ -74,7 +79,7 @@ export class Uploader {
       written,
       Number(changes?.history.hasChangedSince(changes.since) === true),
     );
-    const reachedBytes = reachedBytesOf(replica, changes, written);
+    const reachedBytes = await withPauses(reachedBytesOf(replica, changes, written), between);
     this.#cuts.release(cut, partition);
     this.#scanCount += replica.entityCount;
     if (this.#scanCount > scanCountMax) {
@@ -162,13 +167,18 @@ export class Uploader {
 }
 
 /** The size of the keys of a large upload, which shows how much of it was growth. */
-function reachedBytesOf(
+function* reachedBytesOf(
   replica: { stateBytes(name: EntityName): number },
   changes: Changes | undefined,
   written: number,
-): number {
+): Generator<void, number> {
   if (changes === undefined || written <= chainLimits.changeBytesMin) return 0;
-  return [...changes.names].reduce((sum, name) => sum + replica.stateBytes(name), 0);
+  let bytes = 0;
+  for (const [at, name] of changes.names.entries()) {
+    bytes += replica.stateBytes(name);
+    if ((at + 1) % sliceKeys === 0) yield;
+  }
+  return bytes;
 }
 
 /** @throws LatticeError `failed_precondition` unless this node sees the coordinator's bucket */

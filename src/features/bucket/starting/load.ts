@@ -1,14 +1,14 @@
 /** Fills the partitions of a new cluster from an instant. */
 import type { Chunked } from "../../../model/chunked.ts";
 import { LatticeError } from "../../../model/error.ts";
-import type { PartitionId } from "../../../model/ids.ts";
+import type { EntityName, PartitionId } from "../../../model/ids.ts";
 import { hybridTimeToMs } from "../../../model/time.ts";
 import { sharesAtStart } from "../../../model/memory-shares.ts";
 import { isoTime } from "../../../platform/iso-time.ts";
+import { sliceKeys } from "../../../runtime/scheduler/walk-keys.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { Founding } from "../../../runtime/keeper.ts";
 import { outboxCaller } from "../../../runtime/outbox/outbox-caller.ts";
-import type { Entity } from "../../../state/entity.ts";
 import type { Commit, ImageEntity } from "../../../wire/replication-messages.ts";
 import { DamagedObject, type Archive } from "../archive.ts";
 import type { SavedRecord } from "../format/data-object.ts";
@@ -136,31 +136,36 @@ export function trusted(image: Chunked): Chunked {
 async function extendReceipts(founding: Founding, until: number): Promise<void> {
   const callers = new Set<string>();
   let sentAt = Infinity;
-  for (const replica of founding.replicas) {
-    for (const { name, outbox } of possibleSenders(replica)) {
-      for (const { writer, hybridTime } of outbox.entries) {
-        callers.add(outboxCaller(name, writer));
-        sentAt = Math.min(sentAt, hybridTimeToMs(hybridTime));
-      }
+  await visitKeys(founding, (replica, name) => {
+    const isSender = replica.knownSummary(name)?.hasPendingSends === true;
+    const entity = isSender ? replica.glance(name) : replica.awakeEntity(name);
+    for (const { writer, hybridTime } of entity?.outbox.entries ?? []) {
+      callers.add(outboxCaller(name, writer));
+      sentAt = Math.min(sentAt, hybridTimeToMs(hybridTime));
     }
-  }
+  });
   if (callers.size === 0) return;
-  for (const [partition, replica] of founding.replicas.entries()) {
-    for (const name of [...replica.entityNames()]) {
-      // The records of such a key had all ended before the oldest send was made.
-      if ((replica.summary(name)?.hashFrom ?? Infinity) < sentAt) continue;
-      const entity = replica.glance(name)!.clone();
-      if (entity.extendCalls(callers, until))
-        founding.load(partition, { entities: [{ name, image: entity.encodeChunked() }] });
-    }
-    await founding.room();
-  }
+  await visitKeys(founding, (replica, name, partition) => {
+    // The records of such a key had all ended before the oldest send was made.
+    if ((replica.summary(name)?.hashFrom ?? Infinity) < sentAt) return;
+    const entity = replica.glance(name)!.clone();
+    if (entity.extendCalls(callers, until))
+      founding.load(partition, { entities: [{ name, image: entity.encodeChunked() }] });
+  });
 }
 
-function* possibleSenders(replica: Founding["replicas"][number]): Generator<Entity> {
-  yield* replica.awakeEntities();
-  for (const [name, { hasPendingSends }] of replica.summaries())
-    if (hasPendingSends) yield replica.glance(name)!;
+/** Visits all keys in slices, and lets the disk catch up in between. */
+async function visitKeys(
+  founding: Founding,
+  visit: (replica: Founding["replicas"][number], name: EntityName, partition: PartitionId) => void,
+): Promise<void> {
+  for (const [partition, replica] of founding.replicas.entries()) {
+    const names = [...replica.entityNames()];
+    for (let from = 0; from < names.length; from += sliceKeys) {
+      for (const name of names.slice(from, from + sliceKeys)) visit(replica, name, partition);
+      await founding.room();
+    }
+  }
 }
 
 /** Adds to the error of a damaged object from which earlier instant a copy can be started. */
