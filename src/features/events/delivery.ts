@@ -77,21 +77,18 @@ export class Delivery {
       .entries()) {
       const [key, from] = feed.get(waiting, member) as readonly [string, number];
       const id = `${hybridTime}.${index}`;
-      const firsts = new Map([[key, from]]);
+      const source = this.#turn.name;
+      const inputs = new Map<string, Enrol>([[key, [source, member, from, id, false]]]);
       const twin = twinOfRelay(key, member);
-      if (twin !== undefined && feed.get(relays, twin) !== undefined) firsts.set(twin, 0);
-      const calls = Array.from(firsts, ([relay, first]) => {
-        const input = this.#services.values.encode([
-          this.#turn.name,
-          member,
-          first,
-          id,
-        ] satisfies Enrol);
+      if (twin !== undefined && feed.get(relays, twin) !== undefined)
+        inputs.set(twin, [source, member, 0, id, from > 0]);
+      const calls = Array.from(inputs, ([relay, enrol]) => {
+        const input = this.#services.values.encode(enrol);
         return { functionName: relayFunction, key: relay, operation: enrolOperation, input };
       });
       if (!this.#send(...calls)) return;
       feed.remove(waiting, member);
-      for (const relay of firsts.keys()) feed.set(relays, relay, id);
+      for (const relay of inputs.keys()) feed.set(relays, relay, id);
     }
   }
 

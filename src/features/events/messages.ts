@@ -27,10 +27,17 @@ export type Follow = readonly [follower: EntityName, token: string, relay: numbe
 
 /**
  * The call by which a source adds a follower to a relay. Its `from` is the number of the follower's
- * first event, or 0 to remove the follower.
+ * first event, or 0 to remove the follower. A follower that `moves` to another relay first gets the
+ * events that wait for it. Releases up to 0.5.0 leave that field out.
  */
 export const enrolOperation = "(enrol)";
-export type Enrol = readonly [source: EntityName, member: string, from: number, id: string];
+export type Enrol = readonly [
+  source: EntityName,
+  member: string,
+  from: number,
+  id: string,
+  moves: boolean,
+];
 
 /**
  * The call by which an event relay tells its source that it has no followers left. It names the

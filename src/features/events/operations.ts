@@ -113,8 +113,10 @@ function follow(draft: Draft, turn: Turn, services: TurnServices): void {
 }
 
 function enrol(draft: Draft, turn: Turn, services: TurnServices): void {
-  const [source, member, from, id] = inputOf(turn, services) as Enrol;
+  const [source, member, from, id, moves] = inputOf(turn, services) as Enrol;
   const { feed } = draft;
+  if (moves && isOwed(draft, turn, member))
+    throw new LatticeError("overloaded", `${turn.name}: a follower that moves away is behind`);
   // The relay is marked as deleted, so that it is removed once its feed is no longer needed.
   draft.delete();
   if (from === 0) removeMember(draft, turn, member);
@@ -123,6 +125,15 @@ function enrol(draft: Draft, turn: Turn, services: TurnServices): void {
   feed.remove(tables.source, "");
   const input = services.values.encode([turn.request.address.key, id] satisfies Vacant);
   draft.send({ ...splitEntityName(source), operation: messages.vacantOperation, input });
+}
+
+/** Whether a relay holds events that it has yet to send to a subscription. */
+function isOwed({ feed }: Draft, turn: Turn, member: string): boolean {
+  if (feed.get(tables.members, member) === undefined) return false;
+  const follower = messages.followerOfRelay(turn.request.address.key);
+  const target = entityName(follower, messages.splitMember(member).key);
+  const isBehind = (feed.cursors.get(follower)?.next ?? Infinity) < feed.next;
+  return isBehind || new Queues(feed, follower).has(target);
 }
 
 /** Removes a subscription from a relay, with the events that were set aside for it. */

@@ -11,6 +11,7 @@ import type { Cut } from "../../../src/features/backup/take-cut.ts";
 import { tables } from "../../../src/features/events/messages.ts";
 import { entryOf, lineOf } from "../../../src/gateway/admin/state-lines.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
+import { partitionOf } from "../../../src/ring/partition.ts";
 import { TurnContext } from "../../../src/runtime/context/turn-context.ts";
 import { Entity } from "../../../src/state/entity.ts";
 import { Feed } from "../../../src/state/envelope/feed.ts";
@@ -109,7 +110,10 @@ class Bank {
 
   static async start(ids = ["a", "b", "c"], afterMs = 0, count = partitionCount): Promise<Bank> {
     const options = { functions, seed: 1 + afterMs, partitionCount: count, verifyFrames: false };
-    const cluster = await SimulatedCluster.create({ ...options, buggify: { tombstoneMs: 1_000 } });
+    const cluster = await SimulatedCluster.create({
+      ...options,
+      buggify: { tombstoneMs: 1_000, eventWindow: 32 },
+    });
     await cluster.time.sleep(afterMs);
     for (const id of ids) cluster.start(id, { join: id === "a" ? [] : ["a"] });
     // Until each node leads its share.
@@ -455,6 +459,19 @@ for (const [from, to] of [
     });
   }
 }
+
+test("a follower of release 0.5.0 that moves to another relay gets the events that wait in the first", async () => {
+  const bank = await Bank.start(["a"], 0, 16);
+  const key = keys.find((each) => partitionOf("auditor", each, 32) >= 16)!;
+  await bank.done(auditorIn(bank, key).keepPlainToken("ann"));
+  await bank.done(auditorIn(bank, key).audit("ann"));
+  await bank.done(Promise.all(Array.from({ length: 300 }, () => bank.account("ann").emit(1))));
+  const anew = await Bank.restored(await bank.backUp(), dayMs, 1);
+  await anew.done(auditorIn(anew, key).audit("ann"));
+  await anew.done(anew.account("ann").emit(1_000));
+  await anew.sleep(200_000);
+  assert.equal(await anew.done(auditorIn(anew, key).seen()), 1_300);
+});
 
 test("a call with an idempotency key is recognized after a prompt restore", async () => {
   const bank = await Bank.start();
