@@ -119,8 +119,7 @@ export interface NodeStatus {
   readonly coldReads?: ColdReadStatus;
   /**
    * Functions that this node does not define, although it leads keys of them: they were removed, or
-   * only newer nodes have them. Their state is kept. Partitions with more than 4,096 keys are counted
-   * in the background, so their figures are those that an earlier call has asked for.
+   * only newer nodes have them. Their state is kept.
    */
   readonly undefinedFunctions: readonly UndefinedFunction[];
   readonly clients: number;

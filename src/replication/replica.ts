@@ -425,12 +425,9 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#state.copy?.keys.loadCatalog().knownSummary(name);
   }
 
-  /**
-   * The summaries of the packed and cold entities. It may leave out entities that hold nothing but
-   * state. The copy may change during the iteration.
-   */
-  summaries(): Iterable<readonly [EntityName, EntitySummary]> {
-    return this.#state.copy?.keys.loadCatalog().summaries() ?? [];
+  /** The functions of which this copy holds entities, or has held some. This costs no pass. */
+  functionNames(): Iterable<string> {
+    return this.#state.copy?.store.functionNames ?? [];
   }
 
   /** The encoded size of a packed or cold entity; 0 for any other. */

@@ -87,7 +87,7 @@ export interface Runtime extends TurnServices {
     | "budget"
     | "retryBytes"
   >;
-  readonly dormantKeys: Pick<DormantKeys, "announceAgain" | "notDormant">;
+  readonly dormantKeys: Pick<DormantKeys, "announceAgain">;
   /** The estimated memory of the sends that this node has yet to deliver. */
   readonly pendingSendBytes: () => number;
   readonly memory: Pick<MemoryWatch, "fullOwner" | "isTight" | "level">;

@@ -9,11 +9,11 @@ import { memoryFeature } from "../../src/features/memory/feature.ts";
 import { PartitionIndex } from "../../src/features/search/partition-index.ts";
 import { noBytes } from "../../src/model/empty.ts";
 import type { JobStep } from "../../src/model/job.ts";
-import { reportOf } from "../../src/node/reports/reports.ts";
 import { KeyStore } from "../../src/replication/keys/key-store.ts";
 import { Replica } from "../../src/replication/replica.ts";
 import { limits } from "../../src/replication/timing.ts";
 import type { Runtime } from "../../src/runtime/feature.ts";
+import { countPerTurn } from "../support/count-per-turn.ts";
 import { openBank } from "./bucket/bank.ts";
 
 const keyCount = 2 * limits.sliceKeys + 500;
@@ -49,20 +49,8 @@ async function open(t: TestContext, { hasBucket = false, name = "tally" } = {}) 
   }
   t.after(() => bank.assertNoDefects());
 
-  /** Counts the calls of a method from now on: all, and the most in one turn of the event loop. */
-  function count<T extends object>(owner: T, method: keyof T & string) {
-    const counts = { all: 0, most: 0, now: 0 };
-    const original = owner[method] as (...given: unknown[]) => unknown;
-    Reflect.set(owner, method, function (this: unknown, ...given: unknown[]) {
-      if (counts.now++ === 0)
-        node.parts.foundation.platform.timers.afterPoll(() => (counts.now = 0));
-      counts.all += 1;
-      counts.most = Math.max(counts.most, counts.now);
-      return original.apply(this, given);
-    });
-    t.after(() => Reflect.set(owner, method, original));
-    return counts;
-  }
+  const count = <T extends object>(owner: T, method: keyof T & string) =>
+    countPerTurn(t, node.parts.foundation.platform.timers, owner, method);
   return { bank, time, node, get, count };
 }
 
@@ -80,7 +68,7 @@ test("a save finds the changed keys in slices, and a start looks for pending sen
   assert.equal(whole.all, 0);
   assertSliced(looks);
   await bank.stop(["a"]);
-  const walks = count(Replica.prototype, "summaries");
+  const walks = count(KeyStore.prototype, "summaries");
   await bank.start(["b"]);
   assert.deepEqual([walks.all, await time.settled(bank.get("ann").balance())], [0, 5]);
 });
@@ -140,7 +128,7 @@ test("a cache is counted in slices before its oldest keys make room", async (t) 
 test("statistics and the list of failed sends visit no key", async (t) => {
   const { time, node, get, count } = await open(t);
   await time.settled(get(0).ring());
-  const walks = [count(Replica.prototype, "awakeEntities"), count(Replica.prototype, "summaries")];
+  const walks = [count(Replica.prototype, "awakeEntities"), count(KeyStore.prototype, "summaries")];
   assert.equal(node.stats({ function: "tally" }).functions[0]!.events!.kept, 1);
   assert.deepEqual(node.failedSends({}), []);
   assert.deepEqual(
@@ -149,15 +137,12 @@ test("statistics and the list of failed sends visit no key", async (t) => {
   );
 });
 
-test("the keys of a removed function are counted in slices", async (t) => {
+test("a status visits no key, unless there are some of a removed function", async (t) => {
   const { time, node, count } = await open(t);
+  const walks = count(Replica.prototype, "entityNames");
+  assert.deepEqual([node.status().undefinedFunctions, walks.all], [[], 0]);
   await time.settled(node.reload({ indexed }));
-  await time.sleep(1_000);
-  const looks = count(Replica.prototype, "stateBytes");
-  node.status();
-  assert.ok(looks.all < 1.5 * limits.sliceKeys, `${looks.all} keys in one step`);
-  const { status } = (await time.settled(reportOf(node.parts, "a", "health")))!;
-  assert.deepEqual(status.undefinedFunctions, [{ name: "tally", entities: keyCount }]);
+  assert.deepEqual(node.status().undefinedFunctions, [{ name: "tally", entities: keyCount }]);
 });
 
 test("an index drops its expired keys in slices", async (t) => {

@@ -4,6 +4,9 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { crdt } from "../../src/definition/kinds.ts";
 import { Copy } from "../../src/replication/copy/copy.ts";
+import { putBack } from "../../src/replication/keys/packing.ts";
+import { PackedStore } from "../../src/replication/keys/packed-store.ts";
+import { CallMemory } from "../../src/replication/primary/call-memory.ts";
 import { passivate } from "../../src/replication/copy/eviction.ts";
 import { Replay } from "../../src/replication/copy/replay.ts";
 import type { EntityFactory } from "../../src/replication/replicated-entity.ts";
@@ -114,6 +117,47 @@ test("an entity that is unpacked and packed again and again takes no more room",
   }
   assert.equal(awakeCount(copy), 0);
   assert.ok(copy.keys.memory.packedBytes < 2 * packedBytes);
+});
+
+test("a large partition is compacted in slices, while its entities wake, change and are packed", (t) => {
+  const many = Array.from({ length: 2 * limits.sliceKeys }, (_, at) => `counter/${at}`);
+  const other = copyOf(many);
+  const copy = Copy.fromImage(Entity, other.image(undefined));
+  const change = (name: string): void => {
+    for (const each of [copy, other])
+      each.appendCommitted(turn(each, name, ({ count }) => count.add(1)));
+  };
+  const moves = t.mock.method(PackedStore.prototype, "move");
+  const { indexBytes } = copy.keys.memory;
+  let at = 0;
+  while (at < many.length / 2) change(many[at++]!);
+  for (let isFirst = true; isFirst || copy.store.isCompacting; isFirst = false) {
+    const name = many[(at++ * 7_919) % many.length]!;
+    change(name);
+    moves.mock.resetCalls();
+    putBack(copy.store, name, nobody);
+    assert.ok(moves.mock.callCount() <= limits.sliceKeys);
+    if (isFirst) assert.ok(copy.store.isCompacting);
+    if (at % 500 === 0) copy.keys.check();
+  }
+  copy.store.tidy();
+  copy.keys.check();
+  assert.ok(copy.keys.memory.indexBytes < indexBytes);
+  assert.deepEqual(copy.image(undefined), other.image(undefined));
+});
+
+test("the expired call records of many entities are dropped in slices", () => {
+  const calls = new CallMemory<Entity>();
+  for (let at = 0; at < 2 * limits.sliceKeys + 1; at++) {
+    const entity = { retryBytes: 1, expireCalls: () => (entity.retryBytes = 0) };
+    calls.note(`counter/${at}`, { retryBytes: 0, committed: entity } as never);
+  }
+  calls.set({ time: 1, deliveryDeadline: 0, position: 0 });
+  calls.advance(1);
+  const left = [];
+  for (; calls.isExpiring; left.push(calls.retryBytes))
+    calls.expire(limits.sliceKeys, { preserve: () => undefined });
+  assert.deepEqual(left, [limits.sliceKeys + 1, 1, 0]);
 });
 
 test("a partition packs a few at a time", () => {

@@ -26,7 +26,7 @@ type Listing = ListedJob & { readonly partition: PartitionId };
 export const listOperation: RequestName<Listing, boolean> = "(job-list)";
 
 /** The function name of the keys that hold the lists. It has no definition. */
-const listFunction = "latticework.job";
+export const listFunction = "latticework.job";
 const partitionsAtOnce = 32;
 const listingMs = 60_000;
 

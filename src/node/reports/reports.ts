@@ -14,7 +14,6 @@ import { isLoopbackHost } from "../../transport/loopback.ts";
 import type { NodeParts } from "../node-parts.ts";
 import { forgetOnceLeft } from "../retirement.ts";
 import type { NodeStatus } from "../status.ts";
-import { recountUndefinedFunctions } from "../undefined-functions.ts";
 import { underReplicated } from "../under-replicated.ts";
 import { comparedStateOf } from "./compared-state.ts";
 import { DemandGauge } from "./demand-gauge.ts";
@@ -107,15 +106,12 @@ function reportersOf(parts: NodeParts, life: Life) {
   const { clock } = parts.foundation.platform;
   const startedAt = clock.now();
   return {
-    health: async () => {
-      await recountUndefinedFunctions(parts);
-      return {
-        lackingCount: await lackingCountOf(parts),
-        status: life.status(),
-        upMs: clock.now() - startedAt,
-        loopDelayMs: parts.cluster.loopDelaysMs.at(-1) ?? 0,
-      };
-    },
+    health: async () => ({
+      lackingCount: await lackingCountOf(parts),
+      status: life.status(),
+      upMs: clock.now() - startedAt,
+      loopDelayMs: parts.cluster.loopDelaysMs.at(-1) ?? 0,
+    }),
     setup: () => ({
       functions: parts.registry.summary(),
       clockSkewMs: parts.clockWatch.wallSkewMs,

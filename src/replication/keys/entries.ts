@@ -3,7 +3,7 @@
  * the records. Those leave out the record that an awake entity keeps.
  */
 import { assert } from "../../model/assert.ts";
-import type { EntityName } from "../../model/ids.ts";
+import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import { limits } from "../timing.ts";
 import { flags, PackedStore } from "./packed-store.ts";
 import type { Slot } from "./slot.ts";
@@ -40,6 +40,10 @@ class Totals {
 export class Entries<E> {
   /** Each entity's slot or, if it is stored, the offset of its top record. */
   readonly byName = new Map<EntityName, Slot<E> | number>();
+  /** The functions of all entities that were ever added. */
+  readonly functionNames = new Set<string>();
+  /** How the name of the last new entity began. Most names begin like the one before. */
+  #prefix = "/";
   readonly totals = new Totals();
   /** The stored entities that count in `changeBytes`, least recently used first. */
   readonly changed = new Set<EntityName>();
@@ -77,9 +81,17 @@ export class Entries<E> {
     return typeof entry === "number" ? entry : entry?.record;
   }
 
+  set(name: EntityName, entry: Slot<E> | number): void {
+    const { size } = this.byName;
+    if (this.byName.set(name, entry).size === size || name.startsWith(this.#prefix)) return;
+    const { functionName } = splitEntityName(name);
+    this.functionNames.add(functionName);
+    this.#prefix = `${functionName}/`;
+  }
+
   /** Makes an entity that is missing or awake a stored one. */
   add(name: EntityName, top: number): void {
-    this.byName.set(name, top);
+    this.set(name, top);
     this.totals.add(this.records, top, 1);
     if (this.#evictable) include(this.#evictable, name, this.#isEvictable(top));
     include(this.changed, name, this.#isChanged(top));

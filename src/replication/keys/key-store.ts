@@ -125,6 +125,9 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
   get size(): number {
     return this.#byName.size;
   }
+  get functionNames(): ReadonlySet<string> {
+    return this.#entries.functionNames;
+  }
   get memory(): CopyMemory {
     const { packedBytes, evictingBytes, changeBytes, coldKeys, coldBytes, inlineBytes } =
       this.#entries.totals;
@@ -163,7 +166,7 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
 
   /** Adds the slot of an entity that is not here yet. */
   set(name: EntityName, slot: Slot<E>): void {
-    this.#byName.set(name, slot);
+    this.#entries.set(name, slot);
     this.awake.add(name, slot);
   }
 

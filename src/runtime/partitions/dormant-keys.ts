@@ -135,17 +135,6 @@ export class DormantKeys {
     this.#announcements.add(name);
   }
 
-  /** The packed keys of a led partition that concern features and are not dormant. */
-  *notDormant(partition: PartitionId): Iterable<readonly [EntityName, EntitySummary]> {
-    const led = this.#led.get(partition);
-    if (led === undefined || led.sorted !== undefined)
-      for (const entry of this.#summaries(partition)) if (!led?.sorted?.has(entry[0])) yield entry;
-    for (const name of led?.dueSoon ?? []) {
-      const summary = this.#options.partitions.replica(partition)?.summary(name);
-      if (summary !== undefined) yield [name, summary];
-    }
-  }
-
   /** Schedules the scan that will wake a key. Returns false if it is too late for that. */
   #postpone({ nextScan, firstWork }: Led, name: EntityName, summary: EntitySummary): boolean {
     if (summary.hasPendingSends) return false;
@@ -203,10 +192,6 @@ export class DormantKeys {
 
   #tell(partition: PartitionId, name: EntityName, summary: EntitySummary, is: boolean): void {
     for (const onDormant of this.#options.hooks.onDormant) onDormant(partition, name, summary, is);
-  }
-
-  #summaries(partition: PartitionId): Iterable<readonly [EntityName, EntitySummary]> {
-    return this.#options.partitions.replica(partition)?.summaries() ?? [];
   }
 
   #cancelJobs({ nextScan, firstWork }: Led): void {

@@ -116,6 +116,32 @@ async function followSlowly(messageBytes: number) {
   return announced;
 }
 
+test("without cold keys, only a burst of replication waits for later slices", async () => {
+  const time = new VirtualTime({ seed: 1 });
+  const { clock, timers } = time.node("a");
+  const intake = new Intake({
+    clock,
+    timers,
+    cold: undefined,
+    defects: { run: (work) => (work(), true) },
+    budget: { step: () => false, retry: () => undefined, isDiskBehind: false },
+    pauseCalls: () => () => undefined,
+    announce: () => undefined,
+  });
+  let appliedCount = 0;
+  const apply = (): void => {
+    intake.charge(512 * 1024);
+    appliedCount += 1;
+  };
+  for (let count = 0; count < 100; count++) {
+    if (intake.mustWait) intake.postpone("b", 16_000, apply);
+    else apply();
+  }
+  assert.equal(appliedCount, 16);
+  await time.sleep(100);
+  assert.deepEqual([appliedCount, intake.mustWait], [100, false]);
+});
+
 test("slow reads end a slice early, but do not make a follower count as behind", async () => {
   assert.deepEqual(await followSlowly(5_000), []);
 });

@@ -9,7 +9,10 @@ import { Copy } from "../../../src/replication/copy/copy.ts";
 import { KeyStore } from "../../../src/replication/keys/key-store.ts";
 import { RecordReader } from "../../../src/replication/keys/record-reader.ts";
 import { limits } from "../../../src/replication/timing.ts";
+import { Entity } from "../../../src/state/entity.ts";
+import { DiskLog } from "../../../src/storage/disk-log.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
+import { countPerTurn } from "../../support/count-per-turn.ts";
 
 const tally = defineFunction({
   state: { count: crdt.counter() },
@@ -21,12 +24,13 @@ const tally = defineFunction({
   queries: { count: (ctx) => ctx.state.count.value },
 });
 
-async function open(t: TestContext, ids: readonly string[], keyCount: number) {
+async function open(t: TestContext, ids: readonly string[], keyCount: number, hasDisks = false) {
   const cluster = await SimulatedCluster.create({
     functions: { tally },
     seed: 1,
     partitionCount: 1,
     verifyFrames: false,
+    hasDisks,
     link: { delayMs: () => 20, bytesPerMs: 1_000_000 },
     buggify: { sliceKeys: 8, tombstoneMs: 120_000 },
   });
@@ -94,6 +98,49 @@ test("a large image is encoded and stored piece by piece", async (t) => {
   replica("b").checkKeys();
   assert.equal(replica("b").digest, replica("a").digest);
   assert.ok(work() >= 2 * keyCount && most <= 8, `${most} of ${work()} keys in one step`);
+});
+
+test("a follower that has missed many changes gets a full image, and one that has missed few a partial one", async (t) => {
+  const ids = ["a", "b", "c"];
+  const { cluster, time, replica, each } = await open(t, ids, 200);
+  const id = ids.findLast((other) => replica(other).role === "follower")!;
+  const installs = t.mock.method(Copy.prototype, "install");
+  async function arePartialAfter(changedCount: number): Promise<boolean[]> {
+    installs.mock.resetCalls();
+    cluster.network.split(
+      [id],
+      ids.filter((other) => other !== id),
+    );
+    await time.sleep(3_000);
+    await each(async (key, at) => (at < changedCount ? key.add() : undefined));
+    cluster.network.heal();
+    await time.sleep(20_000);
+    assert.equal(new Set(ids.map((other) => replica(other).digest)).size, 1);
+    const images = installs.mock.calls.map(({ arguments: [image] }) => image);
+    return images.filter(({ entities }) => entities.length > 0).map(({ from }) => !!from);
+  }
+  assert.deepEqual(await arePartialAfter(40), [true]);
+  assert.deepEqual(await arePartialAfter(200), [false]);
+});
+
+test("the log's cleaning writes small parts, and a start reads them in slices", async (t) => {
+  const keyCount = 2 * limits.sliceKeys + 500;
+  const { cluster, time, replica } = await open(t, ["a"], keyCount, true);
+  const { digest } = replica("a");
+  const appends = t.mock.method(DiskLog.prototype, "append");
+  cluster.life("a").node!.parts.partitions.writeImage(0);
+  await time.sleep(5_000);
+  assert.ok(appends.mock.callCount() > keyCount / 1_000);
+  cluster.powerOff("a");
+  const { timers } = cluster.start("a", { join: [] }).platform;
+  const counts = [
+    countPerTurn(t, timers, KeyStore.prototype, "put"),
+    countPerTurn(t, timers, Entity, "decode"),
+  ];
+  await time.sleep(10_000);
+  for (const { all, most } of counts)
+    assert.ok(all >= keyCount && most <= limits.sliceKeys, `${most} of ${all} keys in one step`);
+  assert.equal(replica("a").digest, digest);
 });
 
 test("many deleted keys are removed a slice at a time, without waiting for the next round", async (t) => {
