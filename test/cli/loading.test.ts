@@ -1,5 +1,6 @@
 /** `dev`, `start`, `deploy` and `ctx.compute` resolve and compile a project alike. */
 import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
@@ -11,7 +12,6 @@ import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { bundle } from "../../scripts/programs/bundle.ts";
 import { bundleOf } from "../../src/cli/deploy/bundle.ts";
 import { FunctionsFile } from "../../src/cli/functions-file.ts";
-import { runNode } from "../support/run-command.ts";
 import { decorated, paths, projects, sources, type Files } from "./loading-projects.ts";
 
 type Outcome = { readonly value: unknown } | { readonly refusal: string };
@@ -41,12 +41,14 @@ async function inProcess(setUp: string, files: readonly string[]): Promise<reado
     const outcomes = [];
     for (const file of process.argv.slice(1))
       outcomes.push(await load(file).then((value) => ({ value }), ({ message }) => ({ refusal: message })));
-    process.stdout.write(JSON.stringify(outcomes), () => process.exit());`;
+    process.stdout.write(JSON.stringify(outcomes), () => process.kill(process.pid, "SIGKILL"));`;
   const env = { ...process.env, TMPDIR: path.join(root, "absent"), NODE_OPTIONS: "" };
-  const printed = await runNode(["--input-type=module", "-e", code, ...files], {
-    cwd: repositoryRoot,
-    env,
+  // The process kills itself, because process.exit() has been seen to hang on Node.js 26.
+  const args = ["--input-type=module", "-e", code, ...files];
+  const [printed, problems] = await new Promise<string[]>((resolve) => {
+    execFile(process.execPath, args, { cwd: repositoryRoot, env }, (_, ...texts) => resolve(texts));
   });
+  assert.ok(printed, problems);
   return JSON.parse(printed) as Outcome[];
 }
 
