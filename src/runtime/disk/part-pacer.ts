@@ -22,6 +22,8 @@ export class PartPacer {
   /** The journals with queued records, in round-robin order. */
   readonly #journals = new Set<PartitionJournal>();
   #running: Promise<void> | undefined;
+  /** The size of the last round, which may still be on its way to the disk. */
+  #roundBytes = 0;
 
   constructor(log: DiskLog, platform: Pick<NodePlatform, "clock" | "timers">) {
     this.#log = log;
@@ -82,8 +84,9 @@ export class PartPacer {
   #writeRound(): void {
     const { clock } = this.#platform;
     // Images get as much of a busy disk as changes do, or the log would outgrow its cleaning.
-    const changeBytes = this.#log.figures.waitingBytes;
-    const dueBytes = Math.max(changeBytes, this.waitingBytes * queueShare, roundBytesMin);
+    const { waitingBytes } = this.#log.figures;
+    const changeBytes = waitingBytes - this.#roundBytes;
+    const dueBytes = Math.max(waitingBytes, this.waitingBytes * queueShare, roundBytesMin);
     const endsAt = clock.now() + roundMs;
     let bytes = 0;
     const isOver = (more = 0): boolean =>
@@ -95,6 +98,7 @@ export class PartPacer {
       if (!journal.isIdle) this.#journals.add(journal);
       if (isOver()) break;
     }
+    this.#roundBytes = bytes;
     this.#log.hurry();
   }
 }

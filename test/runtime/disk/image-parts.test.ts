@@ -8,6 +8,7 @@ import { VirtualFolder } from "../../../src/platform/virtual/virtual-folder.ts";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
 import { Copy } from "../../../src/replication/copy/copy.ts";
 import { NodeDisk } from "../../../src/runtime/disk/node-disk.ts";
+import { PartPacer } from "../../../src/runtime/disk/part-pacer.ts";
 import { Entity } from "../../../src/state/entity.ts";
 import { Cleaning } from "../../../src/storage/cleaning.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
@@ -64,6 +65,27 @@ test("durable calls go on while the log is cleaned, and survive a power cut betw
     );
   }
   assert.equal(node().parts.format.stages.stage10, "native");
+});
+
+test("a round of parts ends after its time, also while the last round is still being written", async () => {
+  const time = new VirtualTime({ seed: 1 });
+  const { timers } = time.node("a");
+  const log = { figures: { waitingBytes: 0 }, isWaiting: () => false, hurry: () => undefined };
+  let now = 0;
+  const partCounts: number[] = [];
+  const journal = {
+    isIdle: false,
+    waitingBytes: 0,
+    writeQueued(areEnough: (bytes: number) => boolean): number {
+      let count = 0;
+      for (; !areEnough(count * 1_000); count++) now += 4;
+      journal.isIdle = partCounts.push(count) === 3;
+      return (log.figures.waitingBytes = count * 1_000);
+    },
+  };
+  new PartPacer(log as never, { timers, clock: { now: () => now } as never }).add(journal as never);
+  await time.sleep(100);
+  assert.deepEqual(partCounts, [3, 3, 3]);
 });
 
 test("a disk that fails between parts gets a whole new log", async () => {
