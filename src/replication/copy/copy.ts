@@ -31,7 +31,6 @@ import { Slot, touchedAfter } from "../keys/slot.ts";
 import { withoutCommittedSets, withoutSetsUpTo } from "../owner-sets.ts";
 import { CallMemory } from "../primary/call-memory.ts";
 import type { AnyEntity, EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
-import { limits } from "../timing.ts";
 import { History } from "./history.ts";
 import type { Journal, LazyImage } from "./journal.ts";
 
@@ -92,9 +91,10 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   /** Sets the journal to which every further change of this copy is written. */
   keepIn(
     journal: Journal | undefined,
-    { cold, onGrowth, onPacking, onPackedChange }: StorePorts<E> = {},
+    { cold, sliceKeys, onGrowth, onPacking, onPackedChange }: StorePorts<E> = {},
   ): void {
     if (cold !== undefined) this.#ports.cold = cold;
+    if (sliceKeys !== undefined) this.#ports.sliceKeys = sliceKeys;
     this.#ports.onGrowth = onGrowth;
     this.#ports.onPacking = onPacking;
     if (onPackedChange !== undefined) this.#ports.onPackedChange = onPackedChange;
@@ -188,7 +188,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   #advanceCalls(count: number): void {
-    if (this.calls.advance(count)) this.calls.expire(limits.sliceKeys, this.#store);
+    if (this.calls.advance(count)) this.calls.expire(this.#store.sliceKeys, this.#store);
     else if (this.calls.isExpiring) this.calls.expire(expiredPerCommit, this.#store);
   }
 

@@ -4,7 +4,6 @@ import type { Aging } from "../keys/awake-slots.ts";
 import { packIdle, packLeastUsed, type Users } from "../keys/packing.ts";
 import type { Folding, WriteBack } from "../keys/write-back.ts";
 import type { AnyEntity } from "../replicated-entity.ts";
-import { limits } from "../timing.ts";
 import type { Copy } from "./copy.ts";
 
 /**
@@ -12,7 +11,7 @@ import type { Copy } from "./copy.ts";
  * also frees a slice of the expired call records and of the room between packed entities.
  */
 export function passivate(copy: Copy, users: Users, aging: Aging = "all"): number {
-  copy.calls.expire(limits.sliceKeys, copy.store);
+  copy.calls.expire(copy.store.sliceKeys, copy.store);
   const count = packIdle(copy.store.loadCatalog(), users, aging);
   copy.history.dropCommitsOfCold();
   return count;

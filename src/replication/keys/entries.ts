@@ -49,6 +49,8 @@ export class Entries<E> {
   readonly changed = new Set<EntityName>();
   /** Compacting changes the offsets of these records, so do not keep one. */
   readonly records = new PackedStore();
+  /** Tells how many entities the first step of a compaction visits. */
+  pace: { readonly sliceKeys: number } = limits;
   #evictable: Set<EntityName> | undefined = undefined;
   /** The entities that the compaction under way has yet to visit. */
   #unmoved: Iterator<[EntityName, Slot<E> | number], undefined> | undefined = undefined;
@@ -130,7 +132,7 @@ export class Entries<E> {
     } else if (records.isSparse) {
       records.beginCompaction();
       this.#unmoved = this.byName.entries();
-      this.#move(limits.sliceKeys);
+      this.#move(this.pace.sliceKeys);
     }
   }
 

@@ -61,6 +61,8 @@ const nameBytes = 80;
 /** What the store needs from its driver. A copy is given these once a replica adopts it. */
 export interface StorePorts<E> {
   cold?: ColdPort | undefined;
+  /** @default limits.sliceKeys */
+  sliceKeys?: number | undefined;
   onGrowth?: ((bytes: number) => void) | undefined;
   /** Given only to a replay that leaves entities undecoded. */
   packedDigest?: PackedDigest | undefined;
@@ -100,6 +102,7 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     this.#calls = calls;
     this.#ports = ports;
     this.#entries = entries;
+    entries.pace = this;
     this.#byName = entries.byName;
     this.reader = new RecordReader(entries, factory, calls, ports);
     this.writeBack = new WriteBack(entries, (name) => {
@@ -124,6 +127,10 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
 
   get size(): number {
     return this.#byName.size;
+  }
+  /** How many entities one step of freeing memory may visit. */
+  get sliceKeys(): number {
+    return this.#ports.sliceKeys ?? limits.sliceKeys;
   }
   get functionNames(): ReadonlySet<string> {
     return this.#entries.functionNames;
@@ -469,7 +476,7 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
 
   /** Compacts a slice of the records, and gives up the room that was reserved for more. */
   tidy(): void {
-    this.#entries.compact(limits.sliceKeys);
+    this.#entries.compact(this.sliceKeys);
     if (!this.isCompacting && !this.awake.isAging) this.#records.trim();
   }
 
