@@ -3,8 +3,10 @@
  * locks that key and its own, and runs again once it has both. If it meets another, it adds that one.
  *
  * The locks follow wound–wait like those of a transaction (`key-locks.ts`), so nothing deadlocks or
- * starves. But nothing has been done under them, so to give way is only to line up again.
+ * starves. But nothing has been done under them, so to give way is only to line up again. A nested
+ * call keeps to wait–die, because its callers hold keys.
  */
+import { expireOperation } from "../../definition/expiry.ts";
 import { assert } from "../../model/assert.ts";
 import { noop } from "../../model/empty.ts";
 import type { EntityName } from "../../model/ids.ts";
@@ -31,6 +33,8 @@ interface Host {
   soon(turn: Turn, work: () => void): void;
   /** Begins a turn whose key is locked for it. */
   begin(turn: Turn): void;
+  /** Fails a nested call that must not wait. */
+  refuse(turn: Turn): void;
 }
 
 export class KeyWaits {
@@ -48,12 +52,10 @@ export class KeyWaits {
     return this.running?.locks.some(({ address }) => address.name === name) === true;
   }
 
-  /**
-   * Whether a turn may wait for a key. A nested call keeps to wait–die, because its callers hold keys.
-   * The node's own turns retry by their own rules, and no call may overtake an `onExpire`.
-   */
+  /** Whether a turn may wait for a key. An `onExpire` may not, because no call may overtake it. */
   mayWait(turn: Turn, held: EntityAddress): boolean {
-    if (turn.isNested || turn.isOwn || turn.mayHaveChangedOthers) return false;
+    const { isInternal, name } = turn.operation;
+    if (isInternal || name === expireOperation || turn.mayHaveChangedOthers) return false;
     const lockCount = this.running?.locks.length ?? 0;
     return (
       lockCount < limits.transactionKeysMax &&
@@ -63,14 +65,18 @@ export class KeyWaits {
 
   /** Makes `next`, which has taken over the call of the running turn, wait for a key. */
   add(next: Turn, held: EntityAddress): void {
+    next.heldKey = held;
     if (this.running !== undefined) this.running.lock(next, [held]);
     else new KeyWait(this, this.#rankOf(next)).lock(next, [next.request.address, held]);
   }
 
-  #rankOf({ request: { arrivedAt }, deadlineAt }: Turn): Rank {
-    const laterMs = Math.min(courtesyMs, (deadlineAt - arrivedAt) / 4);
-    const ageTime = this.host.timeAt(arrivedAt) + Math.round(laterMs * hybridTicksPerMs);
-    return { ageTime, ageId: "", transaction: `${++this.#madeCount}`, run: 1, isNested: false };
+  #rankOf(turn: Turn): Rank {
+    const { request, deadlineAt, isNested } = turn;
+    const rest = { transaction: `${++this.#madeCount}`, run: 1, isNested };
+    if (isNested) return { ageTime: turn.ageTime, ageId: turn.ageId, ...rest };
+    const laterMs = Math.min(courtesyMs, (deadlineAt - request.arrivedAt) / 4);
+    const ageTime = this.host.timeAt(request.arrivedAt) + Math.round(laterMs * hybridTicksPerMs);
+    return { ageTime, ageId: "", ...rest };
   }
 }
 
@@ -92,7 +98,7 @@ export class KeyWait {
     this.#turn = turn;
     this.#stopWatching = turn.onRevoke(() => this.#end());
     const added = addresses.map(
-      (address) => new WaitLock(this, address, address.name === turn.name),
+      (address) => new WaitLock(this, address, address.name === turn.name && !turn.isNested),
     );
     this.locks.push(...added);
     for (const lock of added) this.#waits.host.locks.want(lock);
@@ -103,11 +109,13 @@ export class KeyWait {
   }
 
   /** Lets whoever is older have a key first. */
-  lineUpAgain(lock: WaitLock): void {
+  giveWay(lock: WaitLock, how: "wound" | "die"): void {
     const { host } = this.#waits;
     if (this.#turn === undefined) return;
     host.soon(this.#turn, () => {
-      if (this.#turn === undefined || lock.mode === "none") return;
+      if (this.#turn === undefined) return;
+      if (how === "die" && this.rank.isNested) return host.refuse(this.#turn);
+      if (lock.mode === "none") return;
       host.locks.release(lock);
       lock.mode = "none";
       host.locks.want(lock);
@@ -165,8 +173,8 @@ export class WaitLock implements Lock, Contender {
     this.#wait.granted();
   }
 
-  giveWay(): void {
-    this.#wait.lineUpAgain(this);
+  giveWay(how: "wound" | "die"): void {
+    this.#wait.giveWay(this, how);
   }
 
   shed(): void {

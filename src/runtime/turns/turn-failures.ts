@@ -154,7 +154,11 @@ export function nodeOverloaded(turn: Turn): LatticeError {
 export function shed(turn: Turn, now: number, mayHaveRun: boolean): LatticeError {
   const { deadlineAt } = turn.request.deadlineAt === Infinity ? turn : turn.request;
   const retryAfterMs = Math.ceil(Math.max(0, deadlineAt - now)) + overloadRetryMs;
-  const what = `it cannot begin in time, because other calls are ahead of it; ${nothing}`;
+  const why =
+    turn.heldKey === undefined
+      ? "it cannot begin in time, because other calls are ahead of it"
+      : `its ctx.transact has waited for ${turn.heldKey.name} too long`;
+  const what = `${why}; ${nothing}`;
   const details = { retryAfterMs, indeterminate: mayHaveRun };
   return withoutStack(() => turnError(turn, "overloaded", what, details));
 }

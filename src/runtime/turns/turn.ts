@@ -251,7 +251,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     this.#open().successor = next;
   }
 
-  /** The held key that `ctx.transact` has met outside a transaction, which has doomed this run. */
+  /** The held key that `ctx.transact` has met outside a transaction. It dooms a run, and the next waits for it. */
   get heldKey(): EntityAddress | undefined {
     return this.#extras?.heldKey;
   }

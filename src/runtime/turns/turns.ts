@@ -131,6 +131,7 @@ export class Turns implements TurnWatcher, TurnEnds {
       timeAt: (now) => services.store.timeAt(now),
       soon: (turn, work) => this.#soon(turn, work),
       begin: (turn) => this.#beginLocked(turn),
+      refuse: (turn) => this.abort(turn, this.#letGo(turn)),
     });
     this.#rootLines = new RootLines({
       now: () => this.#now(),
@@ -354,8 +355,9 @@ export class Turns implements TurnWatcher, TurnEnds {
   #beginLocked(turn: Turn): void {
     const now = this.#now();
     if (now >= this.#shedding.lastStartAt(turn))
-      this.settle(turn, failed(this.#overdue(turn, now)));
-    else this.#beginUnlessMoving(turn, this.#queues.get(turn.name), now);
+      return this.settle(turn, failed(this.#overdue(turn, now)));
+    turn.heldKey = undefined;
+    this.#beginUnlessMoving(turn, this.#queues.get(turn.name), now);
   }
 
   /** Puts a turn that was about to run back at the front of its queue, which must be held. */

@@ -52,6 +52,25 @@ for (const how of ["hold", "lock"] as const) {
     assert.deepEqual([runs.join(""), await prices(["{t}b"]), abortedCount()], ["123", [3], 0]);
   });
 
+  test(`a key that always has a ${how} starves neither a nested call nor a timer`, async () => {
+    const { get, time, runs, adding, msOf, [how]: take } = await open();
+    let isBusy = true;
+    const busy = [50, 70].map(async (ms) => {
+      while (isBusy) await take("{t}b", ms);
+    });
+    await time.sleep(10);
+    const [timer, nested] = [adding("timer", "{t}b"), adding("nested", "{t}b")];
+    await msOf(
+      get("{t}c").plainly(code((ctx) => ctx.schedule("plainly", { inMs: 1 }, timer))),
+      outcomeOf(get("outer").plainly(code((ctx) => ctx.get(seat, "{t}a").plainly(nested)))),
+      time.sleep(2_000),
+    );
+    const ran = runs.toSorted();
+    isBusy = false;
+    await msOf(...busy);
+    assert.deepEqual(ran, ["nested", "timer"]);
+  });
+
   test(`two keys that each always have a ${how} starve no call`, async () => {
     const { get, time, adding, msOf, [how]: take } = await open();
     let isBusy = true;
@@ -94,7 +113,7 @@ test("calls that wait for each other's keys both end", async () => {
   assert.deepEqual(await prices(["{t}a", "{t}b", "{t}c"]), [1, 1, 2]);
 });
 
-test("a nested call does not wait, because the holder may need its caller", async () => {
+test("a nested call does not wait for an older holder, which may need its caller", async () => {
   const { get, time, adding, msOf, prices } = await open();
   const holder = get("{t}b").plainly(
     code(async (ctx) => {
@@ -127,7 +146,11 @@ test("a call that times out or is cancelled while it waits has no effect, and fr
   const { get, run, time, hold, adding, msOf, runs } = await open();
   const held = hold("{t}b", 5_000);
   const late = get("{t}a").with({ timeoutMs: 500 }).plainly(adding("late", "{t}b"));
-  await assert.rejects(run(late), { code: "overloaded", indeterminate: false });
+  await assert.rejects(run(late), {
+    code: "overloaded",
+    indeterminate: false,
+    message: /ctx\.transact has waited for seat\/\{t\}b/,
+  });
   const abort = new AbortController();
   const cancelled = outcomeOf(
     get("{t}a").with({ signal: abort.signal }).plainly(adding("cancelled", "{t}b")),
