@@ -8,6 +8,7 @@ import { LatticeError } from "../model/error.ts";
 import type { BootId } from "../model/ids.ts";
 import { limits } from "../model/limits.ts";
 import { randomBelow } from "../model/random.ts";
+import { partitionsText } from "../model/partitions-text.ts";
 import type { Compute } from "../platform/compute.ts";
 import type { Feature, FeatureOptions } from "../runtime/feature.ts";
 import { loadYjs } from "../state/yjs.ts";
@@ -125,7 +126,7 @@ export async function beginNode(
     const auth = watched(settings.auth, () => node!);
     const access = new Access(auth, platform);
     const identity = identityOf(settings, listener.address, platform, disk?.owner);
-    checkOwner(settings, identity, disk?.owner, folder);
+    checkOwner(settings, identity, disk, folder);
     node = new LatticeNode(settings, {
       platform,
       transport,
@@ -227,10 +228,11 @@ function identityOf(
 function checkOwner(
   { cluster, partitionCount }: NodeSettings,
   { id }: NodeIdentity,
-  owner: DiskIdentity | undefined,
+  disk: NodeDisk | undefined,
   folder: Folder | undefined,
 ): void {
-  if (owner === undefined || folder === undefined) return;
+  if (disk?.owner === undefined || folder === undefined) return;
+  const { owner } = disk;
   const belongsTo = `the data folder ${folder.path} belongs to`;
   if (owner.node !== id) {
     throw new LatticeError(
@@ -239,10 +241,13 @@ function checkOwner(
         "with a folder of its own",
     );
   }
+  // A node that was never admitted to a cluster may correct its options.
+  if (owner.members.length === 0 && owner.generation === undefined && disk.restored.size === 0)
+    return;
   if (owner.partitionCount !== partitionCount) {
     throw new LatticeError(
       "failed_precondition",
-      `${belongsTo} a cluster with ${owner.partitionCount} partitions, not ` +
+      `${belongsTo} a cluster with ${partitionsText(owner.partitionCount)}, not ` +
         `${partitionCount}: leave out partitions (--partitions). To change the number, restore ` +
         "a backup into a new cluster",
     );

@@ -42,6 +42,20 @@ test("a node with another number is told both, and which option to change", asyn
   });
 });
 
+test("a node that its cluster has refused can correct its options, and keep its folder", async (t) => {
+  const dataDir = await mkdtemp(path.join(tmpdir(), "partitions-"));
+  t.after(() => rm(dataDir, { recursive: true }));
+  await using first = await startNode({ ...options, partitions: 1 });
+  const joining = { ...options, dataDir, join: [first.address] };
+  await assert.rejects(startNode(joining), { code: "incompatible" });
+  await assert.rejects(startNode({ ...joining, partitions: 1, cluster: "other" }), {
+    code: "incompatible",
+  });
+  await (await startNode({ ...joining, partitions: 1 })).leave();
+  await using again = await startNode(joining);
+  assert.equal(again.status().partitionCount, 1);
+});
+
 test("the number is a power of two", async () => {
   await assert.rejects(startNode({ ...options, partitions: 100 }), {
     code: "invalid_argument",

@@ -1,4 +1,5 @@
 /** Describes a cluster's problems in words, each with a remedy. */
+import { partitionsText } from "../../model/partitions-text.ts";
 import type { Report } from "../../node/reports/reports.ts";
 import type { NodeStatus } from "../../node/status.ts";
 import type { Remark } from "../../views/views.ts";
@@ -62,7 +63,7 @@ function troublesOfNode(
   { status, lackingCount }: Report<"health">,
 ): readonly Remark[] {
   const awaited = status.awaited.map(({ node, partitions }) => ({
-    what: `${id} holds ${partitions} partitions that are waiting for the disk of ${node}`,
+    what: `${id} holds ${partitionsText(partitions)} that ${partitions === 1 ? "is" : "are"} waiting for the disk of ${node}`,
     advice: `restart ${node} or, if its disk is permanently lost, run`,
     command: ["forget", node],
   }));
@@ -88,12 +89,12 @@ function troublesOfNode(
     ],
     [
       status.degraded.length > 0,
-      `serves ${status.degraded.length} partitions without a majority`,
+      `serves ${partitionsText(status.degraded.length)} without a majority`,
       "restart the missing nodes, or forget those that will not return",
     ],
     [
       lackingCount > 0,
-      `leads ${lackingCount} partitions that lack a copy`,
+      `leads ${partitionsText(lackingCount)} that ${lackingCount === 1 ? "lacks" : "lack"} a copy`,
       "wait a moment; if this persists, start another node",
     ],
     [

@@ -1,5 +1,6 @@
 /** Checks that a starting node fits its bucket, before the node takes part in anything. */
 import { LatticeError } from "../../../model/error.ts";
+import { partitionsText } from "../../../model/partitions-text.ts";
 import type { Platform } from "../../../platform/platform.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import { isTransient } from "../archive.ts";
@@ -185,7 +186,7 @@ export function checkCount(url: string, savedCount: number, count: number | unde
   if (count === undefined || count === savedCount) return;
   throw new LatticeError(
     "failed_precondition",
-    `${url} holds a cluster with ${savedCount} partitions, not ${count}: start this node with ` +
+    `${url} holds a cluster with ${partitionsText(savedCount)}, not ${count}: start this node with ` +
       `partitions (--partitions) ${savedCount}. To change the number, restore a backup into a new ` +
       "cluster",
   );
