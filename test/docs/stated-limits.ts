@@ -55,7 +55,7 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "lifetime of an idempotency key after the call ends": seconds(idempotencyKeyMs),
   "nested `ctx.get` calls, or stages of a chain": count(limits.callDepthMax),
   "keys that a transaction calls, within its `deadlineMs`": count(limits.calledKeysMax),
-  "keys in `ctx.transact`": count(limits.transactionKeysMax),
+  "keys in `ctx.transact`, with the handler's own": count(limits.transactionKeysMax),
   "encoded changes of a transaction": bytes(limits.transactionBytesMax),
   "session token": bytes(limits.tokenLengthMax),
   "partitions that one reply adds to a session": count(limits.seenPositionsMax),
