@@ -130,10 +130,11 @@ export class RestoredCopies {
 
   /** Packs about so many bytes of a copy's keys, or all that may be packed. */
   async #pack(copy: Copy<Entity>, bytes: number): Promise<void> {
-    for (let left = bytes; left > 0; await this.#pause()) {
+    for (let left = bytes; left > 0;) {
       const freedBytes = pack(copy, Math.min(left, packedAtOnceBytes));
       if (freedBytes < packedAtOnceBytes) return;
       left -= freedBytes;
+      await this.#pause();
     }
   }
 
