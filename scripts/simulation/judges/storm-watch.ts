@@ -1,10 +1,11 @@
 /**
  * Ends a run in which nodes never stop answering each other: time hardly moves on then, and neither would
- * the run come to an end. A sound cluster of fifteen nodes says some thousands of things in a second.
+ * the run come to an end. A sound cluster of fifteen nodes sends some thousands of frames in a second, and over
+ * ten thousand while hundreds of calls are retried because their partitions lack a majority.
  */
 import type { Violations } from "./invariants.ts";
 
-const frameCountMax = 10_000;
+const frameCountMax = 30_000;
 const windowMs = 1_000;
 
 export class StormWatch {

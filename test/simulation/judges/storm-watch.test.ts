@@ -10,12 +10,12 @@ test("a busy cluster is no storm, one that never stops is", () => {
   const watch = new StormWatch(() => now, violations);
   for (let frame = 0; frame < 200_000; frame += 1) {
     watch.frame();
-    now += 0.15;
+    now += 0.07;
   }
   assert.deepEqual(violations.found, []);
   assert.throws(() => {
     for (let frame = 0; frame < 60_000; frame += 1) watch.frame();
-  }, /10000 frames in \d+ ms/);
+  }, /30000 frames in \d+ ms/);
   assert.deepEqual(
     violations.found.map(({ invariant }) => invariant),
     ["B3"],
