@@ -12,7 +12,7 @@ import { build } from "esbuild";
 const src = path.resolve(import.meta.dirname, "../src");
 const outdir = path.resolve(process.argv[2] ?? path.join(src, "../dist"));
 
-const browserEntries = ["main", "client-browser", "http", "react", "stores"].map(
+const browserEntries = ["main", "client-browser", "http", "react", "stores", "better-auth"].map(
   (name) => `entry/${name}`,
 );
 const nodeEntries = ["node", "client", "connectors", "testing"].map((name) => `entry/${name}`);

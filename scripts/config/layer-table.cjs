@@ -219,6 +219,13 @@ exports.layers = {
     builtins: ["*", "crypto"],
     libraries: ["@nats-io/jetstream", "@nats-io/transport-node", "@redis/client"],
   },
+  /** Ordinary functions and their client, which know the package only by its public name. */
+  "better-auth": {
+    imports: ["entry/main"],
+    globals: ["Date", "setTimeout", "crypto"],
+    properties: ["Math.random"],
+    libraries: ["@noble/hashes", "better-auth"],
+  },
   testing: {
     imports: [
       ...allBelowNode,
@@ -281,6 +288,7 @@ exports.layers = {
       "react",
       "gateway",
       "connectors",
+      "better-auth",
       "testing",
     ],
     builtins: ["*"],

@@ -41,6 +41,7 @@ const rows: readonly (readonly [readonly Tier[], readonly string[]])[] = [
         "gateway/console.",
         "simulation/mutants.",
         "connectors/brokers/",
+        "better-auth/suites.",
       ],
       "model-checking/",
     ],

@@ -16,7 +16,7 @@ import { compile, compileAs } from "./install.ts";
 import { Project } from "./project.ts";
 import { guideFiles } from "./read-guide.ts";
 import { runTests } from "./run-tests.ts";
-import { writePages } from "./write-pages.ts";
+import { writePage, writePages } from "./write-pages.ts";
 
 let project: Project;
 
@@ -90,6 +90,11 @@ test("the tsconfig.json that a newcomer is given is enough for the pages", async
   const { compilerOptions } = JSON.parse(json) as { compilerOptions: object };
   // Without `exactOptionalPropertyTypes`, with which the proof `surface` compiles the same files.
   await compileAs(path.join(project.folder, "pages"), compilerOptions);
+});
+
+test("the page on Better Auth compiles", async () => {
+  const folder = writePage(project, "docs/better-auth.md", (code) => code);
+  await compile(folder, { skipLibCheck: true, noEmit: true });
 });
 
 test("the types of a browser project as Vite makes it are enough for the client", async () => {

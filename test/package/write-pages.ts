@@ -22,7 +22,7 @@ const sharedFolders: Readonly<Record<string, string>> = {
 };
 
 /** The packages that pages import besides this one and its peers. */
-const borrowed = ["@types/react", "@types/react-dom", "openai", "zod"];
+const borrowed = ["@types/react", "@types/react-dom", "better-auth", "openai", "zod"];
 
 /** Resolves with what puts free ports in place of those that the pages name. */
 export async function placeOnFreePorts(): Promise<(code: string) => string> {
@@ -36,7 +36,8 @@ export async function placeOnFreePorts(): Promise<(code: string) => string> {
 export async function writePages(project: Project): Promise<string> {
   const place = await placeOnFreePorts();
   const docs = readdirSync(path.join(repositoryRoot, "docs"))
-    .filter((name) => name.endsWith(".md"))
+    // The declarations of Better Auth compile only with `skipLibCheck`, so its page has a test of its own.
+    .filter((name) => name.endsWith(".md") && name !== "better-auth.md")
     .map((name) => `docs/${name}`);
   for (const page of ["README.md", ...docs]) writePage(project, page, place);
   project.write("pages/guide", guideFiles());

@@ -5,6 +5,8 @@ import { declaredFormat } from "../../platform/node/project-files.ts";
 
 /** Packages that the node provides to bundles, because only one copy of each may be loaded. */
 const shared = ["latticework", "yjs"];
+/** This entry holds only ordinary functions, so it is deployed with the code that uses it. */
+const library = "latticework/better-auth";
 
 /**
  * An esbuild plugin that keeps the modules provided by the node out of the bundle.
@@ -20,7 +22,8 @@ export function hostModules(external: readonly string[], mayAwait: boolean): Plu
         namespace,
       }));
       build.onResolve({ filter: /^[^./]/ }, ({ path: name, kind, importer }) => {
-        if (isBuiltin(name) || isIn(shared, name)) return { path: name, namespace: "host" };
+        if (isBuiltin(name) || (isIn(shared, name) && name !== library))
+          return { path: name, namespace: "host" };
         if (!isIn(external, name)) return undefined;
         if (kind === "require-call") return { path: name, namespace: "host" };
         return {

@@ -1,0 +1,178 @@
+/** Serves the operations of a Better Auth adapter from a `Store`. */
+import type { BetterAuthOptions } from "better-auth";
+import { createAdapterFactory, type CustomAdapter, type DBAdapter } from "better-auth/adapters";
+import { LatticeError } from "latticework";
+import { equals, type Change, type Condition, type Field, type Row, type Table } from "./rows.ts";
+import { Schema } from "./schema.ts";
+import { DirectStore, type Door, type Store } from "./stores.ts";
+
+/** An HTTP client, a connected client or a node. Its cluster must run `authFunctions`. */
+export interface AuthHost {
+  get(name: "authStore", key: string): unknown;
+}
+
+/**
+ * Makes the `database` of Better Auth. If the nodes have `auth`, a client's principal must be
+ * `authServer`; its calls fail with `permission_denied` otherwise.
+ * @example
+ * ```ts
+ * import { betterAuth } from "better-auth";
+ * import { latticeworkAdapter } from "latticework/better-auth";
+ * import { httpClient } from "latticework/http";
+ *
+ * const client = httpClient({ nodes: ["http://127.0.0.1:7400"] });
+ * export const auth = betterAuth({ database: latticeworkAdapter(client) });
+ * ```
+ */
+export function latticeworkAdapter(host: AuthHost): (options: BetterAuthOptions) => DBAdapter {
+  const door = ((key) => host.get("authStore", key)) as Door;
+  return (options) => {
+    let schema: Schema | undefined;
+    const adapterOn = (store: Store): DBAdapter =>
+      createAdapterFactory({
+        config: {
+          adapterId: "latticework",
+          adapterName: "Latticework",
+          supportsDates: false,
+          supportsNumericIds: false,
+          transaction: (work) => store.transact((inner) => work(adapterOn(inner))),
+        },
+        adapter: ({ schema: tables, getFieldName }) =>
+          operationsOn(store, (schema ??= new Schema(tables, options)), getFieldName),
+      })(options);
+    return adapterOn(new DirectStore(door));
+  };
+}
+
+interface Target {
+  readonly model: string;
+  readonly where?: readonly unknown[] | undefined;
+}
+
+function operationsOn(
+  store: Store,
+  schema: Schema,
+  fieldOf: (name: { model: string; field: string }) => string,
+): CustomAdapter {
+  const find = ({ model, where }: Target, most?: number): Promise<Row[]> =>
+    rowsOf(store, schema.table(model), conditionsOf(where), most);
+  const changeRows = ({ model, where }: Target, change: Change, most?: 1) =>
+    write(store, schema, { table: schema.table(model), where: conditionsOf(where), change }, most);
+  const changeOne = async <T>(target: Target, change: Change): Promise<T | null> =>
+    ((await changeRows(target, change, 1)).rows[0] ?? null) as T | null;
+  const update = (set: unknown = {}, add = {}): Change => ({
+    type: "update",
+    set: set as Row,
+    add,
+  });
+  return {
+    async create({ model, data }) {
+      const row: Row = { id: crypto.randomUUID(), ...data };
+      await store.write(schema.table(model), [row], [], { type: "create", row });
+      return row as typeof data;
+    },
+    findOne: async <T>(target: Target) => ((await find(target, 1))[0] ?? null) as T | null,
+    async findMany({ model, modelKey = model, where, sortBy, offset = 0, limit, select }) {
+      const named = (field: string): string => fieldOf({ model: modelKey, field });
+      const rows = await find({ model, where });
+      // Without an order, callers expect that of insertion, which most databases happen to keep.
+      const by = sortBy ? named(sortBy.field) : "createdAt";
+      const sign = sortBy?.direction === "desc" ? -1 : 1;
+      rows.sort((a, b) => sign * compare(a[by] ?? null, b[by] ?? null));
+      const fields = select?.length ? select.map(named) : undefined;
+      const pick = (row: Row) => Object.fromEntries(fields!.map((field) => [field, row[field]]));
+      return rows.slice(offset, offset + limit).map((row) => (fields ? pick(row) : row) as never);
+    },
+    count: async (target) => (await find(target)).length,
+    update: (target) => changeOne(target, update(target.update)),
+    updateMany: async (target) => (await changeRows(target, update(target.update))).count,
+    incrementOne: (target) => changeOne(target, update(target.set, target.increment)),
+    consumeOne: (target) => changeOne(target, deletion),
+    async delete(target) {
+      if (target.where.length > 0) await changeRows(target, deletion);
+    },
+    deleteMany: async (target) => (await changeRows(target, deletion)).count,
+  };
+}
+
+const deletion: Change = { type: "delete" };
+
+/** @throws LatticeError `invalid_argument` for a value that is missing, which must not match anything */
+function conditionsOf(where: readonly unknown[] = []): readonly Condition[] {
+  return (where as readonly Condition[]).map((condition) => {
+    const items: readonly unknown[] = [condition.value].flat();
+    if (items.includes(undefined))
+      throw new LatticeError("invalid_argument", `the value of ${condition.field} is undefined`);
+    const values = items.map((item) =>
+      item instanceof Date ? item.toISOString() : (item as Field),
+    );
+    return { ...condition, value: Array.isArray(condition.value) ? values : values[0]! };
+  });
+}
+
+async function rowsOf(store: Store, table: Table, where: readonly Condition[], most = Infinity) {
+  const rows: Row[] = [];
+  for await (const page of store.find(table, where)) if (rows.push(...page) >= most) break;
+  return rows;
+}
+
+interface Order {
+  readonly table: Table;
+  readonly where: readonly Condition[];
+  readonly change: Change;
+}
+
+/** Changes all rows that match, a page at a time, or only the first that still matches by then. */
+async function write(store: Store, schema: Schema, order: Order, most?: 1) {
+  let count = 0;
+  for await (const page of store.find(order.table, order.where)) {
+    for (const rows of most === 1 ? page.map((row) => [row]) : [page]) {
+      if (rows.length === 0) continue;
+      const result = await writeRows(store, schema, order, rows);
+      if (result.count === most) return result;
+      count += result.count;
+    }
+  }
+  return { count, rows: [] };
+}
+
+/** Deletes a row together with what refers to it, as the foreign keys of a SQL database would. */
+async function writeRows(store: Store, schema: Schema, order: Order, rows: readonly Row[]) {
+  const { table, where, change } = order;
+  const references = change.type === "delete" ? schema.referencesTo(table) : [];
+  if (references.length === 0) return store.write(table, rows, where, change);
+  const deleted: Row[] = [];
+  for (const { id = null } of rows) {
+    const row = await store.transact(async (inner) => {
+      const [found] = await rowsOf(inner, table, [equals("id", id), ...where]);
+      if (found === undefined) return undefined;
+      await inner.write(table, [found], where, change);
+      for (const { table: other, field, to, onDelete } of references) {
+        if ((found[to] ?? null) === null) continue;
+        const refers = [equals(field, found[to]!)];
+        if (onDelete === "cascade")
+          await write(inner, schema, { table: other, where: refers, change });
+        else if (onDelete === "set null") {
+          const emptied: Change = { type: "update", set: { [field]: null }, add: {} };
+          await write(inner, schema, { table: other, where: refers, change: emptied });
+        } else if ((await rowsOf(inner, other, refers, 1)).length > 0) {
+          const why = `a ${other.model} still refers to this ${table.model}: delete that first`;
+          throw new LatticeError("failed_precondition", why);
+        }
+      }
+      return found;
+    });
+    if (row !== undefined) deleted.push(row);
+  }
+  return { count: deleted.length, rows: deleted };
+}
+
+/** Orders values of one field, with `null` first. */
+function compare(a: Field, b: Field): number {
+  if (a === b) return 0;
+  if (a === null || b === null) return a === null ? -1 : 1;
+  if (typeof a === "string" && typeof b === "string") return collator.compare(a, b);
+  return Number(a) - Number(b);
+}
+
+const collator = new Intl.Collator("en");

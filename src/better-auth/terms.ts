@@ -1,0 +1,59 @@
+/**
+ * How rows are found without a scan. The index holds a *term* for each text and number of a row: the
+ * hash of its table, field and value. It depends on no list of fields, so a later version of Better Auth
+ * or a new plug-in can look up old rows by any of them.
+ */
+import { hashOf, type Condition, type Field, type Row, type Search, type Table } from "./rows.ts";
+
+/** Dates are compared by range, and would only fill the index. */
+const isoDate = /^\d{4}-\d\d-\d\dT[\d:.]+Z$/;
+
+export function termsOf(table: Table, row: Row): string[] {
+  const terms = Object.entries(row).map(([field, value]) => termOf(table, field, value));
+  return [table.model, ...terms.filter((term) => term !== undefined)];
+}
+
+/** Case is left out of a term, so that it serves both modes. */
+function termOf({ model, guessable }: Table, field: string, value: Field): string | undefined {
+  if (guessable.includes(field) || value === null || typeof value === "boolean") return undefined;
+  const text = String(value);
+  return isoDate.test(text.toUpperCase()) ? undefined : hashOf(model, field, text.toLowerCase());
+}
+
+/** When a row expires, in milliseconds since the epoch. */
+export function expiryOf({ expiry }: Table, row: Row): number | null {
+  const at = expiry === null ? NaN : Date.parse(String(row[expiry]));
+  return Number.isNaN(at) ? null : at;
+}
+
+/** The id of the only row that can match, if the conditions name one. */
+export function idIn(where: readonly Condition[]): Field | undefined {
+  const isId = ({ field, operator, connector, mode }: Condition): boolean =>
+    field === "id" && operator === "eq" && connector === "AND" && mode === "sensitive";
+  return where.find(isId)?.value as Field | undefined;
+}
+
+/** Conditions on the index that every matching row meets. Other rows may meet them too. */
+export function candidatesOf({ table, where }: Search) {
+  const required = where.filter(({ connector }) => connector === "AND");
+  const choices = where.filter(({ connector }) => connector === "OR");
+  const lists = [...required.map((one) => anyOf(table, [one])), anyOf(table, choices)];
+  const known = lists.filter((terms) => terms !== undefined);
+  const single = known.filter(({ length }) => length === 1).flat();
+  if (single.length > 0) return { term: { all: single } };
+  if (known[0] !== undefined) return { term: { in: known[0] } };
+  // Better Auth looks for expired tokens while it signs users in.
+  const end = required.find(({ field, operator }) => field === table.expiry && operator === "lt");
+  const lt = Date.parse(String(end?.value));
+  return Number.isNaN(lt) ? { term: table.model } : { term: table.model, expiresAt: { lt } };
+}
+
+/** The terms of which a row has one if it meets one of the conditions, unless the index cannot tell. */
+function anyOf(table: Table, conditions: readonly Condition[]): string[] | undefined {
+  const terms = conditions.flatMap(({ field, operator, value }) =>
+    operator === "eq" || operator === "in"
+      ? [value].flat().map((item) => termOf(table, field, item))
+      : [undefined],
+  );
+  return conditions.length > 0 && terms.every((term) => term !== undefined) ? terms : undefined;
+}
