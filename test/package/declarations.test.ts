@@ -3,10 +3,9 @@
  * TypeScript would name its inner files, and hide the fault.
  */
 import assert from "node:assert/strict";
-import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { after, before, test } from "node:test";
-import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { compile } from "./install.ts";
 import { Project } from "./project.ts";
 import { unnamedTypes } from "./unnamed-types.ts";
@@ -16,9 +15,7 @@ let project: Project;
 
 before(async () => {
   project = await Project.create();
-  project.write("node_modules/@types", {});
-  for (const name of ["node_modules/zod", "node_modules/@types/react"])
-    symlinkSync(path.join(repositoryRoot, name), path.join(project.folder, name));
+  project.borrow(["zod", "@types/react"]);
 });
 
 after(() => {

@@ -1,7 +1,8 @@
 /** A user's project around the packed package, in a folder of its own, for all tests of a file. */
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
+import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { copyPackedProject, makePackedProject, type PackedPackage } from "./packed-project.ts";
 
 export interface ProjectOptions {
@@ -41,6 +42,16 @@ export class Project {
     mkdirSync(full, { recursive: true });
     for (const file of files) cpSync(file, path.join(full, path.basename(file)));
     return full;
+  }
+
+  /** Links packages of this repository into the project, in place of any copy that a peer brought. */
+  borrow(names: readonly string[]): void {
+    for (const name of names) {
+      const link = path.join(this.folder, "node_modules", name);
+      mkdirSync(path.dirname(link), { recursive: true });
+      rmSync(link, { recursive: true, force: true });
+      symlinkSync(path.join(repositoryRoot, "node_modules", name), link);
+    }
   }
 
   remove(): void {

@@ -3,15 +3,7 @@
  * commands, as `test/released/` has them on record, against the packed package and today's scripts.
  */
 import assert from "node:assert/strict";
-import {
-  cpSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
@@ -64,13 +56,8 @@ describe("what was released", { concurrency: 2 }, () => {
   before(async () => {
     project = await Project.create();
     for (const { version, source } of records) await copyRecord(version, source);
-    for (const name of borrowed) {
-      const link = path.join(project.folder, "node_modules", name);
-      mkdirSync(path.dirname(link), { recursive: true });
-      // React is installed as a peer, but must be the one that React DOM uses.
-      rmSync(link, { recursive: true, force: true });
-      symlinkSync(path.join(repositoryRoot, "node_modules", name), link);
-    }
+    // React is installed as a peer, but must be the one that React DOM uses.
+    project.borrow(borrowed);
   });
 
   after(() => {

@@ -1,6 +1,5 @@
 /** One mistake in a definition gives one type error, at the mistake, with TypeScript 7 and 6. */
 import assert from "node:assert/strict";
-import { symlinkSync } from "node:fs";
 import path from "node:path";
 import { after, before, test } from "node:test";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
@@ -21,9 +20,7 @@ let folder: string;
 
 before(async () => {
   project = await Project.create();
-  project.write("node_modules/@types", {});
-  for (const name of ["zod", "@types/react"].map((one) => `node_modules/${one}`))
-    symlinkSync(path.join(repositoryRoot, name), path.join(project.folder, name));
+  project.borrow(["zod", "@types/react"]);
   const compilerOptions = {
     module: "NodeNext",
     target: "ES2023",
