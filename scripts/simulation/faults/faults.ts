@@ -486,8 +486,17 @@ export class Faults {
 
   /** The node has to begin a new log. */
   #failSync(): boolean {
-    const { id } = this.#ledger.pick(this.#ledger.living());
+    const living = this.#ledger.living();
+    const { id } = this.#ledger.pick(living);
     const disk = this.#cluster.disks.get(id)!;
+    const others = living.filter(
+      (life) =>
+        life.id !== id &&
+        (life.node?.parts.foundation.disk?.failure !== undefined ||
+          this.#cluster.disks.get(life.id)!.failsNextSync),
+    );
+    // A bucket gets ahead of failed disks. If most have failed, a power cut then needs an operator.
+    if (this.#scenario.bucket !== undefined && others.length > 0) return false;
     this.#ledger.note(`the next sync of ${id} fails`);
     disk.failsNextSync = true;
     this.#ledger.after(1_000, () => {

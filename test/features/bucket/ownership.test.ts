@@ -145,6 +145,25 @@ for (const ids of [["a"], abc]) {
   });
 }
 
+test("after most disks have failed and the power is cut, the bucket keeps what they lack", async () => {
+  const bank = await withDisks(abc);
+  const { cluster, time } = bank;
+  let isFailing = true;
+  function fail(): void {
+    for (const id of ["a", "b"]) cluster.disks.get(id)!.failsNextSync = isFailing;
+    if (isFailing) time.timers.after(1, fail);
+  }
+  fail();
+  await bank.fund();
+  await time.sleep(15_000);
+  for (const id of abc) cluster.powerOff(id);
+  isFailing = false;
+  await time.sleep(10);
+  bank.begin(abc);
+  await assertRefused(bank, abc);
+  assert.equal(await saved(bank), 2 * money);
+});
+
 test("one old folder among current ones catches up, whichever it is", async () => {
   const bank = await withDisks(abc);
   for (const id of abc) {
