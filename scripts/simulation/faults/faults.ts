@@ -489,14 +489,12 @@ export class Faults {
     const living = this.#ledger.living();
     const { id } = this.#ledger.pick(living);
     const disk = this.#cluster.disks.get(id)!;
-    const others = living.filter(
-      (life) =>
-        life.id !== id &&
-        (life.node?.parts.foundation.disk?.failure !== undefined ||
-          this.#cluster.disks.get(life.id)!.failsNextSync),
-    );
-    // A bucket gets ahead of failed disks. If most have failed, a power cut then needs an operator.
-    if (this.#scenario.bucket !== undefined && others.length > 0) return false;
+    const isFailing = (life: Life): boolean =>
+      life.node?.parts.foundation.disk?.failure !== undefined ||
+      this.#cluster.disks.get(life.id)!.failsNextSync;
+    // With a bucket, one disk fails at a time. If most had failed, a power cut would need an operator.
+    const hasBucket = this.#scenario.bucket !== undefined;
+    if (hasBucket && living.some((life) => life.id !== id && isFailing(life))) return false;
     this.#ledger.note(`the next sync of ${id} fails`);
     disk.failsNextSync = true;
     this.#ledger.after(1_000, () => {

@@ -1,4 +1,5 @@
 /** Visits the keys of one function in a partition that this node leads, without holding up calls. */
+import { bisect } from "../../model/bisect.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import { sortInSteps } from "../../model/sort-in-steps.ts";
@@ -42,21 +43,11 @@ export async function* walkKeys(
     );
   const work = { functionName, partition, id: `walk ${wanted}`, isNew: after === "" };
   const names = await keptBetweenSteps(runtime, work, sorting);
-  for (let at = indexAfter(names, last); at < names.length; at++) {
+  for (let at = bisect(names, (name) => name > last); at < names.length; at++) {
     if (pacer.mustWait()) await pacer.wait(functionName);
     const entity = ledReplica(runtime, partition).glance(names[at]!);
     if (entity !== undefined) yield [names[at]!.slice(start.length), entity];
   }
-}
-
-function indexAfter(sorted: readonly string[], last: string): number {
-  let [low, high] = [0, sorted.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (sorted[middle]! > last) high = middle;
-    else low = middle + 1;
-  }
-  return low;
 }
 
 /** A computation over a partition, which each step of a job needs. */

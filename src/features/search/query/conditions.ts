@@ -8,7 +8,8 @@ import {
 import type { IndexValue, Range } from "../../../definition/search.ts";
 import { shown } from "../../../model/shown.ts";
 import { expectedOfRange, expectedOfValue, type ExpectedType } from "./expected-types.ts";
-import { bisect, compareToPrefix, compareTypes, compareValues } from "./order.ts";
+import { bisect } from "../../../model/bisect.ts";
+import { compareToPrefix, compareTypes, compareValues } from "./order.ts";
 import { isWordList, someElement, type Row } from "./row.ts";
 import { termsOf, wordLimits, type Term } from "./words.ts";
 

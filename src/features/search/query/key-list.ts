@@ -5,7 +5,8 @@
 import { assert } from "../../../model/assert.ts";
 import type { EntityName } from "../../../model/ids.ts";
 import { sortInSteps } from "../../../model/sort-in-steps.ts";
-import { bisect, compareTexts, compareToPrefix, sortTexts } from "./order.ts";
+import { bisect } from "../../../model/bisect.ts";
+import { compareTexts, compareToPrefix, sortTexts } from "./order.ts";
 import type { Page } from "./page.ts";
 import type { KeysQuery } from "./query.ts";
 

@@ -1,4 +1,4 @@
-/** The sort order of keys and indexed values, and binary search. */
+/** The sort order of keys and indexed values. */
 import type { IndexValue } from "../../../definition/search.ts";
 
 export type Compare<T> = (a: T, b: T) => number;
@@ -51,16 +51,4 @@ export function compareTypes(a: IndexValue, b: IndexValue): number {
  */
 export function compareToPrefix(text: string, prefix: string): number {
   return text.startsWith(prefix) ? 0 : compareTexts(text, prefix);
-}
-
-/** Finds by binary search the first index at which `holds` is true, or else the list's length. */
-export function bisect<T>(list: readonly T[], holds: (item: T, place: number) => boolean): number {
-  let low = 0;
-  let high = list.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (holds(list[middle]!, middle)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
 }

@@ -4,7 +4,8 @@
  * freed when empty and never merged (Johnson and Shasha, "B-trees with inserts and deletes").
  */
 import type { IndexValue } from "../../../definition/search.ts";
-import { bisect, comparesNatively, compareTexts, compareValues } from "./order.ts";
+import { bisect } from "../../../model/bisect.ts";
+import { comparesNatively, compareTexts, compareValues } from "./order.ts";
 
 const widthMax = 64;
 

@@ -1,7 +1,8 @@
 /** Finds the parts of sorted lists that a search needs, and reads several of them as one. */
 import type { IndexValue } from "../../../definition/search.ts";
 import { everything, type Interval } from "./conditions.ts";
-import { bisect, compareTexts, compareValues } from "./order.ts";
+import { bisect } from "../../../model/bisect.ts";
+import { compareTexts, compareValues } from "./order.ts";
 import type { FindQuery } from "./query.ts";
 import { sortValue, type Entry, type Row } from "./row.ts";
 import type { SortedList } from "./sorted-list.ts";
