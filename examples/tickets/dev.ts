@@ -4,13 +4,13 @@ import { randomBytes } from "node:crypto";
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { parseEnv } from "node:util";
-import { httpClient } from "latticework/http";
-import type { Functions } from "@/functions";
+import { addSamples } from "./shop/samples"; // shop
 
 const nodeCount = 3;
 const envFile = ".env.local";
 const readEnv = () => parseEnv(existsSync(envFile) ? readFileSync(envFile, "utf8") : "");
-for (const name of ["TOKEN_SECRET", "OPERATOR_TOKEN"].filter((name) => !(name in readEnv()))) {
+const secrets = ["TOKEN_SECRET", "OPERATOR_TOKEN", "BETTER_AUTH_SECRET"];
+for (const name of secrets.filter((name) => !(name in readEnv()))) {
   appendFileSync(envFile, `\n${name}=${randomBytes(32).toString("hex")}\n`, { mode: 0o600 });
 }
 
@@ -31,8 +31,7 @@ for await (const line of createInterface(run("latticework", command, "pipe").std
 }
 
 async function servePages() {
-  const auth = { ...readEnv(), ...process.env }["OPERATOR_TOKEN"];
-  await httpClient<Functions>({ nodes, auth }).get("catalog", "all").addSamples();
+  await addSamples(nodes, { ...readEnv(), ...process.env }["OPERATOR_TOKEN"]); // shop
   console.log(`\nThe console and commands take the OPERATOR_TOKEN from ${envFile}.\n`);
   process.env["NODE_URLS"] = nodes.join(",");
   if (!isStopping) run("next", [...process.argv.slice(2), "--hostname", "127.0.0.1"], "inherit");

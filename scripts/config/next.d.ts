@@ -3,11 +3,7 @@
  * Next.js. `test/package/next` builds it with the real types.
  */
 declare module "next/headers" {
-  export function cookies(): Promise<{
-    get(name: string): { value: string } | undefined;
-    set(name: string, value: string, options: object): unknown;
-    delete(name: string): unknown;
-  }>;
+  export function headers(): Promise<Headers>;
 }
 
 declare module "next/navigation" {

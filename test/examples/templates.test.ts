@@ -3,8 +3,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runExample } from "./run-example.ts";
 
-for (const name of ["tickets", "tracker"]) {
-  test(`the example ${name} passes its own test, against the built package`, async () => {
-    assert.match(await runExample(name, `${name}.test.ts`), /pass [1-9]/);
+for (const [name, file] of [
+  ["tickets", "functions.test.ts"],
+  ["tickets", "shop/shop.test.ts"],
+  ["tracker", "tracker.test.ts"],
+] as const) {
+  test(`the example ${name} passes its ${file}, against the built package`, async () => {
+    assert.match(await runExample(name, file), /pass [1-9]/);
   });
 }

@@ -56,7 +56,7 @@ export function runScript(
   async function request(
     route: string,
     token: string,
-    input?: object,
+    input?: object | string,
     address = addresses()[0]!,
   ): Promise<Response> {
     const response = await fetch(`http://${address}/${route}`, {

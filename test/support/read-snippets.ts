@@ -15,7 +15,7 @@ export interface Block {
 }
 
 const fence = /^```(\w*) ?(.*)\n([\s\S]*?)^```$/gm;
-const title = /^ ?(?:\/\/|<!--) ([\w./-]+\.\w+)(?: -->)?\n/;
+const title = /^ ?(?:\/\/|<!--) ([\w./()-]+\.\w+)(?: -->)?\n/;
 
 /** All code blocks of the page, in order. @throws for TypeScript or a diff without a name */
 export function readBlocks(file: string): Block[] {

@@ -3,8 +3,8 @@
 export default function Failure() {
   return (
     <section className="card stack narrow">
-      <h1>Short intermission</h1>
-      <p role="alert">The shop could not show this page.</p>
+      <h1>Something went wrong</h1>
+      <p role="alert">This page could not be shown.</p>
       <button className="button" onClick={() => location.reload()}>
         Try again
       </button>

@@ -1,32 +1,27 @@
 import Link from "next/link";
 import type { ReactNode } from "react";
-import { signOut } from "@/app/actions";
+import { UserLink } from "@/components/account";
 import { Connection } from "@/components/parts";
 import { Live } from "@/lib/live";
-import { nodes } from "@/lib/server";
-import { currentUser } from "@/lib/session";
+import { nodes } from "@/lib/nodes";
+import { currentSession } from "@/lib/session";
 import "./style.css";
 
 export const metadata = { title: { default: "Tickets", template: "%s · Tickets" } };
 
 export default async function Layout({ children }: { children: ReactNode }) {
-  const user = await currentUser();
+  const user = (await currentSession())?.user;
   return (
     <html lang="en">
       <body>
-        <Live nodes={nodes} user={user}>
+        <Live nodes={nodes} user={user?.id ?? null}>
           <Connection />
           <nav>
             <Link className="brand" href="/">
               Tickets
             </Link>
             {user ? (
-              <>
-                <Link className="user" href="/wallet">{`${user}’s wallet`}</Link>
-                <form action={signOut}>
-                  <button className="link">Sign out</button>
-                </form>
-              </>
+              <UserLink name={user.name} />
             ) : (
               <Link className="button" href="/sign-in">
                 Sign in

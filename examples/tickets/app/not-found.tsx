@@ -3,9 +3,9 @@ import Link from "next/link";
 export default function NotFound() {
   return (
     <section className="card stack narrow">
-      <h1>Nothing is playing here</h1>
+      <h1>There is no such page</h1>
       <Link className="button" href="/">
-        See all shows
+        Go to the home page
       </Link>
     </section>
   );

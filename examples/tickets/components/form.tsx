@@ -1,4 +1,4 @@
-/** A form that runs a server action, and shows its outcome. A refused form keeps what was typed. */
+/** A form that runs an action, and shows its outcome. A refused form keeps what was typed. */
 "use client";
 import { startTransition, useActionState, type ReactNode, type SubmitEvent } from "react";
 import { useConnection } from "@/lib/live";
@@ -8,7 +8,7 @@ export type Outcome = { done?: string; error?: string };
 export function Form(props: {
   action: (previous: Outcome, form: FormData) => Promise<Outcome>;
   button: string;
-  children: ReactNode;
+  children?: ReactNode;
 }) {
   const [{ done, error }, action, isPending] = useActionState(props.action, {});
   const isBlocked = useConnection().status === "offline" || isPending;

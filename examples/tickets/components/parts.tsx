@@ -1,9 +1,7 @@
 /** Small components that several pages use. */
 "use client";
-import type { CSSProperties } from "react";
 import { explain } from "@/lib/explain";
 import { useConnection } from "@/lib/live";
-import type { About } from "@/server/show";
 
 export function Connection() {
   const { status } = useConnection();
@@ -26,17 +24,5 @@ export function Problem({ error, retry }: { error?: Error | undefined; retry?: (
         </button>
       )}
     </p>
-  );
-}
-
-export function Poster({ at, hue }: About) {
-  // The language and the zone are fixed, so that the server and the browser write the same text.
-  const month = new Date(at).toLocaleString("en-US", { month: "short", timeZone: "UTC" });
-  return (
-    <div className="poster" style={{ "--hue": hue } as CSSProperties}>
-      <p>
-        {month} <b>{new Date(at).getUTCDate()}</b>
-      </p>
-    </div>
   );
 }

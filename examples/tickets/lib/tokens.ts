@@ -1,8 +1,9 @@
-/** Signs the session cookie, and the short-lived tokens that the nodes accept. */
+/** Signs the tokens that the nodes accept. */
 import { SignJWT } from "jose";
 
-export function sign(user: string, audience: "session" | "nodes", life: string) {
-  const token = new SignJWT({ sub: user, aud: audience }).setProtectedHeader({ alg: "HS256" });
+/** A revoked login goes on working until its last token expires, so keep their life short. */
+export function sign(id: string, life = "50s") {
+  const token = new SignJWT({ sub: id, aud: "nodes" }).setProtectedHeader({ alg: "HS256" });
   return token.setExpirationTime(life).sign(secret("TOKEN_SECRET"));
 }
 

@@ -1,35 +1,36 @@
-/** Who a client is, and what it may request. Whatever is not granted here is refused. */
+/** Who a client is: a guest, a user, the web server or the operator. */
 import { createHash } from "node:crypto";
-import { jwtAuth, tokenAuth, type Grant } from "latticework/node";
+import { authServer } from "latticework/better-auth";
+import {
+  jwtAuth,
+  tokenAuth,
+  type Authenticate,
+  type ExactKeys,
+  type Grant,
+} from "latticework/node";
 import { secret } from "@/lib/tokens";
 
-const browse: Grant = { may: ["query", "watch"], functions: ["catalog", "show"] };
+export type Grants = Grant<ExactKeys>[];
 
-const users = jwtAuth({
-  key: secret("TOKEN_SECRET"),
-  audience: "nodes",
-  principal: ({ sub = "" }) => ({
-    id: sub,
-    grants: [
-      browse,
-      { may: "call", functions: "show" },
-      { may: ["call", "query", "watch"], functions: "wallet", keys: { exact: sub } },
-    ],
-  }),
-});
+/** Makes the nodes' `auth`. Guests and users may request only what `grantsOf` returns for them. */
+export function authWith(grantsOf: (user: string | null) => Grants): Authenticate<ExactKeys> {
+  const users = jwtAuth({
+    key: secret("TOKEN_SECRET"),
+    audience: "nodes",
+    principal: ({ sub = "" }) =>
+      sub === authServer.id ? authServer : { id: sub, grants: grantsOf(sub) },
+  });
 
-// A username cannot contain parentheses, so nobody can sign in with one of these ids.
-const guest = { id: "(guest)", grants: [browse] };
-const operator = tokenAuth([
-  {
-    id: "(operator)",
-    sha256: createHash("sha256").update(secret("OPERATOR_TOKEN")).digest("hex"),
-    grants: [
-      { may: ["observe", "operate", "deploy", "list", "query"] },
-      { may: "call", functions: "catalog" },
-    ],
-  },
-]);
+  // A user's id has no parentheses, so nobody can sign in with one of these.
+  const guest = { id: "(guest)", grants: grantsOf(null) };
+  const operator = tokenAuth([
+    {
+      id: "(operator)",
+      sha256: createHash("sha256").update(secret("OPERATOR_TOKEN")).digest("hex"),
+      grants: [{ may: ["observe", "operate", "deploy", "list", "query", "call"] }],
+    },
+  ]);
 
-export const auth: typeof users = async (client) =>
-  client.token === undefined ? guest : ((await operator(client)) ?? users(client));
+  return async (client) =>
+    client.token === undefined ? guest : ((await operator(client)) ?? users(client));
+}

@@ -33,14 +33,15 @@ export function nextTemplate(): Template {
   return {
     scripts: {
       dev: "jiti dev.ts dev",
-      test: "tsx tickets.test.ts",
+      test: "tsx --test functions.test.ts shop/shop.test.ts",
       build:
         "esbuild functions.ts --bundle --packages=external --format=esm --outdir=dist && next build",
       preview: "jiti dev.ts start",
       start: "next start",
       node: "latticework start dist/functions.js",
+      "remove-shop": "jiti shop/remove.ts",
     },
-    dependencies: ["jose", "next", "react", "react-dom", "zod"],
+    dependencies: ["better-auth", "jose", "next", "react", "react-dom", "zod"],
     tools: ["@types/react", "@types/react-dom", "esbuild", "tsx"],
     versions: { next: "^16.5.3" },
     files: { ...exampleFiles("tickets"), "tsconfig.json": typescriptFile, ".npmrc": npmFile },

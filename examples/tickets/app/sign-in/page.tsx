@@ -1,23 +1,22 @@
-import { signIn } from "@/app/actions";
-import { Form } from "@/components/form";
+import Link from "next/link";
+import { SignInForm } from "@/components/account";
 
 export const metadata = { title: "Sign in" };
 
-export default async function SignIn(props: { searchParams: Promise<{ show?: string }> }) {
-  const { show = "" } = await props.searchParams;
+type Props = { searchParams: Promise<{ next?: string; new?: string }> };
+
+export default async function SignIn({ searchParams }: Props) {
+  const query = await searchParams;
+  const isNew = query.new !== undefined;
+  // Only a path is accepted, so that a link cannot send users on to another site.
+  const next = /^(\/[\w%.~-]+)+$/.exec(query.next ?? "")?.[0] ?? "/";
   return (
     <section className="card stack narrow">
-      <h1>Sign in</h1>
-      <p className="muted">
-        <b className="badge">Demo</b> There are no passwords, so anyone can sign in as anyone. A new
-        name gets $100 of play money.
-      </p>
-      <Form action={signIn} button="Continue">
-        <input type="hidden" name="show" value={show} />
-        <label>
-          Your name <input name="name" required autoComplete="username" autoCapitalize="none" />
-        </label>
-      </Form>
+      <h1>{isNew ? "Sign up" : "Sign in"}</h1>
+      <SignInForm key={String(isNew)} isNew={isNew} next={next} />
+      <Link href={`/sign-in?${isNew ? "" : "new&"}next=${encodeURIComponent(next)}`}>
+        {isNew ? "I already have an account" : "Create an account"}
+      </Link>
     </section>
   );
 }

@@ -9,9 +9,9 @@ import {
   type TaskEnd,
 } from "latticework";
 import { z } from "zod";
-import { holdMinutes, holdsMax, seatNames } from "@/lib/hall";
 import { define } from "@/server/define";
-import { wallet } from "@/server/wallet";
+import { holdMinutes, holdsMax, seatNames } from "@/shop/hall";
+import { wallet } from "@/shop/wallet";
 
 type Seat = { user: string; status: "held" | "paid" | "sold"; until: number };
 type Order = { user: string; seats: string[]; total: number };

@@ -3,9 +3,10 @@
 import type { Page } from "latticework";
 import Link from "next/link";
 import { useState } from "react";
-import { Poster, Problem } from "@/components/parts";
+import { Problem } from "@/components/parts";
 import { usePages } from "@/lib/live";
-import type { About } from "@/server/show";
+import { Poster } from "@/shop/components/poster";
+import type { About } from "@/shop/show";
 
 type Shows = Page<{ key: string; result: About & { freeCount: number } }>;
 

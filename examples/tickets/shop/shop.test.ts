@@ -1,4 +1,4 @@
-/** `npm test`: real tokens and real grants, on three simulated nodes in this process. */
+/** The shop with real tokens and grants, on three simulated nodes in this process. */
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { test, type TestContext } from "node:test";
@@ -18,9 +18,8 @@ async function openShop(t: TestContext) {
   t.after(() => cluster[Symbol.asyncDispose]());
   await cluster.client.get("catalog", "all").addSamples();
   async function signIn(user: string) {
-    const client = await cluster.connect({ auth: await sign(user, "nodes", "1d") });
+    const client = await cluster.connect({ auth: await sign(user, "1d") });
     const wallet = client.get("wallet", user);
-    await wallet.activate();
     const balance = async () => (await wallet.contents()).balance;
     return { client, wallet, balance, show: client.get("show", "jazz") };
   }
@@ -63,10 +62,9 @@ test("a checkout that fails returns the money and the seat", async (t) => {
 
 test("a gift changes both wallets or neither", async (t) => {
   const { ann, bob } = await openShop(t);
-  await ann.wallet.give({ to: "Bob", amount: 30 });
-  await assert.rejects(ann.wallet.give({ to: "cy", amount: 5 }), { code: "not_found" });
+  await ann.wallet.give({ to: "bob", amount: 30 });
+  await assert.rejects(ann.wallet.give({ to: "bob", amount: 71 }), /only \$70/);
   await assert.rejects(ann.wallet.give({ to: "bob", amount: -5 }), { code: "invalid_argument" });
-  await ann.wallet.activate();
   assert.deepEqual([await ann.balance(), await bob.balance()], [70, 130]);
 });
 

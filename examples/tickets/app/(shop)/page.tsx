@@ -1,5 +1,5 @@
-import { ShowList } from "@/components/show-list";
 import { serverClient } from "@/lib/server";
+import { ShowList } from "@/shop/components/show-list";
 
 export default async function Home() {
   const client = await serverClient();

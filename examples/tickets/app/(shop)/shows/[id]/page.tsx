@@ -1,8 +1,8 @@
 import { notFound } from "next/navigation";
-import { Poster } from "@/components/parts";
-import { Seats } from "@/components/seats";
 import { serverClient } from "@/lib/server";
 import { currentUser } from "@/lib/session";
+import { Poster } from "@/shop/components/poster";
+import { Seats } from "@/shop/components/seats";
 
 export const metadata = { title: "Choose seats" };
 

@@ -3,9 +3,9 @@
 import Link from "next/link";
 import { useEffect, useState } from "react";
 import { Problem } from "@/components/parts";
-import { holdMinutes, holdsMax, seatNames } from "@/lib/hall";
 import { useCall, useWatch } from "@/lib/live";
-import type { SeatView } from "@/server/show";
+import { holdMinutes, holdsMax, seatNames } from "@/shop/hall";
+import type { SeatView } from "@/shop/show";
 
 const labels = { free: "free", taken: "taken", held: "held", paid: "paid", sold: "yours" };
 
@@ -71,7 +71,7 @@ export function Seats({ id, price, isSignedIn, initial }: Props) {
           </p>
         )}
         {!isSignedIn && (
-          <Link className="button" href={`/sign-in?show=${id}`}>
+          <Link className="button" href={`/sign-in?next=/shows/${id}`}>
             Sign in to choose
           </Link>
         )}

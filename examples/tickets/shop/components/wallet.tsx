@@ -1,10 +1,10 @@
 /** The user's money and tickets. A server action changes the balance, and the watch shows it. */
 "use client";
-import { give } from "@/app/actions";
 import { Form } from "@/components/form";
 import { Problem } from "@/components/parts";
 import { useWatch } from "@/lib/live";
-import type { Contents } from "@/server/wallet";
+import { give } from "@/shop/actions";
+import type { Contents } from "@/shop/wallet";
 
 export function Wallet({ user, initial }: { user: string; initial: Contents }) {
   const wallet = useWatch((client) => client.get("wallet", user).watch("contents"), { initial });
@@ -37,7 +37,7 @@ export function Wallet({ user, initial }: { user: string; initial: Contents }) {
           <Form action={give} button="Send">
             <input type="hidden" name="from" value={user} />
             <label>
-              Friend’s name <input name="to" required autoCapitalize="none" />
+              Friend’s e-mail <input name="email" type="email" required />
             </label>
             <label>
               Dollars <input name="amount" type="number" min={1} required />

@@ -2,7 +2,7 @@
 import { handler } from "latticework";
 import { z } from "zod";
 import { define } from "@/server/define";
-import { show } from "@/server/show";
+import { show } from "@/shop/show";
 
 const filter = z.object({ search: z.string(), cursor: z.string().optional() });
 const dayMs = 86_400_000;
