@@ -18,6 +18,7 @@ import { overloadBench } from "./overload-bench.ts";
 import { durableSteps, inMemory, onDisk } from "./peer-benches.ts";
 import { realworldBench } from "./realworld/bench.ts";
 import { scaleOutBenches } from "./scale-out/bench.ts";
+import { signInBench } from "./sign-in-bench.ts";
 import { specimensBench } from "./specimens-bench.ts";
 import { storedKeysBench } from "./stored-keys/bench.ts";
 import { tablesBench } from "./tables-bench.ts";
@@ -458,6 +459,7 @@ export const clusterBenches: readonly ClusterBench[] = [
   taskListBench,
   tablesBench,
   wordsBench,
+  signInBench,
   cartsBench,
   storedKeysBench,
   idleBench,

@@ -31,6 +31,8 @@ const tpcc = (nodeCount: number, partitions?: 1) => async (_file: string, smoke:
   (await import("../cluster/tpcc/on-latticework.ts")).onLatticework(nodeCount, smoke, partitions);
 const tpccOnPostgres = (standbyCount: number) => async (_file: string, smoke: boolean) =>
   (await import("../cluster/tpcc/on-postgres.ts")).onPostgres(standbyCount, smoke);
+const users = (count: number) => async (_file: string, smoke: boolean) =>
+  (await import("../cluster/sign-in.ts")).withUsers(smoke ? 100 : count);
 const restate = () => import("../peers/restate.ts");
 const redis = () => import("../peers/redis.ts");
 
@@ -110,6 +112,8 @@ const subjects = {
   "one-paging": [1, () => busy("pages")],
   tables: [3, async () => (await import("../cluster/tables.ts")).tables],
   words: [1, async () => (await import("../cluster/words.ts")).searchedByWords],
+  "users-1000": [3, users(1_000)],
+  "users-100000": [3, users(100_000)],
   tracker: [3, async () => (await import("../cluster/live-lists/tracker.ts")).tracker],
   realworld: [1, async () => (await sites()).onLatticework],
   "realworld-postgres": [1, async () => (await sites()).onPostgres],

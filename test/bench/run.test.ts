@@ -92,6 +92,12 @@ test("--against compares three nodes with unlinked ones, and with those of the l
   assert.match(stdout, /processor time of "mix", beside .* (met|missed)$/m);
 });
 
+test("signing in is measured in its smoke size", () => {
+  const { status, stdout, stderr } = bench("sign-in", ...smallest);
+  assert.equal(status, 0, stderr);
+  assert.match(stdout, /checking a session among 100,000 users.* (met|missed)$/m);
+});
+
 test("live lists are measured in their smoke size", () => {
   const { stdout } = bench("live-lists", ...smallest);
   assert.match(stdout, /query, .* until a write shows .* (met|missed)$/m);

@@ -1,0 +1,25 @@
+/** Compares Better Auth among 100,000 users with Better Auth among 1,000. */
+import type { ClusterBench, Target } from "../lib/cluster-bench.ts";
+import { closed } from "../lib/load.ts";
+
+const [few, many] = ["users-1000", "users-100000"] as const;
+const loads = ["signing in", "checking a session"].map((operation) =>
+  closed(16, { operation, callCount: 1_000 }),
+);
+
+export const signInBench: ClusterBench = {
+  name: "sign-in",
+  title: "Better Auth over HTTP, without the hashing of passwords, 3 nodes",
+  subjects: [many, few],
+  references: [few],
+  loads,
+  warmUpCount: 3_000,
+  targets: loads.map((load): Target => ({
+    name: "sign-in",
+    says: `the nodes' processor time for ${load.operation} among 100,000 users, beside 1,000`,
+    measured: "serverUsPerCall",
+    of: [many, load],
+    to: [few, load],
+    atMost: 1.2,
+  })),
+};
