@@ -222,9 +222,9 @@ exports.layers = {
   /** Ordinary functions and their client, which know the package only by its public name. */
   "better-auth": {
     imports: ["entry/main"],
-    globals: ["Date", "setTimeout", "crypto"],
+    globals: ["Date", "setTimeout", "clearTimeout", "crypto"],
     properties: ["Math.random"],
-    libraries: ["@noble/hashes", "better-auth"],
+    libraries: ["@better-auth/core", "@noble/hashes", "better-auth"],
   },
   testing: {
     imports: [

@@ -10,10 +10,14 @@ import {
 } from "latticework";
 import {
   changed,
+  digestOf,
   hashOf,
   keyOf,
   matches,
+  missingParent,
+  type Change,
   type Condition,
+  type Found,
   type Row,
   type Search,
   type Table,
@@ -36,24 +40,23 @@ const lifeMsMax = 3_650 * 24 * 60 * 60_000;
 /** The most rows in a page. A transaction may call ten times as many keys. */
 const pageRowsMax = 1_000;
 
-/** One page of rows. The digest changes whenever the rows do. */
-export type Found = {
-  readonly rows: readonly Row[];
-  readonly cursor: string | null;
-  readonly digest: string;
-};
-
 export type Commit = {
   readonly tables: readonly Table[];
   /** The searches on which the writes depend, each with the digest that it had. */
   readonly reads: readonly (readonly [Search, string])[];
+  /** The searches for the rows to which the writes refer. Each must find one. */
+  readonly parents: readonly Search[];
   readonly writes: readonly Write[];
   /** Whether the rows are wanted in the answer. */
   readonly returns: boolean;
 };
 
-/** The result of a commit. It is `null` if a read has changed, and then nothing is written. */
-export type Committed = { readonly count: number; readonly rows: readonly Row[] } | null;
+export type Written = { readonly count: number; readonly rows: readonly Row[] };
+
+/** The result of a commit. If a read has changed, nothing is written, and `stale` is its position. */
+export type Committed = Written | { readonly stale: number };
+
+type RowWrite = [table: Table, where: readonly Condition[], change: Change];
 
 // A deadline of half a minute outlasts the replacement of a crashed node.
 const define = defineFunction.with({ strict: true, deadlineMs: 30_000 });
@@ -70,33 +73,31 @@ const authRow = define({
   },
   handlers: {
     /** Returns the new row, the deleted one, or `null` if the row does not meet the conditions. */
-    write: internal(
-      async (ctx, [table, { where, change }]: [Table, Write]): Promise<Row | null> => {
-        const old = ctx.state.row.value;
-        if (change.type === "create" && old !== null)
-          ctx.fail("already_exists", `another ${table.model} has this id`);
-        if (change.type !== "create" && (old === null || !matches(old, where))) return null;
-        const row = changed(old, change);
-        if (row === null) {
-          ctx.delete();
-          return old;
-        }
-        if (old !== null && row["id"] !== old["id"])
-          ctx.fail("invalid_argument", `the id of a ${table.model} cannot change`);
-        for (const fields of table.unique) {
-          const values = fields.map((field) => row[field] ?? null);
-          await ctx.claim(
-            `${table.model}.${fields.join("+")}`,
-            values.includes(null) ? null : hashOf(values),
-          );
-        }
-        ctx.state.table.set(table);
-        ctx.state.row.set(row);
-        const at = expiryOf(table, row);
-        if (at !== null) ctx.expireIn(Math.min(lifeMsMax, Math.max(0, at - ctx.now()) + graceMs));
-        return row;
-      },
-    ),
+    write: internal(async (ctx, [table, where, change]: RowWrite): Promise<Row | null> => {
+      const old = ctx.state.row.value;
+      if (change.type === "create" && old !== null)
+        ctx.fail("already_exists", `another ${table.model} has this id`);
+      if (change.type !== "create" && (old === null || !matches(old, where))) return null;
+      const row = changed(old, change);
+      if (row === null) {
+        ctx.delete();
+        return old;
+      }
+      if (old !== null && row["id"] !== old["id"])
+        ctx.fail("invalid_argument", `the id of a ${table.model} cannot change`);
+      for (const fields of table.unique) {
+        const values = fields.map((field) => row[field] ?? null);
+        await ctx.claim(
+          `${table.model}.${fields.join("+")}`,
+          values.includes(null) ? null : hashOf(values),
+        );
+      }
+      ctx.state.table.set(table);
+      ctx.state.row.set(row);
+      const at = expiryOf(table, row);
+      if (at !== null) ctx.expireIn(Math.min(lifeMsMax, Math.max(0, at - ctx.now()) + graceMs));
+      return row;
+    }),
     /** Locks a key that holds no row, and stands for a search. */
     guard: internal((): void => undefined),
   },
@@ -110,21 +111,28 @@ const authRow = define({
 const authStore = define({
   description: "Reads and writes the rows of Better Auth for the web server",
   handlers: {
-    commit: transaction(async (ctx, { tables, reads, writes, returns }: Commit) => {
+    commit: transaction(async (ctx, all: Commit): Promise<Committed> => {
       checkCaller(ctx);
-      for (const [search, digest] of reads) {
+      for (const [at, [search, digest]] of all.reads.entries()) {
         // A search locks only what it finds. So two commits that depend on finding nothing take turns here.
         if (idIn(search.where) === undefined)
           await ctx.get(authRow, hashOf(search.table.model, search.where)).guard();
-        if ((await find(ctx, search)).digest !== digest) return null;
+        if (digestOf(await find(ctx, search)) !== digest) return { stale: at };
+      }
+      for (const search of all.parents) {
+        if ((await find(ctx, search)).rows.length === 0)
+          ctx.fail("failed_precondition", missingParent(search.table));
       }
       const rows: Row[] = [];
-      for (const write of writes) {
-        const table = tables.find(({ model }) => model === write.model)!;
-        const row = await ctx.get(authRow, keyOf(write.model, write.id)).write([table, write]);
-        if (row !== null) rows.push(row);
+      for (const write of all.writes) {
+        const table = all.tables.find(({ model }) => model === write.model)!;
+        const [keys, where] = await targetsOf(ctx, write);
+        for (const key of keys) {
+          const row = await ctx.get(authRow, key).write([table, where, write.change]);
+          if (row !== null) rows.push(row);
+        }
       }
-      return { count: rows.length, rows: returns ? rows : [] };
+      return { count: rows.length, rows: all.returns ? rows : [] };
     }),
   },
   queries: {
@@ -141,6 +149,17 @@ type Reader = Pick<HandlerContext<Shape>, "caller" | "fail" | "find" | "queryMan
 function checkCaller({ caller: { principal = authServer.id }, fail }: Reader): void {
   if (principal !== authServer.id)
     fail("permission_denied", `only the principal authServer may use the rows of Better Auth`);
+}
+
+/**
+ * The keys to write, and the conditions that each has yet to check. Those of many rows may be a long
+ * list, so they are checked in one query, which locks the rows.
+ */
+async function targetsOf(ctx: Reader, { model, ids, where }: Write) {
+  const keys = ids.map((id) => keyOf(model, id));
+  if (keys.length === 1 || where.length === 0) return [keys, where] as const;
+  const rows = await ctx.queryMany(authRow, keys, "read", where);
+  return [keys.filter((_key, at) => rows[at] !== null), []] as const;
 }
 
 async function find(ctx: Reader, search: Search): Promise<Found> {
@@ -160,10 +179,7 @@ async function find(ctx: Reader, search: Search): Promise<Found> {
 }
 
 function found(results: readonly (Row | null)[], cursor?: string): Found {
-  const rows = results.filter((row) => row !== null);
-  // Replicas need not keep the fields of a row in one order.
-  const fields = rows.map((row) => Object.entries(row).sort(([a], [b]) => (a < b ? -1 : 1)));
-  return { rows, cursor: cursor ?? null, digest: hashOf(fields, cursor === undefined) };
+  return { rows: results.filter((row) => row !== null), cursor: cursor ?? null };
 }
 
 /**

@@ -30,10 +30,10 @@ export type Change =
   | { readonly type: "update"; readonly set: Row; readonly add: Readonly<Record<string, number>> }
   | { readonly type: "delete" };
 
-/** A change of one row, which takes effect only if the row meets the conditions. */
+/** A change of some rows. It takes effect only on those that meet the conditions. */
 export type Write = {
   readonly model: string;
-  readonly id: string;
+  readonly ids: readonly string[];
   readonly where: readonly Condition[];
   readonly change: Change;
 };
@@ -50,8 +50,22 @@ export function hashOf(...values: readonly unknown[]): string {
   return bytesToHex(sha256(utf8ToBytes(JSON.stringify(values)))).slice(0, 32);
 }
 
+/** One page of the rows that a search has found. */
+export type Found = { readonly rows: readonly Row[]; readonly cursor: string | null };
+
+/** A hash that changes whenever the rows of a page do. */
+export function digestOf({ rows, cursor }: Found): string {
+  // Replicas need not keep the fields of a row in one order.
+  const fields = rows.map((row) => Object.entries(row).sort(([a], [b]) => (a < b ? -1 : 1)));
+  return hashOf(fields, cursor === null);
+}
+
 export function keyOf(model: string, id: Field): string {
   return `${model}/${hashOf(String(id))}`;
+}
+
+export function missingParent({ model }: Table): string {
+  return `the ${model} to which this row refers does not exist`;
 }
 
 export function equals(field: string, value: Field): Condition {

@@ -1,12 +1,13 @@
 /** Translates Better Auth's schema, with that of its plug-ins, into what the adapter needs of each table. */
 import type { BetterAuthOptions } from "better-auth";
 import type { BetterAuthDBSchema } from "better-auth/db";
-import type { Table } from "./rows.ts";
+import { equals, type Row, type Search, type Table } from "./rows.ts";
 
 /** A field that refers to another table, and what becomes of its row when that one's row is deleted. */
 interface Reference {
   readonly table: Table;
   readonly field: string;
+  readonly target: Table;
   readonly to: string;
   readonly onDelete: string;
 }
@@ -14,7 +15,9 @@ interface Reference {
 export class Schema {
   /** The tables by the names that Better Auth's options give them. */
   readonly #tables = new Map<string, Table>();
-  readonly #references = new Map<Table, Reference[]>();
+  readonly #references: Reference[] = [];
+  readonly #dateFields = new Map<string, readonly string[]>();
+  readonly #creationFields = new Map<string, string>();
 
   constructor(schema: BetterAuthDBSchema, options: BetterAuthOptions) {
     const nameOf = (key: string, field: string): string =>
@@ -30,6 +33,12 @@ export class Schema {
         guessable: key === "verification" ? [nameOf(key, "value")] : [],
         expiry: expires(key, options) ? nameOf(key, "expiresAt") : null,
       });
+      const dates = Object.keys(fields).filter((field) => fields[field]!.type === "date");
+      this.#dateFields.set(
+        model,
+        dates.map((field) => nameOf(key, field)),
+      );
+      this.#creationFields.set(model, nameOf(key, "createdAt"));
     }
     for (const [key, { modelName, fields }] of Object.entries(schema)) {
       for (const [field, { references }] of Object.entries(fields)) {
@@ -38,8 +47,7 @@ export class Schema {
         const target = this.#tables.get(schema[model]?.modelName ?? model);
         if (target === undefined) continue;
         const [table, to] = [this.table(modelName), nameOf(model, references.field)];
-        const reference = { table, field: nameOf(key, field), to, onDelete };
-        this.#references.set(target, [...this.referencesTo(target), reference]);
+        this.#references.push({ table, field: nameOf(key, field), target, to, onDelete });
       }
     }
   }
@@ -49,7 +57,24 @@ export class Schema {
   }
 
   referencesTo(table: Table): readonly Reference[] {
-    return this.#references.get(table) ?? [];
+    return this.#references.filter(({ target }) => target === table);
+  }
+
+  /** The searches for the rows to which these fields of a table refer. */
+  parentsOf(table: Table, fields: Row): Search[] {
+    return this.#references.flatMap(({ table: own, field, target, to }) => {
+      const value = own === table ? (fields[field] ?? null) : null;
+      return value === null ? [] : [{ table: target, where: [equals(to, value)], cursor: null }];
+    });
+  }
+
+  isDate(model: string, field: string): boolean {
+    return this.#dateFields.get(model)!.includes(field);
+  }
+
+  /** The field that says when a row was created. Not every table has it. */
+  creationField(model: string): string {
+    return this.#creationFields.get(model)!;
   }
 }
 

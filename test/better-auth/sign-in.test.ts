@@ -87,6 +87,111 @@ test("of racing sign-ups with one address, one wins, and the others are told why
   assert.deepEqual(await counts("user", "account", "session"), [1, 1, 1]);
 });
 
+test("the loser of a race to sign up gets no cookie", async (t) => {
+  const { auth } = await open(t, { session: { cookieCache: { enabled: true } } });
+  const body = { name: "ann", email: "ann@example.org", password };
+  const answers = await Promise.all(
+    [1, 2].map(() => auth.api.signUpEmail({ body, asResponse: true })),
+  );
+  assert.deepEqual(
+    answers.map(({ status, headers }) => [status, headers.getSetCookie().length]).sort(),
+    [
+      [200, 2],
+      [422, 0],
+    ],
+  );
+});
+
+test("a sign-up with a taken unique field gets Better Auth's own refusal", async (t) => {
+  const nick = { type: "string", unique: true, defaultValue: "taken" } as const;
+  const { signUp } = await open(t, { user: { additionalFields: { nick } } });
+  await signUp("ann");
+  await assert.rejects(signUp("bob"), { status: "UNPROCESSABLE_ENTITY" });
+});
+
+test("no row refers to a missing user, also if that user is just being deleted", async (t) => {
+  const { adapter, internalAdapter, signUp, counts } = await open(t);
+  const missing = { code: "failed_precondition" };
+  await assert.rejects(internalAdapter.createSession("nobody"), missing);
+  const { user } = await signUp("ann");
+  const where = [{ field: "userId", value: user.id }];
+  await assert.rejects(
+    adapter.update({ model: "session", where, update: { userId: "nobody" } }),
+    missing,
+  );
+  const data = { userId: user.id, accountId: "1", providerId: "other" };
+  const late = adapter.transaction(async (inner) => {
+    await inner.create({ model: "account", data });
+    await internalAdapter.deleteUser(user.id);
+  });
+  await assert.rejects(late, missing);
+  assert.deepEqual(await counts("user", "account", "session"), [0, 0, 0]);
+});
+
+test("transactions that all change one row need a few runs each", async (t) => {
+  const { adapter, door } = await open(t, { rateLimit: { storage: "database" } });
+  const row = { model: "rateLimit", where: [{ field: "key", value: "k" }] };
+  await adapter.create({ ...row, data: { key: "k", count: 0 } });
+  const add = () =>
+    adapter.transaction((inner) => inner.incrementOne({ ...row, increment: { count: 1 } }));
+  await Promise.all(Array.from({ length: 60 }, add));
+  assert.equal((await adapter.findOne<{ count: number }>(row))?.count, 60);
+  assert.ok(door.calls.filter((name) => name === "commit").length <= 150);
+});
+
+test("many rows change at once, by a long list of ids and to a large value", async (t) => {
+  const { adapter, counts } = await open(t);
+  const model = "verification";
+  const data = { identifier: "a", value: "1", expiresAt: new Date(Date.now() + hourMs) };
+  const rows = await adapter.transaction((inner) =>
+    Promise.all(
+      Array.from({ length: 300 }, () => inner.create<typeof data, { id: string }>({ model, data })),
+    ),
+  );
+  const where = [
+    { field: "id", operator: "in" as const, value: rows.slice(1).map(({ id }) => id) },
+  ];
+  assert.equal(
+    await adapter.updateMany({ model, where, update: { value: "x".repeat(30_000) } }),
+    299,
+  );
+  assert.equal(await adapter.deleteMany({ model, where }), 299);
+  assert.deepEqual(await counts(model), [1]);
+});
+
+test("a hook that updates a row outside the transaction does not make it run again", async (t) => {
+  let runCount = 0;
+  async function before({ id }: { id: string }): Promise<void> {
+    const where = [{ field: "id", value: id }];
+    await adapter.update({ model: "user", where, update: { name: `gone ${++runCount}` } });
+  }
+  const { adapter, internalAdapter, signUp, counts } = await open(t, {
+    databaseHooks: { user: { delete: { before } } },
+  });
+  await internalAdapter.deleteUser((await signUp("ann")).user.id);
+  assert.deepEqual([runCount, await counts("user")], [1, [0]]);
+});
+
+test("renamed dates, dates with a zone, arrays and half an emoji behave as in SQL", async (t) => {
+  const additionalFields = { tags: { type: "string[]" } } as const;
+  const { adapter } = await open(t, { user: { fields: { createdAt: "born" }, additionalFields } });
+  const [model, tags] = ["user", ["2020-01-01T00:00:00Z"]];
+  const hours = [10, 11, 12, 13, 14, 15];
+  for (const hour of hours) {
+    const createdAt = new Date(`2020-01-01T${hour}:00Z`);
+    await adapter.create({
+      model,
+      data: { name: `${hour}\ud83d`, email: `${hour}@a`, createdAt, tags },
+    });
+  }
+  const where = [{ field: "createdAt", operator: "lt" as const, value: "2020-01-01T19:30+05:00" }];
+  const users = await adapter.findMany<{ name: string; tags: string[] }>({ model, where });
+  assert.deepEqual(
+    users.map((user) => [user.name, user.tags]),
+    hours.slice(0, 5).map((hour) => [`${hour}\ufffd`, tags]),
+  );
+});
+
 test("a sign-up that is interrupted leaves nothing behind", async (t) => {
   const { signUp, signIn, counts, door } = await open(t);
   door.onCommit = () => assert.fail("the web server dies");
@@ -189,7 +294,12 @@ test("a user with the default grants reaches no row, and no secret is in a key o
   const table = { model: "user", unique: [], guessable: [], expiry: null };
   for (const [name, operation, input, code] of [
     ["authStore", "find", { table, where: [], cursor: null }, "permission_denied"],
-    ["authStore", "commit", { tables: [], reads: [], writes: [] }, "permission_denied"],
+    [
+      "authStore",
+      "commit",
+      { tables: [], reads: [], parents: [], writes: [] },
+      "permission_denied",
+    ],
     ["authRow", "read", [], "not_found"],
     ["authRow", "write", [], "not_found"],
   ] as const) {
