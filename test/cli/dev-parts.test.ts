@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 import fc from "fast-check";
-import { crdt, defineFunction } from "latticework";
+import { crdt, defineFunction, transaction } from "latticework";
 import { defineSink, defineSource, redisStream } from "latticework/connectors";
 import type { NodeStatus } from "latticework/node";
 import { addressesOf, asGiven } from "../../src/cli/addresses.ts";
@@ -79,6 +79,12 @@ test("the suggested first call is not one to a source or a sink", () => {
   const readings = defineSource({ from: stream, to: meter, handler: "read", route });
   const functions = { readings, peaks: defineSink({ to: stream }), meter };
   assert.deepEqual(exampleCall(functions), ["call", "meter/alice", "read"]);
+});
+
+test("the suggested first call is not a transaction that needs an input", () => {
+  const pay = transaction((_ctx: unknown, amount: number) => amount);
+  const till = defineFunction({ handlers: { pay, close: transaction(() => 0) } });
+  assert.deepEqual(exampleCall({ till }), ["call", "till/alice", "close"]);
 });
 
 test("the wait for copies ends with what is missing, even if a node never answers", async () => {

@@ -1,7 +1,7 @@
 /** Builds an example command for the user's functions, ready to paste into a shell. */
 import type { AnyFunction, Functions } from "latticework";
 import { connectorKindOf } from "../../definition/connector.ts";
-import { schemaOf } from "../../definition/handler.ts";
+import { schemaOf, unwrapped } from "../../definition/handler.ts";
 import { isMarkedInternal } from "../../definition/internal.ts";
 
 const key = "alice";
@@ -23,6 +23,9 @@ export function exampleCall(functions: Functions): readonly string[] {
 /** The first handler or query that can be called without input, if any. */
 function withoutInput({ handlers, queries }: AnyFunction): string | undefined {
   return Object.entries({ ...handlers, ...queries }).find(
-    ([, run]) => run.length <= 1 && schemaOf(run) === undefined && !isMarkedInternal(run),
+    ([, run]) =>
+      (unwrapped(run) as typeof run).length <= 1 &&
+      schemaOf(run) === undefined &&
+      !isMarkedInternal(run),
   )?.[0];
 }
