@@ -10,7 +10,7 @@ import { isScaleOut, versionOf, type SubjectName } from "./subjects.ts";
 import { programOf } from "./versions.ts";
 
 /** Some servers load their data before they are ready. */
-const startTimeoutMs = 300_000;
+const startTimeoutMs = 900_000;
 
 export interface HostProcessOptions extends HostArguments {
   /** The processor that it may use; `undefined` for any. */
