@@ -9,7 +9,13 @@ export const functions = {
 };
 export type Functions = typeof functions;
 
-export const auth = authWith((user) => [
-  // Grant your functions here: nobody reaches one until you do. For a guest, `user` is null.
-  ...shop.grantsOf(user), // shop
-]);
+/** Nobody reaches a function until you grant it here. */
+export const auth = authWith({
+  everybody: [
+    ...shop.publicGrants, // shop
+  ],
+  user: (id) => [
+    // { may: ["call", "query", "watch"], functions: "notes", keys: { exact: id } },
+    ...shop.grantsOf(id), // shop
+  ],
+});

@@ -64,7 +64,7 @@ type Answer = { error: { message?: string | undefined } | null };
 /** On success, this loads `next` afresh, so that nothing of the previous user remains. */
 async function outcomeOf(request: Promise<Answer>, next?: string): Promise<Outcome> {
   const { error } = await request.catch((): Answer => ({ error: {} }));
-  if (error) return { error: error.message || "The server cannot be reached. Try again." };
+  if (error) return { error: error.message ?? "That did not work. Try again later." };
   if (next) location.assign(next);
   return {};
 }

@@ -1,4 +1,4 @@
-/** Signs the tokens that the nodes accept. */
+/** Signs the tokens that the nodes accept, if they have the same `TOKEN_SECRET`. */
 import { SignJWT } from "jose";
 
 /** A revoked login goes on working until its last token expires, so keep their life short. */
@@ -11,5 +11,7 @@ export function sign(id: string, life = "50s") {
 export function secret(name: string): Uint8Array {
   const value = process.env[name] ?? "";
   if (value.length >= 32) return new TextEncoder().encode(value);
-  throw new Error(`set ${name} to 32 or more random characters (only "dev" reads .env.local)`);
+  throw new Error(
+    `set ${name} to 32 or more random characters (in production, nodes do not read .env.local)`,
+  );
 }

@@ -8,21 +8,25 @@ import {
   type ExactKeys,
   type Grant,
 } from "latticework/node";
+import type { Functions } from "@/functions";
 import { secret } from "@/lib/tokens";
 
-export type Grants = Grant<ExactKeys>[];
+type Name = keyof Functions;
+/** A misspelled function is a type error. */
+export type Grants = (Grant<ExactKeys> & { functions: Name | Name[] })[];
+type Rules = { everybody: Grants; user: (id: string) => Grants };
 
-/** Makes the nodes' `auth`. Guests and users may request only what `grantsOf` returns for them. */
-export function authWith(grantsOf: (user: string | null) => Grants): Authenticate<ExactKeys> {
+/** Makes the nodes' `auth`. A guest has the grants of `everybody`, and a user has their own too. */
+export function authWith({ everybody, user }: Rules): Authenticate<ExactKeys> {
   const users = jwtAuth({
     key: secret("TOKEN_SECRET"),
     audience: "nodes",
     principal: ({ sub = "" }) =>
-      sub === authServer.id ? authServer : { id: sub, grants: grantsOf(sub) },
+      sub === authServer.id ? authServer : { id: sub, grants: [...everybody, ...user(sub)] },
   });
 
   // A user's id has no parentheses, so nobody can sign in with one of these.
-  const guest = { id: "(guest)", grants: grantsOf(null) };
+  const guest = { id: "(guest)", grants: everybody };
   const operator = tokenAuth([
     {
       id: "(operator)",

@@ -6,14 +6,10 @@ import { wallet } from "@/shop/wallet";
 
 export const functions = { catalog, show, wallet };
 
-const browse = { may: ["query", "watch"], functions: ["catalog", "show"] } as const;
+export const publicGrants: Grants = [{ may: ["query", "watch"], functions: ["catalog", "show"] }];
 
 /** Users can call every handler of a show, and of their own wallet, unless it is `internal`. */
-export function grantsOf(user: string | null): Grants {
-  if (user === null) return [browse];
-  return [
-    browse,
-    { may: "call", functions: "show" },
-    { may: ["call", "query", "watch"], functions: "wallet", keys: { exact: user } },
-  ];
-}
+export const grantsOf = (user: string): Grants => [
+  { may: "call", functions: "show" },
+  { may: ["call", "query", "watch"], functions: "wallet", keys: { exact: user } },
+];

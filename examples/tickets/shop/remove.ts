@@ -23,4 +23,5 @@ if (!existsSync("app/page.tsx")) writeFileSync("app/page.tsx", home);
 for (const folder of ["app/(shop)", "shop", ".next"])
   rmSync(folder, { recursive: true, force: true });
 
-console.log("The shop is gone. Delete the folder data too, if you do not need its users.");
+console.log("The shop is gone. Name your application in app/layout.tsx.");
+console.log("Delete the folder data too, if you do not need its users.");

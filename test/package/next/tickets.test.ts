@@ -201,7 +201,7 @@ async function revokeLogin(site: Site, buyer: string, looks: Looks): Promise<num
   await looks.judge(laptop, "revoked");
   await until("a copy of the token is refused too", patienceMs, async () => {
     await pause(1_000);
-    return /unauthenticated/.test(String(await useToken().catch(String)));
+    return (await useToken().then(() => "", String)).includes("unauthenticated");
   });
   assert.match(await visit(phone, "/wallet"), />You have \$62</);
   return endedMs;

@@ -2,4 +2,4 @@
 import { getAuth } from "@/lib/better-auth";
 
 export const GET = (request: Request) => getAuth().handler(request);
-export const POST = GET;
+export const POST = (request: Request) => getAuth().handler(request);
