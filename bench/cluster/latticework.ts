@@ -184,14 +184,18 @@ function eachKey(run: (key: string) => Promise<unknown>): Promise<void> {
 }
 
 /** Resolves when all nodes know each other and every partition has its owners. */
-export async function settled(node: Pick<Node<Functions>, "status">, count: number): Promise<void> {
-  for (let waitedMs = 0; waitedMs < settleTimeoutMs; waitedMs += settlePollMs) {
+export async function settled(
+  node: Pick<Node<Functions>, "status">,
+  count: number,
+  timeoutMs = settleTimeoutMs,
+): Promise<void> {
+  for (let waitedMs = 0; waitedMs < timeoutMs; waitedMs += settlePollMs) {
     const status = node.status();
     const { members, underReplicated } = status;
     if (members.length === count && hasItsRole(status) && underReplicated.length === 0) return;
     await pause(settlePollMs);
   }
-  throw new Error(`${count} nodes did not settle within 30 s`);
+  throw new Error(`${count} nodes did not settle within ${timeoutMs / 1_000} s`);
 }
 
 /** A node must lead something, unless the only partition belongs to another. Then it needs a copy. */

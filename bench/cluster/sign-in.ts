@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { betterAuth } from "better-auth";
 import { bearer } from "better-auth/plugins";
-import { authFunctions, latticeworkAdapter } from "latticework/better-auth";
+import { authFunctions, latticeworkAdapter, type AuthHost } from "latticework/better-auth";
 import { httpClient } from "latticework/http";
 import { eachIndex } from "../lib/each-index.ts";
 import { startNode } from "../lib/start-node.ts";
@@ -11,8 +11,9 @@ import { settled } from "./latticework.ts";
 
 const nodeCount = 3;
 const password = "the same for everybody";
-/** The users of one transaction while the nodes are filled. */
+/** The users of one transaction while a node is filled. */
 const batchCount = 50;
+const copyTimeoutMs = 600_000;
 
 const emailOf = (at: number): string => `user${at}@example.org`;
 const tokenOf = (at: number): string => `token${at}`;
@@ -22,12 +23,13 @@ export const withUsers = (userCount: number): Subject => ({
   async serve(join) {
     const options = { functions: authFunctions, join, listen: { port: 0 } };
     const node = await startNode({ ...options, logger: "error" });
-    if (join.length === nodeCount - 1) await settled(node, nodeCount);
+    // A node that is still alone is filled several times as fast.
+    if (join.length === 0) await fill(authOn(node), userCount);
+    if (join.length === nodeCount - 1) await settled(node, nodeCount, copyTimeoutMs);
     return node.address;
   },
-  async connect(nodes) {
-    const auth = authOn(nodes);
-    await fill(auth, userCount);
+  connect(nodes) {
+    const auth = authOn(httpClient({ nodes }));
     const anybody = (): number => Math.floor(Math.random() * userCount);
     const calls: Record<string, Caller["call"]> = {
       "signing in": () => auth.api.signInEmail({ body: { email: emailOf(anybody()), password } }),
@@ -37,15 +39,15 @@ export const withUsers = (userCount: number): Subject => ({
       },
     };
     const of = (operation: string): Caller => ({ call: calls[operation]! });
-    return { ...of("checking a session"), of };
+    return Promise.resolve({ ...of("checking a session"), of });
   },
 });
 
-function authOn(nodes: readonly string[]) {
+function authOn(host: AuthHost) {
   return betterAuth({
     baseURL: "http://127.0.0.1",
     secret: "a secret of at least thirty-two characters",
-    database: latticeworkAdapter(httpClient({ nodes })),
+    database: latticeworkAdapter(host),
     plugins: [bearer()],
     emailAndPassword: {
       enabled: true,
@@ -58,22 +60,19 @@ function authOn(nodes: readonly string[]) {
   });
 }
 
-/** Writes the rows of a sign-up, for many users at a time. */
+/** Writes the rows of a sign-up for each user. */
 async function fill(auth: ReturnType<typeof authOn>, userCount: number): Promise<void> {
   const { adapter } = await auth.$context;
   const expiresAt = new Date(Date.now() + 7 * 24 * 60 * 60_000);
   const addBatch = (batch: number) =>
     adapter.transaction(async ({ create }) => {
       for (let at = batch * batchCount; at < (batch + 1) * batchCount; at++) {
-        const user = { name: `User ${at}`, email: emailOf(at) };
-        const { id: userId } = await create<typeof user, { id: string }>({
-          model: "user",
-          data: user,
-        });
+        const data = { name: `User ${at}`, email: emailOf(at) };
+        const { id: userId } = await create<typeof data, { id: string }>({ model: "user", data });
         const account = { userId, accountId: userId, providerId: "credential", password };
         await create({ model: "account", data: account });
         await create({ model: "session", data: { userId, token: tokenOf(at), expiresAt } });
       }
     });
-  await eachIndex(0, userCount / batchCount, addBatch, 4);
+  await eachIndex(0, userCount / batchCount, addBatch, 2);
 }
