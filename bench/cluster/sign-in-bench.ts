@@ -4,7 +4,7 @@ import { closed } from "../lib/load.ts";
 
 const [few, many] = ["users-1000", "users-100000"] as const;
 const loads = ["signing in", "checking a session"].map((operation) =>
-  closed(16, { operation, callCount: 1_000 }),
+  closed(16, { operation, callCount: 500 }),
 );
 
 export const signInBench: ClusterBench = {
@@ -13,7 +13,7 @@ export const signInBench: ClusterBench = {
   subjects: [many, few],
   references: [few],
   loads,
-  warmUpCount: 3_000,
+  warmUpCount: 2_000,
   targets: loads.map((load): Target => ({
     name: "sign-in",
     says: `the nodes' processor time for ${load.operation} among 100,000 users, beside 1,000`,

@@ -4,6 +4,7 @@ import { betterAuth } from "better-auth";
 import { bearer } from "better-auth/plugins";
 import { authFunctions, latticeworkAdapter, type AuthHost } from "latticework/better-auth";
 import { httpClient } from "latticework/http";
+import { until } from "../../scripts/cluster/until.ts";
 import { eachIndex } from "../lib/each-index.ts";
 import { startNode } from "../lib/start-node.ts";
 import type { Caller, Subject } from "../lib/subject.ts";
@@ -28,7 +29,7 @@ export const withUsers = (userCount: number): Subject => ({
     if (join.length === nodeCount - 1) await settled(node, nodeCount, copyTimeoutMs);
     return node.address;
   },
-  connect(nodes) {
+  async connect(nodes) {
     const auth = authOn(httpClient({ nodes }));
     const anybody = (): number => Math.floor(Math.random() * userCount);
     const calls: Record<string, Caller["call"]> = {
@@ -38,8 +39,11 @@ export const withUsers = (userCount: number): Subject => ({
         assert.ok(await auth.api.getSession({ headers }));
       },
     };
+    // The nodes that have joined are still building their indexes. Each try waits for them too.
+    const signsIn = () => calls["signing in"]!("").then(Boolean, () => false);
+    await until("a user can sign in", 2_000, signsIn);
     const of = (operation: string): Caller => ({ call: calls[operation]! });
-    return Promise.resolve({ ...of("checking a session"), of });
+    return { ...of("checking a session"), of };
   },
 });
 

@@ -23,7 +23,7 @@ import {
   type Table,
   type Write,
 } from "./rows.ts";
-import { candidatesOf, expiryOf, idIn, termsOf } from "./terms.ts";
+import { candidatesOf, claimOf, expiryOf, termsOf, valueIn } from "./terms.ts";
 
 /**
  * The only client that may use the rows. If your nodes have `auth`, return this from it for your web
@@ -85,13 +85,8 @@ const authRow = define({
       }
       if (old !== null && row["id"] !== old["id"])
         ctx.fail("invalid_argument", `the id of a ${table.model} cannot change`);
-      for (const fields of table.unique) {
-        const values = fields.map((field) => row[field] ?? null);
-        await ctx.claim(
-          `${table.model}.${fields.join("+")}`,
-          values.includes(null) ? null : hashOf(values),
-        );
-      }
+      for (const fields of table.unique)
+        await ctx.claim(...claimOf(table, fields, (field) => row[field]));
       ctx.state.table.set(table);
       ctx.state.row.set(row);
       const at = expiryOf(table, row);
@@ -115,7 +110,7 @@ const authStore = define({
       checkCaller(ctx);
       for (const [at, [search, digest]] of all.reads.entries()) {
         // A search locks only what it finds. So two commits that depend on finding nothing take turns here.
-        if (idIn(search.where) === undefined)
+        if (valueIn(search.where, "id") === undefined)
           await ctx.get(authRow, hashOf(search.table.model, search.where)).guard();
         if (digestOf(await find(ctx, search)) !== digest) return { stale: at };
       }
@@ -143,7 +138,7 @@ const authStore = define({
   },
 });
 
-type Reader = Pick<HandlerContext<Shape>, "caller" | "fail" | "find" | "queryMany">;
+type Reader = Pick<HandlerContext<Shape>, "caller" | "fail" | "find" | "holderOf" | "queryMany">;
 
 /** Refuses every authenticated client but the web server. A node's own calls have no principal. */
 function checkCaller({ caller: { principal = authServer.id }, fail }: Reader): void {
@@ -164,9 +159,17 @@ async function targetsOf(ctx: Reader, { model, ids, where }: Write) {
 
 async function find(ctx: Reader, search: Search): Promise<Found> {
   const { table, where } = search;
-  const id = idIn(where);
+  const id = valueIn(where, "id");
   if (id !== undefined)
     return found(await ctx.queryMany(authRow, [keyOf(table.model, id)], "read", where));
+  // A claim leads straight to its row, while a search asks every node, and waits for their indexes.
+  for (const fields of search.cursor === null ? table.unique : []) {
+    const [name, value] = claimOf(table, fields, (field) => valueIn(where, field));
+    const key = value === null ? undefined : await ctx.holderOf(authRow, name, value);
+    const [row] = key === undefined ? [] : await ctx.queryMany(authRow, [key], "read", where);
+    // Without a holder the search goes on, because a row may be older than the rule.
+    if (row) return found([row]);
+  }
   const { items, cursor, leftOut } = await ctx
     .find(authRow, candidatesOf(search), { limit: pageRowsMax })
     .page({ query: "read", input: where, cursor: search.cursor });

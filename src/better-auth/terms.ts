@@ -26,11 +26,21 @@ export function expiryOf({ expiry }: Table, row: Row): number | null {
   return Number.isNaN(at) ? null : at;
 }
 
-/** The id of the only row that can match, if the conditions name one. */
-export function idIn(where: readonly Condition[]): Field | undefined {
-  const isId = ({ field, operator, connector, mode }: Condition): boolean =>
-    field === "id" && operator === "eq" && connector === "AND" && mode === "sensitive";
-  return where.find(isId)?.value as Field | undefined;
+/** The value that every matching row has in this field, if the conditions name one. */
+export function valueIn(where: readonly Condition[], name: string): Field | undefined {
+  const isExact = ({ field, operator, connector, mode }: Condition): boolean =>
+    field === name && operator === "eq" && connector === "AND" && mode === "sensitive";
+  return where.find(isExact)?.value as Field | undefined;
+}
+
+/** The name and the value of the claim that keeps these fields unique. It has no value if one is missing. */
+export function claimOf(
+  { model }: Table,
+  fields: readonly string[],
+  valueOf: (field: string) => Field | undefined,
+): [name: string, value: string | null] {
+  const values = fields.map((field) => valueOf(field) ?? null);
+  return [`${model}.${fields.join("+")}`, values.includes(null) ? null : hashOf(values)];
 }
 
 /** Conditions on the index that every matching row meets. Other rows may meet them too. */

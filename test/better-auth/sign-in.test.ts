@@ -6,7 +6,7 @@ import { organization } from "better-auth/plugins";
 import { crdt, defineFunction } from "latticework";
 import { authFunctions, authServer, latticeworkAdapter } from "latticework/better-auth";
 import { createTestCluster } from "latticework/testing";
-import { hashOf } from "../../src/better-auth/rows.ts";
+import { equals, hashOf } from "../../src/better-auth/rows.ts";
 
 type Untyped = Record<string, (input: unknown) => Promise<unknown>>;
 
@@ -74,6 +74,11 @@ async function open(t: TestContext, more: BetterAuthOptions = {}) {
     counts: (...models: string[]) => Promise.all(models.map((model) => adapter.count({ model }))),
   };
 }
+
+const readCountOf = ({ nodes }: Awaited<ReturnType<typeof open>>["cluster"]): number =>
+  nodes
+    .flatMap((node) => node.stats({ function: "authRow" }).functions)
+    .reduce((sum, { calls }) => sum + calls, 0);
 
 const outcomesOf = async (all: Promise<unknown>[]): Promise<unknown[]> =>
   (await Promise.allSettled(all)).map((one) =>
@@ -364,18 +369,37 @@ test("expired sessions and tokens go away by themselves", async (t) => {
   assert.deepEqual(await counts("user", "session", "verification"), [1, 0, 0]);
 });
 
+test("a unique value finds its row without the index, and an older row is found too", async (t) => {
+  const { cluster } = await open(t);
+  const store = cluster.client.get("authStore", "a") as unknown as Untyped;
+  // The index leaves out a guessable field, so only a claim can save reading the whole table.
+  const table = { model: "pass", unique: [["code"]], guessable: ["code"], expiry: null };
+  function create(as: object, id: string) {
+    const change = { type: "create", row: { id, code: id } };
+    const writes = [{ model: "pass", ids: [id], where: [], change }];
+    return store["commit"]!({ tables: [as], reads: [], parents: [], writes, returns: false });
+  }
+  await create({ ...table, unique: [] }, "old");
+  for (const id of ["a", "b", "c"]) await create(table, id);
+  for (const [code, rowCount] of [
+    ["b", 1],
+    ["old", 4],
+  ] as const) {
+    const before = readCountOf(cluster);
+    const found = await store["find"]!({ table, where: [equals("code", code)], cursor: null });
+    assert.deepEqual(found, { rows: [{ id: code, code }], cursor: null });
+    assert.equal(readCountOf(cluster) - before, rowCount);
+  }
+});
+
 test("signing in and checking a session read as few rows among many users as among few", async (t) => {
   const { cluster, auth, signUp, signIn, door } = await open(t);
   const { headers } = await signUp("ann");
-  const readCount = (): number =>
-    cluster.nodes
-      .flatMap((node) => node.stats({ function: "authRow" }).functions)
-      .reduce((sum, { calls }) => sum + calls, 0);
   async function costOf(): Promise<number[]> {
-    const [callCount, rowCount] = [door.calls.length, readCount()];
+    const [callCount, rowCount] = [door.calls.length, readCountOf(cluster)];
     await signIn("ann");
     assert.ok(await auth.api.getSession({ headers }));
-    return [door.calls.length - callCount, readCount() - rowCount];
+    return [door.calls.length - callCount, readCountOf(cluster) - rowCount];
   }
   const few = await costOf();
   await Promise.all(Array.from({ length: 40 }, (_, at) => signUp(`user${at}`)));
