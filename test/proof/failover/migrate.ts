@@ -20,7 +20,11 @@ const fileOf = (name: string): string => `test/proof/failover/migrate/${name}.ts
 
 export const proof = clusterProof<typeof functions>(fileOf("euros"), {
   control: "the walk skips the first key of each partition",
-  fault: ["src/runtime/scheduler/walk-keys.ts", "names.sort()", "names.sort().slice(1)"],
+  fault: [
+    "src/runtime/scheduler/walk-keys.ts",
+    "bisect(names, (name) => name > last)",
+    "Math.max(1, bisect(names, (name) => name > last))",
+  ],
   async run(stage) {
     const { cluster, client, say } = stage;
     const { keyCount, callsPerS, beforeMs, flags } = stage.smoke ? small : full;
