@@ -40,7 +40,8 @@ async function run(shops: Shops) {
       const crash = await sellThroughCrash(shops, round);
       longest[kind].push(crash.longestMs);
       failed += crash.failed;
-      stale += await countStale(shops, pages);
+      // A move of partitions runs all watches again, which could hide a missed write once.
+      stale += (await countStale(shops, pages)) || (await countStale(shops, pages));
       ended += pages.filter(({ error }) => error !== undefined).length;
       abort.abort();
       say(`${kind}: the longest call took ${crash.longestMs} ms`);
