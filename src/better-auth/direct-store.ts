@@ -53,9 +53,11 @@ export class DirectStore implements Store {
         const store = new BufferedStore(this.#door, this);
         const result = await work(store);
         const conflict = await store.commit().catch((error: unknown) => {
-          undo?.();
           // If a rival has just taken a unique value, the next run sees that and gives its own error.
-          if (!mayBeRace || (error as { code?: unknown }).code !== "already_exists") throw error;
+          if (!mayBeRace || (error as { code?: unknown }).code !== "already_exists") {
+            undo?.();
+            throw error;
+          }
           mayBeRace = false;
           return "a unique value";
         });
