@@ -16,6 +16,7 @@ import {
   type Write,
 } from "./rows.ts";
 import { commit, idOf, pagesOf, type Door, type Order, type Store } from "./store.ts";
+import { WrittenRows } from "./written-rows.ts";
 
 export class BufferedStore implements Store {
   readonly #door: Door;
@@ -24,8 +25,7 @@ export class BufferedStore implements Store {
   #reads: (readonly [Search, Found])[] = [];
   readonly #parents = new Map<string, Search>();
   readonly #writes: Write[] = [];
-  /** For each table, the rows that were written, by id. A deleted row is `null`. */
-  readonly #written = new Map<Table, Map<string, Row | null>>();
+  readonly #written = new Map<Table, WrittenRows>();
   #isOver = false;
 
   constructor(door: Door, direct: Store) {
@@ -34,11 +34,11 @@ export class BufferedStore implements Store {
   }
 
   async *find(table: Table, where: readonly Condition[]): AsyncGenerator<readonly Row[]> {
-    const written = new Map(this.#written.get(table));
+    const isWritten = this.#written.get(table)?.snapshot();
     yield this.#ownRows(table, where);
     for await (const [search, found] of pagesOf(this.#door, table, where)) {
       this.#reads.push([search, found]);
-      yield found.rows.filter((row) => !written.has(idOf(row)));
+      yield found.rows.filter((row) => isWritten?.(idOf(row)) !== true);
     }
   }
 
@@ -47,7 +47,7 @@ export class BufferedStore implements Store {
     if (this.#isOver) return this.#direct.write(rows, order);
     const { table, change } = order;
     const changes = this.#changesOf(rows, order);
-    const written = this.#written.get(table) ?? new Map<string, Row | null>();
+    const written = this.#written.get(table) ?? new WrittenRows();
     this.#written.set(table, written);
     for (const [row, next] of changes) written.set(idOf(row), next);
     const ids = changes.map(([row]) => idOf(row));
@@ -117,14 +117,13 @@ export class BufferedStore implements Store {
   }
 
   #ownRows(table: Table, where: readonly Condition[]): Row[] {
-    const rows = [...(this.#written.get(table)?.values() ?? [])];
-    return rows.filter((row): row is Row => row !== null && matches(row, where));
+    return this.#written.get(table)?.matching(where) ?? [];
   }
 
   /** The rows on the nodes that this transaction has not written. The commit does not depend on this read. */
   async #storedRows(table: Table, where: readonly Condition[]): Promise<Row[]> {
     const rows: Row[] = [];
     for await (const page of this.#direct.find(table, where)) rows.push(...page);
-    return rows.filter((row) => this.#written.get(table)?.has(idOf(row)) !== true);
+    return rows.filter((row) => this.#written.get(table)?.get(idOf(row)) === undefined);
   }
 }

@@ -26,11 +26,14 @@ export function expiryOf({ expiry }: Table, row: Row): number | null {
   return Number.isNaN(at) ? null : at;
 }
 
+/** Whether every matching row has exactly the value of this condition. */
+export function isExact({ operator, connector, mode }: Condition): boolean {
+  return operator === "eq" && connector === "AND" && mode === "sensitive";
+}
+
 /** The value that every matching row has in this field, if the conditions name one. */
 export function valueIn(where: readonly Condition[], name: string): Field | undefined {
-  const isExact = ({ field, operator, connector, mode }: Condition): boolean =>
-    field === name && operator === "eq" && connector === "AND" && mode === "sensitive";
-  return where.find(isExact)?.value as Field | undefined;
+  return where.find((one) => one.field === name && isExact(one))?.value as Field | undefined;
 }
 
 /** The name and the value of the claim that keeps these fields unique. It has no value if one is missing. */

@@ -6,6 +6,7 @@ import { organization } from "better-auth/plugins";
 import { crdt, defineFunction } from "latticework";
 import { authFunctions, authServer, latticeworkAdapter } from "latticework/better-auth";
 import { createTestCluster } from "latticework/testing";
+import { DirectStore } from "../../src/better-auth/direct-store.ts";
 import { equals, hashOf } from "../../src/better-auth/rows.ts";
 
 type Untyped = Record<string, (input: unknown) => Promise<unknown>>;
@@ -405,4 +406,39 @@ test("signing in and checking a session read as few rows among many users as amo
   await Promise.all(Array.from({ length: 40 }, (_, at) => signUp(`user${at}`)));
   assert.ok(few[1]! > 0);
   assert.deepEqual(await costOf(), few);
+});
+
+test("a write in a transaction does not look at all rows that it has written", async (t) => {
+  const { cluster } = await open(t);
+  const door = (key: string) => cluster.client.get("authStore", key) as never;
+  const table = { model: "pass", unique: [["code"]], guessable: [], expiry: null };
+  const ids = Array.from({ length: 100 }, (_, at) => String(at));
+  let lookCount = 0;
+  await new DirectStore(door, () => Promise.resolve(undefined)).transact(async (store) => {
+    for (const id of ids) {
+      const row = new Proxy(
+        { id, code: id },
+        { get: (fields, name) => (lookCount++, Reflect.get(fields, name) as unknown) },
+      );
+      await store.write([row], { table, where: [], change: { type: "create", row }, parents: [] });
+    }
+    assert.ok(lookCount <= 10 * ids.length, `${lookCount} looks`);
+  });
+});
+
+test("a transaction finds its own rows by the values that they have now", async (t) => {
+  const { adapter } = await open(t);
+  const model = "verification";
+  const by = (value: string) => ({ model, where: [{ field: "identifier", value }] });
+  const data = { identifier: "a", value: "1", expiresAt: new Date(Date.now() + hourMs) };
+  await adapter.create({ model, data });
+  await adapter.transaction(async (inner) => {
+    const counts = async () => [await inner.count(by("a")), await inner.count(by("b"))];
+    await inner.create({ model, data });
+    assert.deepEqual(await counts(), [2, 0]);
+    assert.equal(await inner.updateMany({ ...by("a"), update: { identifier: "b" } }), 2);
+    assert.deepEqual(await counts(), [0, 2]);
+    await inner.deleteMany(by("b"));
+    assert.deepEqual(await counts(), [0, 0]);
+  });
 });
