@@ -16,7 +16,7 @@ import type { Job } from "../../model/job.ts";
 import { idOf } from "../../runtime/context/call-id.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
-import { keptBetweenSteps, ledReplica } from "../../runtime/scheduler/walk-keys.ts";
+import { keptBetweenSteps, ledReplica } from "../../runtime/scheduler/kept-between-steps.ts";
 import { numbersOf, partsIn, readList, writeList } from "./stored-list.ts";
 
 type ListedJob = Required<Pick<Job, "id" | "functionName" | "prefix">>;
