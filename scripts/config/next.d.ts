@@ -12,6 +12,10 @@ declare module "next/headers" {
   }>;
 }
 
+declare module "next/server" {
+  export function connection(): Promise<void>;
+}
+
 declare module "next/navigation" {
   export function notFound(): never;
   export function redirect(url: string): never;
