@@ -173,18 +173,16 @@ async function huntAll(mutant: Mutant, root: string, options: Options): Promise<
   let missed = 0;
   for (let start = 0; start < starts && missed * 2 < starts; start++) {
     const from = 1 + start * stride;
-    const found = await hunt({
-      // Several starts measure how hard a mutant is to find, which any other order would distort.
-      seeds:
-        starts === 1 ? likeliestSeeds(mutant, seedsMax) : seedsFor(mutant.name, from, seedsMax),
-      workerCount,
-      root,
-      progress: (seedCount) => {
-        const line = `    ${seedCount} of ${seedsMax} seeds from ${from}`;
-        if (process.stdout.isTTY) process.stdout.write(`\r${line}\x1b[K`);
-        else if (seedCount % seedsPerLine === 0) console.log(line);
-      },
-    });
+    const progress = (seedCount: number): void => {
+      const line = `    ${seedCount} of ${seedsMax} seeds from ${from}`;
+      if (process.stdout.isTTY) process.stdout.write(`\r${line}\x1b[K`);
+      else if (seedCount % seedsPerLine === 0) console.log(line);
+    };
+    const huntOn = (seeds: readonly number[]) => hunt({ seeds, workerCount, root, progress });
+    // Several starts measure how hard a mutant is to find, which any other order would distort.
+    const found = await (starts === 1
+      ? huntLikeliest(mutant, seedsMax, huntOn)
+      : huntOn(seedsFor(mutant.name, from, seedsMax)));
     if (process.stdout.isTTY) process.stdout.write("\r\x1b[K");
     if (found === undefined) missed += 1;
     else caught.push(found);
@@ -192,10 +190,20 @@ async function huntAll(mutant: Mutant, root: string, options: Options): Promise<
   return caught;
 }
 
-/** The seed that last caught the mutant, and then the cheapest ones that suit it. */
-function likeliestSeeds({ name }: Mutant, count: number): number[] {
-  const seeds = cheapestFirst(seedsFor(name, 1, Math.max(count, seedsDefault)));
-  return [...new Set([lastCatches()[name] ?? [], seeds].flat())].slice(0, count);
+/** Tries the seed that last caught the mutant, and then the cheapest that suit it, which can take minutes to list. */
+async function huntLikeliest(
+  { name }: Mutant,
+  count: number,
+  huntOn: (seeds: readonly number[]) => Promise<Catch | undefined>,
+): Promise<Catch | undefined> {
+  const last = [lastCatches()[name] ?? []].flat();
+  const again = await huntOn(last);
+  if (again !== undefined) return again;
+  const suited = cheapestFirst(seedsFor(name, 1, Math.max(count, seedsDefault)));
+  const found = await huntOn(
+    suited.filter((seed) => !last.includes(seed)).slice(0, count - last.length),
+  );
+  return found && { ...found, seedCount: found.seedCount + last.length };
 }
 
 function read(name: string): Mutant {

@@ -48,6 +48,8 @@ const needs: readonly Need[] = [
   [(s) => s.hasDisks, /disk|^durable-|^journal-/],
   [(s) => s.coldKeys, /^folding-/],
   [(s) => s.lostShare > 0.04, /^digest-|^receipts-/],
+  // Of three owners, a follower infers what is committed. Of five, the next call to its partition tells it.
+  [(s) => s.replicas === 5 && s.partitionCount === 16, /^digest-/],
   [(s) => s.serveShare > 0 && s.unprotectedShare > 0, /^texts-/],
   [(s) => s.faults.includes("stalled-majority"), /^slow-counts/],
   [(s) => s.faults.filter((fault) => fault === "stalls").length > 1, /^no-drain/],
@@ -55,7 +57,7 @@ const needs: readonly Need[] = [
   [(s) => s.faultEveryMs > 4_000 && s.buggify.watermarkLagMs === undefined, /^reaped-/],
   [(s) => s.motionCallCount > 35, /^relays-/],
   [(s) => s.faults.includes("wedge"), /^owner-set/],
-  [(s) => s.serveShare > 0.5, /^fork-/],
+  [(s) => s.serveShare > 0.5, /^fork/],
   [(s) => s.weights.send > 0 && s.buggify.settledMin !== undefined, /^senders-/],
   [(s) => s.nodeCount > s.replicas, /^removed-/],
   [(s) => s.latencyMs > 1, /^handover-|^stages-|^steps-|^senders-|^arrived-|^dirty-|^token-/],
@@ -63,6 +65,7 @@ const needs: readonly Need[] = [
     (s) => s.faults[0] === "ambush" && s.faultEveryMs < 2_000,
     /^fork|^dirty-|^stages-|^steps-|^senders-|^handover-|^reaping-|^arrived-|^relays-|^token-/,
   ],
+  [(s) => s.faults[0] === "ambush" && s.latencyMs > 1, /^forward|^fork|^receipts-|^union-/],
   [(s) => s.faults.includes("clock-jump"), /wall-clock$/],
   [(s) => s.faults.every((fault) => fault === "join" || fault === "leave"), /^leaving-/],
 ];
