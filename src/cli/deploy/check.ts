@@ -4,11 +4,11 @@ import type { CheckProgress } from "../../model/deploy-impact.ts";
 import { counted } from "../../views/wording.ts";
 import { exitCodes, type ExitCode } from "../exit-codes.ts";
 import { Operator } from "../operate/operator.ts";
+import { underNewCode, whileAlive } from "../operate/while-alive.ts";
 import type { Terminal } from "../terminal.ts";
 import type { Invocation } from "../verb.ts";
 import { hasFailures, impactTexts } from "./impact-text.ts";
 import type { ReleaseOrder } from "./order-release.ts";
-import { whileAlive } from "./while-alive.ts";
 
 export async function checkDeploy(
   { query, body }: Omit<ReleaseOrder, "page">,
@@ -18,7 +18,7 @@ export async function checkDeploy(
   const operator = await Operator.reach(invocation);
   terminal.progress("trying it on one node …");
   const page = `check-deploy?${String(new URLSearchParams(query))}`;
-  const { keyCount, impact } = await whileAlive(operator, async (signal) => {
+  const { keyCount, impact } = await whileAlive(operator, underNewCode, async (signal) => {
     for await (const step of operator.perform<CheckProgress>(page, { body, signal })) {
       if (step.impact !== undefined) return { ...step, impact: step.impact };
       terminal.progress(`checked ${counted(step.keyCount, "key")} …`);

@@ -9,11 +9,11 @@ import { counted, printable } from "../../views/wording.ts";
 import { exitCodes, type ExitCode } from "../exit-codes.ts";
 import { givenNode } from "../given-node.ts";
 import { Operator } from "../operate/operator.ts";
+import { underNewCode, whileAlive } from "../operate/while-alive.ts";
 import { Cluster } from "../state/cluster.ts";
 import type { Terminal } from "../terminal.ts";
 import type { Invocation } from "../verb.ts";
 import { hasFailures, impactTexts } from "./impact-text.ts";
-import { whileAlive } from "./while-alive.ts";
 
 interface Deployed {
   readonly release: ReleaseView;
@@ -48,7 +48,7 @@ export async function orderRelease(
   const id = randomUUID();
   const target = `${page}?${String(new URLSearchParams({ ...query, id, by: userName() }))}`;
   const send = (to: Operator): Promise<Deployed> =>
-    whileAlive(to, (signal) => to.send(target, body, signal));
+    whileAlive(to, underNewCode, (signal) => to.send(target, body, signal));
   terminal.progress(
     page === "deploy" ? "trying it on one node, then on all …" : "waiting for all nodes …",
   );

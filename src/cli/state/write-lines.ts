@@ -3,6 +3,7 @@
  * are retried, which never writes a key twice.
  */
 import { LatticeError } from "latticework";
+import { whileAlive, type Silence } from "../operate/while-alive.ts";
 import { Patience, type Cluster } from "./cluster.ts";
 
 /** The answer of `/admin/import` and `/admin/restore`. */
@@ -58,8 +59,8 @@ const batchesAtOnce = 4;
  * This limits memory use on the nodes.
  */
 const longLineLength = 16 * 1024 * 1024;
-/** The request timeout for a batch: one minute, plus a second per million characters. */
-const timeoutMsOf = (body: string): number => 60_000 + Math.ceil(body.length / 1_000);
+/** A slow node is waited for. A batch that was sent again would start its large tables over. */
+const silence: Silence = { msMax: 60_000, advice: ": start it again, or name another (--node)" };
 
 export class LineWriter {
   written = 0;
@@ -124,7 +125,8 @@ export class LineWriter {
       let answer: Answer;
       try {
         const body = left.map(({ text }) => text).join("\n");
-        answer = await cluster.next().send<Answer>(page, body, timeoutMsOf(body));
+        const to = cluster.next();
+        answer = await whileAlive(to, silence, (signal) => to.send<Answer>(page, body, signal));
       } catch (error) {
         await patience.after(error);
         continue;

@@ -72,8 +72,9 @@ test("an import retries lines while others free their values, and reports a swap
     return { written: outcomes.length - failed.length, same: 0, later: [], failed };
   };
   const refused: number[] = [];
+  const pinned = () => ({ status: () => Promise.resolve() });
   const writer = new LineWriter({
-    cluster: { next: () => ({ send }) } as never,
+    cluster: { next: () => ({ send, pinned }) } as never,
     page: "import",
     retriesTaken: true,
     refused: ({ number }) => void refused.push(number),

@@ -1,18 +1,26 @@
-/** Guards a request that makes a node run new code, which may block the node forever. */
+/** Waits for a request whose work has no fixed length, for as long as its node shows signs of life. */
 import { setTimeout as pause } from "node:timers/promises";
 import { LatticeError } from "latticework";
-import type { Operator } from "../operate/operator.ts";
+import type { Operator } from "./operator.ts";
 
-/**
- * How long a node may be unresponsive during a deploy. Loading a bundle can block the node, so this
- * exceeds the time allowed for loading.
- */
-const silenceMsMax = 22_000;
+/** How long the node may be unresponsive, and the end of the message if it stays so. */
+export interface Silence {
+  readonly msMax: number;
+  readonly advice: string;
+}
+
+/** New code may block a node forever. Loading a bundle blocks it too, so this exceeds the time allowed for that. */
+export const underNewCode: Silence = {
+  msMax: 22_000,
+  advice: ", perhaps because of the code: restart it",
+};
+
 const pollMs = 500;
 
 /** Polls a node's status while `request` runs, and fails if the node stops answering. */
 export async function whileAlive<T>(
   operator: Operator,
+  { msMax, advice }: Silence,
   request: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const pinned = operator.pinned();
@@ -21,10 +29,9 @@ export async function whileAlive<T>(
   const watch = async (): Promise<never> => {
     for (;;) {
       await pause(pollMs, undefined, { signal });
-      await pinned.status(silenceMsMax).catch((error: unknown) => {
+      await pinned.status(msMax).catch((error: unknown) => {
         if (!(error instanceof LatticeError) || error.code !== "unavailable") return;
-        const message = `${pinned.address} has stopped answering, perhaps because of the code: restart it`;
-        throw new LatticeError("unavailable", message);
+        throw new LatticeError("unavailable", `${pinned.address} has stopped answering${advice}`);
       });
     }
   };
