@@ -248,6 +248,7 @@ exports.layers = {
       "platform/node/import-project",
       "platform/node/module-links",
       "platform/node/processors",
+      "platform/node/load-esbuild",
       "platform/node/project-compiler",
       "platform/node/project-files",
       "platform/node/project-loader",

@@ -1,7 +1,15 @@
 /** `dev`, `start`, `deploy` and `ctx.compute` resolve and compile a project alike. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -36,13 +44,17 @@ const [ofDev, ofStart] = programs.map((file) => JSON.stringify(pathToFileURL(fil
  * Loads files in one process, which lacks the loader of the tests and a temporary folder.
  * @param setUp code that defines `load(file)`
  */
-async function inProcess(setUp: string, files: readonly string[]): Promise<readonly Outcome[]> {
+async function inProcess(
+  setUp: string,
+  files: readonly string[],
+  NODE_OPTIONS = "",
+): Promise<readonly Outcome[]> {
   const code = `import { pathToFileURL } from "node:url"; ${setUp}
     const outcomes = [];
     for (const file of process.argv.slice(1))
       outcomes.push(await load(file).then((value) => ({ value }), ({ message }) => ({ refusal: message })));
     process.stdout.write(JSON.stringify(outcomes), () => process.kill(process.pid, "SIGKILL"));`;
-  const env = { ...process.env, TMPDIR: path.join(root, "absent"), NODE_OPTIONS: "" };
+  const env = { ...process.env, TMPDIR: path.join(root, "absent"), NODE_OPTIONS };
   // The process kills itself, because process.exit() has been seen to hang on Node.js 26.
   const args = ["--input-type=module", "-e", code, ...files];
   const [printed, problems] = await new Promise<string[]>((resolve) => {
@@ -66,6 +78,9 @@ async function deployed(file: string): Promise<Outcome> {
   }
 }
 
+const asStart = `import { importProject } from ${ofStart!};
+  const load = async (file) => (await importProject(pathToFileURL(file).href)).functions;`;
+
 const ways = {
   dev: (files) =>
     inProcess(
@@ -73,12 +88,7 @@ const ways = {
        const load = async (file) => (await new FunctionsFile(file).load()).functions;`,
       files,
     ),
-  start: (files) =>
-    inProcess(
-      `import { importProject } from ${ofStart!};
-       const load = async (file) => (await importProject(pathToFileURL(file).href)).functions;`,
-      files,
-    ),
+  start: (files) => inProcess(asStart, files),
   deploy: (files) => Promise.all(files.map(deployed)),
   "ctx.compute": (files) =>
     inProcess(
@@ -163,6 +173,19 @@ test("start tolerates an invalid configuration, and a query makes a new instance
     "tsconfig.json": "",
   });
   assert.deepEqual(await ways.start([file]), [{ value: [false] }]);
+});
+
+test("a project loads although NODE_OPTIONS preloads another copy of esbuild, as tsx may", async () => {
+  const copy = path.join(root, "preloaded/node_modules");
+  for (const name of ["esbuild", "@esbuild"])
+    cpSync(path.join(repositoryRoot, "node_modules", name), path.join(copy, name), {
+      recursive: true,
+    });
+  const files = [1, 2, 3].map((n) => project({ "main.ts": `export enum functions { a = ${n} }` }));
+  assert.deepEqual(
+    await inProcess(asStart, files, `--require=${JSON.stringify(path.join(copy, "esbuild"))}`),
+    [1, 2, 3].map((n) => ({ value: { a: n, [n]: "a" } })),
+  );
 });
 
 test("start leaves plain JavaScript to Node.js, and runs no file again for TypeScript", async () => {

@@ -4,14 +4,13 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import path from "node:path";
-import { isMainThread } from "node:worker_threads";
 import type * as Esbuild from "esbuild";
 import type { TsConfigResult } from "get-tsconfig";
 import { withDecoratorMetadata } from "./decorator-metadata.ts";
+import { esbuild } from "./load-esbuild.ts";
 import { linksOf } from "./module-links.ts";
 import { mappedPaths, ProjectConfigs } from "./project-configs.ts";
 import { isOwn, isPath, needsCompiler } from "./project-files.ts";
-import { requireFrom } from "./require-from.ts";
 
 /** The options of esbuild that decide which files are found, and what they are compiled to. */
 export const projectOptions = {
@@ -193,16 +192,6 @@ function tsconfigOf(project: TsConfigResult | undefined, experimentalDecorators:
     ...(isVerbatim && { importsNotUsedAsValues: "preserve" }),
   };
   return JSON.stringify({ extends: project?.path, compilerOptions });
-}
-
-let loaded: typeof Esbuild | undefined;
-
-export function esbuild(): typeof Esbuild {
-  // A thread may be terminated, and could then not collect a lasting child process. Its
-  // environment is a copy.
-  if (!isMainThread) process.env["ESBUILD_WORKER_THREADS"] ??= "0";
-  loaded ??= requireFrom(import.meta.url)("esbuild") as typeof Esbuild;
-  return loaded;
 }
 
 type FindOptions = Pick<Esbuild.BuildOptions, "tsconfigRaw" | "resolveExtensions">;

@@ -5,8 +5,9 @@
 import { Module } from "node:module";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
+import { esbuild } from "./load-esbuild.ts";
 import { importName, linksOf, type Link } from "./module-links.ts";
-import { esbuild, type CompiledFile } from "./project-compiler.ts";
+import type { CompiledFile } from "./project-compiler.ts";
 import { needsCompiler } from "./project-files.ts";
 import { requireFrom } from "./require-from.ts";
 

@@ -1,0 +1,32 @@
+/** Loads esbuild when it is first needed, in a mode in which its synchronous calls are safe. */
+import { isMainThread } from "node:worker_threads";
+import type * as Esbuild from "esbuild";
+import { requireFrom } from "./require-from.ts";
+
+/** If this is "0" while esbuild loads, each synchronous call starts a process, instead of asking a thread. */
+const threadsVariable = "ESBUILD_WORKER_THREADS";
+
+let loaded: typeof Esbuild | undefined;
+
+export function esbuild(): typeof Esbuild {
+  if (loaded !== undefined) return loaded;
+  const require = requireFrom(import.meta.url);
+  // A thread may be terminated, and could then not collect a lasting child process.
+  const isUnsafe = !isMainThread || mayPreloadCopy(require);
+  const isSetHere = isUnsafe && process.env[threadsVariable] === undefined;
+  if (isSetHere) process.env[threadsVariable] = "0";
+  try {
+    return (loaded = require("esbuild") as typeof Esbuild);
+  } finally {
+    if (isSetHere) Reflect.deleteProperty(process.env, threadsVariable);
+  }
+}
+
+/** A copy of esbuild that `NODE_OPTIONS` preloads would run in esbuild's thread too, and answer each call twice. */
+function mayPreloadCopy(require: NodeJS.Require): boolean {
+  if ((process.env["NODE_OPTIONS"] ?? "") === "") return false;
+  const own = require.resolve("esbuild");
+  return Object.keys(require.cache).some(
+    (file) => file !== own && /[\\/]esbuild[\\/]lib[\\/]main\.js$/.test(file),
+  );
+}
