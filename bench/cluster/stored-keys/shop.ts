@@ -25,7 +25,7 @@ export interface ShopReport {
 
 const orderCallerCount = 32;
 /** A shorter measurement would depend on whether a full garbage collection happens to fall into it. */
-const readRounds = 2;
+const readRounds = { orders: 2, chats: 100 };
 const rowsPerCall = 500;
 /** Time for the log to write what answered calls have left. */
 const flushMs = 100;
@@ -60,13 +60,17 @@ async function measureReads(): Promise<void> {
   const search = sinceSearch();
   assert.equal(count, small.count + large.count);
 
-  const page = await warmCost(3 * chats.count, (at) => checkChat(at, chats.rowCount), 1);
+  const page = await warmCost(
+    readRounds.chats * chats.count,
+    (at) => checkChat(at, chats.rowCount),
+    1,
+  );
   const pageUs = jsonUs([...messages.entries()], "read");
   costs["last 50 rows"] = { ...page, jsonUs: pageUs };
 
   let ordersUs = 0;
   for (const orders of [small, large]) {
-    const read = await warmCost(readRounds * orders.count, async (at) => {
+    const read = await warmCost(readRounds.orders * orders.count, async (at) => {
       assert.equal(await orderAt(orders, at).status(), `placed ${orderKeyOf(orders, at)}`);
     });
     const orderUs = jsonUs(plainOrder(orders), "read");
