@@ -48,7 +48,7 @@ const needs: readonly Need[] = [
   [(s) => s.hasDisks, /disk|^durable-|^journal-/],
   [(s) => s.coldKeys, /^folding-/],
   [(s) => s.lostShare > 0.04, /^digest-|^receipts-/],
-  // Of three owners, a follower infers what is committed. Of five, the next call to its partition tells it.
+  // A follower needs a digest to learn of a commit only if there are five owners, and no later call to its partition.
   [(s) => s.replicas === 5 && s.partitionCount === 16, /^digest-/],
   [(s) => s.serveShare > 0 && s.unprotectedShare > 0, /^texts-/],
   [(s) => s.faults.includes("stalled-majority"), /^slow-counts/],

@@ -12,11 +12,11 @@ const written = JSON.stringify({ written: 1, same: 0, later: [], failed: [] });
 /** Imports one line into a node that holds back its first answer, and returns how often it was sent. */
 async function sendCountOf(
   t: TestContext,
-  onStatus: (status: ServerResponse, first: ServerResponse) => void,
+  onStatus: (status: ServerResponse, first: ServerResponse | undefined) => void,
 ): Promise<number> {
   const imports: ServerResponse[] = [];
   const server = createServer(({ url }, response) => {
-    if (url === "/admin/status") onStatus(response, imports[0]!);
+    if (url === "/admin/status") onStatus(response, imports[0]);
     else if (imports.push(response) > 1) response.end(written);
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
@@ -33,7 +33,7 @@ async function sendCountOf(
 test("a batch is not sent again while its node answers other requests", async (t) => {
   const sendCount = await sendCountOf(t, (status, first) => {
     status.end("{}");
-    if (!first.writableEnded) first.end(written);
+    if (first?.writableEnded === false) first.end(written);
   });
   assert.equal(sendCount, 1);
 });

@@ -59,7 +59,10 @@ const batchesAtOnce = 4;
  * This limits memory use on the nodes.
  */
 const longLineLength = 16 * 1024 * 1024;
-/** A slow node is waited for. A batch that was sent again would start its large tables over. */
+/**
+ * A batch that is sent again starts its large tables over, so a slow node is waited for. The wait ends
+ * after five minutes, which is as long as `fetch` waits for an answer.
+ */
 const silence: Silence = { msMax: 60_000, advice: ": start it again, or name another (--node)" };
 
 export class LineWriter {
