@@ -1,5 +1,5 @@
 /** The version of this package. A constant, because a bundled node has no `package.json` to read. */
-export const version = "0.6.0";
+export const version = "0.7.0";
 
 /** The newest cluster format that this version knows (`runtime/cluster/format-steps.ts`). */
 export const newestFormat = 12;
