@@ -13,9 +13,10 @@ export const releases = {
   "0.3.0": "b709d9a",
   "0.4.0": "1f23734",
   "0.5.0": "a583df6",
+  "0.6.0": "738a4dfa",
 } as const;
 /** The commit of the release whose nodes form one cluster with today's. */
-export const lastRelease = releases["0.5.0"];
+export const lastRelease = releases["0.6.0"];
 
 const compiler = path.join(repositoryRoot, "node_modules/typescript-native/bin/tsc");
 
