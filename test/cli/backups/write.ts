@@ -1,6 +1,6 @@
 /**
  * Writes a sample backup, with an export of the same keys:
- * `node --import tsx test/cli/backups/write.ts 0.6.0`. A sample that a release wrote is never
+ * `node --import tsx test/cli/backups/write.ts 0.7.0`. A sample that a release wrote is never
  * written again.
  */
 import assert from "node:assert/strict";
@@ -8,8 +8,8 @@ import { rmSync } from "node:fs";
 import path from "node:path";
 import { launchInspectable } from "../../../scripts/cluster/launch-inspectable.ts";
 import { newestFormat } from "../../../src/model/version.ts";
-import { partitionCount } from "../../node/data-folders/functions.ts";
 import * as migrations from "../../node/data-folders/migrations/functions.ts";
+import { partitionCountOf } from "../../node/data-folders/partition-count.ts";
 import * as tables from "../../node/data-folders/tables/functions.ts";
 import * as unique from "../../node/data-folders/unique/functions.ts";
 import { runCli } from "../cli-process.ts";
@@ -24,9 +24,11 @@ const releasedFormats = [
   "0.4.0",
   "before-0.5.0",
   "0.5.0",
+  "0.6.0",
+  "0.6.0-one-partition",
 ];
 
-const [format = "0.6.0"] = process.argv.slice(2);
+const [format = "0.7.0"] = process.argv.slice(2);
 if (releasedFormats.includes(format)) {
   throw new Error(`${format} is released, so its sample is frozen: name the newest format`);
 }
@@ -37,7 +39,7 @@ const node = await launchInspectable(
     functions: { ...functions, ...migrations.functionsThat({ isOpen: false }) },
     listen: { port: 0 },
   },
-  { ways: new Map(), partitionCount },
+  { ways: new Map(), partitionCount: partitionCountOf(format) },
 );
 node.parts.format.require(newestFormat, "a sample");
 await tables.fill([node]);

@@ -5,6 +5,7 @@ import path from "node:path";
 import { test } from "node:test";
 import { startNode, type StateEntry } from "latticework/node";
 import * as ledgers from "../../node/data-folders/ledgers/functions.ts";
+import { partitionCountOf } from "../../node/data-folders/partition-count.ts";
 import * as tables from "../../node/data-folders/tables/functions.ts";
 import { functions as kinds } from "../backups/functions.ts";
 import { functions as underWay } from "../backups/under-way.ts";
@@ -21,6 +22,8 @@ const samples = [
   "../backups/0.4.0/exported.ndjson",
   "../backups/before-0.5.0/exported.ndjson",
   "../backups/0.5.0/exported.ndjson",
+  "../backups/0.6.0/exported.ndjson",
+  "../backups/0.6.0-one-partition/exported.ndjson",
   "0.2.0.ndjson",
   "versions.ndjson",
 ];
@@ -56,11 +59,11 @@ for (const sample of ["tables", "0.3.0"]) {
   });
 }
 
-for (const sample of ["0.4.0", "before-0.5.0", "0.5.0"]) {
+for (const sample of ["0.4.0", "before-0.5.0", "0.5.0", "0.6.0", "0.6.0-one-partition"]) {
   test(`the backup ${sample} is restored with its table, unique values and versions`, async () => {
     await using node = await startNode({
       functions: versioned,
-      partitions: 16,
+      partitions: partitionCountOf(sample),
       listen: { port: 0 },
       logger: "silent",
     });
@@ -76,18 +79,20 @@ for (const sample of ["0.4.0", "before-0.5.0", "0.5.0"]) {
   });
 }
 
-test("the backup 0.5.0-intents is restored, and its open transactions are resolved", async () => {
-  await using node = await startNode({
-    functions: ledgers.functionsThat(),
-    partitions: 16,
-    listen: { port: 0 },
-    logger: "silent",
+for (const sample of ["0.5.0-intents", "0.6.0-intents"]) {
+  test(`the backup ${sample} is restored, and its open transactions are resolved`, async () => {
+    await using node = await startNode({
+      functions: ledgers.functionsThat(),
+      partitions: 16,
+      listen: { port: 0 },
+      logger: "silent",
+    });
+    const folder = path.join(import.meta.dirname, "../backups", sample);
+    const restored = await runCli(["state", "restore", folder, "--node", node.address]);
+    assert.equal(restored.how, 0, restored.stderr);
+    assert.deepEqual(await ledgers.balancesIn((key) => node.get("wallet", key)), [-1, 1, 0, 0]);
   });
-  const folder = path.join(import.meta.dirname, "../backups/0.5.0-intents");
-  const restored = await runCli(["state", "restore", folder, "--node", node.address]);
-  assert.equal(restored.how, 0, restored.stderr);
-  assert.deepEqual(await ledgers.balancesIn((key) => node.get("wallet", key)), [-1, 1, 0, 0]);
-});
+}
 
 /** Parses an export, without the times that change when an overdue timer fires. */
 function entriesOf(text: string): unknown[] {

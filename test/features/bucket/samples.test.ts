@@ -24,6 +24,8 @@ for (const [sample, format] of [
   ["0.4.0", 11],
   ["format-3", 12],
   ["0.5.0", 12],
+  ["0.6.0", 12],
+  ["0.6.0-one-partition", 12],
 ] as const) {
   test(`a cluster goes on from a bucket of ${sample}, in cluster format ${format}`, async (t) => {
     const functions = functionsThat({ isOpen: true });
@@ -48,12 +50,14 @@ for (const [sample, format] of [
   });
 }
 
-// This sample's nodes did not stop in order. A copy need not wait until they count as gone.
-test("open transactions are resolved from a bucket of 0.5.0", async (t) => {
-  const from = await copyOf(t, "0.5.0-intents");
-  await using node = await startNode({ ...local, functions: ledgers.functionsThat(), from });
-  assert.deepEqual(await ledgers.balancesIn((key) => node.get("wallet", key)), [-1, 1, 0, 0]);
-});
+// These samples' nodes did not stop in order. A copy need not wait until they count as gone.
+for (const release of ["0.5.0", "0.6.0"]) {
+  test(`open transactions are resolved from a bucket of ${release}`, async (t) => {
+    const from = await copyOf(t, `${release}-intents`);
+    await using node = await startNode({ ...local, functions: ledgers.functionsThat(), from });
+    assert.deepEqual(await ledgers.balancesIn((key) => node.get("wallet", key)), [-1, 1, 0, 0]);
+  });
+}
 
 /** Returns the URL of a copy of a sample. */
 async function copyOf(t: TestContext, sample: string): Promise<string> {

@@ -19,9 +19,10 @@ import { hasFreshDocument } from "./events-and-texts/fill.ts";
 import * as events from "./events-and-texts/functions.ts";
 import * as excerpts from "./excerpts/functions.ts";
 import { filledThing } from "./filled-thing.ts";
-import { functionsThat, partitionCount } from "./functions.ts";
+import { functionsThat } from "./functions.ts";
 import * as ledgers from "./ledgers/functions.ts";
 import * as migrations from "./migrations/functions.ts";
+import { partitionCountOf } from "./partition-count.ts";
 import * as sinks from "./sinks/functions.ts";
 import * as tables from "./tables/functions.ts";
 import * as outcomes from "./task-outcomes/functions.ts";
@@ -39,6 +40,7 @@ async function formatsOf(sample: string): Promise<string[]> {
 const kindFormats = await formatsOf(".");
 const eventFormats = await formatsOf("events-and-texts");
 const taskFormats = await formatsOf("tasks");
+const releaseSamples = ["0.5.0", "0.6.0", "0.6.0-one-partition"];
 const coldSamples = ["cold-keys/format-3", "cold-keys/0.3.0", "cold-keys/format-4"];
 const partSamples = ["image-parts/format-3", "image-parts/format-4"];
 
@@ -48,7 +50,7 @@ test("there are data folders of the first format", () => {
 
 // These tests mostly wait for their nodes to find each other.
 describe("the samples", { concurrency: 8 }, () => {
-  for (const format of [...kindFormats, "0.5.0", ...partSamples, ...coldSamples]) {
+  for (const format of [...kindFormats, ...releaseSamples, ...partSamples, ...coldSamples]) {
     test(`a cluster goes on with its data folders of ${format}`, async (t) => {
       const nodes = await open(t, format, functionsThat({ isOpen: true }));
       // The fifth is there once what was sent before has arrived.
@@ -107,7 +109,7 @@ describe("the samples", { concurrency: 8 }, () => {
     });
   }
 
-  for (const format of ["format-5", "0.5.0"]) {
+  for (const format of ["format-5", "0.5.0", "0.6.0"]) {
     test(`open transactions are resolved from data folders of ${format}`, async (t) => {
       const [node] = await open(t, `ledgers/${format}`, ledgers.functionsThat());
       assert.deepEqual(await ledgers.balancesAt(node!), [-1, 1, 0, 0]);
@@ -122,6 +124,10 @@ describe("the samples", { concurrency: 8 }, () => {
     [
       "0.5.0",
       "ereJbyX4zEtz2fFPIjvT3oTNvH1o6olDt2Z7LAaKbcxT8qViMe2rpMD95wDGgq0R2XdyW0n2k3lNIPh3QoW0mFVz4dBpavMwG8akC1TjlGMhLgcvs6f2AK-ot4dyFKO90-7qC1a-ppZBdoUJxHayMz9gPDfOZH4Frj95pAXmJVAyi0Fn02QKYghxBOBdeqFt-",
+    ],
+    [
+      "0.6.0",
+      "e7zgJLvSnYb3FTg-48cyejRMBj95Iib-k5eBFxoe03Op4Vtby-FmlLD8cCttoqX_K3jGRBZR4A8-807WlCAiFrPZCMJ-EzLQh4wf-xbprDHs1R5i0B8xZWDcGdeyKAPp4hUAOJVwsdl4xSPOG5XVfiAYZFZmCpMZY8hcw_J0Vr0Rk_gfdFqqD01UCQvwdP-5f",
     ],
   ] as const) {
     test(`encrypted cursors stay the same in data folders of ${format}`, async (t) => {
@@ -232,7 +238,7 @@ async function open(t: TestContext, from: string, functions: Functions): Promise
     const coldKeys = /^(cold-keys|excerpts)/.test(from);
     const node = await launchInspectable(
       { ...options, coldKeys },
-      { ways: new Map(), partitionCount },
+      { ways: new Map(), partitionCount: partitionCountOf(from) },
     );
     assert.equal(node.identity.id, id);
     nodes.push(node);

@@ -17,9 +17,10 @@ import * as cursors from "./cursors/functions.ts";
 import { fill } from "./events-and-texts/fill.ts";
 import { functionsThat as eventFunctionsThat } from "./events-and-texts/functions.ts";
 import * as excerpts from "./excerpts/functions.ts";
-import { functionsThat, partitionCount, type Known } from "./functions.ts";
+import { functionsThat, type Known } from "./functions.ts";
 import * as ledgers from "./ledgers/functions.ts";
 import * as migrations from "./migrations/functions.ts";
+import { partitionCountOf } from "./partition-count.ts";
 import * as sinks from "./sinks/functions.ts";
 import * as tables from "./tables/functions.ts";
 import * as outcomes from "./task-outcomes/functions.ts";
@@ -37,6 +38,8 @@ const releasedFormats = [
   "0.4.0",
   "format-5",
   "0.5.0",
+  "0.6.0",
+  "0.6.0-one-partition",
 ];
 
 const [format = "format-6"] = process.argv.slice(2);
@@ -59,6 +62,7 @@ const samples = {
   ledgers,
 };
 const sample = samples[path.dirname(format) as keyof typeof samples];
+const partitionCount = partitionCountOf(format);
 const folder = mkdtempSync(path.join(tmpdir(), "data-folders-"));
 const ids = ["a", "b"];
 const ports = await freePorts(ids.length, 20_000);

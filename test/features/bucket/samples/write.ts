@@ -10,7 +10,8 @@ import { until } from "../../../../scripts/cluster/until.ts";
 import { chainLimits } from "../../../../src/features/bucket/saving/next-instant.ts";
 import { newestFormat } from "../../../../src/model/version.ts";
 import { recentLimits } from "../../../../src/replication/copy/recent-commits.ts";
-import { partitionCount, type Known } from "../../../node/data-folders/functions.ts";
+import type { Known } from "../../../node/data-folders/functions.ts";
+import { partitionCountOf } from "../../../node/data-folders/partition-count.ts";
 import { fill as fillTasks } from "../../../node/data-folders/tasks/fill.ts";
 import { functionsThat, secret } from "./functions.ts";
 
@@ -26,6 +27,8 @@ const releasedFormats = [
   "0.4.0",
   "format-3",
   "0.5.0",
+  "0.6.0",
+  "0.6.0-one-partition",
 ];
 
 const [format = "format-4"] = process.argv.slice(2);
@@ -42,7 +45,7 @@ const node = await launchInspectable(
     // Nobody listens at this address, so a node that opens the sample finds no member.
     advertise: "ws://127.0.0.1:1",
   },
-  { ways: new Map(), partitionCount },
+  { ways: new Map(), partitionCount: partitionCountOf(format) },
 );
 node.parts.format.require(newestFormat, "a sample");
 const saved = async (): Promise<void> => {

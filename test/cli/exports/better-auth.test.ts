@@ -1,0 +1,24 @@
+/** Better Auth's rows in the backups and exports of earlier versions. */
+import assert from "node:assert/strict";
+import path from "node:path";
+import { test } from "node:test";
+import { startNode } from "latticework/node";
+import { assertRowsWork, copySample, sampleNames } from "../../node/data-folders/better-auth/open.ts";
+import { nodeOptions } from "../../node/data-folders/better-auth/site.ts";
+import { runCli } from "../cli-process.ts";
+
+for (const name of sampleNames) {
+  for (const [verb, file] of [
+    ["restore", "backup"],
+    ["import", "exported.ndjson"],
+  ] as const) {
+    test(`users stay signed in after state ${verb} of what ${name} saved`, async (t) => {
+      const { folder, visit } = await copySample(t, name);
+      await using node = await startNode(nodeOptions);
+      const words = ["state", verb, path.join(folder, file), "--node", node.address];
+      const { how, stderr } = await runCli(words);
+      assert.equal(how, 0, stderr);
+      await assertRowsWork(node, visit);
+    });
+  }
+}
