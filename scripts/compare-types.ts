@@ -1,15 +1,24 @@
 /**
  * Compares every exported type with the last release's, and fails if a program could notice the
  * difference. `node --import tsx scripts/compare-types.ts [RELEASE [COMMIT]]` compares another release
- * with this checkout, or with a commit.
+ * with this checkout, or with a commit. Without the git history it is skipped, unless `CI_REQUIRE` has `history`.
  */
-import { buildRelease, lastRelease } from "../test/support/last-release.ts";
+import { buildRelease, lastRelease, whyNoHistory } from "../test/support/last-release.ts";
 import { repositoryRoot } from "./checks/source-files.ts";
 import { acceptedChanges } from "./config/accepted-changes.ts";
 import { prepare } from "./launch/prepare.mjs";
 import { breakingChanges } from "./type-changes/breaking-changes.ts";
 
 const [release = lastRelease, commit] = process.argv.slice(2);
+const missing = whyNoHistory();
+if (missing !== undefined) {
+  const isRequired = process.env["CI_REQUIRE"]?.split(",").includes("history") === true;
+  const outcome = isRequired ? "cannot be compared" : "are not compared";
+  console.error(
+    `the exported types ${outcome} with those of ${release} (needs history: ${missing})`,
+  );
+  process.exit(isRequired ? 1 : 0);
+}
 if (commit === undefined && (await prepare(repositoryRoot)) !== undefined) process.exit(1);
 const found = breakingChanges(
   await buildRelease(release),

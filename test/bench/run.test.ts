@@ -11,6 +11,7 @@ import { bundle } from "../../scripts/programs/bundle.ts";
 import { parseBenchArguments } from "../../bench/lib/arguments.ts";
 import type { Report } from "../../bench/lib/report.ts";
 import { lastRelease, releases } from "../support/last-release.ts";
+import { requires } from "../support/requires.ts";
 
 interface Run {
   readonly status: number | null;
@@ -85,12 +86,16 @@ for (const name of ["bank", "tpcc"]) {
   });
 }
 
-test("--against compares three nodes with unlinked ones, and with those of the last release", () => {
-  const { status, stdout, stderr } = bench("scale-out-3", "--against", lastRelease, ...smallest);
-  assert.equal(status, 0, stderr);
-  assert.match(stdout, /capacity for "mix".* (met|missed)$/m);
-  assert.match(stdout, /processor time of "mix", beside .* (met|missed)$/m);
-});
+test(
+  "--against compares three nodes with unlinked ones, and with those of the last release",
+  requires("history"),
+  () => {
+    const { status, stdout, stderr } = bench("scale-out-3", "--against", lastRelease, ...smallest);
+    assert.equal(status, 0, stderr);
+    assert.match(stdout, /capacity for "mix".* (met|missed)$/m);
+    assert.match(stdout, /processor time of "mix", beside .* (met|missed)$/m);
+  },
+);
 
 test("signing in is measured in its smoke size", () => {
   const { status, stdout, stderr } = bench("sign-in", ...smallest);
@@ -104,17 +109,25 @@ test("live lists are measured in their smoke size", () => {
 });
 
 for (const commit of [releases.prerelease, releases["0.2.0"], lastRelease]) {
-  test(`--against compares the processor time of a call with the release at ${commit}`, () => {
-    const { stdout } = bench("sends", "--against", commit, ...smallest, "--ms", "20");
-    assert.match(stdout, /processor time per call.* (met|missed)$/m);
-  });
+  test(
+    `--against compares the processor time of a call with the release at ${commit}`,
+    requires("history"),
+    () => {
+      const { stdout } = bench("sends", "--against", commit, ...smallest, "--ms", "20");
+      assert.match(stdout, /processor time per call.* (met|missed)$/m);
+    },
+  );
 }
 
-test("--against runs the commit's own code, and fails if that lacks what a bench uses", () => {
-  const { status, stderr } = bench("cold-reads", "--against", releases["0.2.0"], ...smallest);
-  assert.equal(status, 1);
-  assert.match(stderr, /table is not a function/);
-});
+test(
+  "--against runs the commit's own code, and fails if that lacks what a bench uses",
+  requires("history"),
+  () => {
+    const { status, stderr } = bench("cold-reads", "--against", releases["0.2.0"], ...smallest);
+    assert.equal(status, 1);
+    assert.match(stderr, /table is not a function/);
+  },
+);
 
 test("--functions measures what can be called without an input, and names the rest", () => {
   const file = "examples/cart/functions.ts";

@@ -1,9 +1,9 @@
 /**
  * Programs that were written for a released version go on working: its pages, examples, exports and
- * commands, as `test/released/` has them on record, against the packed package and today's scripts.
+ * commands, as `records.ts` has them on record, against the packed package and today's scripts.
  */
 import assert from "node:assert/strict";
-import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
@@ -11,22 +11,15 @@ import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { bundle } from "../../scripts/programs/bundle.ts";
 import type { Verb, VerbOption } from "../../src/cli/verb.ts";
 import { variants } from "../support/is-thorough.ts";
+import { requires } from "../support/requires.ts";
 import { runNode } from "../support/run-command.ts";
 import { compileAs, compileProject } from "./install.ts";
 import { Project } from "./project.ts";
+import { folderOf, records, writeRecord, type ReleaseRecord } from "./records.ts";
 import { runTests } from "./run-tests.ts";
 import { placeOnFreePorts } from "./write-pages.ts";
 
-const root = path.join(repositoryRoot, "test/released");
-const records = [
-  { version: "0.1.0", source: root, testFileCount: 22 },
-  { version: "0.2.0", source: path.join(root, "0.2.0"), testFileCount: 11 },
-  { version: "0.3.0", source: path.join(root, "0.3.0"), testFileCount: 7 },
-  { version: "0.4.0", source: path.join(root, "0.4.0"), testFileCount: 12 },
-  { version: "0.5.0", source: path.join(root, "0.5.0"), testFileCount: 8 },
-];
-/** The template for Next.js is a project of its own, with other compiler options. */
-const shop = path.join(root, "0.5.0/examples/tickets");
+const history = requires("history");
 /** The other packages that pages and examples use. */
 const borrowed = [
   "@hono/node-server",
@@ -45,8 +38,8 @@ const borrowed = [
   "y-websocket",
   "zod",
 ];
-/** Matches the files that need the types of a browser. */
-const browserCode = /(\.tsx|\bpage\.ts|\/page\/\w+\.ts|\bbind-textarea\.ts)$/;
+/** Matches the files that need the types of a browser, or those of Better Auth, which need `skipLibCheck`. */
+const browserCode = /(\.tsx|\bpage\.ts|\/page\/\w+\.ts|\bbind-textarea\.ts|\bbetter-auth\b.*)$/;
 
 let project: Project;
 /** The TypeScript files of all records, as paths inside the project. */
@@ -55,7 +48,7 @@ const sources: string[] = [];
 describe("what was released", { concurrency: 2 }, () => {
   before(async () => {
     project = await Project.create();
-    for (const { version, source } of records) await copyRecord(version, source);
+    if (history.skip === undefined) for (const record of records) await addRecord(record);
     // React is installed as a peer, but must be the one that React DOM uses.
     project.borrow(borrowed);
   });
@@ -64,23 +57,27 @@ describe("what was released", { concurrency: 2 }, () => {
     project.remove();
   });
 
-  // All records are compiled. Outside `verify`, only the newest two also run.
-  for (const { version, testFileCount } of variants(records.toReversed(), 2)) {
-    test(`the pages and examples of ${version} run, and print what they printed`, async () => {
-      const folder = path.join(project.folder, version);
-      // The node in the README of 0.1.0 runs for ever.
-      const { files, passedCount } = await runTests(folder, ["--test-force-exit"]);
-      assert.equal(files.length, testFileCount);
-      assert.ok(passedCount >= files.length);
-    });
+  // All records are compiled. Outside `verify`, only the newest three also run.
+  for (const { version, testFileCount } of variants(records.toReversed(), 3)) {
+    test(
+      `the pages and examples of ${version} run, and print what they printed`,
+      history,
+      async () => {
+        const folder = path.join(project.folder, version);
+        // The node in the README of 0.1.0 runs for ever.
+        const { files, passedCount } = await runTests(folder, ["--test-force-exit"]);
+        assert.equal(files.length, testFileCount);
+        assert.ok(passedCount >= files.length);
+      },
+    );
   }
 
-  test("the code compiles with the options that newcomers were given", async () => {
+  test("the code compiles with the options that newcomers were given", history, async () => {
     const files = sources.filter((file) => !browserCode.test(file));
     await compileTogether("for-node", files, {});
   });
 
-  test("the code for browsers compiles", async () => {
+  test("the code for browsers and for Better Auth compiles", history, async () => {
     const files = sources.filter((file) => browserCode.test(file));
     await compileTogether("for-browsers", files, {
       lib: ["ES2023", "ESNext.Disposable", "DOM"],
@@ -90,17 +87,20 @@ describe("what was released", { concurrency: 2 }, () => {
     });
   });
 
-  test("the ticket shop of 0.5.0 compiles, and passes its tests", async () => {
-    const folder = project.copy("shop", [path.join(repositoryRoot, "scripts/config/next.d.ts")]);
-    cpSync(shop, folder, { recursive: true });
-    await compileProject(folder);
-    assert.equal((await runTests(folder)).passedCount, 5);
-  });
+  for (const { version, shopTestCount } of records) {
+    if (shopTestCount === undefined) continue;
+    test(`the ticket shop of ${version} compiles, and passes its tests`, history, async () => {
+      const types = path.join(repositoryRoot, "scripts/config/next.d.ts");
+      const folder = project.copy(`shop-${version}`, [types]);
+      await compileProject(folder);
+      assert.equal((await runTests(folder)).passedCount, shopTestCount);
+    });
+  }
 
   test("the npm scripts exist and take their flags", async () => {
     const text = read(repositoryRoot, "package.json");
     const { scripts } = JSON.parse(text) as { scripts: Readonly<Record<string, string>> };
-    const lines = records.flatMap(({ source }) => read(source, "commands.txt").split("\n"));
+    const lines = records.flatMap((record) => read(folderOf(record), "commands.txt").split("\n"));
     for (const line of new Set(lines)) {
       const [, name = "", flags] = /^npm (?:run )?([\w:-]+)(?: -- (.*))?$/.exec(line) ?? [];
       const [file = ""] = /[\w/-]+\.(?:ts|mjs)/.exec(scripts[name] ?? "") ?? [];
@@ -119,10 +119,10 @@ describe("what was released", { concurrency: 2 }, () => {
   test("the verbs of the command line take their arguments and flags", async () => {
     const table = path.join(project.folder, "node_modules/latticework/dist/cli/verbs.js");
     const { verbs } = (await import(pathToFileURL(table).href)) as { verbs: readonly Verb[] };
-    // The first release had no command line.
     const released = records
-      .slice(1)
-      .flatMap(({ source }) => JSON.parse(read(source, "verbs.json")) as readonly Verb[]);
+      .map(folderOf)
+      .filter((folder) => existsSync(path.join(folder, "verbs.json")))
+      .flatMap((folder) => JSON.parse(read(folder, "verbs.json")) as readonly Verb[]);
     for (const then of released.map(syntaxOf)) {
       const now = verbs.map(syntaxOf).find(({ name }) => name === then.name);
       assert.ok(now, `${then.name} is gone`);
@@ -136,12 +136,14 @@ describe("what was released", { concurrency: 2 }, () => {
   });
 });
 
-/** Copies a record into the project, with free ports and without the records inside it. */
-async function copyRecord(version: string, source: string): Promise<void> {
+/** Writes a record into the project, with free ports. */
+async function addRecord(record: ReleaseRecord): Promise<void> {
+  const { version } = record;
   const folder = path.join(project.folder, version);
-  const filter = (file: string): boolean =>
-    file === source || (file !== shop && records.every((other) => other.source !== file));
-  cpSync(source, folder, { recursive: true, filter });
+  writeRecord(record, folder);
+  // The template for Next.js is a project of its own, with other compiler options.
+  const shop = path.join(folder, "examples/tickets");
+  if (existsSync(shop)) renameSync(shop, path.join(project.folder, `shop-${version}`));
   const place = await placeOnFreePorts();
   for (const file of readdirSync(folder, { recursive: true, encoding: "utf8" })) {
     if (!/\.tsx?$/.test(file)) continue;
@@ -160,7 +162,7 @@ async function compileTogether(
   extra: object,
 ): Promise<void> {
   const [given = "", ...others] = new Set(
-    records.map(({ source }) => read(source, "tsconfig.json")),
+    records.map((record) => read(folderOf(record), "tsconfig.json")),
   );
   assert.deepEqual(others, []);
   const { compilerOptions } = JSON.parse(given) as { compilerOptions: object };

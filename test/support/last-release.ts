@@ -1,11 +1,13 @@
-/** Builds the last release, or an earlier one, from the history, for tests in which it meets today's code. */
-import { execFileSync } from "node:child_process";
+/** Reads and builds the releases from the git history, for tests in which they meet today's code. */
+import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import path from "node:path";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { withLock } from "../../scripts/launch/lock.mjs";
 import { runNode } from "./run-command.ts";
 
+/** The commit of 0.1.0, which stores no data. */
+export const firstRelease = "a04e1e5";
 /** The commits of the releases that store data, by version. */
 export const releases = {
   prerelease: "9f73823",
@@ -20,6 +22,23 @@ export const lastRelease = releases["0.6.0"];
 
 const compiler = path.join(repositoryRoot, "node_modules/typescript-native/bin/tsc");
 
+/** Says why the releases cannot be read, as in a shallow clone, or returns `undefined` if they can. */
+export function whyNoHistory(): string | undefined {
+  const question = ["cat-file", "-e", `${firstRelease}^{commit}`];
+  return spawnSync("git", question, { cwd: repositoryRoot }).status === 0
+    ? undefined
+    : `git does not find ${firstRelease}, the commit of the first release; use a full clone`;
+}
+
+/** Writes these files and folders of a commit into `folder`, which is made if need be. */
+export function extractFiles(commit: string, paths: readonly string[], folder: string): void {
+  mkdirSync(folder, { recursive: true });
+  const archive = path.join(folder, "files.tar");
+  execFileSync("git", ["archive", "-o", archive, commit, ...paths], { cwd: repositoryRoot });
+  execFileSync("tar", ["-xf", "files.tar"], { cwd: folder });
+  rmSync(archive);
+}
+
 /** Resolves with the folder of the package. It is built once, and uses today's dependencies. */
 export async function buildRelease(commit: string): Promise<string> {
   const folder = path.join(repositoryRoot, ".cache", "packages", commit);
@@ -30,12 +49,7 @@ export async function buildRelease(commit: string): Promise<string> {
       if (existsSync(folder)) return;
       const draft = `${folder}.draft`;
       rmSync(draft, { recursive: true, force: true });
-      mkdirSync(draft);
-      const sources = ["src", "scripts", "package.json", "tsconfig.json"];
-      execFileSync("git", ["archive", "-o", path.join(draft, "sources.tar"), commit, ...sources], {
-        cwd: repositoryRoot,
-      });
-      execFileSync("tar", ["-xf", "sources.tar"], { cwd: draft });
+      extractFiles(commit, ["src", "scripts", "package.json", "tsconfig.json"], draft);
       await runNode([compiler, "-p", "src", "--noCheck"], { cwd: draft });
       const bundler = path.join(draft, "scripts/bundle.mjs");
       if (existsSync(bundler)) await runNode([bundler], { cwd: draft });

@@ -5,10 +5,9 @@
  */
 import { spawnSync, type SpawnSyncReturns } from "node:child_process";
 import { tmpdir } from "node:os";
-import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { processorCount } from "../../src/platform/node/processors.ts";
 import { chromiumPath } from "./chromium-path.ts";
-import { releases } from "./last-release.ts";
+import { whyNoHistory } from "./last-release.ts";
 
 export type Need =
   | "caddy"
@@ -53,11 +52,7 @@ const checks: Readonly<Record<Need, () => string | undefined>> = {
   "redis-server": () => spawnSync("redis-server", ["--version"]).error?.message,
   curl: () => spawnSync("curl", ["--version"]).error?.message,
   deno: () => spawnSync("deno", ["--version"]).error?.message,
-  history: () =>
-    spawnSync("git", ["cat-file", "-e", `${releases.prerelease}^{commit}`], { cwd: repositoryRoot })
-      .status === 0
-      ? undefined
-      : `git does not find ${releases.prerelease}, the commit of an earlier release`,
+  history: whyNoHistory,
   openssl: () => spawnSync("openssl", ["version"]).error?.message,
   pidns: () => problemOf(spawnSync("unshare", ["--pid", "--fork", "true"], { encoding: "utf8" })),
   processors: () => (processorCount() < 2 ? "this machine has only one" : undefined),

@@ -1,4 +1,0 @@
-// watch.ts
-import { ann } from "./client.ts";
-
-for await (const balance of ann.watch("balance")) console.log(`ann has ${balance}`);

@@ -1,4 +1,0 @@
-// define.ts
-import { defineFunction } from "latticework";
-
-export const define = defineFunction.with({ whenSplit: "refuse" });
