@@ -1,13 +1,11 @@
-/**
- * The 20,000 flights of `vega-datasets` (US domestic flights, BSD-3-Clause), read from the file in
- * that package: its exports map hides the file, and its own functions would download it.
- */
+/** Reads the 20,000 US domestic flights beside this file. `README.md` names their source and terms. */
 import { readFile } from "node:fs/promises";
+import { gunzipSync } from "node:zlib";
 import type { Flight } from "./functions.ts";
 
-/** All records in the order of the file. Throws when the package is not installed. */
+/** All records in the order of the file. */
 export async function readFlights(): Promise<readonly Flight[]> {
-  const url = new URL("../data/flights-20k.json", import.meta.resolve("vega-datasets"));
-  const records = JSON.parse(await readFile(url, "utf8")) as Omit<Flight, "number">[];
+  const packed = await readFile(new URL("flights-20k.json.gz", import.meta.url));
+  const records = JSON.parse(gunzipSync(packed).toString()) as Omit<Flight, "number">[];
   return records.map((record, number) => ({ number, ...record }));
 }
