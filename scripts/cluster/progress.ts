@@ -5,6 +5,11 @@
 const barWidth = 28;
 const plainIntervalMs = 2_000;
 const drawIntervalMs = 100;
+/** Work is slow while its code is cold. That lasts for this share of it, or this long at most. */
+const coldShare = 0.1;
+const coldMsMax = 10_000;
+/** An estimate needs this much time of warm work. */
+const sampleMsMin = 1_000;
 
 export class Progress {
   readonly #label: string;
@@ -12,6 +17,8 @@ export class Progress {
   readonly #startedAt = performance.now();
   readonly #isTerminal = process.stdout.isTTY;
   #drawnAt = -Infinity;
+  /** When the cold start ended, and how much was done by then. */
+  #warm: { readonly at: number; readonly done: number } | undefined;
 
   constructor(label: string, total: number) {
     this.#label = label;
@@ -21,6 +28,8 @@ export class Progress {
   /** Shows how far it is; cheap when called for every step. */
   update(done: number, note = ""): void {
     const now = performance.now();
+    if (done >= this.#total * coldShare || now - this.#startedAt >= coldMsMax)
+      this.#warm ??= { at: now, done };
     const interval = this.#isTerminal ? drawIntervalMs : plainIntervalMs;
     if (now - this.#drawnAt < interval && done < this.#total) return;
     this.#drawnAt = now;
@@ -35,14 +44,23 @@ export class Progress {
   }
 
   #line(done: number, now: number, note: string): string {
-    const elapsedMs = Math.max(1, now - this.#startedAt);
-    const rate = (done / elapsedMs) * 1_000;
-    const remainingMs = rate === 0 ? 0 : ((this.#total - done) / rate) * 1_000;
     const filled = Math.round((done / this.#total) * barWidth);
     const bar = "█".repeat(filled) + "░".repeat(barWidth - filled);
     const percent = `${String(Math.floor((done / this.#total) * 100)).padStart(3)} %`;
-    const eta = done === this.#total ? seconds(elapsedMs) : `${seconds(remainingMs)} left`;
-    return `  ${this.#label} ${bar} ${percent}  ${Math.round(rate)}/s  ${eta}  ${note}`;
+    return [`  ${this.#label} ${bar} ${percent}`, ...this.#pace(done, now), note].join("  ");
+  }
+
+  /** The rate and the time left, once warm work tells them. At the end, the rate and time of it all. */
+  #pace(done: number, now: number): string[] {
+    const rate = (count: number, ms: number): string => `${Math.round((count / ms) * 1_000)}/s`;
+    if (done === this.#total) {
+      const elapsedMs = Math.max(1, now - this.#startedAt);
+      return [rate(done, elapsedMs), seconds(elapsedMs)];
+    }
+    if (this.#warm === undefined) return [];
+    const [count, ms] = [done - this.#warm.done, now - this.#warm.at];
+    if (count === 0 || ms < sampleMsMin) return [];
+    return [rate(count, ms), `${seconds(((this.#total - done) / count) * ms)} left`];
   }
 }
 
