@@ -134,8 +134,11 @@ async function main(): Promise<number> {
 
 async function demonstrate(options: Options): Promise<number> {
   const nodes = await startNodes(options);
-  await balanced(nodes, options.partitions);
-  const story = await tell(nodes, options);
+  const [[verifier = ""]] = await Promise.all([
+    bundle([verifyFile]),
+    balanced(nodes, options.partitions),
+  ]);
+  const story = await tell(nodes, verifier, options);
   printTable(story);
   const { alive, comparison, unequalCopies } = story;
   const exit = exitOf(story);
@@ -159,8 +162,15 @@ function exitOf({ killed, comparison, unequalCopies }: Story): number {
   return lost + double + different.length + unequalCopies === 0 ? exits.exact : exits.inexact;
 }
 
-/** The replay, the kill in the middle of it, and the comparison at its end. */
-async function tell(nodes: readonly NodeProcess[], options: Options): Promise<Story> {
+/**
+ * The replay, the kill in the middle of it, and the comparison at its end.
+ * @param verifier the bundle of the program that compares
+ */
+async function tell(
+  nodes: readonly NodeProcess[],
+  verifier: string,
+  options: Options,
+): Promise<Story> {
   const flights = (await readFlights()).slice(0, options.flights);
   const addresses = nodes.map((node) => node.address);
   const client = await connect<Functions>({ nodes: addresses, protection: !options.control });
@@ -199,7 +209,7 @@ async function tell(nodes: readonly NodeProcess[], options: Options): Promise<St
   }
 
   console.log("Comparing every airport and route in a fresh client process");
-  const comparison = await verifyInOtherProcess([
+  const comparison = await verifyInOtherProcess(verifier, [
     ...["--flights", String(options.flights)],
     ...(options.record === undefined ? [] : ["--record", options.record]),
     ...alive.map((node) => node.address),
@@ -209,30 +219,43 @@ async function tell(nodes: readonly NodeProcess[], options: Options): Promise<St
 
 async function startNodes(options: Options): Promise<NodeProcess[]> {
   console.log(`Starting ${nodeCount} nodes`);
-  const ports = await freePorts(nodeCount, inCi ? 0 : firstPort);
-  const nodes: NodeProcess[] = [];
-  for (const port of ports) nodes.push(await startNext(nodes, String(port), options));
+  const [port = 0, ...otherPorts] = await freePorts(nodeCount, inCi ? 0 : firstPort);
+  const first = await startNode({ number: 1, port }, options);
+  const others = otherPorts.map((port, at) =>
+    startNode({ number: at + 2, port, through: first }, options),
+  );
+  const nodes = [first, ...(await Promise.all(others))];
+  nodes.forEach(announce);
   return nodes;
 }
 
-async function startNext(
-  nodes: readonly NodeProcess[],
-  port: string,
+/** Where a node runs, and how it finds the others. */
+interface Place {
+  /** Counts from 1, and names the node's data folder. */
+  readonly number: number;
+  readonly port: number;
+  /** The node to join through. */
+  readonly through?: NodeProcess | undefined;
+}
+
+function startNode(
+  { number, port, through }: Place,
   { partitions, dataDir }: Options,
 ): Promise<NodeProcess> {
-  const first = nodes[0];
-  const join = first === undefined ? [] : ["--join", first.address];
-  const folder = dataDir && path.resolve(dataDir, `node-${nodes.length + 1}`);
+  const join = through === undefined ? [] : ["--join", through.address];
+  const folder = dataDir && path.resolve(dataDir, `node-${number}`);
   const args = [
-    ...["--port", port, "--functions", functionsFile, "--cluster", "flights"],
+    ...["--port", String(port), "--functions", functionsFile, "--cluster", "flights"],
     ...["--partitions", String(partitions), ...join],
     ...(folder === undefined ? [] : ["--data-dir", folder, "--durable"]),
   ];
   // As in `latticework start`, source maps stay off: each node would have to read and parse them.
   const flags = ["--no-enable-source-maps", ...youngGenerationFlags()];
-  const node = await NodeProcess.start(args, { flags });
-  console.log(`  ● ${node.address}  pid ${node.pid}`);
-  return node;
+  return NodeProcess.start(args, { flags });
+}
+
+function announce({ address, pid }: NodeProcess): void {
+  console.log(`  ● ${address}  pid ${pid}`);
 }
 
 /** Every partition has all its copies, and every node leads its share. */
@@ -279,8 +302,7 @@ async function copiesAtRest(nodes: readonly NodeProcess[]): Promise<number> {
   return unequal.length;
 }
 
-async function verifyInOtherProcess(words: readonly string[]): Promise<Comparison> {
-  const [script = ""] = await bundle([verifyFile]);
+async function verifyInOtherProcess(script: string, words: readonly string[]): Promise<Comparison> {
   const args = ["--enable-source-maps", script, ...words];
   const { stdout } = await promisify(execFile)(process.execPath, args);
   return JSON.parse(stdout) as Comparison;
@@ -341,19 +363,23 @@ async function keepRunning({ alive, killed }: Story, options: Options): Promise<
   const nodes = [...alive];
   if (nodes.length < nodeCount) {
     console.log("\nStarting the killed node again");
-    nodes.push(await startNext(nodes, killed.node.split(":").at(-1)!, options));
+    const port = Number(killed.node.split(":").at(-1));
+    const node = await startNode({ number: nodeCount, port, through: nodes[0] }, options);
+    announce(node);
+    nodes.push(node);
   }
-  // The flights ran from the sources. Only the console and the `latticework` command need a build.
-  await prepare(repositoryRoot);
+  // Only the console and the `latticework` command need the development tools and a build.
+  const hasConsole = (await prepare(repositoryRoot)) === undefined;
+  if (ending.signal.aborted) return nodes;
   const addresses = nodes.map((node) => node.address);
   const [first = ""] = addresses;
   console.log(
     `\nThe cluster goes on: ${addresses.join("  ")}\n` +
-      `  Console: ${consoleAddress(first)}\n` +
+      `  Console: ${consoleAddress(first)}${hasConsole ? "" : " (after npm run build)"}\n` +
       `  Next: npm run node -- --port 0 --cluster flights --functions examples/flights/functions.ts` +
       ` --join ${first}\n  Ctrl-C ends it.`,
   );
-  openBrowser(consoleAddress(first));
+  if (hasConsole) openBrowser(consoleAddress(first));
   await keepAsking(addresses, ending.signal);
   return nodes;
 }

@@ -123,7 +123,7 @@ const overrides = [
   },
   {
     // These run first, on whatever Node is there, and must get as far as saying that it is too old.
-    files: ["scripts/{start,test,verify}.mjs", "scripts/launch/*.mjs"],
+    files: ["scripts/{add-tools,start,test,verify}.mjs", "scripts/launch/*.mjs"],
     rules: without(tooNewForOldNodes),
   },
   {

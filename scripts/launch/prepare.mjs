@@ -3,11 +3,25 @@ import fs from "fs";
 import path from "path";
 import { withLock } from "./lock.mjs";
 import { run } from "./run.mjs";
-import { buildStamp, needsBuild, needsDocs, needsInstall } from "./staleness.mjs";
+import {
+  buildStamp,
+  hasTools,
+  lacksOnlyTools,
+  needsBuild,
+  needsDocs,
+  needsInstall,
+  needsRuntimeInstall,
+  toolFolders,
+  unfinishedMark,
+} from "./staleness.mjs";
 
-const installArgs = ["ci", "--include=dev", "--ignore-scripts", "--no-audit", "--no-fund"];
+const installFlags = ["--ignore-scripts", "--no-audit", "--no-fund"];
+/** npm passes its flags on to its scripts. These undo those of commands like `npm pack --dry-run`. */
+const undoingFlags = ["--no-dry-run", "--no-global", "--package-lock"];
 
-const installation = { isMissing: needsInstall, make: install };
+const installation = { isMissing: needsInstall, make: installAll };
+const runtime = { isMissing: needsRuntimeInstall, make: installRuntime };
+const tools = { isMissing: lacksOnlyTools, make: addTools };
 const dist = { isMissing: needsBuild, make: build };
 const docs = { isMissing: needsDocs, make: generateDocs };
 
@@ -19,21 +33,38 @@ export function prepare(root) {
   return makeMissing(root, [installation, dist]);
 }
 
-/** As `prepare`, for programs that run from the sources and need no `dist`. */
-export function prepareSources(root) {
-  return makeMissing(root, [installation]);
+/** As `prepare`, for programs that need neither `dist` nor the development tools. */
+export function prepareRuntime(root) {
+  return makeMissing(root, [runtime]);
+}
+
+/** Adds the development tools if `prepareRuntime` has left them out. */
+export function prepareTools(root) {
+  return makeMissing(root, [tools]);
 }
 
 /**
  * Builds `dist` when npm installs or packs this folder. Only a package gets the API reference, which
- * takes longer than the build. Does nothing if the development dependencies were omitted.
+ * takes longer than the build. It adds the tools that a build needs, unless npm was told to omit them.
  */
 export async function prepareForNpm(root) {
   const steps = isBeingPacked(root) ? [dist, docs] : [dist];
-  if (fs.existsSync(compilerOf(root))) return makeMissing(root, steps);
-  if (steps.some((step) => step.isMissing(root)))
-    say("nothing is built, since TypeScript is not installed here (npm install --include=dev)");
+  if (!steps.some((step) => step.isMissing(root))) return undefined;
+  if (hasTools(root) || (lacksOnlyTools(root) && !isToldToOmitTools()))
+    return makeMissing(root, [tools].concat(steps));
+  say("nothing is built, since TypeScript is not installed here (npm install --include=dev)");
   return undefined;
+}
+
+/**
+ * `NODE_ENV=production npm install` does not count: many shells have that variable, and a clone is of
+ * no use without its build. npm does not pass on an `--omit=dev` that only repeats the variable.
+ */
+function isToldToOmitTools() {
+  const { npm_command: command, npm_config_omit: omitted = "" } = process.env;
+  return (
+    command === "ci" || omitted.includes("dev") || process.env.npm_config_production === "true"
+  );
 }
 
 /**
@@ -60,9 +91,34 @@ async function makeMissing(root, steps) {
   });
 }
 
-async function install(root) {
-  say("installing what package-lock.json names (npm " + installArgs.join(" ") + ")");
-  const outcome = await npm(installArgs, root);
+function installAll(root) {
+  if (lacksOnlyTools(root)) return addTools(root);
+  return install("what package-lock.json names", ["ci", "--include=dev"], root);
+}
+
+/** A full installation that is out of date is renewed as a whole. */
+function installRuntime(root) {
+  if (hasTools(root)) return installAll(root);
+  return install("the runtime dependencies", ["ci", "--omit=dev"], root);
+}
+
+/** Leaves the installed packages alone, which `npm ci` would remove under running nodes. */
+function addTools(root) {
+  // An installation that was cut short leaves parts of packages, which npm would take for whole.
+  if (fs.existsSync(unfinishedMark(root))) {
+    for (const folder of toolFolders(root))
+      fs.rmSync(path.join(root, folder), { recursive: true, force: true });
+  }
+  fs.writeFileSync(unfinishedMark(root), "");
+  return install("the development tools", ["install", "--include=dev", "--no-save"], root);
+}
+
+async function install(what, command, root) {
+  const args = command.concat(installFlags);
+  say("installing " + what + " (npm " + args.join(" ") + ")");
+  // Standard output belongs to the command that waits for this, such as `npm pack --json`.
+  const outcome = await npm(args.concat(undoingFlags), root, ["inherit", 2, 2]);
+  if (outcome.code === 0) fs.rmSync(unfinishedMark(root), { force: true });
   return hasFailed(outcome, "the installation failed: see npm's message above");
 }
 
@@ -86,22 +142,18 @@ async function generateDocs(root) {
 }
 
 /** Under `npm start` the same npm is at hand as a script; else the one on the path. */
-function npm(args, root) {
+function npm(args, root, stdio = "inherit") {
   const script = process.env.npm_execpath;
   if (script !== undefined && /npm-cli\.c?js$/.test(script)) {
-    return run(process.execPath, [script].concat(args), { cwd: root });
+    return run(process.execPath, [script].concat(args), { cwd: root, stdio });
   }
-  return run("npm", args, { cwd: root, shell: process.platform === "win32" });
+  return run("npm", args, { cwd: root, stdio, shell: process.platform === "win32" });
 }
 
 function hasFailed(outcome, message) {
   if (outcome.code === 0) return undefined;
   say(message);
   return outcome;
-}
-
-function compilerOf(root) {
-  return path.join(root, "node_modules", "typescript-native", "bin", "tsc");
 }
 
 function lockOf(root) {

@@ -2,30 +2,59 @@
 import fs from "fs";
 import path from "path";
 
-/**
- * True when `node_modules` is missing or was made from another lockfile. Times decide first; an
- * older `node_modules` still passes when it holds what the lockfile names, since `git checkout`
- * gives files new times.
- */
+/** True when `node_modules` lacks a package of the lockfile, or was made from another lockfile. */
 export function needsInstall(root) {
-  const wanted = path.join(root, "package-lock.json");
-  const present = path.join(root, "node_modules", ".package-lock.json");
-  if (!fs.existsSync(present)) return true;
-  if (fs.statSync(present).mtimeMs >= fs.statSync(wanted).mtimeMs) return false;
-  return !holdsAll(readPackages(present), readPackages(wanted));
+  return fs.existsSync(unfinishedMark(root)) || !holds(root, () => true);
+}
+
+/** As `needsInstall`, but the packages that only development needs may be missing. */
+export function needsRuntimeInstall(root) {
+  return !holds(root, (entry) => entry.dev !== true);
+}
+
+/** True when the runtime dependencies are installed, but the development tools are not. */
+export function lacksOnlyTools(root) {
+  return !hasTools(root) && !needsRuntimeInstall(root);
+}
+
+/** True when the development tools are installed, in whatever version and by whatever program. */
+export function hasTools(root) {
+  const compiler = path.join(root, "node_modules", "typescript-native", "bin", "tsc");
+  return fs.existsSync(compiler) && !fs.existsSync(unfinishedMark(root));
+}
+
+/** An empty file that exists from the start of adding the development tools until its success. */
+export function unfinishedMark(root) {
+  return path.join(root, "node_modules", ".unfinished");
+}
+
+/** The folders, from the root, of the packages that only development needs. */
+export function toolFolders(root) {
+  const locked = readPackages(path.join(root, "package-lock.json"));
+  return Object.keys(locked).filter((folder) => locked[folder].dev === true);
+}
+
+/**
+ * Whether the wanted packages of the lockfile are installed. Versions are compared only if the
+ * lockfile is the newer of the two, so a package that somebody installed to try it stays.
+ */
+function holds(root, isWanted) {
+  const lockfile = path.join(root, "package-lock.json");
+  const record = path.join(root, "node_modules", ".package-lock.json");
+  if (!fs.existsSync(record) || !fs.existsSync(lockfile)) return false;
+  const [locked, present] = [lockfile, record].map(readPackages);
+  const isRecent = fs.statSync(record).mtimeMs >= fs.statSync(lockfile).mtimeMs;
+  const isThere = (folder) =>
+    present[folder] === undefined
+      ? locked[folder].optional === true
+      : isRecent || present[folder].version === locked[folder].version;
+  const wanted = Object.keys(locked).filter((folder) => folder !== "" && isWanted(locked[folder]));
+  const hasOthers = Object.keys(present).some((folder) => locked[folder] === undefined);
+  return wanted.every(isThere) && (isRecent || !hasOthers);
 }
 
 function readPackages(file) {
   return JSON.parse(fs.readFileSync(file, "utf8")).packages || {};
-}
-
-function holdsAll(present, wanted) {
-  const wantedNames = Object.keys(wanted).filter((name) => name !== "");
-  const isComplete = wantedNames.every((name) => {
-    if (present[name] === undefined) return wanted[name].optional === true;
-    return present[name].version === wanted[name].version;
-  });
-  return isComplete && Object.keys(present).every((name) => wanted[name] !== undefined);
 }
 
 /**

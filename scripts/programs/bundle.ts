@@ -14,7 +14,6 @@ import {
   utimesSync,
   writeFileSync,
 } from "node:fs";
-import { readFile } from "node:fs/promises";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
 import esbuild, { type OutputFile, type Plugin } from "esbuild";
@@ -27,10 +26,11 @@ const define = { "import.meta.url": "ownUrl_", "import.meta.dirname": "ownFolder
 const asFromItsSource: Plugin = {
   name: "as from its source",
   setup: (hooks) => {
-    hooks.onLoad({ filter: /\.ts$/ }, async ({ path: file }) => {
+    hooks.onLoad({ filter: /\.ts$/ }, ({ path: file }) => {
+      const text = readFileSync(file, "utf8");
+      if (!text.includes("import.meta")) return undefined;
       const ownUrl = JSON.stringify(pathToFileURL(file).href);
       const ownFolder = JSON.stringify(path.dirname(file));
-      const text = await readFile(file, "utf8");
       // On the first line, so that lines keep their numbers; a `#!` could only stand before it.
       const rest = text.replace(/^#!.*/, "");
       const contents = `const ownUrl_ = ${ownUrl}, ownFolder_ = ${ownFolder};${rest}`;
