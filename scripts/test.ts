@@ -24,7 +24,7 @@ import { planProcesses, solitary } from "./testing/plan-processes.ts";
 import { slowestFirst, timesName, type FileTime } from "./testing/processor-time.ts";
 import { ProgressWatch } from "./testing/progress-watch.ts";
 import { notesVariable } from "./testing/run-test-files.ts";
-import { thoroughVariable, tiers, tiersOf } from "./testing/tiers.ts";
+import { isUnitTest, thoroughVariable, tiers } from "./testing/tiers.ts";
 import { unendedFiles, writeEntries, type Entry } from "./testing/write-entries.ts";
 
 /** A process hangs when none of its tests has ended for so long, on a machine however slow. */
@@ -33,10 +33,10 @@ const tickMs = 1_000;
 /** What the runner gets to end its children before it is killed itself. */
 const graceMs = 10_000;
 /**
- * Quick tests make much garbage and run much code briefly. So V8 gets a large young generation, and
- * spends less on optimizing. The other tiers run with V8's defaults, as users do.
+ * Unit tests make much garbage and run much code briefly. So V8 gets a large young generation, and
+ * spends less on optimizing. Other tests, and all of `verify`, run with V8's defaults, as users do.
  */
-const quickFlags = [
+const unitFlags = [
   ...["--min-semi-space-size=64", "--max-semi-space-size=64"],
   ...["--no-parallel-scavenge", "--no-turbo-inlining"],
 ];
@@ -91,11 +91,10 @@ async function runAll(): Promise<number> {
   if (process.getuid?.() === 0) chmodSync(folder, 0o711);
   const plan = planProcesses(files);
   const entries = await writeEntries(folder, plan);
-  const last = entries.filter((_, at) => solitary.includes(plan[at]![0]!));
   console.log(`running ${files.length} test files in ${entries.length} processes`);
   const startedAt = performance.now();
   try {
-    const { hung, failure, outcomes } = await runInTurns(entries, last, folder);
+    const { hung, failure, outcomes } = await runInTurns(turnsOf(entries), folder);
     const totalMs = performance.now() - startedAt;
     // Node's runner does not write the end of its record when it is ended.
     const due = hung.length === 0 ? files : [];
@@ -121,30 +120,51 @@ interface NodeEnd {
   readonly hung: readonly string[];
   /** A sentence when node's runner has not ended with 0. */
   readonly failure: string | undefined;
+  /** Whether we have ended node's runner, because of a hang or a signal. */
+  readonly wasEnded: boolean;
 }
 
-/** Runs the processes side by side, and then, unless one has failed, those of `last` one by one. */
+/** Processes that run side by side. */
+interface Turn {
+  readonly entries: readonly Entry[];
+  readonly kind: "unit" | "other" | "solitary";
+}
+
+/** The unit tests have a turn of their own, because all processes of a turn get the same flags. */
+function turnsOf(entries: readonly Entry[]): Turn[] {
+  const kindOf = ({ files: [file = ""] }: Entry): Turn["kind"] => {
+    if (solitary.includes(file)) return "solitary";
+    return tier !== "verify" && isUnitTest(file) ? "unit" : "other";
+  };
+  const all = (kind: Turn["kind"]): Entry[] => entries.filter((entry) => kindOf(entry) === kind);
+  return [
+    ...(["unit", "other"] as const).map((kind) => ({ kind, entries: all(kind) })),
+    ...all("solitary").map((entry) => ({ kind: "solitary" as const, entries: [entry] })),
+  ].filter((turn) => turn.entries.length > 0);
+}
+
+/** Runs one turn after the other. A failure leaves out only the solitary tests. */
 async function runInTurns(
-  entries: readonly Entry[],
-  last: readonly Entry[],
+  turns: readonly Turn[],
   folder: string,
-): Promise<NodeEnd & { readonly outcomes: readonly TestOutcome[] }> {
-  const turns = [entries.filter((entry) => !last.includes(entry)), ...last.map((entry) => [entry])];
+): Promise<Pick<NodeEnd, "hung" | "failure"> & { readonly outcomes: readonly TestOutcome[] }> {
   const outcomes: TestOutcome[] = [];
-  for (const [at, turn] of turns.filter(({ length }) => length > 0).entries()) {
+  let failure: string | undefined;
+  for (const [at, turn] of turns.entries()) {
+    if (failure !== undefined && turn.kind === "solitary") break;
     const record = path.join(folder, `record-${at}.jsonl`);
     const end = await runNode(turn, record, folder);
     outcomes.push(...readRecord<TestOutcome>(record));
-    if (end.failure !== undefined || end.hung.length > 0) return { ...end, outcomes };
+    failure ??= end.failure;
+    if (end.wasEnded) return { hung: end.hung, failure, outcomes };
   }
-  return { hung: [], failure: undefined, outcomes };
+  return { hung: [], failure, outcomes };
 }
 
-function runNode(entries: readonly Entry[], record: string, notes: string): Promise<NodeEnd> {
+function runNode({ entries, kind }: Turn, record: string, notes: string): Promise<NodeEnd> {
   const reporter = pathToFileURL(path.join(import.meta.dirname, "testing/record-reporter.mjs"));
-  const isQuick = tier === "quick" && files.every((file) => tiersOf(file).includes(tier));
   const flags = [
-    ...(isQuick ? quickFlags : []),
+    ...(kind === "unit" ? unitFlags : []),
     ...["--enable-source-maps", "--test", "--test-concurrency=4"],
     ...["--test-reporter=spec", "--test-reporter-destination=stdout"],
     ...[`--test-reporter=${reporter.href}`, `--test-reporter-destination=${record}`],
@@ -182,7 +202,7 @@ function runNode(entries: readonly Entry[], record: string, notes: string): Prom
       clearInterval(ticks);
       const how = signal ?? `code ${String(code)}`;
       const failure = code === 0 ? undefined : `node's test runner ended with ${how}`;
-      resolve({ hung, failure });
+      resolve({ hung, failure, wasEnded: child.killed });
     });
   });
 }

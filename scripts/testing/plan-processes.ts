@@ -1,20 +1,20 @@
 /**
  * Decides which test files share a process. Starting one costs a second or two of loading and compiling,
- * which is more than most files take to run. So quick tests share by default, also in a new folder.
+ * which is more than most files take to run. So unit tests share by default, also in a new folder.
  */
-import { tiersOf } from "./tiers.ts";
+import { isUnitTest } from "./tiers.ts";
 
 /**
  * Each row of folders gets a process, and all other folders share one more. They take about equally
  * long. More processes would be slower, because V8 optimizes the same code again in each.
  */
 const rows = [
-  ["runtime"],
+  ["runtime", "stores", "testing"],
   ["features/bucket", "features/backup", "features/tasks", "connectors", "state"],
-  ["features", "react", "stores", "testing"],
+  ["features", "react"],
 ];
 
-/** Quick tests that need a process of their own. */
+/** Unit tests that need a process of their own. */
 const unshared = [
   // This test shows what happens before anything has loaded Yjs.
   "test/state/document.test.ts",
@@ -45,7 +45,7 @@ export function planProcesses(files: readonly string[]): string[][] {
 function mayShare(file: string): boolean {
   if (file.startsWith("test/simulation/judges/")) return true;
   const isInFolder = file.split("/").length > 2;
-  const isShort = tiersOf(file).includes("quick") && rank(file) === longest.length;
+  const isShort = isUnitTest(file) && rank(file) === longest.length;
   return isInFolder && isShort && !unshared.includes(file);
 }
 

@@ -8,7 +8,7 @@ import { after, afterEach, before, describe } from "node:test";
 import fc from "fast-check";
 import { timesName, usedProcessorMs } from "./processor-time.ts";
 import { startPromiseTracking } from "./promise-tracking.ts";
-import { tiersOf } from "./tiers.ts";
+import { isUnitTest } from "./tiers.ts";
 
 /** Test files by their path from the root, each to be imported at most once. */
 export type TestFiles = Readonly<Record<string, () => Promise<unknown>>>;
@@ -53,8 +53,7 @@ export function runTestFiles(files: TestFiles, noteName: string): void {
       return imported;
     });
   }
-  const isQuick = Object.keys(files).every((file) => tiersOf(file).includes("quick"));
-  if (isQuick) void Promise.allSettled(imports).then(stopTracking);
+  if (Object.keys(files).every(isUnitTest)) void Promise.allSettled(imports).then(stopTracking);
   after(() => {
     note(`${Object.keys(files).join(" or ")}, which left something open`);
   });

@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import path from "node:path";
 import { repositoryRoot } from "../checks/source-files.ts";
+import { costlyFiles } from "./costly-files.ts";
 
 export const tiers = ["quick", "system", "verify"] as const;
 export type Tier = (typeof tiers)[number];
@@ -37,6 +38,8 @@ const rows: readonly (readonly [readonly Tier[], readonly string[]])[] = [
       ...[
         "tools/repository.",
         "tools/lint.",
+        "tools/progress.",
+        "tools/tiers.",
         "tools/type-changes.",
         "gateway/console.",
         "simulation/mutants.",
@@ -57,8 +60,20 @@ const rows: readonly (readonly [readonly Tier[], readonly string[]])[] = [
  * @param file its path from the root
  */
 export function tiersOf(file: string): readonly Tier[] {
-  const row = rows.find(([, words]) => words.some((word) => file.startsWith(`test/${word}`)));
-  const listed = row?.[0] ?? ["quick"];
+  const listed: readonly Tier[] = costlyFiles.includes(file) ? ["system"] : tiersByRow(file);
   const text = readFileSync(path.join(repositoryRoot, file), "utf8");
   return text.includes('/is-thorough.ts"') ? [...listed, "verify"] : listed;
+}
+
+/**
+ * Whether a file is quick, or would be but for its cost. In whichever tier they run, such files share
+ * processes, and do without the tracking of promises.
+ */
+export function isUnitTest(file: string): boolean {
+  return tiersByRow(file).includes("quick");
+}
+
+function tiersByRow(file: string): readonly Tier[] {
+  const row = rows.find(([, words]) => words.some((word) => file.startsWith(`test/${word}`)));
+  return row?.[0] ?? ["quick"];
 }

@@ -6,6 +6,8 @@ import { bundle } from "../programs/bundle.ts";
 
 export interface Entry {
   readonly path: string;
+  /** The test files that it runs. */
+  readonly files: readonly string[];
   /** Written by `run-test-files.ts`. */
   readonly noteFile: string;
 }
@@ -26,7 +28,11 @@ export async function writeEntries(
     writeFileSync(entryFile(i), entryText(files, `${i}.note`));
   });
   const bundles = await bundle(rows.map((_, i) => entryFile(i)));
-  return bundles.map((file, i) => ({ path: file, noteFile: path.join(folder, `${i}.note`) }));
+  return bundles.map((file, i) => ({
+    path: file,
+    files: rows[i]!,
+    noteFile: path.join(folder, `${i}.note`),
+  }));
 }
 
 function entryText(files: readonly string[], noteName: string): string {

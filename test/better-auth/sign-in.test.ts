@@ -1,85 +1,10 @@
 /** Better Auth itself on a simulated cluster: races, crashes, and who can see its rows. */
 import assert from "node:assert/strict";
-import { test, type TestContext } from "node:test";
-import { betterAuth, type BetterAuthOptions } from "better-auth";
-import { organization } from "better-auth/plugins";
-import { crdt, defineFunction } from "latticework";
-import { authFunctions, authServer, latticeworkAdapter } from "latticework/better-auth";
-import { createTestCluster } from "latticework/testing";
-import { DirectStore } from "../../src/better-auth/direct-store.ts";
+import { test } from "node:test";
+import { betterAuth } from "better-auth";
+import { latticeworkAdapter } from "latticework/better-auth";
 import { equals, hashOf } from "../../src/better-auth/rows.ts";
-
-type Untyped = Record<string, (input: unknown) => Promise<unknown>>;
-
-const password = "long enough";
-const hourMs = 60 * 60_000;
-const counter = defineFunction({
-  state: { count: crdt.counter() },
-  handlers: { add: (ctx) => ctx.state.count.add(1) },
-  queries: { count: (ctx) => ctx.state.count.value },
-});
-
-async function open(t: TestContext, more: BetterAuthOptions = {}) {
-  const cluster = await createTestCluster({
-    functions: { ...authFunctions, counter },
-    // A user's token is a name, and the time until which the nodes trust it.
-    auth({ token = "" }) {
-      const [id = "", until] = token.split(" ");
-      if (id === "") return undefined;
-      return id === "server" ? authServer : { id, ...(until && { expiresAt: Number(until) }) };
-    },
-  });
-  t.after(() => cluster[Symbol.asyncDispose]());
-  const client = await cluster.connect({ auth: "server" });
-  /** The names of the calls that the adapter has made, and what happens at the next commit. */
-  const door = { calls: [] as string[], onCommit: (): unknown => undefined };
-  const get = (name: "authStore", key: string) =>
-    new Proxy(client.get(name, key) as unknown as Untyped, {
-      get: (handle, operation: string) => (input: unknown) => {
-        door.calls.push(operation);
-        if (operation === "commit") door.onCommit();
-        return handle[operation]!(input);
-      },
-    });
-  const auth = betterAuth({
-    database: latticeworkAdapter({ get }),
-    baseURL: "http://127.0.0.1",
-    secret: "a secret of at least thirty-two characters",
-    logger: { disabled: true },
-    plugins: [organization()],
-    emailAndPassword: {
-      enabled: true,
-      password: {
-        hash: (text) => Promise.resolve(`hashed ${text}`),
-        verify: (given) => Promise.resolve(given.hash === `hashed ${given.password}`),
-      },
-    },
-    ...(more as object),
-  });
-  const { adapter, internalAdapter } = await auth.$context;
-  async function signUp(name: string) {
-    const body = { name, email: `${name}@example.org`, password };
-    const { headers, response } = await auth.api.signUpEmail({ body, returnHeaders: true });
-    const cookie = headers.getSetCookie().map((line) => line.split(";")[0]);
-    return { ...response, headers: new Headers({ cookie: cookie.join("; ") }) };
-  }
-  return {
-    cluster,
-    auth,
-    adapter,
-    internalAdapter,
-    door,
-    signUp,
-    signIn: (name: string) =>
-      auth.api.signInEmail({ body: { email: `${name}@example.org`, password } }),
-    counts: (...models: string[]) => Promise.all(models.map((model) => adapter.count({ model }))),
-  };
-}
-
-const readCountOf = ({ nodes }: Awaited<ReturnType<typeof open>>["cluster"]): number =>
-  nodes
-    .flatMap((node) => node.stats({ function: "authRow" }).functions)
-    .reduce((sum, { calls }) => sum + calls, 0);
+import { open, password, readCountOf, hourMs, type Untyped } from "./open.ts";
 
 const outcomesOf = async (all: Promise<unknown>[]): Promise<unknown[]> =>
   (await Promise.allSettled(all)).map((one) =>
@@ -132,37 +57,6 @@ test("no row refers to a missing user, also if that user is just being deleted",
   });
   await assert.rejects(late, missing);
   assert.deepEqual(await counts("user", "account", "session"), [0, 0, 0]);
-});
-
-test("transactions that all change one row need a few runs each", async (t) => {
-  const { adapter, door } = await open(t, { rateLimit: { storage: "database" } });
-  const row = { model: "rateLimit", where: [{ field: "key", value: "k" }] };
-  await adapter.create({ ...row, data: { key: "k", count: 0 } });
-  const add = () =>
-    adapter.transaction((inner) => inner.incrementOne({ ...row, increment: { count: 1 } }));
-  await Promise.all(Array.from({ length: 60 }, add));
-  assert.equal((await adapter.findOne<{ count: number }>(row))?.count, 60);
-  assert.ok(door.calls.filter((name) => name === "commit").length <= 150);
-});
-
-test("many rows change at once, by a long list of ids and to a large value", async (t) => {
-  const { adapter, counts } = await open(t);
-  const model = "verification";
-  const data = { identifier: "a", value: "1", expiresAt: new Date(Date.now() + hourMs) };
-  const rows = await adapter.transaction((inner) =>
-    Promise.all(
-      Array.from({ length: 300 }, () => inner.create<typeof data, { id: string }>({ model, data })),
-    ),
-  );
-  const where = [
-    { field: "id", operator: "in" as const, value: rows.slice(1).map(({ id }) => id) },
-  ];
-  assert.equal(
-    await adapter.updateMany({ model, where, update: { value: "x".repeat(30_000) } }),
-    299,
-  );
-  assert.equal(await adapter.deleteMany({ model, where }), 299);
-  assert.deepEqual(await counts(model), [1]);
 });
 
 test("a hook that updates a row outside the transaction does not make it run again", async (t) => {
@@ -315,33 +209,6 @@ test("a user with the default grants reaches no row, and no secret is in a key o
   await assert.rejects(user.get("authRow", listed[0]!.key).watch()[Symbol.asyncIterator]().next());
 });
 
-test("a revoked login can neither call nor watch after a minute, even if it keeps its token", async (t) => {
-  const { cluster, auth, signUp } = await open(t);
-  const { headers } = await signUp("ann");
-  async function tokenOf(): Promise<string | null> {
-    const session = await auth.api.getSession({ headers });
-    return session && `${session.user.id} ${cluster.time.wallNow + 50_000}`;
-  }
-  const page = await cluster.connect({ auth: tokenOf });
-  await cluster.advance(200_000);
-  const clients = [page, await cluster.connect({ auth: (await tokenOf())! })];
-  const seen: number[] = [];
-  for (const client of clients) {
-    const watch = async () => {
-      for await (const count of client.get("counter", "a").watch("count")) seen.push(count);
-    };
-    watch().catch(() => undefined);
-    await client.get("counter", "a").add();
-  }
-  await auth.api.revokeSessions({ headers });
-  await cluster.advance(60_000);
-  await cluster.client.get("counter", "a").add();
-  for (const client of clients)
-    await assert.rejects(client.get("counter", "a").add(), { code: "unauthenticated" });
-  await cluster.advance(5_000);
-  assert.equal(Math.max(...seen), 2);
-});
-
 test("an embedded node serves the adapter, although clients need a token", async (t) => {
   const { cluster } = await open(t);
   const adapter = latticeworkAdapter(cluster.nodes[0]!)({});
@@ -391,39 +258,6 @@ test("a unique value finds its row without the index, and an older row is found 
     assert.deepEqual(found, { rows: [{ id: code, code }], cursor: null });
     assert.equal(readCountOf(cluster) - before, rowCount);
   }
-});
-
-test("signing in and checking a session read as few rows among many users as among few", async (t) => {
-  const { cluster, auth, signUp, signIn, door } = await open(t);
-  const { headers } = await signUp("ann");
-  async function costOf(): Promise<number[]> {
-    const [callCount, rowCount] = [door.calls.length, readCountOf(cluster)];
-    await signIn("ann");
-    assert.ok(await auth.api.getSession({ headers }));
-    return [door.calls.length - callCount, readCountOf(cluster) - rowCount];
-  }
-  const few = await costOf();
-  await Promise.all(Array.from({ length: 40 }, (_, at) => signUp(`user${at}`)));
-  assert.ok(few[1]! > 0);
-  assert.deepEqual(await costOf(), few);
-});
-
-test("a write in a transaction does not look at all rows that it has written", async (t) => {
-  const { cluster } = await open(t);
-  const door = (key: string) => cluster.client.get("authStore", key) as never;
-  const table = { model: "pass", unique: [["code"]], guessable: [], expiry: null };
-  const ids = Array.from({ length: 100 }, (_, at) => String(at));
-  let lookCount = 0;
-  await new DirectStore(door, () => Promise.resolve(undefined)).transact(async (store) => {
-    for (const id of ids) {
-      const row = new Proxy(
-        { id, code: id },
-        { get: (fields, name) => (lookCount++, Reflect.get(fields, name) as unknown) },
-      );
-      await store.write([row], { table, where: [], change: { type: "create", row }, parents: [] });
-    }
-    assert.ok(lookCount <= 10 * ids.length, `${lookCount} looks`);
-  });
 });
 
 test("a transaction finds its own rows by the values that they have now", async (t) => {

@@ -18,7 +18,7 @@ for (const item of ["package.json", "tsconfig.json", "scripts"]) {
   cpSync(path.join(repositoryRoot, item), path.join(copy, item), { recursive: true });
 }
 symlinkSync(path.join(repositoryRoot, "node_modules"), path.join(copy, "node_modules"));
-mkdirSync(path.join(copy, "test/ring"), { recursive: true });
+for (const name of ["cli", "ring"]) mkdirSync(path.join(copy, "test", name), { recursive: true });
 
 const good = 'test("one and one", () => assert.equal(1 + 1, 2));';
 const failing = 'test("one and one", () => assert.equal(1 + 1, 3));';
@@ -41,6 +41,7 @@ const tests: Readonly<Record<string, string>> = {
   drawing: `import fc from "fast-check";
     test("draws", () => console.log("drawn", fc.sample(fc.integer(), 5).join()));`,
   skipping: 'test("paints", { skip: "needs chromium: none here" }, () => assert.fail());',
+  "cli/fine": good,
   "ring/failing": failing,
   "ring/crashing": crashing,
   "ring/empty": "",
@@ -99,6 +100,12 @@ test("fails when a test fails, a file crashes or a file holds no test", () => {
     assert.match(output, new RegExp(`✖ ${folder}/crashing\\.test\\.ts`));
     assert.match(output, new RegExp(`${folder}/empty\\.test\\.ts ran no test`));
   }
+});
+
+test("runs the other tests although a unit test has failed", () => {
+  const { status, output } = runTests(["ring/failing", "cli/fine"]);
+  assert.equal(status, 1, output);
+  assert.match(output, /2 tests in 2 files/);
 });
 
 test("quick tests do not pay for the tracking of promises", () => {

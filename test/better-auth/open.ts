@@ -1,0 +1,79 @@
+/** Starts Better Auth itself on a simulated cluster. */
+import type { TestContext } from "node:test";
+import { betterAuth, type BetterAuthOptions } from "better-auth";
+import { organization } from "better-auth/plugins";
+import { crdt, defineFunction } from "latticework";
+import { authFunctions, authServer, latticeworkAdapter } from "latticework/better-auth";
+import { createTestCluster } from "latticework/testing";
+
+export type Untyped = Record<string, (input: unknown) => Promise<unknown>>;
+
+export const password = "long enough";
+export const hourMs = 60 * 60_000;
+const counter = defineFunction({
+  state: { count: crdt.counter() },
+  handlers: { add: (ctx) => ctx.state.count.add(1) },
+  queries: { count: (ctx) => ctx.state.count.value },
+});
+
+export async function open(t: TestContext, more: BetterAuthOptions = {}) {
+  const cluster = await createTestCluster({
+    functions: { ...authFunctions, counter },
+    // A user's token is a name, and the time until which the nodes trust it.
+    auth({ token = "" }) {
+      const [id = "", until] = token.split(" ");
+      if (id === "") return undefined;
+      return id === "server" ? authServer : { id, ...(until && { expiresAt: Number(until) }) };
+    },
+  });
+  t.after(() => cluster[Symbol.asyncDispose]());
+  const client = await cluster.connect({ auth: "server" });
+  /** The names of the calls that the adapter has made, and what happens at the next commit. */
+  const door = { calls: [] as string[], onCommit: (): unknown => undefined };
+  const get = (name: "authStore", key: string) =>
+    new Proxy(client.get(name, key) as unknown as Untyped, {
+      get: (handle, operation: string) => (input: unknown) => {
+        door.calls.push(operation);
+        if (operation === "commit") door.onCommit();
+        return handle[operation]!(input);
+      },
+    });
+  const auth = betterAuth({
+    database: latticeworkAdapter({ get }),
+    baseURL: "http://127.0.0.1",
+    secret: "a secret of at least thirty-two characters",
+    logger: { disabled: true },
+    plugins: [organization()],
+    emailAndPassword: {
+      enabled: true,
+      password: {
+        hash: (text) => Promise.resolve(`hashed ${text}`),
+        verify: (given) => Promise.resolve(given.hash === `hashed ${given.password}`),
+      },
+    },
+    ...(more as object),
+  });
+  const { adapter, internalAdapter } = await auth.$context;
+  async function signUp(name: string) {
+    const body = { name, email: `${name}@example.org`, password };
+    const { headers, response } = await auth.api.signUpEmail({ body, returnHeaders: true });
+    const cookie = headers.getSetCookie().map((line) => line.split(";")[0]);
+    return { ...response, headers: new Headers({ cookie: cookie.join("; ") }) };
+  }
+  return {
+    cluster,
+    auth,
+    adapter,
+    internalAdapter,
+    door,
+    signUp,
+    signIn: (name: string) =>
+      auth.api.signInEmail({ body: { email: `${name}@example.org`, password } }),
+    counts: (...models: string[]) => Promise.all(models.map((model) => adapter.count({ model }))),
+  };
+}
+
+export const readCountOf = ({ nodes }: Awaited<ReturnType<typeof open>>["cluster"]): number =>
+  nodes
+    .flatMap((node) => node.stats({ function: "authRow" }).functions)
+    .reduce((sum, { calls }) => sum + calls, 0);
