@@ -39,7 +39,6 @@ export function countingRuntime(features = allFeatures): Runtime {
     calls: { ask: () => assert.fail("nobody asks here") },
     values: { encode: encodeValue, decode: decodeValue },
     platform,
-    claimFormat11: () => true,
     settings: turnSettingsDefault,
   };
   return bareRuntime(services, {}, features);

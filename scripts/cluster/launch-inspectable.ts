@@ -32,8 +32,6 @@ export interface Inspected {
   readonly partitionCount?: number;
   /** Whether it takes no partitions for a while when it was killed too often lately. @default true */
   readonly damping?: boolean;
-  /** As if the upgrade from this cluster format were not finished. @default the newest */
-  readonly format?: 8 | undefined;
   /** Whether it packs idle keys after half a minute even if they fit easily. @default false */
   readonly packsEarly?: boolean;
   /** Writes down what of its data folder would outlast a power cut. @default nowhere */
@@ -47,7 +45,6 @@ export async function launchInspectable(
     ways,
     partitionCount = defaultPartitionCount,
     damping = true,
-    format,
     packsEarly,
     powerRecord,
   }: Inspected,
@@ -57,7 +54,7 @@ export async function launchInspectable(
   const settings = {
     ...checkNodeOptions(options),
     partitionCount,
-    buggify: { damping: rules, packsEarly, ...(format && { format }) },
+    buggify: { damping: rules, packsEarly },
   };
   const { logger = "info" } = options;
   const platform = nodePlatform(typeof logger === "string" ? { logLevel: logger } : { logger });

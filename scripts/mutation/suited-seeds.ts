@@ -27,7 +27,7 @@ const needs: readonly Need[] = [
   [(s) => s.taskCount > 0, /steps/],
   [(s) => s.transactionBurstCount > 0, /transaction/],
   [
-    (s) => s.transferBurstCount > 0 && s.upgradeAfterMs === undefined && s.faults[0] === "ambush",
+    (s) => s.transferBurstCount > 0 && s.faults[0] === "ambush",
     /^decisions-|^intents-|^read-locks-/,
   ],
   [(s) => s.flowBurstCount > 0, /batch/],

@@ -266,12 +266,6 @@ function withBucket(scenario: Scenario, random: Random): Scenario {
   };
 }
 
-/** The format in which a cluster with an upgrade begins. A bucket needs format 10. */
-export function oldFormatOf({ upgradeAfterMs, bucket }: Scenario): 9 | 10 | undefined {
-  if (upgradeAfterMs === undefined) return undefined;
-  return bucket === undefined ? 9 : 10;
-}
-
 function drawCluster(seed: number): Scenario {
   const hasDisks = seededRandom(seed, "disks")() < diskShare;
   const scenario = drawScenario(seed);

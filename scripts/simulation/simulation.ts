@@ -45,7 +45,7 @@ import { LeaseCalls } from "./workload/lease-calls.ts";
 import { Observer } from "./judges/observer.ts";
 import { RelayCalls } from "./workload/relay-calls.ts";
 import { reportOf, virtualMsMin, type RunReport } from "./run-report.ts";
-import { oldFormatOf, scenarioOf, type FaultKind, type Scenario } from "./scenario.ts";
+import { scenarioOf, type FaultKind, type Scenario } from "./scenario.ts";
 import { simulatedFunctions, type Look } from "./workload/simulated-functions.ts";
 import { StormWatch } from "./judges/storm-watch.ts";
 import { TableCalls, tableFunctions } from "./workload/table-calls.ts";
@@ -55,7 +55,7 @@ import { TransferCalls } from "./workload/transfer-calls.ts";
 import { transferFunctions } from "./workload/transfer-functions.ts";
 import { judgeTransfers } from "./judges/transfer-judge.ts";
 import { UniqueCalls } from "./workload/unique-calls.ts";
-import { armUpgrade } from "./workload/upgrade.ts";
+import { armUpgrade, beforeUpgrade } from "./workload/upgrade.ts";
 import { authByName, connectUsers, WatchedCalls } from "./workload/watched-calls.ts";
 import { watchedFunctions } from "./workload/watched-functions.ts";
 import { judgeTasks } from "./judges/task-judge.ts";
@@ -195,7 +195,7 @@ class Simulation {
       buggify: {
         ...scenario.buggify,
         checksAll: true,
-        format: oldFormatOf(scenario),
+        ...(scenario.upgradeAfterMs !== undefined && beforeUpgrade),
         losesBatch: () => lost.next(),
       },
       logger: (node) => recordingLogger(node, records, () => cluster.time.now),

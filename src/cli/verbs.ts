@@ -863,7 +863,7 @@ export const verbs: readonly Verb[] = [
     group: "Operate",
     summary: "Back up the cluster to a folder",
     details:
-      "The backup is the whole cluster at one instant, with its timers and the sends and events under way. The cluster keeps serving calls. A cluster that still has format 8 captures each key at another moment, without sends and events. Use - for standard output.",
+      "The backup is the whole cluster at one instant, with its timers and the sends and events under way. The cluster keeps serving calls. Use - for standard output.",
     options: [anyNode],
     examples: [
       ["state backup /backups/monday", "into a new folder"],

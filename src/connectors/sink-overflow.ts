@@ -1,7 +1,6 @@
 /**
  * Holds the messages that a sink has set aside, once its queue needs their room. They are rows of a
- * table, which does not count towards the size of a state. This needs format 11, because version
- * 0.3.0 would delete a key whose only messages are here.
+ * table, which does not count towards the size of a state.
  */
 import type { HandlerContext } from "../definition/contexts.ts";
 import { crdt } from "../definition/kinds.ts";

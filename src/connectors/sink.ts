@@ -104,7 +104,6 @@ const state = {
   /** The number of consecutive failed attempts to publish. */
   failures: crdt.register(0),
 
-  // The remaining fields need format 10: version 0.2.0 deletes a key as soon as its queue is empty.
   /**
    * The latest rejected and skipped messages, numbered from 0. They share `queueBytesMax` with the
    * queue, and move to the overflow when the queue needs the room.
@@ -272,14 +271,11 @@ function makeRoom(ctx: Context, size: number, followsEvents: boolean): void {
   const queuedBytes = bytes.value + size;
   if (queuedBytes > queueBytesMax || overflow.totals.dueCount > 0)
     port.overloaded("its queue is full");
-  const full = "messages that were set aside fill its key: call resend or discard";
-  if (queuedBytes + asideBytes.value > queueBytesMax) {
-    if (port.format.current < 11) port.overloaded(`${full}, or finish the upgrade`);
-    spill(ctx);
-  }
+  if (queuedBytes + asideBytes.value > queueBytesMax) spill(ctx);
   const excessBytes = queuedBytes + asideBytes.value + overflow.totals.bytes - keyBytesMax;
   if (excessBytes <= 0) return;
-  if (!followsEvents) port.overloaded(full);
+  if (!followsEvents)
+    port.overloaded("messages that were set aside fill its key: call resend or discard");
   const count = overflow.dropOldest(excessBytes);
   ctx.log.warn("a full sink has dropped the oldest messages that were set aside", { count });
 }
@@ -287,7 +283,6 @@ function makeRoom(ctx: Context, size: number, followsEvents: boolean): void {
 /** Moves the messages that are set aside in the state to the overflow. */
 function spill(ctx: Context): void {
   if (ctx.state.aside.size === 0) return;
-  portOf(ctx).format.require(11, "setting aside more messages than a queue holds");
   new Overflow(ctx.state).add(takeAside(ctx));
 }
 
@@ -336,7 +331,6 @@ function skip(ctx: Context): SinkStatus {
     const why = `no message is failing; an attempt without an answer fails after ${patienceMs / 1_000} s`;
     ctx.fail("failed_precondition", `there is nothing to skip: ${why}`);
   }
-  portOf(ctx).format.require(10, "skipping a message");
   for (const id of currentJobs(ctx)) {
     ctx.cancelTask(id);
     abandoned.add(id);
@@ -424,7 +418,7 @@ function retryOrStop(
   { problem = "", retryAfterMs = 0, stops = false }: Outcome,
 ): void {
   const { failures, isStopped } = ctx.state;
-  if (stops && takeFormat10(ctx)) isStopped.set(true);
+  if (stops) isStopped.set(true);
   if (problem !== ctx.state.problem.value) {
     const next = isStopped.value ? "stopping until resend" : "trying again";
     ctx.log.warn(`a sink cannot publish: ${next}`, { problem });
@@ -466,15 +460,11 @@ function reject(ctx: Context, message: Queued, error: string): string {
   const [wholeId, , bytes, data] = message;
   const id = wholeId.slice(0, reportedIdLengthMax);
   const { aside, asideBytes } = ctx.state;
-  const isKept = takeFormat10(ctx);
-  if (isKept) {
-    aside.set(String(aside.size), message);
-    asideBytes.add(bytes);
-  }
+  aside.set(String(aside.size), message);
+  asideBytes.add(bytes);
   const fits = bytes + 4 * error.length < limits.eventBytesMax;
   ctx.emit("rejected", { id, error, ...(fits && { data }) });
-  const fate = isKept ? "set aside" : "skipped";
-  ctx.log.warn(`a sink has ${fate} a message that was refused`, { id, problem: error });
+  ctx.log.warn("a sink has set aside a message that was refused", { id, problem: error });
   return `${id}: ${error}`;
 }
 
@@ -486,17 +476,6 @@ function takeAside({ state: { aside, asideBytes } }: Context): readonly Queued[]
     asideBytes.add(-bytes);
   }
   return messages;
-}
-
-/**
- * Returns whether the cluster's data format is at least version 10 and, if so, prevents a downgrade
- * below it. It returns false during an upgrade, when the sink must behave as in release 0.2.0.
- */
-function takeFormat10(ctx: Context): boolean {
-  const { format } = portOf(ctx);
-  if (format.current < 10) return false;
-  format.require(10, "keeping a sink's rejected messages");
-  return true;
 }
 
 /** Reports and returns the status of a sink's key. Deletes the key if it holds no messages. */
@@ -527,12 +506,10 @@ function statusOf(ctx: QueryContext<typeof state>): SinkStatus {
   const setAside = aside.size + rows.size - dueCount;
   if (setAside === 0) return { lag, problem: problem.value };
   const messages = setAside === 1 ? "1 message is" : `${setAside} messages are`;
-  const [room, roomBytes] =
-    portOf(ctx).format.current < 11 ? ["queue", queueBytesMax] : ["key", keyBytesMax];
-  const percent = Math.ceil((100 * (asideBytes.value + bytes)) / roomBytes);
+  const percent = Math.ceil((100 * (asideBytes.value + bytes)) / keyBytesMax);
   const problems = [
     problem.value,
-    `${messages} set aside until resend or discard, using ${percent} % of the ${room}`,
+    `${messages} set aside until resend or discard, using ${percent} % of the key`,
     droppedCount === 0 ? "" : `older ones dropped for lack of room: ${droppedCount}`,
   ];
   return { lag, setAside, problem: problems.filter((text) => text !== "").join("; ") };

@@ -109,7 +109,6 @@ export type TaskOutput<E> = Omittable<{
   /**
    * Returns the committed events of a task, oldest first. In `onEnd`, that includes the output of a
    * task that was cancelled. A `gap` event comes first if the beginning is no longer kept.
-   * @throws LatticeError `failed_precondition` until an upgrade from 0.2.0 is finished
    */
   readonly taskOutput: (id: string) => EventOf<{ events: EventTypes<unknown, E> }>[];
 }>;

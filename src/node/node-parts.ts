@@ -471,14 +471,14 @@ export class NodeParts {
   }
 
   #makeFence(): GenerationFence {
-    const { links, format, partitions, cluster } = this;
+    const { links, partitions, cluster } = this;
     const { platform, disk } = this.foundation;
     const isAlone = (): boolean => cluster.members.size + cluster.unheard.size === 1;
     const resumed = (): void => {
       platform.logger.info("the copy is no longer held: its timers, tasks and sends now run");
       this.#announceAll();
     };
-    return new GenerationFence({ platform, disk, links, format, partitions, isAlone, resumed });
+    return new GenerationFence({ platform, disk, links, partitions, isAlone, resumed });
   }
 
   #watchMemory(): MemoryWatch {
@@ -570,7 +570,6 @@ export class NodeParts {
       }),
       calls: this.caller,
       moves: this.running,
-      claimFormat11: (isFork) => this.format.claim(11, isFork),
       values: { encode: encodeValue, decode: decodeValue },
       platform,
       settings: {
@@ -623,7 +622,6 @@ export class NodeParts {
       clusterNow,
       timers: this.scheduler,
       moves: this.running,
-      format: this.format,
       countServed: (count) => (this.calls.servedCount += count),
       buggify: this.settings.buggify,
     });

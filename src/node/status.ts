@@ -16,8 +16,7 @@ export interface NodeStatus {
    */
   readonly version?: string;
   /**
-   * The version of the cluster's data format. New clusters have the newest; others get it by
-   * `latticework upgrade finish`.
+   * The version of the cluster's data format. It is at least 12 on nodes of this version.
    */
   readonly format?: number;
   /** The newest cluster format that this node knows. Nodes before version 0.3.0 do not report it. */

@@ -24,10 +24,15 @@ export interface Buggify {
   /** How long a task that only waits stays in memory before it is suspended. */
   readonly taskIdleMs?: number | undefined;
   /**
-   * The data format version that nodes start with, which simulates a cluster upgraded from an
-   * earlier release.
+   * The cluster format that empty nodes start in, as if an upgrade from it were unfinished. It must
+   * not be below the oldest format.
    */
   readonly format?: Format | undefined;
+  /**
+   * Overrides the oldest format that nodes run in, so that a test can take a later step through its
+   * stages. No feature waits for such a step.
+   */
+  readonly oldestFormat?: Format | undefined;
   /** The rules that keep partitions away from a node that restarts too often. */
   readonly damping?: DampingRules | undefined;
   /** The size of the pieces in which a copy of a partition is sent. */
@@ -77,7 +82,7 @@ export interface Buggify {
   readonly settledMin?: number | undefined;
   /** How many commits that remove delivered calls a node makes at once, before further ones wait. */
   readonly promptConfirmations?: number | undefined;
-  /** The most event deliveries in an outbox for one key, or before format 10 for one function. */
+  /** The most event deliveries in an outbox for one key. */
   readonly eventWindow?: number | undefined;
   /**
    * Fault injection: returns true to drop a batch of replication messages although the link is up.

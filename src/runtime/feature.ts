@@ -119,10 +119,7 @@ export interface Runtime extends TurnServices {
    * The cluster's format version. It restricts what may be stored and sent, so that members running
    * an older release can still read it.
    */
-  readonly format: Pick<
-    ClusterFormat,
-    "current" | "require" | "claim" | "speaks" | "isOlder" | "stages" | "inherit"
-  >;
+  readonly format: Pick<ClusterFormat, "current" | "require" | "speaks" | "stages" | "inherit">;
   readonly clients: Pick<
     ClientSessions,
     "isConnected" | "push" | "hasRoom" | "announceLeaving" | "close"

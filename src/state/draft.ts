@@ -13,7 +13,6 @@ import { isTermWriter } from "../model/writer.ts";
 import {
   exactStamp,
   hasExactStamp,
-  olderStamp,
   oldestVersion,
   stamping,
   versionOf,
@@ -104,10 +103,10 @@ export interface DraftOptions<S extends Shape> {
    */
   readonly code?: Code | undefined;
   /**
-   * Asks whether the commit may use cluster format 11, to which a yes binds the cluster. Drafts that
-   * are never committed omit it.
+   * Whether the commit may store a migration, or renew the code version recorded in the state.
+   * Drafts that only read omit it.
    */
-  readonly claimFormat11?: ((isFork: boolean) => boolean) | undefined;
+  readonly storesVersion?: boolean | undefined;
 }
 
 /** The thresholds for the cleanup that commits perform to keep long-lived entities small. */
@@ -150,15 +149,9 @@ export class Draft<S extends Shape = Shape> {
   readonly #usedUp: number;
   readonly #shape: StateShape;
   readonly #code: Code | undefined;
-  readonly #claimFormat11: DraftOptions<S>["claimFormat11"];
+  readonly #storesVersion: boolean;
   /** The migration that this turn builds on. */
   #migration: MigrationDraft | undefined;
-  /** The version stamp to store if `migrate` has run on this draft itself. */
-  #broughtUpTo: Value | undefined;
-  /** How many bytes that run has added to the tables. */
-  #broughtUpBytes = 0;
-  /** Whether that run has written to a field. `Scope.isWritten` then tells only of the handler. */
-  #hasBroughtUpFields = false;
   #fields: FieldDrafts | undefined;
   #live: Live<S> | undefined;
   #view: View<S> | undefined;
@@ -191,13 +184,13 @@ export class Draft<S extends Shape = Shape> {
     this.#usedUp = options.usedUp ?? 0;
     this.#shape = stateShape(options.shape);
     this.#code = options.code;
-    this.#claimFormat11 = options.claimFormat11;
+    this.#storesVersion = options.storesVersion === true;
   }
 
   /** Whether this turn has written to the state, deleted it, sent a call or emitted an event. */
   get hasChanges(): boolean {
     const { isWritten, isDeleted } = this.#scope;
-    return isWritten || isDeleted || this.#hasBroughtUpFields || this.hasOutput;
+    return isWritten || isDeleted || this.hasOutput;
   }
 
   /** A number that rises with every write to the state. */
@@ -226,7 +219,7 @@ export class Draft<S extends Shape = Shape> {
     return this.#envelope?.hasOutput === true;
   }
 
-  /** Whether this turn writes a row of a table, which requires cluster format 10. */
+  /** Whether this turn writes a row of a table. */
   get writesRows(): boolean {
     return (this.#scope.tableBudgetIfAny?.writtenBytes ?? 0) > 0;
   }
@@ -309,7 +302,7 @@ export class Draft<S extends Shape = Shape> {
   /** Returns a separate draft of the same entity, for `migrate` to run on. */
   beginMigration(shape: S, version: number): Draft<S> {
     const { entity } = this;
-    const writer = this.#claimFormat11 ? migrationWriter(entity, version) : readersWriter;
+    const writer = this.#storesVersion ? migrationWriter(entity, version) : readersWriter;
     const draft = new Draft({ entity, shape, writer, hybridTime: entity.hybridTime });
     draft.#scope.tableBudget.allowMigration();
     draft.#scope.isStrict = this.#scope.isStrict;
@@ -327,27 +320,10 @@ export class Draft<S extends Shape = Shape> {
     return new MigrationDraft({ type: "migration", ...changes }, this.#scope, unsaved);
   }
 
-  /**
-   * Lets the turn continue on migrated state, and commit the migration with its own changes. Returns
-   * false if the cluster's format does not allow that.
-   */
-  buildOn(migration: MigrationDraft): boolean {
-    if (this.#claimFormat11?.(this.isFork) === false) return false;
+  /** Lets the turn continue on migrated state, and commit the migration with its own changes. */
+  buildOn(migration: MigrationDraft): void {
     this.#migration = migration;
     this.#scope.buildOn(migration.result, migration.scope);
-    return true;
-  }
-
-  /** Lets `migrate` run on this draft itself, where `buildOn` is not allowed. */
-  broughtUp(migrate: () => void): void {
-    const { entity, writer } = this.#scope;
-    // Stamp now, not at the end of the turn: a fork merged in between would bring unmigrated state.
-    this.#broughtUpTo = olderStamp(this.#code?.version ?? 1, entity.context, writer);
-    this.#scope.tableBudget.allowMigration();
-    migrate();
-    this.#broughtUpBytes = this.tableGrowth();
-    this.#hasBroughtUpFields = this.#scope.isWritten;
-    this.#scope.isWritten = false;
   }
 
   /** Sets the entity's expiry time, in milliseconds since the epoch. `Infinity` means never. */
@@ -403,7 +379,7 @@ export class Draft<S extends Shape = Shape> {
     return (this.#taskRecords ??= new TaskRecords(() => this.#scope.committed(taskRecordsField)));
   }
 
-  /** The entity's failed tasks, this turn's changes included. Adding one requires format 10. */
+  /** The entity's failed tasks, this turn's changes included. */
   get failedTaskRecords(): TaskRecords {
     this.#scope.checkReadable();
     this.#failedTaskRecords ??= failedTaskRecords(() => this.#scope.committed(failedTasksField));
@@ -422,7 +398,7 @@ export class Draft<S extends Shape = Shape> {
     return this.#followed;
   }
 
-  /** The entity's unique values, this turn's changes included. Adding one requires format 11. */
+  /** The entity's unique values, this turn's changes included. */
   get claims(): ElementsDraft {
     this.#scope.checkReadable();
     return (this.#claims ??= new ElementsDraft(
@@ -522,7 +498,7 @@ export class Draft<S extends Shape = Shape> {
     this.#openEnvelope().endCalls(ended);
   }
 
-  /** Writes an entry of the ledger, or removes it. Requires cluster format 12. */
+  /** Writes an entry of the ledger, or removes it. */
   writeLedger(id: string, value: Value | undefined): void {
     this.#openEnvelope().writeLedger(id, value);
   }
@@ -547,7 +523,7 @@ export class Draft<S extends Shape = Shape> {
     this.#openEnvelope().fail(id, error);
   }
 
-  /** Keeps a call that failed by accident until an operator acts. Requires cluster format 10. */
+  /** Keeps a call that failed by accident until an operator acts. */
   parkSent(
     id: SendId,
     { code, message }: { readonly code: string; readonly message: string },
@@ -555,7 +531,7 @@ export class Draft<S extends Shape = Shape> {
     this.#openEnvelope().park(id, { failedAt: this.#hybridTime, code, message });
   }
 
-  /** Adds a call that is parked at once, and so needs no room. Requires cluster format 10. */
+  /** Adds a call that is parked at once, and so needs no room. */
   parkUnsent(
     request: SendRequest,
     error: { readonly code: string; readonly message: string },
@@ -571,7 +547,7 @@ export class Draft<S extends Shape = Shape> {
     return (last === 0 ? this.#usedUp : last) + 1;
   }
 
-  /** Raises the counts of failed calls that were dropped. Requires cluster format 10. */
+  /** Raises the counts of failed calls that were dropped. */
   noteLosses(losses: Losses): void {
     this.#openEnvelope().noteLosses(losses);
   }
@@ -609,7 +585,7 @@ export class Draft<S extends Shape = Shape> {
     this.#scope.isBlank = true;
     this.#scope.isDeleted = true;
     this.#scope.entity = this.entity;
-    this.#migration = this.#broughtUpTo = undefined;
+    this.#migration = undefined;
     this.#scope.document = undefined;
     this.#scope.copies = undefined;
     this.#expiry = undefined;
@@ -688,7 +664,7 @@ export class Draft<S extends Shape = Shape> {
     this.#scope.revoke();
     this.#envelope?.collect(gathered);
     this.#collectRecords();
-    if (gathered.count === 0 && incarnation === this.#incarnation && !this.#isMigrated)
+    if (gathered.count === 0 && incarnation === this.#incarnation && this.#migration === undefined)
       return undefined;
     this.#collectVersion(hasContent);
     if (entity.context.writerCount >= retireAt) this.#collectRetirement(retireAt);
@@ -707,19 +683,14 @@ export class Draft<S extends Shape = Shape> {
     this.#scope.revoke();
   }
 
-  get #isMigrated(): boolean {
-    return this.#migration !== undefined || this.#broughtUpTo !== undefined;
-  }
-
   /** Gives a commit of housekeeping the entity's timestamp, except on a fork, whose merge needs its own. */
   #keepTimeOfHousekeeping(
     operations: readonly Operation[],
     incarnation: number,
     hasContent: boolean,
   ): void {
-    const isRewrite = this.#isCompaction || (this.#hasBroughtUpFields && !this.#scope.isWritten);
     for (const operation of operations)
-      if (!(isRewrite ? isRewriting(operation) : isHousekeeping(operation))) return;
+      if (!(this.#isCompaction ? isRewriting(operation) : isHousekeeping(operation))) return;
     const { entity } = this;
     const createsOrDeletes = incarnation !== this.#incarnation || (hasContent && entity.isBlank);
     if (createsOrDeletes || this.#whole !== undefined || this.isFork) return;
@@ -843,30 +814,24 @@ export class Draft<S extends Shape = Shape> {
   #collectVersion(hasContent: boolean): void {
     const code = this.#code?.version;
     if (this.#whole !== undefined) return;
-    if (this.#broughtUpTo !== undefined) this.#stamp(this.#broughtUpTo);
-    else if (!this.#scope.isBlank && !this.entity.isBlank) this.#updateVersion(code ?? Infinity);
+    if (!this.#scope.isBlank && !this.entity.isBlank) this.#updateVersion(code ?? Infinity);
     else if (hasContent && code !== undefined && code > oldestVersion)
-      this.#stamp(this.#stampOf(code));
+      this.#stamp(exactStamp(code));
   }
 
   #updateVersion(code: number): void {
     const before = this.#versionBefore();
-    if (code < before && gathered.some(writesState)) this.#stamp(this.#stampOf(code));
+    if (code < before && gathered.some(writesState)) this.#stamp(exactStamp(code));
     else if (this.#migration !== undefined) this.#stamp(exactStamp(before));
     else if (before > oldestVersion && (this.isFork || !hasExactStamp(this.entity))) {
       // A fork's commits state their version for the merge, which would also void an older stamp.
-      if (this.#claimFormat11?.(this.isFork)) this.#stamp(exactStamp(before));
+      if (this.#storesVersion) this.#stamp(exactStamp(before));
     }
   }
 
   /** The version of the state that the handler works on. */
   #versionBefore(): number {
     return this.#migration?.version ?? versionOf(this.entity, this.writer);
-  }
-
-  #stampOf(version: number): Value {
-    if (this.#claimFormat11?.(this.isFork)) return exactStamp(version);
-    return olderStamp(version, this.entity.context, this.writer);
   }
 
   #stamp(stamp: Value): void {
@@ -879,7 +844,7 @@ export class Draft<S extends Shape = Shape> {
     const { [versionField]: version, ...fields } = this.#whole.fields;
     if (spared !== undefined) this.#clearExcept(spared);
     collectFields(fields, gathered, sequence);
-    if (typeof version === "number") this.#stamp(this.#stampOf(version));
+    if (typeof version === "number") this.#stamp(exactStamp(version));
     if (this.#loadStep === "last")
       gathered.push(removalAt(this.#scope, [reservedField], this.#internal(reservedField))!);
     // Give the document a new identity, or editors would merge their old content back in.
@@ -945,7 +910,7 @@ export class Draft<S extends Shape = Shape> {
       this.#checkSize(commit);
       this.#checkTables();
     } catch (error) {
-      if (!this.#isMigrated || !DataError.is(error)) throw error;
+      if (this.#migration === undefined || !DataError.is(error)) throw error;
       this.onOverflow?.();
       throw new DataError("too_large", commit.entity, `with what migrate adds, ${error.problem}`);
     }
@@ -974,7 +939,7 @@ export class Draft<S extends Shape = Shape> {
     if (isBlank) return;
     tableBudgetIfAny?.checkStored(this.entity.contents.tableBytes, () => {
       // A handler that frees space must work, whatever the migration before it has added.
-      const own = this.#open().tableGrowth() - this.#broughtUpBytes;
+      const own = this.#open().tableGrowth();
       return own < 0 ? own : this.tableGrowth();
     });
   }

@@ -56,7 +56,7 @@ export function isHousekeeping(operation: Operation): boolean {
   }
 }
 
-/** Like `isHousekeeping`, for a turn in which only a migration or a compaction has written fields. */
+/** Like `isHousekeeping`, for a turn in which only a compaction has written fields. */
 export function isRewriting(operation: Operation): boolean {
   if (operation.type === "write" && operation.path[0] === documentField) return true;
   return writesState(operation) || isHousekeeping(operation);

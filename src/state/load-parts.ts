@@ -1,6 +1,6 @@
 /**
  * The parts of an entity that a load (`whole-tables.ts`) writes in batches of rows: its tables,
- * and from cluster format 11 on, its parked sends and each section of its failed tasks.
+ * its parked sends and each section of its failed tasks.
  */
 import { sameValue } from "../codec/same-value.ts";
 import type { Value } from "../model/value.ts";

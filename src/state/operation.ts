@@ -106,7 +106,7 @@ export interface EditsOperation {
 
 /**
  * The changes of one run of `migrate`, as a commit of its own (`migrations.ts`). It is the first
- * operation of its turn's commit. Requires cluster format 11.
+ * operation of its turn's commit.
  */
 export interface MigrationOperation {
   readonly type: "migration";
@@ -157,12 +157,12 @@ export interface FailOperation extends SendId, SendRequest {
   readonly message: string;
 }
 
-/** Parks a pending send that failed by accident. Requires cluster format 10. */
+/** Parks a pending send that failed by accident. */
 export interface ParkOperation extends SendId, SendFailure {
   readonly type: "park";
 }
 
-/** Raises the counts of dropped sends. Requires cluster format 10. */
+/** Raises the counts of dropped sends. */
 export interface LossesOperation extends Losses {
   readonly type: "losses";
 }
@@ -175,8 +175,7 @@ export interface DiscardOperation {
 
 /**
  * Adds to the outbox calls that the entity had sent in another cluster. They keep their writer ids
- * and numbers, so that their targets can recognize duplicates. Requires cluster format version 9 or
- * later.
+ * and numbers, so that their targets can recognize duplicates.
  */
 export interface OutboxOperation {
   readonly type: "outbox";

@@ -95,11 +95,11 @@ export interface Commit {
  * - `whole`: a whole entity to merge, from a separately created cluster (rule 20);
  * - `reap`: an entity that was deleted long ago is removed permanently;
  * - `transaction`: an atomic group of commits to several entities (rule 32). A log stores the
- *   individual commits rather than the group. It needs cluster format 9;
+ *   individual commits rather than the group;
  * - `missed`: in the log of a partial image, a committed change that is sent in place of its entity;
  * - `continued`: in a piece, more bytes of the preceding `whole` commit.
  *
- * The last two occur only for entities with tables, and so only in cluster format 10.
+ * The last two occur only for entities with tables.
  */
 export type CommitKind = "begin" | "whole" | "reap" | "transaction" | "missed" | "continued";
 

@@ -40,10 +40,9 @@ const keyCount = 3_000;
 function start(
   join: readonly string[] = [],
   functions: Functions = { cart },
-  format?: 8,
 ): Promise<LatticeNode> {
   const options = { functions, logger: "silent", listen: { port: 0 }, join } as const;
-  const inspected = { ways: new Map<string, string>(), partitionCount: 16, format };
+  const inspected = { ways: new Map<string, string>(), partitionCount: 16 };
   return launchInspectable({ ...options, minNodes: 1 + join.length }, inspected);
 }
 
@@ -203,15 +202,14 @@ test("a backup founds a new cluster; one that is damaged changes nothing", async
   assert.deepEqual(sorted(back.stdout), sorted(await readFile(all, "utf8")));
 });
 
-test("a cluster that is filled by a backup of either format, or an export, refuses its source", async (t) => {
-  for (const [out, back, format] of [
-    ["backup", "restore", undefined],
-    ["backup", "restore", 8],
-    ["export", "import", undefined],
+test("a cluster that is filled by a backup or an export refuses its source", async (t) => {
+  for (const [out, back] of [
+    ["backup", "restore"],
+    ["export", "import"],
   ] as const) {
-    const { from, to } = await withSends(t, format);
+    const { from, to } = await withSends(t);
     const refusal = () => to.parts.fence.refuse(from.identity, from.parts.fence.features)?.code;
-    const file = `fenced-${out}-${format ?? 10}`;
+    const file = `fenced-${out}`;
     await resultOf(from, out, file);
     assert.equal(refusal(), undefined);
     await resultOf(to, back, file);
@@ -220,7 +218,7 @@ test("a cluster that is filled by a backup of either format, or an export, refus
 });
 
 /** A node whose three sends wait, and an empty one on which they would go through. */
-async function withSends(t: TestContext, format?: 8) {
+async function withSends(t: TestContext) {
   const functionsWith = (opened: Promise<void>) => {
     const gate = defineFunction({
       state: { passed: crdt.counter() },
@@ -240,7 +238,7 @@ async function withSends(t: TestContext, format?: 8) {
     return { gate, sender };
   };
   type Own = ReturnType<typeof functionsWith>;
-  const from = await start([], functionsWith(new Promise(() => undefined)), format);
+  const from = await start([], functionsWith(new Promise(() => undefined)));
   const to = await start([], functionsWith(Promise.resolve()));
   t.after(() => Promise.all([from.stop(), to.stop()]));
   for (const key of ["a", "a", "b"]) await from.get<Own["sender"]>("sender", key).send();
@@ -293,28 +291,6 @@ test("bad lines in a backup are reported once, and keep out no other key", async
     assert.deepEqual([how, written + same, failed], [1, 2, 3], stdout);
     await until("all are delivered", patienceMs, () => to.parts.outbox.depth === 0);
     assert.deepEqual([await sent(), await passed()], [2, 3]);
-  }
-});
-
-test("until an upgrade is finished, a backup has format 1 and says what it lacks", async (t) => {
-  const { from, to, sent } = await withSends(t, 8);
-  const { how, stdout, stderr } = await run(from, "backup", "-");
-  assert.equal(how, 0, stderr);
-  assert.match(stdout, /"format":1,.*"pendingSends":3,/);
-  assert.match(stderr, /no sends or events.*latticework upgrade finish/);
-  assert.match(stderr, /3 pending sends will not be restored/);
-  await writeFile(path.join(folder, "old"), stdout);
-  await resultOf(to, "restore", "old");
-  assert.equal(await sent(), 2);
-  const again = (await resultOf(to, "backup", "again")) as { readonly pendingSends: number };
-  assert.equal(again.pendingSends, 0);
-  for (const [backup, advice] of [
-    ["again", /later cluster format than 8.*upgrade finish/],
-    [path.join(import.meta.dirname, "backups/format-2"), /or write only its keys: .*state import/],
-  ] as const) {
-    const refused = await run(from, "restore", backup, "--resume");
-    assert.equal(refused.how, 2);
-    assert.match(refused.stderr, advice);
   }
 });
 

@@ -154,16 +154,11 @@ slowTest(
   },
 );
 
-test("during an upgrade, a sink sets messages aside where version 0.3.0 finds them", async () => {
-  const { functions, receiver } = shopWithSink(rejectLarge);
+test("a sink lists the fields that earlier releases list", async () => {
+  const { functions } = shopWithSink(rejectLarge);
   const cluster = new VirtualCluster();
-  await cluster.form(["a"], { functions, partitionCount: 16, buggify: { format: 10 } });
+  await cluster.form(["a"], { functions, partitionCount: 16 });
   const node = cluster.node("a");
-  const shop = node.get<typeof functions.shop>("shop", "1");
-  const sink = node.get<typeof functions.out>("out", "a");
-  for (const data of large(3)) await cluster.settled(shop.tell(data));
-  await cluster.sleep(5_000);
-  assert.match((await cluster.settled(sink.status())).problem, /^2 messages .* 87 % of the queue/);
   // Other fields would make `doctor` say that the nodes run different functions.
   assert.equal(
     node.registry
@@ -172,10 +167,6 @@ test("during an upgrade, a sink sets messages aside where version 0.3.0 finds th
       ?.fields.join(" "),
     "queue first bytes problem failures aside asideBytes isStopped abandoned",
   );
-  receiver.answer = () => undefined;
-  await cluster.settled(sink.resend());
-  await cluster.sleep(20_000);
-  assert.deepEqual(receiver.taken.map(Number), [0, 1, 2]);
 });
 
 test("a message that is nested too deeply does not hold up its key", async (t) => {
@@ -208,23 +199,6 @@ test("a sink waits as long as its receiver asks, or until resend", async (t) => 
     await put();
     assert.deepEqual(receiver.taken, ["a", "b"]);
   }
-});
-
-test("during an upgrade, a sink keeps nothing that version 0.2.0 would delete", async () => {
-  const answer: Answer = (data) => (data === "a" ? { rejected: "no" } : waitFor(Infinity));
-  const { functions, receiver } = shopWithSink(answer);
-  const cluster = new VirtualCluster();
-  await cluster.form(["a"], { functions, partitionCount: 16, buggify: { format: 9 } });
-  const shop = cluster.node("a").get<typeof functions.shop>("shop", "1");
-  const sink = cluster.node("a").get<typeof functions.out>("out", "a");
-  for (const data of ["a", "b"]) await cluster.settled(shop.tell(data));
-  await cluster.sleep(5_000);
-  assert.deepEqual(await cluster.settled(sink.status()), { lag: 1, problem: "busy" });
-  assert.ok(receiver.attempts.length > 2);
-  await assert.rejects(cluster.settled(sink.skip()), {
-    code: "failed_precondition",
-    message: /upgrade finish/,
-  });
 });
 
 test("status and doctor show each kind of problem, and refused shows the message", async () => {

@@ -21,7 +21,7 @@ import { VirtualCluster } from "../node/support/virtual-cluster.ts";
 const keys = ["a&b=/%", "z"];
 
 /** Starts a cluster in which each of `keys` has failed once in each way. */
-async function broken(buggify: { format?: 9 | 10 } = {}) {
+async function broken() {
   const world = { isDown: true, done: [] as string[] };
   const work = (kind: string): void => {
     if (world.isDown) throw new Error("down");
@@ -56,7 +56,7 @@ async function broken(buggify: { format?: 9 | 10 } = {}) {
   });
   const cluster = new VirtualCluster();
   const functions = { order, ledger, hook };
-  await cluster.form(["a", "b", "c"], { functions, partitionCount: 8, buggify });
+  await cluster.form(["a", "b", "c"], { functions, partitionCount: 8 });
   const node = cluster.node("a");
   const place = async (some: readonly string[]): Promise<void> => {
     await cluster.settled(
@@ -187,15 +187,13 @@ test("the list is whole after a failover, and says what is missing without a maj
   await cluster.end();
 });
 
-for (const format of [9, 10] as const) {
-  test(`in format ${format} failed work is chosen by its kind, and retried`, async () => {
-    const { cluster, world, act } = await broken({ format });
-    world.isDown = false;
-    await act("retry", "all=true&kind=send");
-    const sendCount = world.done.length;
-    assert.ok(sendCount > 0 && sendCount < 4, `${sendCount} were retried`);
-    assert.deepEqual((await act("retry", "all=true")).problems, []);
-    assert.equal(world.done.length, format === 9 ? 4 : 10);
-    await cluster.end();
-  });
-}
+test("failed work is chosen by its kind, and retried", async () => {
+  const { cluster, world, act } = await broken();
+  world.isDown = false;
+  await act("retry", "all=true&kind=send");
+  const sendCount = world.done.length;
+  assert.ok(sendCount > 0 && sendCount < 4, `${sendCount} were retried`);
+  assert.deepEqual((await act("retry", "all=true")).problems, []);
+  assert.equal(world.done.length, 10);
+  await cluster.end();
+});

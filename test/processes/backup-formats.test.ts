@@ -52,10 +52,9 @@ function functionsOf({ crdt, defineFunction }: Version) {
 
 type Node = nodes.Node<ReturnType<typeof functionsOf>>;
 
-async function start(t: TestContext, version: Version, other?: Node): Promise<Node> {
+async function start(t: TestContext, version: Version): Promise<Node> {
   const node = await version.startNode({
     functions: functionsOf(version),
-    ...(other && { join: [other.address] }),
     partitions: 16,
     listen: { port: 0 },
     logger: "silent",
@@ -127,21 +126,10 @@ test("what an old command saves from today's nodes is restored only by today's n
     );
   for (const command of [old, today])
     await restores(command, await start(t, today), "by-old-command");
-
-  const upgrading = await start(t, today, await start(t, old));
-  await refuses(today, upgrading, ["restore", "by-old-command"], /upgrade finish/);
-});
-
-test("0.4.0 restores what is saved before an upgrade is finished", async (t) => {
-  const first = await start(t, old);
-  const upgraded = await start(t, today, first);
-  await first.leave();
-  assert.equal(await save(today, upgraded, "unfinished"), 3);
-  for (const version of [old, today])
-    await restores(version, await start(t, version), "unfinished");
 });
 
 test("0.4.0 restores what today's command saves from its nodes", async (t) => {
   assert.equal(await save(today, await start(t, old), "by-new-command"), 3);
-  await restores(old, await start(t, old), "by-new-command");
+  for (const version of [old, today])
+    await restores(version, await start(t, version), "by-new-command");
 });

@@ -1,13 +1,7 @@
-/**
- * Processes of this version and of the releases before the last, driven as an operator would. An "old"
- * node runs 0.4.0, the last release in cluster format 11.
- */
+/** Processes of this version meet the nodes and the data of the releases before the last. */
 import assert from "node:assert/strict";
 import { describe, test, type TestContext } from "node:test";
-import { newestFormat, version } from "../../src/model/version.ts";
-import { nodeFolder } from "../../src/platform/node/node-folder.ts";
-import { nodePlatform } from "../../src/platform/node/node-platform.ts";
-import { NodeDisk } from "../../src/runtime/disk/node-disk.ts";
+import { newestFormat } from "../../src/model/version.ts";
 import { nextOf } from "../support/next-of.ts";
 import { requires } from "../support/requires.ts";
 import {
@@ -20,58 +14,32 @@ import {
 } from "./upgrade-checks.ts";
 import { Site } from "./upgrade-site.ts";
 
-const oldVersion = "0.4.0";
-const oldFormat = 11;
-const wayOut = /must be upgraded to 0\.4\.0 first.*on their data folders/;
+const wayOut = /must be upgraded to 0\.6\.0 first.*on their data folders/;
+const finishing = /finished the upgrade to cluster format 12/;
 
 describe("with earlier releases", { ...requires("history"), concurrency: 4 }, () => {
-  test("a cluster with disks, tables and a bucket goes up, back and up under load, and then shuts old nodes out", async (t) => {
+  test("a new node finishes a loaded cluster with tables and a bucket that came from 0.4.0, which can go back to the last release", async (t) => {
     const site = await Site.open(t, { hasDisks: true, hasBucket: true, partitionCount });
     await site.add("0.4.0", 0, 1, 2);
     await site.deploy("0.4.0", 0, "first");
     const end = await load(t, site, { hasTables: true });
+    await site.replace("old", 0, 1, 2);
+    assert.equal((await site.whole(1)).format, 11);
 
     await site.replace("new", 0);
-    await checkEdition(site, "first");
-    const { stdout, stderr } = await site.run("new", 0, "status");
-    assert.match(stdout, new RegExp(`n0 .* ${version}.*\n {2}n1 .* ${oldVersion}`));
-    assert.match(
-      stderr,
-      /to (keep the new version|unlock \w.*), upgrade n1, n2, then .*upgrade finish/,
-    );
-    for (const at of [0, 1]) {
-      const early = await site.run("new", at, "upgrade", "finish");
-      assert.notEqual(early.how, 0);
-      assert.match(early.stderr, /n1 runs an older version/);
-    }
-    for (const [command, at] of [
-      ["new", 0],
-      ["new", 1],
-      ["0.4.0", 0],
-    ] as const) {
-      await site.deploy(command, at, `${command} through n${at}`);
-      await checkEdition(site, `${command} through n${at}`);
-    }
-
-    await site.replace("new", 1, 2);
-    await site.deploy("new", 2, "before going back");
-    await site.replace("0.4.0", 0, 1, 2);
-    await checkEdition(site, "before going back");
+    await site.logged(0, finishing);
+    for (const at of [1, 2]) assert.equal((await site.whole(at)).format, 12);
+    await site.deploy("new", 0, "second");
+    await site.replace("new", 1);
+    await site.replace("old", 0, 1);
+    await checkEdition(site, "second");
     await site.replace("new", 0, 1, 2);
-    const advice = await site.run("new", 1, "doctor");
-    assert.match(advice.stdout, /✔ version \S+ on 3 nodes.*format 11.*\n.*upgrade finish/);
-
-    await finish(site);
-    await site.stop(2);
-    const opened = await site.launch("0.4.0", 2).ended;
-    assert.match(opened.stderr, /written by a later version/);
-    await site.add("new", 2);
     await site.succeed("new", 2, "rollback", "1");
     await checkEdition(site, "first");
     const check = await end();
     await check();
 
-    // Both versions have written parts of the bucket, which alone must now give the same totals.
+    // All three versions have written parts of the bucket, which alone must now give the same totals.
     await site.saved(0);
     await Promise.all([0, 1, 2].map((at) => site.stop(at, "SIGKILL")));
     site.start("new", 3, ["--bucket", `${site.bucket}-copy`, "--from", site.bucket]);
@@ -79,98 +47,105 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     await check();
   });
 
-  test("a cluster that lives in its bucket changes version at every start, until the finish", async (t) => {
-    const site = await Site.open(t, { hasDisks: false, hasBucket: true, partitionCount });
-    await site.add("0.4.0", 0);
-    await site.deploy("0.4.0", 0, "first");
-    for (const [line, next] of (["new", "0.4.0", "new"] as const).entries()) {
-      await site.succeed("new", 0, "call", "journal/kept", "append", `${line}`);
-      await site.replace(next, 0);
-      assert.equal((await site.whole(0)).format, oldFormat);
-    }
-    assert.deepEqual(await (await site.connect("0.4.0")).get("journal", "kept").lines(), [0, 1, 2]);
-    await site.succeed("0.4.0", 0, "upgrade", "finish");
-    await site.stop(0);
-    assert.match((await site.launch("0.4.0", 0).ended).stderr, /written by a later version/);
-  });
+  for (const [release, store, format] of [
+    ["prerelease", "data folder", 8],
+    ["0.2.0", "data folder", 9],
+    ["0.3.0", "data folder", 10],
+    ["0.4.0", "data folder", 11],
+    ["0.3.0", "bucket", 10],
+    ["0.4.0", "bucket", 11],
+  ] as const) {
+    test(`a ${store} of ${release} is finished, and 0.6.0 and 0.5.0 open it afterwards, also after a crash`, async (t) => {
+      const site = await Site.open(t, {
+        hasDisks: store === "data folder",
+        hasBucket: store === "bucket",
+        ...(release !== "prerelease" && { partitionCount }),
+      });
+      await site.add(release, 0);
+      await site.succeed(release, 0, "call", "total/kept", "add");
+      await site.stop(0);
 
-  test("searches and their watches work through every node of a mixed cluster, also in format 10", async (t) => {
-    const site = await Site.open(t, { hasDisks: true, partitionCount });
-    await site.add("0.3.0", 0);
-    await site.replace("0.4.0", 0);
-    await site.add("new", 1);
-    assert.equal((await site.whole(1)).format, 10);
-    await site.deploy("new", 1, "first");
-    const client = await site.connect("new");
-    const book = (key: string, result: number) =>
-      client.get("account", key).book({ result } as never);
-    // Each of these clients stays with one node, which then hosts its watch.
-    const counts = [0, 1].map(async (at) => {
-      const staying = await site.connect("new", at);
-      const next = nextOf(staying.total("account", { where: { booked: { gt: 10 } } }).watch());
-      assert.equal((await next()).count, 0);
-      return next;
+      // The line comes before the node has stored the new format.
+      site.start("new", 0);
+      await site.logged(0, new RegExp(`${finishing.source}, because .* had format ${format}`));
+      await site.stop(0, "SIGKILL");
+      await site.add("old", 0);
+      await checkKept(site);
+
+      await site.replace("new", 0);
+      await site.deploy("new", 0, "first");
+      await checkBank(site);
+      for (const back of ["old", "new", "0.5.0"] as const) {
+        await site.replace(back, 0);
+        assert.equal((await site.whole(0)).format, 12);
+        assert.equal(await site.succeed(back, 0, "call", "total/kept", "count"), "1\n");
+        assert.equal(await (await site.connect("new")).get("account", keys[0]!).booked(), 1);
+      }
+      await site.stop(0);
+      assert.match((await site.launch("0.4.0", 0).ended).stderr, /written by a later version/);
     });
-    const watches = await Promise.all(counts);
-    await Promise.all(keys.map((key, at) => book(key, at + 1)));
-    for (const next of watches) while ((await next()).count < 30);
-    const where = '{"booked":{"gt":10}}';
-    for (const [command, at] of [
-      ["new", 0],
-      ["0.4.0", 1],
-      ["0.3.0", 1],
-    ] as const) {
-      const found = await site.succeed(command, at, "find", "account", where, "--order", "booked");
-      assert.deepEqual(found.match(/{k\d+}/g), keys.slice(10));
-    }
-    await site.replace("new", 0);
-    const page = await client.find("account", { booked: { in: [4, 5] } }).page({ query: "booked" });
-    assert.deepEqual(
-      page.items.map(({ result }) => result),
-      [4, 5],
-    );
-    assert.equal((await site.whole(1)).format, 10);
-  });
+  }
 
-  test("a removed function's keys are deleted on old nodes, with or without a new one", async (t) => {
-    const site = await Site.open(t, { hasDisks: false, partitionCount });
-    for (const [version, at] of [
-      ["0.4.0", 0],
-      ["new", 1],
-    ] as const) {
-      await site.add(version, at);
-      await site.deploy("0.4.0", 0, version);
+  for (const release of ["0.4.0", "0.5.0"] as const) {
+    test(`a member of ${release} that was overlooked is named, and loses only what it has answered as degraded`, async (t) => {
+      const site = await Site.open(t, { hasDisks: true, partitionCount });
+      await site.add(release, 0);
+      await site.add("old", 1);
+      /** Counts once on some keys through a node, and returns the keys whose answers were not degraded. */
+      const add = async (at: number, prefix: string) => {
+        await using client = await site.connect("new", at);
+        const named = keys.map((key) => prefix + key);
+        const replies = await Promise.all(
+          named.map((key) => client.get("total", key).with({ reply: "full" }).add()),
+        );
+        return named.filter((_, index) => !replies[index]!.degraded);
+      };
+      const kept = await add(0, "before");
+      assert.equal(kept.length, keys.length);
+
+      // A node that is sent to the old member alone gives up, and changes nothing.
+      const joined = await site.launch("new", 3, site.joining(0)).ended;
+      assert.notEqual(joined.how, 0);
+      assert.match(joined.stderr, wayOut);
+      assert.equal((await site.whole(1)).format, release === "0.4.0" ? 11 : 12);
+
+      site.start("new", 2, site.joining(1));
+      await site.logged(2, wayOut);
+      await site.logged(
+        0,
+        release === "0.4.0" ? /finished its upgrade to format 12.*upgrade this node/ : wayOut,
+      );
+      await site.until("status names the old member", async () => {
+        const { how, stdout, stderr } = await site.run("new", 2, "status");
+        return how !== 0 && /● n0 /.test(stdout + stderr);
+      });
+      kept.push(...(await add(0, "cut off")));
+      // The others keep running, so even their degraded calls are merged.
+      await add(1, "others");
+      kept.push(...keys.map((key) => `others${key}`));
+
+      await site.stop(0);
+      await site.add("new", 0);
       const client = await site.connect("new");
-      await Promise.all(keys.map((key) => client.get("account", key).book({ result: 1 } as never)));
-      await site.succeed("0.4.0", 0, "deploy", "upgraded.ts");
-      const remove = ["state", "delete", "account", "--yes"];
-      assert.match(await site.succeed("new", 0, ...remove), /^40 keys of account deleted/);
-      assert.deepEqual((await site.whole(0)).undefinedFunctions, []);
-    }
-  });
+      await site.until("all writes are there", async () => {
+        const counts = await Promise.all(kept.map((key) => client.get("total", key).count()));
+        return counts.every((count) => count === 1);
+      });
+    });
+  }
 
-  test("an empty new node at a member's address ends no old node, and may be the first to use format 9", async (t) => {
-    const site = await Site.open(t, { hasDisks: false, partitionCount });
-    await site.add("0.4.0", 0, 1);
-    await site.succeed("0.4.0", 0, "call", "total/kept", "add");
-
-    await site.stop(1, "SIGKILL");
-    site.start("new", 1, ["--replicas", "2"]);
-    await site.logged(0, /replicas is 3 here and 2/);
-    await site.stop(1);
-    site.start("new", 1, []);
-    await site.whole(1);
+  test("a new node finishes a running cluster of the last release in format 8", async (t) => {
+    const site = await openInFormat8(t);
+    await site.replace("old", 0);
+    assert.equal((await site.whole(0)).format, 8);
+    await site.add("new", 1);
+    assert.equal((await site.whole(0)).format, 12);
     await site.deploy("new", 1, "first");
     await checkBank(site);
     await checkKept(site);
-    const { format, nodes } = await site.whole(1);
-    assert.deepEqual(
-      [format, ...nodes.map((node) => node.version)],
-      [oldFormat, oldVersion, version],
-    );
   });
 
-  test("nodes of protocol 8 are turned away but run on, and one finish takes their data to the newest format", async (t) => {
+  test("nodes of protocol 8 are turned away but run on, and their data folders open", async (t) => {
     const site = await openInFormat8(t);
     const total = (await site.connect("new")).get("total", "kept");
     assert.equal(await nextOf(total.with({ maxUpdatesPerSecond: 5 }).watch("count"))(), 1);
@@ -195,59 +170,10 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
 
     assert.equal((await site.stop(0)).how, 0);
     for (const at of [0, 1]) site.start("new", at);
-    await finish(site, 8);
+    assert.equal((await site.whole(1)).format, newestFormat);
     await site.deploy("new", 0, "first");
     await checkBank(site);
     await checkKept(site);
-  });
-
-  test("an old node's finish takes a mixed cluster from format 8 to 11, and no further", async (t) => {
-    const site = await openInFormat8(t);
-    await site.replace("0.4.0", 0);
-    await site.add("new", 1);
-    assert.equal((await site.whole(1)).format, 8);
-    assert.match(await site.succeed("new", 0, "upgrade", "finish"), /is finished.*format 11/);
-    assert.equal((await site.whole(1)).format, oldFormat);
-    await site.deploy("new", 1, "first");
-    await checkBank(site);
-    await site.replace("0.4.0", 1);
-    await checkKept(site);
-  });
-
-  test("a cluster that is halfway from format 9 to 10 keeps its features, up, back and up", async (t) => {
-    const site = await Site.open(t, { hasDisks: true, partitionCount });
-    await site.add("0.2.0", 0);
-    await site.stop(0);
-    await interruptFinish(site.dataDir(0));
-    await site.add("0.4.0", 0);
-    await site.deploy("0.4.0", 0, "first");
-    const end = await load(t, site, { hasTables: false });
-    await site.add("new", 1);
-    const { upgrade } = await site.whole(1);
-    assert.match(JSON.stringify(upgrade), /format 10 was interrupted.*upgrade n0, then run/);
-    await site.replace("0.4.0", 1);
-    await site.replace("new", 0, 1);
-    await finish(site, 9);
-    const check = await end();
-    await check();
-  });
-
-  test("a cluster without disks is upgraded, and then tells nodes of earlier releases what to do", async (t) => {
-    const site = await Site.open(t, { hasDisks: false, partitionCount });
-    await site.add("0.4.0", 0, 1);
-    await site.succeed("0.4.0", 0, "call", "total/kept", "add");
-    await site.replace("new", 0, 1);
-    await site.logged(1, /"stage11":"fresh","stage12":"upgrading"/);
-    await finish(site);
-    await site.deploy("new", 0, "first");
-    await checkBank(site);
-    await checkKept(site);
-
-    const joined = await site.launch("0.4.0", 2).ended;
-    assert.match(joined.stderr, /finished its upgrade to format 12.*upgrade this node/);
-    site.start("0.3.0", 2);
-    await site.logged(2, wayOut);
-    await site.logged(2, /serving alone/);
   });
 
   test("an old backup with deployed code and a waiting task is restored into a new cluster", async (t) => {
@@ -281,11 +207,11 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
     // A read that misses the short deadline is repeated by the next poll.
     const logs = () => Promise.all(consumers.map((key) => logOf(key).catch((): number[] => [])));
     const steps = [
+      () => site.replace("old", 0, 1, 2),
       () => site.replace("new", 0),
       () => site.stop(1, "SIGKILL").then(() => site.add("new", 1)),
-      () => site.stop(0, "SIGKILL").then(() => site.add("0.4.0", 0)),
+      () => site.stop(0, "SIGKILL").then(() => site.add("old", 0)),
       () => site.replace("new", 2, 0),
-      () => finish(site),
     ];
 
     // Each step lets 30 through, so the old nodes' backlog outlasts the upgrade.
@@ -321,14 +247,13 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
       });
     // Each change meets a round of parallel steps, calls and waits, and a task that is about to fail.
     const changes = [
+      () => site.replace("old", 0, 1, 2),
       () => site.replace("new", 0, 1),
-      () => site.replace("new", 2).then(() => site.replace("0.4.0", 0)),
-      () => site.replace("0.4.0", 1),
+      () => site.replace("new", 2).then(() => site.replace("old", 0)),
+      () => site.replace("old", 1),
       // The tasks that wait in the memory of the last new node fall to old ones.
-      () => allAt("go 4").then(() => site.stop(2, "SIGKILL").then(() => site.add("0.4.0", 2))),
+      () => allAt("go 5").then(() => site.stop(2, "SIGKILL").then(() => site.add("old", 2))),
       () => site.replace("new", 0, 1, 2),
-      () => finish(site),
-      () => site.replace("new", 0),
     ];
 
     await Promise.all(orders.map((order) => order.begin()));
@@ -356,29 +281,12 @@ async function openInFormat8(t: TestContext): Promise<Site> {
   return site;
 }
 
-/** Leaves a data folder as version 0.3.0 does if it dies between the two rounds of a finish. */
-async function interruptFinish(dataDir: string): Promise<void> {
-  const platform = nodePlatform({ logLevel: "silent" });
-  const disk = await NodeDisk.open({ folder: nodeFolder(dataDir), platform });
-  disk.note({ stage10: "promised" });
-  await disk.close();
-  platform.close();
-}
-
-/** Finishes the upgrade through `n0`, and checks the format of `n1` before and after. */
-async function finish(site: Site, formatBefore = oldFormat): Promise<void> {
-  assert.equal((await site.whole(1)).format, formatBefore);
-  assert.match(await site.succeed("new", 0, "upgrade", "finish"), /is finished.*format 12/);
-  const { format, upgrade } = await site.whole(1);
-  assert.deepEqual([format, upgrade], [newestFormat, undefined]);
-}
-
 /** Checks that only the orders' failed steps were repeated, each with one idempotency key. */
 function checkAttempts(site: Site, roundCount: number): void {
   const attempts = site.attempts();
   const steps = new Set(attempts.map(({ step }) => step));
   assert.equal(steps.size, 3 * roundCount * keys.length);
-  assert.deepEqual(new Set(attempts.map((each) => each.version)), new Set(["0.4.0", "new"]));
+  assert.deepEqual(new Set(attempts.map((each) => each.version)), new Set(["0.4.0", "old", "new"]));
   for (const step of steps) {
     const used = attempts.filter((each) => each.step === step).map((each) => each.idempotencyKey);
     assert.deepEqual(used, Array(step.includes("slow") ? 1 : 2).fill(used[0]), step);

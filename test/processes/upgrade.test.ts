@@ -14,7 +14,7 @@ import {
 import { searchUnderWrites } from "./upgrade-searches.ts";
 import { Site } from "./upgrade-site.ts";
 
-const lastVersion = "0.5.0";
+const lastVersion = "0.6.0";
 
 describe("with the last release", { ...requires("history"), concurrency: 2 }, () => {
   test("a cluster with disks and a bucket goes up, back and up under load and searches", async (t) => {
@@ -60,20 +60,34 @@ describe("with the last release", { ...requires("history"), concurrency: 2 }, ()
     await check();
   });
 
-  test("a mixed cluster that is still in format 11 finishes its upgrade, and is searched through every node", async (t) => {
-    const site = await Site.open(t, { hasDisks: true, partitionCount });
+  test("a new node finishes the upgrade of a running cluster in format 11, also for a node that returns", async (t) => {
+    const site = await Site.open(t, { hasDisks: true, hasWallets: true, partitionCount });
     await site.add("0.4.0", 0);
     await site.succeed("0.4.0", 0, "call", "total/kept", "add");
     await site.replace("old", 0);
-    await site.add("new", 1);
-    assert.equal((await site.whole(1)).format, 11);
-    assert.match(await site.succeed("new", 0, "upgrade", "finish"), /is finished.*format 12/);
-    await site.deploy("new", 1, "first");
+    await site.add("old", 1, 2);
+    await site.deploy("old", 0, "first");
+    assert.equal((await site.whole(2)).format, 11);
+    await site.stop(2, "SIGKILL");
+
+    site.start("new", 3, site.joining(0));
+    await site.logged(3, /finished the upgrade to cluster format 12, because the node n. had format 11/);
+    for (const at of [0, 1]) await site.logged(at, /the cluster uses format 12/);
+    // A transaction between any keys stores what format 11 lacks.
+    const payer = (await site.connect("new", 3)).get("wallet", "payer");
+    for (const key of keys) await payer.pay(key);
+
+    // The folder of n2 is still in format 11.
+    site.start("old", 2, site.joining(3));
+    await site.logged(2, /the cluster uses format 12/);
+    const reader = await site.connect("old", 2);
+    for (const key of keys) assert.equal(await reader.get("wallet", key).balance(), 1);
+    assert.match(await site.succeed("new", 0, "upgrade", "finish"), /already uses format 12/);
     await checkBank(site);
     await checkKept(site);
     for (const [client, at] of [
-      ["new", 0],
-      ["old", 1],
+      ["new", 2],
+      ["old", 3],
     ] as const) {
       const found = (await site.connect(client, at)).find("account", { booked: 1 });
       const { items } = await found.page({ query: "balance" });
@@ -82,5 +96,7 @@ describe("with the last release", { ...requires("history"), concurrency: 2 }, ()
         keys.toSorted().map((key) => [key, -1]),
       );
     }
+    const { stderr, stdout } = await site.stop(3, "SIGKILL");
+    assert.equal((stdout + stderr).match(/finished the upgrade/g)?.length, 1);
   });
 });

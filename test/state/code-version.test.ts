@@ -2,12 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt } from "../../src/definition/kinds.ts";
-import type { Code } from "../../src/state/envelope/code-version.ts";
-import type { StateCommit } from "../../src/state/commit.ts";
+import { stamping, type Code } from "../../src/state/envelope/code-version.ts";
+import { StateCommit } from "../../src/state/commit.ts";
 import { Draft, type DraftOptions } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
 import { versionField } from "../../src/state/crdt/field-tag.ts";
-import { onTheWire } from "./histories.ts";
 
 const shape = { total: crdt.counter(), tags: crdt.set<string>() };
 const name = "thing/one";
@@ -18,7 +17,18 @@ const plain: Code = { version: 1, migrates: false };
 const migrating = (version: number): Code => ({ version, migrates: true });
 
 function draftOf(entity: Entity, code: Code | undefined, writer: number): Draft<typeof shape> {
-  return new Draft({ entity, shape, writer, hybridTime: entity.hybridTime + 1, code });
+  return new Draft({
+    entity,
+    shape,
+    writer,
+    hybridTime: entity.hybridTime + 1,
+    code,
+    storesVersion: true,
+  });
+}
+
+function migrate(draft: Draft<typeof shape>, version: number): void {
+  draft.buildOn(draft.beginMigration(shape, version).endMigration(version));
 }
 
 /** What `migrate` is told, or `undefined` where it does not run. */
@@ -29,7 +39,7 @@ function outdated(entity: Entity, code: Code, writer = term): number | undefined
 /** One turn that adds; code that migrates does so first. */
 function add(entity: Entity, code: Code | undefined, writer = term): StateCommit {
   const draft = draftOf(entity, code, writer);
-  if (draft.outdatedSince !== undefined) draft.broughtUp(() => undefined);
+  if (draft.outdatedSince !== undefined) migrate(draft, code!.version);
   draft.live.total.add(1);
   const commit = draft.finish()!;
   entity.apply(commit);
@@ -67,7 +77,7 @@ test("bringing state up is noted even if the turn changes nothing else", () => {
   const entity = Entity.create(name);
   add(entity, plain);
   const draft = draftOf(entity, migrating(2), term);
-  draft.broughtUp(() => undefined);
+  migrate(draft, 2);
   entity.apply(draft.finish()!);
   assert.equal(outdated(entity, migrating(2)), undefined);
 });
@@ -108,45 +118,41 @@ test("a delete takes the version with it, and what the same turn begins anew has
   assert.equal(outdated(entity, migrating(2)), 1);
 });
 
-test("before format 11, state is brought up once more after a fork was merged, whatever code either side ran", () => {
-  for (const [here, there] of [
-    [plain, migrating(2)],
-    [migrating(2), plain],
-    [migrating(2), migrating(2)],
-    [plain, plain],
-  ] as const) {
-    const entity = Entity.create(name);
-    add(entity, plain);
-    const cutOff = entity.clone();
-    const commits = [fork, fork, otherFork].map((writer) => add(cutOff, there, writer));
-    add(entity, here);
-    const follower = Entity.decode(name, entity.encode());
-    for (const commit of commits) {
-      entity.apply(commit);
-      follower.apply(onTheWire(commit));
-    }
-    assert.equal(follower.contentHash(), entity.contentHash());
+/** State with the stamp that a cluster before format 11 left, after `forkCommitCount` commits of forks. */
+function withOlderStamp(version: number, forkCommitCount = 0): Entity {
+  const entity = Entity.create(name);
+  add(entity, plain);
+  for (let count = 0; count < forkCommitCount; count++) add(entity, plain, fork);
+  const stamp = forkCommitCount === 0 ? version : [version, forkCommitCount];
+  const id = { entity: name, writer: term, sequence: entity.sequenceOf(term) + 1 };
+  const { incarnation, hybridTime } = entity;
+  const operations = [stamping(stamp, term, entity)];
+  entity.apply(new StateCommit(id, { incarnation, hybridTime, operations, begins: false }));
+  return Entity.decode(name, entity.encode());
+}
+
+/** Applies a commit of a fork that states no version, as before format 11. */
+function addUnstamped(entity: Entity, writer: number): void {
+  turn(entity, { writer, storesVersion: false });
+}
+
+test("an older stamp holds until a fork is merged, and state is then brought up once more", () => {
+  for (const forkCommitCount of [0, 2]) {
+    const entity = withOlderStamp(2, forkCommitCount);
+    assert.equal(outdated(entity, migrating(3)), 2);
+    addUnstamped(entity, otherFork);
     assert.equal(outdated(entity, migrating(2)), 1);
+    assert.equal(outdated(entity, migrating(2), otherFork), undefined, "not by that fork itself");
     add(entity, migrating(2), nextTerm);
     assert.equal(outdated(entity, migrating(2), nextTerm), undefined);
-    entity.apply(add(cutOff, plain, otherFork));
-    assert.equal(outdated(entity, migrating(2), nextTerm), 1, "more of the fork has come");
   }
 });
 
-test("what a fork brings while a turn runs is not taken for brought up by it", () => {
-  const entity = Entity.create(name);
-  add(entity, plain);
-  const cutOff = entity.clone();
-  const commits = [add(cutOff, plain, fork), add(cutOff, plain, fork)];
-  for (const commit of commits) {
-    const draft = draftOf(entity, migrating(2), term);
-    if (draft.outdatedSince !== undefined) draft.broughtUp(() => undefined);
-    entity.apply(commit);
-    draft.live.total.add(1);
-    entity.apply(draft.finish()!);
-    assert.equal(outdated(entity, migrating(2)), 1);
-  }
+test("the next turn makes an older stamp exact", () => {
+  const entity = withOlderStamp(2);
+  add(entity, migrating(2));
+  addUnstamped(entity, fork);
+  assert.equal(outdated(entity, migrating(3)), 2);
 });
 
 test("a fork does not bring up again what it or the stream before it has brought up", () => {
@@ -160,24 +166,16 @@ test("a fork does not bring up again what it or the stream before it has brought
   assert.equal(outdated(since, migrating(2), fork), undefined);
 });
 
-test("a copy of another genesis says nothing of what it is joined with", () => {
-  for (const [here, there] of [
-    [plain, migrating(2)],
-    [migrating(2), plain],
-  ] as const) {
-    const entity = Entity.create(name);
-    add(entity, here);
-    const other = Entity.create(name);
-    add(other, there, elsewhere);
-    const { bytes } = entity.contents;
-    entity.join(other.encode());
-    assert.equal(entity.contents.get(versionField), undefined);
-    assert.ok(entity.contents.bytes > 0 && entity.contents.bytes <= bytes + other.contents.bytes);
-    assert.equal(outdated(entity, migrating(2)), 1);
-  }
+test("an older stamp says nothing of a copy of another genesis that it is joined with", () => {
+  const [entity, other] = [withOlderStamp(2), Entity.create(name)];
+  add(other, plain, elsewhere);
+  const { bytes } = entity.contents;
+  entity.join(other.encode());
+  assert.equal(entity.contents.get(versionField), undefined);
+  assert.ok(entity.contents.bytes > 0 && entity.contents.bytes <= bytes + other.contents.bytes);
+  assert.equal(outdated(entity, migrating(2)), 1);
 });
 
-/** One turn in a cluster of format 11. */
 function turn(entity: Entity, options: Partial<DraftOptions<typeof shape>>, change = addOne): void {
   const hybridTime = entity.hybridTime + 1;
   const draft = new Draft({
@@ -185,7 +183,7 @@ function turn(entity: Entity, options: Partial<DraftOptions<typeof shape>>, chan
     shape,
     writer: term,
     hybridTime,
-    claimFormat11: () => true,
+    storesVersion: true,
     ...options,
   });
   change(draft);
@@ -211,7 +209,7 @@ test("older code that changes no field leaves the version as it is", () => {
   assert.equal(outdated(entity, migrating(2)), undefined);
 });
 
-test("in format 11, joined copies have the lower of their versions", () => {
+test("joined copies have the lower of their versions", () => {
   for (const version of [1, 2, 3]) {
     const [entity, other] = [Entity.create(name), Entity.create(name)];
     turn(entity, { code: migrating(3) });

@@ -140,17 +140,17 @@ test("ordinary mistakes are refused with advice that every caller sees", () => {
   assert.throws(() => defineFunction({ state, handlers: {} }), /a map cannot hold tables/);
 });
 
-test("a turn writes 1 MiB of rows, in real bytes, and 8 MiB if it migrates", () => {
+test("a turn writes 1 MiB of rows, in real bytes, and a migration 8 MiB", () => {
   const draft = draftOf(Entity.create("f/k"));
   const { rows, more } = draft.live;
   rows.set(0, large);
   rows.set(0, large);
   assert.throws(() => more.set(0, "語".repeat(20_000)), { code: "too_large", problem: /1 MiB/ });
   assert.equal(more.size, 0);
-  draft.broughtUp(() => undefined);
-  assert.throws(() => rows.set(1, large + large), /a row may take 1 MiB/);
-  for (let n = 1; n < 8; n++) rows.set(n, large);
-  assert.throws(() => rows.set(8, large), /8 MiB/);
+  const migrated = draft.beginMigration(shape, 2).live.rows;
+  assert.throws(() => migrated.set(0, large + large), /a row may take 1 MiB/);
+  for (let n = 0; n < 8; n++) migrated.set(n, large);
+  assert.throws(() => migrated.set(8, large), /8 MiB/);
 });
 
 test("a key's tables hold 64 MiB beside its other state, and can always shrink", (t) => {
@@ -167,8 +167,11 @@ test("a key's tables hold 64 MiB beside its other state, and can always shrink",
 
   // A migration that overfills the key still lets a handler delete rows.
   const [kept, freed] = [draftOf(entity), draftOf(entity)];
-  for (const draft of [kept, freed])
-    draft.broughtUp(() => [0, 1].forEach((key) => draft.live.more.set(key, large)));
+  for (const draft of [kept, freed]) {
+    const migration = draft.beginMigration(shape, 2);
+    for (const key of [0, 1]) migration.live.more.set(key, large);
+    draft.buildOn(migration.endMigration(2));
+  }
   assert.throws(() => kept.finish(), /with what migrate adds/);
   freed.live.rows.delete(0);
   assert.ok(freed.finish());

@@ -79,7 +79,6 @@ export class TurnStage {
       },
       values: { encode: encodeValue, decode: decodeValue },
       platform: this.node,
-      claimFormat11: () => true,
       settings: { ...turnSettingsDefault, ...settings },
     };
     this.runtime = bareRuntime(services, {

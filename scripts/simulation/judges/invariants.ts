@@ -54,7 +54,7 @@ export const invariants = {
   C35: "between a busy pair of keys, every send and event either takes effect or is kept as failed",
   C36: "every copy of a table holds, in order, what a map holds that got the same changes",
   C37: "a row stays if its call was acknowledged, and is absent if the call was refused",
-  C38: "rows are refused until an upgrade is finished, and otherwise only because of a fault",
+  C38: "rows are refused only because of a fault",
   X1: "a transaction between any keys takes effect once on all of them or on none, also in a restored copy",
   X2: "it has taken effect if it was answered, and has not if it was refused or reported as not run",
   X3: "transactions, plain calls and linearizable reads are strictly serializable",

@@ -30,8 +30,6 @@ export interface TaskRecord {
   readonly runs: readonly StepRun[];
   /** How often each has happened, such as "t1 ended". */
   readonly effects: ReadonlyMap<string, number>;
-  /** Whether the cluster began in format 9, which keeps no failed tasks. */
-  readonly hasUpgrade: boolean;
 }
 
 /** @param isCalm nodes have only joined and left */
@@ -70,19 +68,15 @@ function endsOnce(
   return (
     isTrue &&
     count("ended") === started + count("retried") &&
-    count("done") + cancelled + count("not kept") === started &&
+    count("done") + cancelled === started &&
     isCalled &&
     hasCause
   );
 }
 
-function retriesFailures(
-  { id, refusalCount }: StartedTask,
-  { effects, hasUpgrade }: TaskRecord,
-): boolean {
+function retriesFailures({ id, refusalCount }: StartedTask, { effects }: TaskRecord): boolean {
   const count = (what: string): number => effects.get(`${id} ${what}`) ?? 0;
-  const notKept = hasUpgrade ? count("not kept") : 0;
-  return count("failed") <= refusalCount && count("failed") === count("retried") + notKept;
+  return count("failed") <= refusalCount && count("failed") === count("retried");
 }
 
 /**

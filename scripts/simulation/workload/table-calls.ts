@@ -1,7 +1,7 @@
 /**
  * Changes tables from all nodes at once, and so from every side of a split. C36 compares each copy of
  * a table with a map that got the same changes, C37 the final rows with the answers, and C38 the
- * answers with the state of the upgrade.
+ * errors with those that a fault explains.
  */
 import { isDeepStrictEqual } from "node:util";
 import { defineFunction } from "../../../src/definition/define-function.ts";
@@ -17,7 +17,7 @@ import type { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts
 import type { History } from "../history.ts";
 import { committedEntity } from "../judges/committed-entity.ts";
 import type { Violations } from "../judges/invariants.ts";
-import { oldFormatOf, type Scenario } from "../scenario.ts";
+import { type Scenario } from "../scenario.ts";
 
 const shape = {
   /** A row for each edit that took effect, by its id. */
@@ -54,8 +54,6 @@ export class TableCalls {
   readonly #scenario: Scenario;
   readonly #violations: Violations;
   readonly #random;
-  /** When the first attempt to finish the upgrade is made. Until then, edits must be refused. */
-  #upgradeAt = -Infinity;
 
   constructor(cluster: SimulatedCluster, scenario: Scenario, violations: Violations) {
     this.#cluster = cluster;
@@ -65,9 +63,7 @@ export class TableCalls {
   }
 
   start(): void {
-    const { tableBurstCount, durationMs, upgradeAfterMs = -Infinity } = this.#scenario;
-    if (oldFormatOf(this.#scenario) === 9)
-      this.#upgradeAt = this.#cluster.time.now + upgradeAfterMs;
+    const { tableBurstCount, durationMs } = this.#scenario;
     for (let i = 0; i < tableBurstCount; i++) {
       this.#cluster.time.timers.after(this.#random() * durationMs, () => this.#burst());
     }
@@ -108,9 +104,6 @@ export class TableCalls {
       const sheet = node.get<typeof tableFunctions.sheet>(functionName, key);
       const { degraded } = await sheet.with({ reply: "full" }).edit(edit);
       record.answer = degraded ? "degraded" : "ok";
-      this.#violations.check("C38", this.#cluster.time.now >= this.#upgradeAt, () => {
-        return `edit ${id} of ${record.name} succeeded before the upgrade was finished`;
-      });
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
       if (!error.indeterminate) record.answer = "not run";
@@ -120,10 +113,16 @@ export class TableCalls {
     }
   }
 
-  /** Whether a fault or an unfinished upgrade explains the error. Otherwise tables that never work would pass. */
+  /** Whether a fault explains the error. Otherwise tables that never work would pass. */
   #isExpected({ code }: LatticeError): boolean {
-    if (code === "failed_precondition") return oldFormatOf(this.#scenario) === 9;
-    return !["handler_error", "invalid_argument", "too_large", "internal"].includes(code);
+    const bugs = [
+      "handler_error",
+      "invalid_argument",
+      "failed_precondition",
+      "too_large",
+      "internal",
+    ];
+    return !bugs.includes(code);
   }
 
   #drawRowKeys(count: number): string[] {

@@ -72,8 +72,7 @@ export class TaskCalls {
     const reads = [...used].map((key) => this.#handle(who, key, { timeoutMs: readLimitMs }).look());
     const looks = await this.#cluster.time.settled(Promise.all(reads));
     const effects = new Map(looks.flatMap((look) => Object.entries(look)));
-    const hasUpgrade = this.#scenario.upgradeAfterMs !== undefined;
-    return { started: this.#started, runs: this.#runs, effects, hasUpgrade };
+    return { started: this.#started, runs: this.#runs, effects };
   }
 
   async #start(who: SimulatedClient, id: string): Promise<void> {
@@ -167,9 +166,7 @@ export class TaskCalls {
         cancel: (ctx, id: string) => ctx.cancelTask(id),
         count: (ctx, what: string) => ctx.state.effects.at(what).add(1),
         retry(ctx, id: string): void {
-          // A task that fails while an upgrade is being finished may lack a part of its record.
-          const isPartial = ctx.failedTasks().some((task) => task.id === id && task.warning);
-          const isRetried = !isPartial && ctx.retryTask(id);
+          const isRetried = ctx.retryTask(id);
           ctx.state.effects.at(`${id} ${isRetried ? "retried" : "not kept"}`).add(1);
         },
         end(ctx, { id, status, result }: TaskEnd<number>): void {

@@ -76,8 +76,7 @@ export class TransferCalls {
 
   /** Once the cluster is at rest, a last burst must succeed, whatever its conflicts. */
   async finish({ client }: SimulatedClient, violations: Violations): Promise<void> {
-    const isUpgraded = this.#cluster.running().every(({ parts }) => parts.format.current >= 12);
-    if (this.records.length === 0 || !isUpgraded) return;
+    if (this.records.length === 0) return;
     const calls = Array.from({ length: burstSize }, () =>
       this.#call(client as unknown as Caller, successLimitMs),
     );

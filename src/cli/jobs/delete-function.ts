@@ -8,7 +8,6 @@ import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
 import { Cluster } from "../state/cluster.ts";
 import { keysOf } from "../state/copy-out.ts";
-import { deleteByExport } from "../state/delete-by-export.ts";
 import { JobRun, planOf } from "./job-run.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
@@ -24,10 +23,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   if (invocation.options["yes"] !== true && !(await terminal.confirm(question))) {
     throw new UsageError(`${question} To confirm, add --yes`);
   }
-  const deleted =
-    cluster.newestFormat >= 12
-      ? await deleteByJob(cluster, terminal, name, keyCount)
-      : await deleteByExport(cluster, terminal, name);
+  const deleted = await deleteByJob(cluster, terminal, name, keyCount);
   terminal.result({ function: name, deleted }, () => `${keysOf(deleted)} of ${name} deleted`);
   terminal.next(["status", ...givenNode(invocation)]);
 };

@@ -6,7 +6,6 @@ import { setTimeout as pause } from "node:timers/promises";
 import { LatticeError } from "latticework";
 import { noop } from "../../model/empty.ts";
 import {
-  deletesFunction,
   examplesMax,
   noCounts,
   type Job,
@@ -151,10 +150,7 @@ export class JobRun {
       const beganAt = performance.now();
       cursor.since ??= this.#since;
       const body = JSON.stringify({ ...job, ...cursor, id: plan.id, limit });
-      // A node of 0.4.0 deletes a whole function only if a newer node passes the step on.
-      const operator = deletesFunction(job)
-        ? cluster.nextOfNewest()
-        : cluster.sourceOf(cursor.partition).operator;
+      const { operator } = cluster.sourceOf(cursor.partition);
       const result = await operator.send<StepResult>("job/step", body, plan.stepTimeoutMs);
       this.#patience = cursor.since = undefined;
       // A resumed job keeps its original start time, because its first run may have tried any key.

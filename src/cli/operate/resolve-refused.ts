@@ -3,7 +3,7 @@
  * targets refused.
  */
 import { LatticeError } from "latticework";
-import { progressText, refusedNotes } from "../../views/failure-rows.ts";
+import { progressText } from "../../views/failure-rows.ts";
 import type { ResolveProgress } from "../../views/views.ts";
 import { counted, printable } from "../../views/wording.ts";
 import { givenNode } from "../given-node.ts";
@@ -11,7 +11,6 @@ import { targetOf } from "../target.ts";
 import type { Terminal } from "../terminal.ts";
 import { UsageError } from "../usage-error.ts";
 import type { Invocation, RunVerb } from "../verb.ts";
-import { isNotFound } from "../failure.ts";
 import { Operator } from "./operator.ts";
 import { readRefused } from "./refused-pages.ts";
 
@@ -83,8 +82,6 @@ async function discardPending(
 
 async function resolveAll(task: Task, from: string): Promise<void> {
   const { order, operator, terminal } = task;
-  const { format = 0 }: { readonly format?: number } = await operator.status();
-  if (format < 10) return resolveOneByOne(task, from);
   const { count } = await readRefused(operator, from, 1);
   if (count > 0) await confirmLoss(task, count, from);
   let last: ResolveProgress | undefined;
@@ -111,25 +108,6 @@ function conclude({ order, terminal }: Task, last: ResolveProgress | undefined):
   const problems = last?.problems ?? ["The node stopped answering."];
   if (problems.length === 0) return;
   throw new LatticeError("unavailable", `some may be left. ${printable(problems.join(" "))}`);
-}
-
-/** Handles the sends singly, as a cluster requires until its upgrade to format 10 is finished. */
-async function resolveOneByOne(task: Task, from: string): Promise<void> {
-  const view = await readRefused(task.operator, from);
-  if (view.sends.length === 0) task.terminal.comment("No refused sends");
-  else await confirmLoss(task, view.sends.length, from);
-  // One at a time and oldest first, so that a target gets them in their original order.
-  for (const { sender, id } of view.sends) {
-    await resolveOne(task, sender, id).catch((error: unknown) => {
-      // The send has been redelivered or discarded since it was listed.
-      if (!isNotFound(error)) throw error;
-    });
-  }
-  // A script must not take "all that could be found" for "all".
-  const gaps = refusedNotes(view);
-  if (gaps.length === 0) return;
-  const code = view.hiddenCount > 0 ? "permission_denied" : "unavailable";
-  throw new LatticeError(code, `some may be left. ${gaps.join(" ")}`);
 }
 
 async function resolveOne(task: Task, sender: string, id: string): Promise<void> {

@@ -12,28 +12,28 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
-import { firstMarkedFormat, newestFormat } from "../../model/version.ts";
+import { newestFormat } from "../../model/version.ts";
 import { readTextFile } from "../text-file.ts";
 import { UsageError } from "../usage-error.ts";
 import { lastLineIn } from "./last-line.ts";
 import type { LeftOut } from "./unfinished-keys.ts";
 
-/** From this format on, a backup is a consistent snapshot (a cut), with the cluster's pending work. */
+/**
+ * From this format on, a backup is a consistent snapshot (a cut), with the cluster's pending work.
+ * In format 1, the keys were read at different moments, without events and undelivered sends.
+ */
 export const cutFormat = 2;
 /** The format of a cut of cluster format 10 or 11, which may hold tables. */
 const tablesFormat = 3;
-/**
- * The older backup format, used while a cluster's upgrade is unfinished. Its keys are read at
- * different moments, and it omits events and undelivered `ctx.send` calls.
- */
-export const keysFormat = 1;
+/** From this cluster format on, backups carry its number. */
+const firstMarkedFormat = 12;
 export const linesName = "state.ndjson";
 export const manifestName = "manifest.json";
 
 /**
  * The format of a cut of a cluster. It is the cluster's own format, so exactly the releases that do
- * not know that format refuse the backup. Older clusters keep the numbers that their releases read,
- * so that those can restore what is saved during an upgrade.
+ * not know that format refuse the backup. The command may also reach the nodes of an earlier release
+ * in an older format, whose backups keep the numbers that those nodes read.
  */
 export function formatOfCut(clusterFormat: number): number {
   if (clusterFormat >= firstMarkedFormat) return clusterFormat;

@@ -7,15 +7,7 @@ import path from "node:path";
 import type { Terminal } from "../terminal.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
-import {
-  cutFormat,
-  formatOfCut,
-  keysFormat,
-  linesName,
-  manifestName,
-  Tally,
-  type Manifest,
-} from "./backup-file.ts";
+import { formatOfCut, linesName, manifestName, Tally, type Manifest } from "./backup-file.ts";
 import { Cluster } from "./cluster.ts";
 import { copyOut, keysOf, writeToStandardOutput, type Copying } from "./copy-out.ts";
 import { CutLost, holding, takeCut } from "./cut.ts";
@@ -36,8 +28,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   }
   const manifest = await copyToFolder(folder, cluster, terminal);
   await writeFile(path.join(folder, manifestName), textOf(manifest));
-  const when = manifest.at === undefined ? "" : `, as of ${manifest.at}`;
-  terminal.result(manifest, () => `${keysOf(manifest.keys)} in ${folder}${when}`);
+  terminal.result(manifest, () => `${keysOf(manifest.keys)} in ${folder}, as of ${manifest.at!}`);
   tellWhatLacks(manifest, terminal);
   return tellLeftOut(manifest, terminal);
 };
@@ -80,21 +71,21 @@ async function copy({ cluster, terminal, write }: Omit<Copying, "wanted">): Prom
         partition: 0,
         after: "",
         unfinished,
-        ...(cut && { cut }),
+        cut,
       },
       write: (lines) => {
         tally.add(lines);
         return write(lines);
       },
     });
-  const keys = await (cut === undefined ? read() : holding(cluster, cut, read));
-  const { absent = [] } = cut ?? {};
+  const keys = await holding(cluster, cut, read);
+  const { absent = [] } = cut;
   const { bytes, pendingSends } = tally;
   // An upgrade may have been finished meanwhile. The keys have their own marks, in case nobody answers.
   await cluster.look().catch(() => undefined);
-  const format = formatOfCut(cluster.format);
   return {
-    ...(cut === undefined ? { format: keysFormat } : { format, at: cut.at }),
+    format: formatOfCut(cluster.format),
+    at: cut.at,
     ...(absent.length > 0 && { absent }),
     ...unfinished.leftOut,
     cluster: cluster.name,
@@ -107,20 +98,10 @@ async function copy({ cluster, terminal, write }: Omit<Copying, "wanted">): Prom
   };
 }
 
-function tellWhatLacks({ format, absent, pendingSends }: Manifest, terminal: Terminal): void {
-  if (absent !== undefined) {
-    const lacking = "any calls that were served there without a majority are not included";
-    warn(terminal, `no answer from ${absent.join(", ")}: ${lacking}`);
-  }
-  if (format >= cutFormat) return;
-  warn(
-    terminal,
-    "this backup has each key at another moment, and no sends or events. For one consistent state, " +
-      "upgrade every node and run latticework upgrade finish",
-  );
-  if (pendingSends === 0) return;
-  const sends = `${pendingSends.toLocaleString("en-US")} pending sends`;
-  warn(terminal, `${sends} will not be restored`);
+function tellWhatLacks({ absent }: Manifest, terminal: Terminal): void {
+  if (absent === undefined) return;
+  const lacking = "any calls that were served there without a majority are not included";
+  warn(terminal, `no answer from ${absent.join(", ")}: ${lacking}`);
 }
 
 function warn(terminal: Terminal, text: string): void {

@@ -51,11 +51,6 @@ export class Cluster {
     return Math.max(...this.#reached.map(({ status }) => status.format ?? 0));
   }
 
-  /** The newest format that any reachable node knows. */
-  get newestFormat(): number {
-    return Math.max(...this.#reached.map(({ status }) => status.newestFormat ?? 0));
-  }
-
   /** Whether no node holds a key. */
   async isEmpty(): Promise<boolean> {
     if (this.#reached.some(({ status }) => status.entities > 0)) return false;
@@ -87,7 +82,7 @@ export class Cluster {
 
   /** Like `next`, but passes over nodes that are not upgraded yet. */
   nextOfNewest(): Operator {
-    const format = this.newestFormat;
+    const format = Math.max(...this.#reached.map(({ status }) => status.newestFormat ?? 0));
     const newest = this.#reached.filter(({ status }) => (status.newestFormat ?? 0) === format);
     this.#turn += 1;
     return newest[this.#turn % newest.length]!.operator;

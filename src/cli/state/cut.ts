@@ -21,24 +21,18 @@ const keepMs = 10_000;
 const attemptPauseMs = 1_000;
 
 /**
- * Takes a consistent snapshot, or returns `undefined` if the cluster must finish its upgrade first.
+ * Takes a consistent snapshot.
  * @throws LatticeError once attempts have failed for a minute
  */
-export async function takeCut(cluster: Cluster): Promise<Cut | undefined> {
+export async function takeCut(cluster: Cluster): Promise<Cut> {
   const patience = new Patience(cluster, attemptPauseMs);
   for (;;) {
     try {
       return await cluster.next().send<Cut>("cut", "");
     } catch (error) {
-      if (needsUpgrade(error)) return undefined;
       await patience.after(error);
     }
   }
-}
-
-/** Whether a node has refused a request because it requires cluster format 9. */
-export function needsUpgrade(error: unknown): boolean {
-  return error instanceof LatticeError && error.code === "failed_precondition";
 }
 
 /** Runs `read` while periodically renewing a cut (cluster snapshot), so that it does not expire. */

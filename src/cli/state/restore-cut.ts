@@ -2,13 +2,11 @@
  * Restores a consistent backup in two passes, as described in
  * `features/backup/README.md`.
  */
-import { pasteable } from "../pasteable.ts";
 import type { Terminal } from "../terminal.ts";
 import { UsageError } from "../usage-error.ts";
 import { formatOfCut, type Backup } from "./backup-file.ts";
-import { Patience, type Cluster } from "./cluster.ts";
+import type { Cluster } from "./cluster.ts";
 import { copyIn } from "./copy-in.ts";
-import { needsUpgrade } from "./cut.ts";
 import type { Refusals } from "./refusals.ts";
 import { isActive, isCode, RestorePlan } from "./restore-plan.ts";
 import { linesOf } from "./text-lines.ts";
@@ -20,11 +18,6 @@ export interface Restoring {
   readonly terminal: Terminal;
   readonly refusals: Refusals;
   readonly withCode: boolean;
-  /**
-   * The arguments of the import command to suggest if the cluster is too old to restore this
-   * backup.
-   */
-  readonly importing: readonly string[];
 }
 
 export interface Restored {
@@ -46,7 +39,7 @@ const badLineCodes = new Set(["invalid_argument", "incompatible", "internal"]);
  * @throws UsageError if the cluster's upgrade is not finished
  */
 export async function restoreCut(restoring: Restoring): Promise<Restored> {
-  await checkCluster(restoring);
+  checkFormat(restoring);
   const plan = await planOf(restoring.backup);
   const passes = new Passes(restoring, plan);
   await passes.run();
@@ -139,29 +132,13 @@ class Passes {
   }
 }
 
-async function checkCluster(restoring: Restoring): Promise<void> {
-  const { cluster, importing } = restoring;
-  const { format } = restoring.backup.manifest;
+function checkFormat({ cluster, backup }: Restoring): void {
+  const { format } = backup.manifest;
   const way = "upgrade every node and run latticework upgrade finish";
   if (format > formatOfCut(cluster.format)) {
     const why = `this backup is of a later cluster format than ${cluster.format}, which this cluster has`;
     throw new UsageError(`${why}: ${way}`);
   }
-  const page = pageOf(restoring.backup, "ask");
-  const patience = new Patience(cluster);
-  for (;;) {
-    try {
-      await cluster.next().send(page, "");
-      return;
-    } catch (error) {
-      if (needsUpgrade(error)) break;
-      await patience.after(error);
-    }
-  }
-  throw new UsageError(
-    `this cluster cannot restore the sends and events of this backup: ${way}, ` +
-      `or write only its keys: ${pasteable(importing)}`,
-  );
 }
 
 async function planOf({ file, manifest }: Backup): Promise<RestorePlan> {

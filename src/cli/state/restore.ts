@@ -33,7 +33,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     const refusals = new Refusals();
     const importing = ["state", "import", file, ...givenNode(invocation)];
     const withCode = invocation.options["code"] !== false;
-    const restoring = { backup, cluster, terminal, refusals, withCode, importing };
+    const restoring = { backup, cluster, terminal, refusals, withCode };
     const isCut = manifest.format >= cutFormat;
     const { written, leftOut, isFinished } = await (isCut
       ? restoreCut(restoring)

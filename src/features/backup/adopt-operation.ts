@@ -15,7 +15,6 @@ import {
   claimsField,
   expiryField,
   followedField,
-  isTableField,
   timersField,
 } from "../../state/crdt/field-tag.ts";
 import { withUndeclared } from "../../state/undeclared-fields.ts";
@@ -62,7 +61,6 @@ export function adoptionOperation(
 ): TurnOperation {
   const { depthMax, nodesMax } = stateBounds;
   const finish = (turn: Turn, { state: { fields }, isOneOfMany }: AdoptInput): void => {
-    if (Object.keys(fields).some(isTableField)) services.format.require(10, "a table");
     if (isOneOfMany && (timersField in fields || expiryField in fields)) holdTimers(turn.name);
     followAgain(turn, services, (fields[followedField] ?? {}) as Readonly<Record<string, string>>);
   };

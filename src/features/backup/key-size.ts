@@ -13,12 +13,6 @@ const mebibyte = 1024 * 1024;
 export const stateBounds: ValueBounds = { depthMax: 2 * maxValueDepth, nodesMax: 16 * mebibyte };
 
 /**
- * The largest encoded key that can be restored in cluster format 9. A larger one may have to be
- * split over several network frames, which older nodes cannot reassemble.
- */
-export const format9ImageBytesMax = 12 * mebibyte;
-
-/**
  * The largest encoded key in a backup. In base64 it still fits into a JavaScript string, and into
  * the longest line that a restore reads.
  */

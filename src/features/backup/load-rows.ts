@@ -30,7 +30,6 @@ export const oneCommitBytesMax = 1024 * 1024;
 export interface Loading {
   readonly caller: Pick<NodeCaller, "change">;
   readonly platform: Pick<Platform, "ids" | "timers">;
-  readonly format: Pick<Runtime["format"], "current" | "require">;
   /** Holds the ids of loads while they are under way. */
   readonly loads?: Set<string>;
 }
@@ -98,7 +97,7 @@ async function sendRows(
 }
 
 /** Creates the operation that adds or compares one batch at the primary. It is safe to repeat. */
-export function batchOperation({ registry, format }: Runtime): TurnOperation {
+export function batchOperation({ registry }: Runtime): TurnOperation {
   const { depthMax, nodesMax } = stateBounds;
   const accept = (draft: Draft, { request }: Turn): boolean => {
     // Only nodes send this operation, so its input is trusted.
@@ -108,7 +107,6 @@ export function batchOperation({ registry, format }: Runtime): TurnOperation {
     if (id === null) return holdsRows(entity, field, rows);
     if (draft.isFork || loadMarkIn(entity.contents)?.id !== id) return false;
     const size = partSize(entity, field);
-    format.require(10, "a table");
     if (size === offset) addRows(draft, input);
     return size >= offset;
   };
@@ -147,9 +145,4 @@ function addRows(draft: Draft, { field, rows }: RowsInput): void {
     draft.adoptEnvelope({ parked, records: [], entries: [], failed: [], apart: {} });
   } else if (!isTableField(field))
     for (const [key, value] of rows) draft.failedTaskRecords.set(field, key, value);
-}
-
-/** Whether an image's failed tasks and parked sends go in batches, which older primaries cannot take. */
-export function splitsFailures({ format }: Loading, image: Uint8Array): boolean {
-  return image.length > oneCommitBytesMax && format.current >= 11;
 }

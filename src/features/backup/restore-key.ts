@@ -18,15 +18,14 @@ import type { EndedCall } from "../../state/envelope/call-record.ts";
 import { okOutcome } from "../../state/envelope/outcome.ts";
 import { wholeEnvelopeOf, wholeStateOf, type Adoption } from "../../state/whole-state.ts";
 import { acquire } from "../unique/acquire.ts";
-import { claimsAtStake, hasClaims } from "../unique/claims.ts";
+import { claimsAtStake } from "../unique/claims.ts";
 import { isActive, isSend } from "./cut-entry.ts";
 import { takeParkedSends } from "./failure-rows.ts";
-import { format9ImageBytesMax, writeTimeoutMs } from "./key-size.ts";
+import { writeTimeoutMs } from "./key-size.ts";
 import {
   adoptState,
   loadKey,
   oneCommitBytesMax,
-  splitsFailures,
   type Loading,
   type LoadStep,
 } from "./load-rows.ts";
@@ -87,19 +86,14 @@ export async function restoreKey(
   if (!Array.isArray(given)) throw new LatticeError("invalid_argument", "receipts must be a list");
   const name = entityName(functionName, key);
   const send = (part: Pick<RestoreInput, "image" | "load">): Promise<Restoration> => {
-    // A primary of an older release would store the claims without acquiring them.
-    if (loading.format.current < 11 && hasClaims(Entity.decode(name, part.image)))
-      loading.format.require(11, "a unique value");
     const input = { ...options, ...part, receipts } satisfies RestoreInput as unknown as Value;
     const how = { isProtected: false, timeoutMs: writeTimeoutMs(part.image) };
     return loading.caller.change(name, restoreOperation, input, how) as Promise<Restoration>;
   };
   if (image.length <= oneCommitBytesMax) return send({ image });
-  const splits = splitsFailures(loading, image);
-  const { rest, tables, failedTasks } = await splitImage(name, image, loading.platform, splits);
-  const parts = [...tables, ...failedTasks, ...(splits ? takeParkedSends(rest) : [])];
+  const { rest, tables, failedTasks } = await splitImage(name, image, loading.platform, true);
+  const parts = [...tables, ...failedTasks, ...takeParkedSends(rest)];
   if (parts.length === 0) return send({ image });
-  loading.format.require(10, "a table");
   return loadKey(loading, { name, tables: parts }, (load) => send({ image: rest.encode(), load }));
 }
 
@@ -113,10 +107,7 @@ export function restorationOperation(runtime: Runtime): TurnOperation {
     const { fields } = stateShape(operation.function.shape);
     const { step, backup, image, receipts, load } = input;
     try {
-      if (image.length > format9ImageBytesMax) runtime.format.require(10, "so large a key");
       const saved = Entity.decode(draft.entity.name, image);
-      if (hasFailedSends(saved.outbox)) runtime.format.require(10, "a key with failed sends");
-      if (saved.contents.tableBytes > 0) runtime.format.require(10, "a table");
       const outcome = restoreInto(draft, saved, {
         step,
         backup,
@@ -230,9 +221,4 @@ function noteOf({ backup, now }: Restoring): EndedCall {
 
 function untilOf(now: number): number {
   return Math.ceil(now) + resumableMs;
-}
-
-/** Whether an outbox has parked sends, including those that are being redelivered. */
-function hasFailedSends({ parked, entries }: Entity["outbox"]): boolean {
-  return parked.needsOperator || entries.some(({ wasParked }) => wasParked === true);
 }

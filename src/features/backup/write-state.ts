@@ -43,7 +43,7 @@ import { claimsFromPlain, hasClaims } from "../unique/claims.ts";
 import { warningsFor } from "./import-warnings.ts";
 import { bytesOf, importedTables } from "./imported-rows.ts";
 import { stateBounds } from "./key-size.ts";
-import { loadKey, oneCommitBytesMax, splitsFailures, type Loading } from "./load-rows.ts";
+import { loadKey, oneCommitBytesMax, type Loading } from "./load-rows.ts";
 import type { AnyEntry, LazyEntry, StateTimer } from "./state-entry.ts";
 import { splitImage, type TableRows } from "./table-rows.ts";
 
@@ -182,7 +182,7 @@ async function checkedKey(
   const { registry, platform, now } = writing;
   if ("image" in entry) {
     const name = entityName(entry.function, entry.key);
-    const splits = splitsFailures(writing, entry.image);
+    const splits = entry.image.length > oneCommitBytesMax;
     const { rest, ...parts } = await splitImage(name, entry.image, platform, splits);
     return { state: wholeStateOf(rest, fieldsOf(registry, entry.function)), ...parts };
   }
@@ -220,7 +220,7 @@ function adopt(
   { state, tables, failedTasks = [] }: CheckedKey,
   { warn, ...how }: Omit<AdoptInput, "state"> & { readonly warn: WriteOptions["warn"] },
 ): Promise<Adoption> {
-  const { caller, format } = writing;
+  const { caller } = writing;
   const { isDryRun } = how;
   const send = async (input: AdoptInput): Promise<Adoption> => {
     const result = (await caller.change(name, adoptOperation, input as unknown as Value, {
@@ -230,10 +230,6 @@ function adopt(
     if (input.load?.isLast !== true) warn?.(claimsKept);
     return "written";
   };
-  // A primary of an older release would store the claims without acquiring them.
-  if (claimsField in state.fields && format.current < 11) format.require(11, "a unique value");
-  // A dry run reports an unfinished upgrade, but must not settle the format of a new cluster.
-  if (tables.length > 0 && (!isDryRun || format.current < 10)) format.require(10, "a table");
   const key = { name, tables: [...tables, ...failedTasks], isDryRun };
   if (bytesOf(tables) > oneCommitBytesMax || failedTasks.length > 0)
     return loadKey(writing, key, (load) => send({ ...how, state, load }));

@@ -34,16 +34,10 @@ export interface ConnectorFigures {
   /** The number of connector keys in each state, among those whose primary is this node. */
   readonly states: Readonly<Partial<Record<ConnectorNews["state"], number>>>;
   readonly lag: number;
-  /** The connector's problems, most urgent first. Nodes of version 0.2.0 do not report them. */
-  readonly problems?: readonly ConnectorProblem[];
+  /** The connector's problems, most urgent first. */
+  readonly problems: readonly ConnectorProblem[];
   /** The number of keys with any problem. */
   readonly failingCount: number;
-  /** The most urgent problem, in the form that nodes of version 0.2.0 report and read. */
-  readonly failing?: {
-    readonly key: string;
-    readonly problem: string;
-    readonly isStopped: boolean;
-  };
   readonly passed: number;
   readonly rejected: number;
   readonly lastRejection: string;
@@ -131,15 +125,11 @@ function summaryOf(standings: readonly Standing[]) {
     const { address, problem, remedy = [] } = keys[0]!;
     return { kind, count: keys.length, key: address.key, problem, remedy };
   });
-  const [first] = problems;
   return {
     states,
     lag: standings.reduce((sum, { lag }) => sum + lag, 0),
     failingCount: failing.length,
     problems,
-    ...(first && {
-      failing: { key: first.key, problem: first.problem, isStopped: first.kind === "stopped" },
-    }),
   };
 }
 

@@ -78,16 +78,7 @@ function portFor(turn: Turn, runtime: Runtime, board: ConnectorBoard): Connector
     overloaded(why) {
       throw turn.passOn(turnError(turn, "overloaded", why));
     },
-    format: {
-      current: runtime.format.current,
-      require(format, what) {
-        try {
-          runtime.format.require(format, what);
-        } catch (error) {
-          throw turn.letPass(error);
-        }
-      },
-    },
+    format: runtime.format,
     report(news) {
       turn.addAfterCommit(() => board.note(address, news, partitions.isPrimary(address.partition)));
     },

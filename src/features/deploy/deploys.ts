@@ -154,7 +154,6 @@ export class Deploys {
     order: Order,
     make: (history: History, publish: (next: History) => Promise<Release>) => Promise<Release>,
   ): Promise<Deployed> {
-    this.#runtime.format.require(9, "deploying code");
     const stored = await this.#store.history();
     const history = newerOf(stored, this.running.history);
     const publish = async (next: History): Promise<Release> => {

@@ -114,14 +114,12 @@ export class Delivery {
   /** Sends an event to one recipient, or sets it aside. Returns false if it has to wait. */
   #pass(recipient: Recipient, event: StoredEvent, number: number): boolean {
     const { target, via } = recipient;
-    const { format } = this.#services;
     const isBehind = this.#queues.has(target);
     if (event.type === gapEvent) {
       // The state in a gap event replaces all earlier events.
       if (isBehind) this.#queues.remove(target);
-    } else if (isBehind || (format.current >= 10 && !this.#window.admits(target))) {
+    } else if (isBehind || !this.#window.admits(target)) {
       if (this.#queues.isFull || this.#setAsideCount++ >= setAsidePerCommit) return false;
-      if (!isBehind) format.require(10, "setting events aside");
       this.#queues.push(target, via, number);
       return true;
     }

@@ -60,7 +60,7 @@ export type Relayed = readonly [
 export const heardPrefix = "(heard)";
 export type Heard = readonly [source: EntityName, token: string, data: Uint8Array];
 
-/** The call by which a relay tells its source that a follower has missed events (format 10). */
+/** The call by which a relay tells its source that a follower has missed events. */
 export const missedOperation = "(missed)";
 export type Missed = readonly [relayKey: string, follower: EntityName];
 
@@ -77,7 +77,7 @@ export type Gap = readonly [
 ];
 
 /**
- * A call from a source to itself, for an event whose recipients could not be computed (format 10).
+ * A call from a source to itself, for an event whose recipients could not be computed.
  * It tries again, and otherwise fails like any send, so the event is kept for redelivery.
  */
 export const rerouteOperation = "(reroute)";

@@ -61,7 +61,7 @@ export function needsPump(
     const isBehind =
       (feed.cursors.get(follower)?.next ?? feed.next) < feed.next ||
       !feed.isEmpty(tables.enrolments(follower));
-    if (isBehind) return services.format.current >= 10 ? window.room > 0 : window.isHalfEmpty;
+    if (isBehind) return window.room > 0;
     const queues = new Queues(feed, follower);
     return queues.targets().some((target) => canCatchUp(target, queues, window));
   });

@@ -1,6 +1,6 @@
 /**
- * The events that a feed has set aside for the keys of one following function that are behind
- * (cluster format 10). Each such key has a queue of event numbers. The events themselves are pinned
+ * The events that a feed has set aside for the keys of one following function that are behind.
+ * Each such key has a queue of event numbers. The events themselves are pinned
  * in the feed, and so are stored once, however many keys wait for them.
  *
  * Consecutive numbers are stored as a run, and runs in pages, so a change rewrites one small page.

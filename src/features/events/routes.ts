@@ -13,7 +13,7 @@ import { followersOf } from "./declared.ts";
 import { relayFunction, tables, type Heard, type Relayed, type Reroute } from "./messages.ts";
 import type { EventServices } from "./services.ts";
 
-type RouteServices = Pick<EventServices, "registry" | "values" | "platform" | "format">;
+type RouteServices = Pick<EventServices, "registry" | "values" | "platform">;
 
 export interface Route {
   /** The name of the function that receives the events. */
@@ -56,8 +56,7 @@ function sourceRoute(
       for (const key of keysOf(of, event.data, source.key, services))
         all.set(`${via} ${key}`, { target: entityName(follower, key), via });
     } catch (error) {
-      if (services.format.current >= 10 && event.type !== gapEvent) {
-        services.format.require(10, "keeping an event without recipients");
+      if (event.type !== gapEvent) {
         const again = `${messages.rerouteOperation} ${via} ${alike(subscriptions, event.type, via).indexOf(of)}`;
         all.set(again, { target: source.name, via: again });
       } else {
@@ -141,7 +140,7 @@ function alike(all: readonly Subscription[], type: string, handler: string): Sub
 }
 
 /** Sends an event to the recipients that today's code names (`rerouteOperation`). */
-export function reroute(draft: Draft, turn: Turn, services: Omit<RouteServices, "format">): void {
+export function reroute(draft: Draft, turn: Turn, services: RouteServices): void {
   const { address, input, metadata } = turn.request;
   const [follower, handler, index, type, data] = services.values.decode(input) as Reroute;
   const subscriptions = followersOf(services.registry, address.functionName).get(follower) ?? [];

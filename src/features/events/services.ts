@@ -8,8 +8,7 @@ import type { TurnServices } from "../../runtime/turns/turn-services.ts";
 import type { TaskRecords } from "../../state/envelope/task-records.ts";
 import type { MissedEvents } from "./missed-events.ts";
 
-export interface EventServices
-  extends TurnServices, Pick<Runtime, "format" | "buggify" | "routes"> {
+export interface EventServices extends TurnServices, Pick<Runtime, "buggify" | "routes"> {
   readonly keepRules: KeepRule[];
   readonly missed: MissedEvents;
   readTaskOutput?: OutputReader;

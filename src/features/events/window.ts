@@ -1,14 +1,14 @@
 /** Flow control: how many calls with events may wait in an outbox, and for which keys. */
 import { entityName, type EntityName } from "../../model/ids.ts";
 import type { Entity } from "../../state/entity.ts";
-import { outboxBytesMax, sendBytes, sendsMax, type SendLoad } from "../../state/envelope/outbox.ts";
+import { outboxBytesMax, sendBytes, type SendLoad } from "../../state/envelope/outbox.ts";
 import { carriesEvent, eventCallsMax } from "../../state/envelope/feed.ts";
 import type { SendRequest } from "../../state/envelope/send.ts";
 import { followerOfRelay, followOperation, relayFunction } from "./messages.ts";
 import type { EventServices } from "./services.ts";
 
-/** The number of calls in a window before cluster format 10, when one key may fill it. */
-const narrowWindow = 128;
+/** The number of calls in the window to a key's sources. */
+const sourcesWindow = 128;
 /** A key may take this fraction of what is still free in the first half of a window. */
 const keyShare = 1 / 8;
 const noLoad: SendLoad = { count: 0, bytes: 0 };
@@ -38,19 +38,16 @@ export class Window {
     { outbox }: Entity,
     follower: string,
     followerCount: number,
-    { buggify: { eventWindow }, format }: EventServices,
+    { buggify: { eventWindow = Infinity } }: EventServices,
   ): Window {
-    const count =
-      format.current >= 10
-        ? Math.min(((eventWindow ?? Infinity) * 2) / keyShare, eventCallsMax / followerCount)
-        : Math.min(eventWindow ?? narrowWindow, sendsMax / 2 / followerCount);
+    const count = Math.min((eventWindow * 2) / keyShare, eventCallsMax / followerCount);
     const bytes = outboxBytesMax / 2 / followerCount;
     return new Window(outbox, follower, { count: Math.ceil(count), bytes });
   }
 
   /** The window for the calls by which a restored key renews its subscriptions. */
   static toSources({ outbox }: Entity, { buggify }: EventServices): Window {
-    const count = buggify.eventWindow ?? narrowWindow;
+    const count = buggify.eventWindow ?? sourcesWindow;
     return new Window(outbox, followOperation, { count, bytes: outboxBytesMax / 4 });
   }
 

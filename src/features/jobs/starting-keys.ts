@@ -6,12 +6,11 @@
  * Most partitions of a small job are empty, so they share one list of their numbers. That list is
  * written last, and shows that the listing is over.
  *
- * A partition that is in no list has all its keys visited. That happens where a node of 0.4.0 led it.
  * Backups lack the lists, which fit only their cluster's partitions, so no job is resumed after a restore.
  */
 import { hash53 } from "../../codec/hash53.ts";
 import { LatticeError } from "../../model/error.ts";
-import { entityName, type EntityName, type NodeId, type PartitionId } from "../../model/ids.ts";
+import { entityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import type { Job } from "../../model/job.ts";
 import { idOf } from "../../runtime/context/call-id.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -32,25 +31,17 @@ const listingMs = 60_000;
 
 /**
  * Lists a job's keys in all partitions, unless that has been done. It is safe to repeat.
- * @returns false if a node of an older release leads a partition, and so may visit newer keys
  * @throws LatticeError `unavailable`; `failed_precondition` if a resumed job has lost its lists
  */
 export async function listKeys(
   runtime: Runtime,
   job: ListedJob,
   isResumed: boolean,
-): Promise<boolean> {
-  const { routes } = runtime;
-  const all = Array.from({ length: routes.partitionCount }, (_, partition) => partition);
-  const listable = all.filter((partition) => !isOlder(runtime, routes.primaryOf(partition)));
-  const name = emptyListOf(runtime, job);
-  if (name === undefined || (await readList(runtime, name)) === undefined) {
-    // Before format 12, the job may have begun among nodes that keep no lists.
-    if (isResumed && runtime.format.current >= 12) throw listsLost();
-    const empty = await listPartitions(runtime, job, listable);
-    if (name !== undefined) await writeList(runtime, name, empty);
-  }
-  return listable.length === all.length;
+): Promise<void> {
+  const name = emptyListOf(job);
+  if ((await readList(runtime, name)) !== undefined) return;
+  if (isResumed) throw listsLost();
+  await writeList(runtime, name, await listPartitions(runtime, job));
 }
 
 function listsLost(): LatticeError {
@@ -65,8 +56,8 @@ function listsLost(): LatticeError {
 async function listPartitions(
   { routes, requests }: Runtime,
   { id, functionName, prefix }: ListedJob,
-  partitions: PartitionId[],
 ): Promise<readonly PartitionId[]> {
+  const partitions = Array.from({ length: routes.partitionCount }, (_, partition) => partition);
   const empty: PartitionId[] = [];
   const list = async (partition: PartitionId): Promise<void> => {
     const primary = routes.primaryOf(partition);
@@ -119,8 +110,7 @@ export async function startingKeys(
     const hashes = await keptBetweenSteps(runtime, work, () => hashesIn(parts));
     return (name) => hashes.has(hash53(name));
   }
-  const name = emptyListOf(runtime, listing);
-  const empty = name === undefined ? undefined : await readList(runtime, name);
+  const empty = await readList(runtime, emptyListOf(listing));
   const wasEmpty = empty?.includes(partition) === true;
   return () => !wasEmpty;
 }
@@ -143,14 +133,7 @@ function keyListOf({ partitions }: Runtime, { id, partition }: Listing): EntityN
   }
 }
 
-/** The name of the list of empty partitions, or `undefined` if its primary is too old to serve it. */
-function emptyListOf(runtime: Runtime, { id }: ListedJob): EntityName | undefined {
-  const name = entityName(listFunction, idOf([id]));
-  const primary = runtime.routes.primaryOf(runtime.partitions.partitionOf(name));
-  return isOlder(runtime, primary) ? undefined : name;
-}
-
-/** Whether a node is linked to this one, and does not know the lists. */
-function isOlder({ format }: Runtime, node: NodeId): boolean {
-  return format.isOlder(node, 12);
+/** The name of the list of empty partitions. */
+function emptyListOf({ id }: ListedJob): EntityName {
+  return entityName(listFunction, idOf([id]));
 }

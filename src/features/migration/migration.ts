@@ -43,16 +43,14 @@ export function migrate(
   const from = draft.outdatedSince;
   if (from === undefined || run === undefined) return [];
   checkKinds(entity, shape);
-  const runOn = (target: Draft): void => {
-    const result = run(withoutDelete(target.live) as never, from);
-    if (!isThenable(result)) return;
-    result.then(undefined, noop);
-    throw refused("state", notAtOnce);
-  };
   const runApart = (base: Draft): Run => {
     const apart = base.beginMigration(shape, version);
     try {
-      runOn(apart);
+      const result = run(withoutDelete(apart.live) as never, from);
+      if (isThenable(result)) {
+        result.then(undefined, noop);
+        throw refused("state", notAtOnce);
+      }
       return { values: apart.plainOfUsed(), migration: apart.endMigration(version) };
     } finally {
       apart.revoke();
@@ -62,7 +60,7 @@ export function migrate(
     const first = runApart(draft);
     const again = new Draft({ entity: first.migration.result, shape, writer: 0, hybridTime: 0 });
     const unsettled = checkSecondRun(shape, first, () => runApart(again));
-    if (!draft.buildOn(first.migration)) draft.broughtUp(() => runOn(draft));
+    draft.buildOn(first.migration);
     return unsettled;
   });
 }

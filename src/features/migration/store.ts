@@ -36,7 +36,7 @@ export function emptyHandler({ registry }: Runtime): TurnOperation {
 export function migrationStorer(runtime: Runtime): (entity: EntityName) => Promise<void> {
   const underWay = new Map<EntityName, Promise<void>>();
   return async (entity) => {
-    if (runtime.format.current >= 10 && !underWay.has(entity)) {
+    if (!underWay.has(entity)) {
       const end = (): void => void underWay.delete(entity);
       const call = runtime.caller.change(entity, migrateOperation, null, { isProtected: false });
       underWay.set(entity, call.then(end, end));

@@ -72,13 +72,12 @@ export class LeakWatch {
   }
 
   #look(): void {
-    const { platform, format } = this.#options.runtime;
+    const { platform } = this.#options.runtime;
     const share = platform.memory.share();
     const now = platform.clock.now();
     const isAmple = share < ampleShare;
     if (isAmple || share >= this.#peak.share + riseShare) this.#peak = { share, at: now };
-    // Nodes of version 0.2 would hold a call back as soon as they heard the forecast.
-    if (isAmple || now - this.#peak.at > quietMs || format.current < 10) this.#rest();
+    if (isAmple || now - this.#peak.at > quietMs) this.#rest();
     else if (this.#measurement === undefined) this.#measurement = this.#measure(share);
     else this.#judge(this.#measurement, share);
   }

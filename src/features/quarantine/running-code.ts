@@ -92,8 +92,6 @@ export class RunningCode {
 
   readonly runSite = <T>(site: CodeSite, code: () => T): T => {
     const outer = this.#synchronous;
-    // Nodes of version 0.2 can only hold back turns, so during an upgrade the turn takes the blame.
-    if (outer instanceof Turn && this.#runtime.format.current < 10) return code();
     this.#synchronous = site;
     try {
       if (site.lifetime === undefined) return code();

@@ -1,7 +1,4 @@
-/**
- * Reads the rows of any table, for the HTTP API, the console and the command line, and checks that
- * the cluster may store the rows that a turn writes.
- */
+/** Reads the rows of any table, for the HTTP API, the console and the command line. */
 import { rowsOperation } from "../../model/readings.ts";
 import { checkStateReader } from "../../runtime/clients/state-access.ts";
 import type { TurnContext } from "../../runtime/context/turn-context.ts";
@@ -9,12 +6,10 @@ import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
 import { boundWarnings } from "./bound-warnings.ts";
 import { readRows } from "./read-rows.ts";
-import { requireFormatForRows } from "./require-format.ts";
 
-export function rowsFeature({ registry, format, platform }: Runtime): Hooks {
+export function rowsFeature({ registry, platform }: Runtime): Hooks {
   return {
     ...boundWarnings(platform.logger),
-    beforeCommit: (turn) => requireFormatForRows(turn, format),
     operations: {
       [rowsOperation]: {
         runsOn: "turn",

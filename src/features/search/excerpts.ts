@@ -14,7 +14,6 @@ import type { Entity } from "../../state/entity.ts";
 
 /** Records of any other layout count as outdated. Raise it if the bytes of an excerpt change. */
 const layout = 1;
-const formatMin = 11;
 /** A crash loses the excerpts of this long, so that the next start reads their keys. */
 const lingerMs = 30_000;
 const writer = new ByteWriter(16 * 1024);
@@ -40,8 +39,8 @@ export class Excerpts {
   }
 
   save(partition: PartitionId, entity: Entity): void {
-    const { format, disk } = this.#runtime;
-    if (this.#files === undefined || format.current < formatMin) return;
+    const { disk } = this.#runtime;
+    if (this.#files === undefined) return;
     if (disk?.failure !== undefined || entity.stateBytes === 0 || entity.isReserved) return;
     writer.truncate(0);
     writer.u8(layout);

@@ -34,13 +34,11 @@ export async function queryManyLocked(
   );
 }
 
-/** Whether a search is a page whose keys can be locked. A node of protocol 12 would check no conditions. */
-export function locksKeys({ functionName, input }: HandleCall, runtime: Runtime): boolean {
-  const { registry, requests, format } = runtime;
+/** Whether a search is a page whose keys can be locked. */
+export function locksKeys({ functionName, input }: HandleCall, { registry }: Runtime): boolean {
   const search = input as SearchInput;
   if (search.type !== "page" || !runsQuery(search)) return false;
-  if (registry.find(functionName).settings.whenSplit !== "refuse") return false;
-  return !requests.peers.some((node) => format.isOlder(node, 13));
+  return registry.find(functionName).settings.whenSplit === "refuse";
 }
 
 /**

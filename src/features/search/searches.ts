@@ -3,10 +3,9 @@
  * moved or are not ready, and merges the results. Each partition is counted once, whichever node
  * answers for it.
  */
-import { isRecord } from "../../definition/checks/options.ts";
 import type { IndexValue, LeftOut, SearchInput, Total } from "../../definition/search.ts";
 import { LatticeError } from "../../model/error.ts";
-import type { NodeId, PartitionId } from "../../model/ids.ts";
+import type { PartitionId } from "../../model/ids.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { NodeRequest, RequestName } from "../../runtime/operations.ts";
@@ -188,7 +187,6 @@ export class Searches {
     const { request, query } = gathering;
     const { node, partitions } = share;
     if (node === "") return partitions;
-    this.#checkUnderstands(node, query);
     try {
       const scanned = await (node === this.#runtime.self
         ? this.#scanner.scan(request, query, partitions, request.requester?.readTag)
@@ -201,16 +199,6 @@ export class Searches {
       gathering.problem = error.message;
       return partitions;
     }
-  }
-
-  /** A node of protocol 11 refuses these conditions, which would be retried until the timeout. */
-  #checkUnderstands(node: NodeId, { type, where }: Query): void {
-    const { format } = this.#runtime;
-    if (!format.isOlder(node, 12)) return;
-    const isNew = (wanted: unknown) => isRecord(wanted) && ("words" in wanted || "all" in wanted);
-    if (!Object.values(where as object).some(isNew)) return;
-    const what = `${node} is too old for the conditions \`words\` and \`all\``;
-    throw new LatticeError("failed_precondition", `${type}: ${what}: upgrade every node`);
   }
 
   async #send(

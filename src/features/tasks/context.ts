@@ -130,7 +130,6 @@ function start(turn: Turn, runtime: Runtime, request: StartRequest): string {
   const draft = turn.draft!;
   try {
     checkStart(turn.operation.function, request);
-    runtime.format.require(9, "a task");
   } catch (error) {
     // An unknown name is a bug in the handler, so it must not count as an ordinary refusal.
     if (error instanceof LatticeError && error.code === "not_found")
@@ -150,7 +149,7 @@ function start(turn: Turn, runtime: Runtime, request: StartRequest): string {
   reserve(turn, input);
   const { principal } = turn.request.metadata;
   const at = Math.floor(runtime.clusterNow());
-  if (options.id !== undefined && runtime.format.current >= 10) supersede(draft, id);
+  if (options.id !== undefined) supersede(draft, id);
   StoredTask.add(draft.taskRecords, token, { id, name, input, onEnd, principal, at });
   return id;
 }
@@ -217,7 +216,7 @@ function notify(turn: Turn, runtime: Runtime, { id, name, given }: Notification)
   for (const task of tasks) {
     reserve(turn, data);
     task.set(`note:${name}`, data);
-    if (runtime.format.current >= 10) task.set(`noted:${name}`, Math.floor(now));
+    task.set(`noted:${name}`, Math.floor(now));
   }
   return tasks.length > 0;
 }

@@ -13,14 +13,14 @@ import type { StepRecord } from "./stored-task.ts";
 
 export type KeptError = Pick<FailedTask, "error" | "operatorMessage">;
 
-/** Describes the exception behind a handler's error, if there was one, from format 10 on. */
+/** Describes the exception behind a handler's error, if there was one. */
 export function thrownBy(
-  { turns, format }: Runtime,
+  { turns }: Runtime,
   handler: string,
   error: LatticeError,
 ): Pick<KeptError, "operatorMessage"> {
   const thrown = turns.meter.failures.thrownFor(error);
-  if (thrown === undefined || format.current < 10) return {};
+  if (thrown === undefined) return {};
   return { operatorMessage: storable(`the handler ${handler} threw ${thrown}`) };
 }
 
@@ -35,7 +35,7 @@ export function onEndFailure(
   error: LatticeError,
 ): KeptError | undefined {
   const isThere = runtime.registry.hasOperation(splitEntityName(entity).functionName, onEnd);
-  if (runtime.format.current < 10 || !isThere || isDeliberate(error)) return undefined;
+  if (!isThere || isDeliberate(error)) return undefined;
   const { operatorMessage } = thrownBy(runtime, onEnd, error);
   return {
     error: { code: error.code, message: storable(`onEnd failed: ${error.message}`) },

@@ -3,7 +3,6 @@
  * repeated without limit, and so is the search for missing code.
  */
 import type { TaskError } from "../../definition/task-view.ts";
-import type { Runtime } from "../../runtime/feature.ts";
 import type { StoredTask } from "./stored-task.ts";
 
 /** A task counts as stuck after this many failures in a row. Further ones are not counted. */
@@ -13,13 +12,7 @@ const stuckAfter = 3;
  * Counts a failure of the named call or, without one, of the task's `onEnd` or of its next run. Of
  * several calls that fail in parallel, the first is kept.
  */
-export function noteObstacle(
-  { format }: Runtime,
-  task: StoredTask,
-  { code, message }: TaskError,
-  call?: string,
-): void {
-  if (format.current < 10) return;
+export function noteObstacle(task: StoredTask, { code, message }: TaskError, call?: string): void {
   const before = task.obstacle;
   if (call !== undefined && before !== undefined && before.call !== call) return;
   const count = Math.min(stuckAfter, (before?.count ?? 0) + 1);

@@ -53,13 +53,8 @@ export class OutcomeOrder {
     const isReplayed = outcome === this.#records.get(name);
     if (typeof outcome.order === "number" && (isReplayed || outcome.order === this.#lastOrder))
       return this.#waitInLine(outcome.order);
-    if (outcome.order === undefined) {
-      if (isReplayed) return Promise.resolve();
-      if (this.#runtime.format.current < 10) {
-        this.#run.add({ type: "step", name, record: outcome });
-        return Promise.resolve();
-      }
-    }
+    // Clusters before format 10 did not number outcomes.
+    if (outcome.order === undefined && isReplayed) return Promise.resolve();
     const order = ++this.#lastOrder;
     const record = Object.assign({}, outcome, { order });
     return this.#waitInLine(order, { type: "step", name, record });
@@ -69,8 +64,8 @@ export class OutcomeOrder {
    * Numbers the outcome of a call in advance, which saves the commit that would number it later.
    * Nothing else may be open, or it could end first.
    */
-  reserve(): { order: number } | undefined {
-    return this.#runtime.format.current >= 10 ? { order: ++this.#lastOrder } : undefined;
+  reserve(): { order: number } {
+    return { order: ++this.#lastOrder };
   }
 
   /**

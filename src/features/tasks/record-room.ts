@@ -58,12 +58,12 @@ export class RecordRoom {
 
   #refuse(name: string, record: StepRecord): void {
     const task = this.#task;
-    const { format, clusterNow } = this.#runtime;
+    const { clusterNow } = this.#runtime;
     const message = `task ${task.start.name}, step ${name}: ${taskRecordsAreFull}; return less, or start a new task`;
     const failed = { state: "failed", error: { code: "too_large", message } } as const;
     this.#hasRefused = true;
-    if (format.current >= 10) task.set("full", true);
-    if (format.current >= 10 && this.#take(failed)) {
+    task.set("full", true);
+    if (this.#take(failed)) {
       const order = isOutcome(record) ? (record.order ?? null) : null;
       const before = task.get(`step:${name}`);
       const hadEffect = before?.state === "running" && record.state === "done";

@@ -66,20 +66,19 @@ export function changeableFailedTasks(turn: Turn): FailedTasks {
 }
 
 /**
- * Removes a task's records. From format 10 on, the task is kept for a retry if it has failed.
+ * Removes a task's records. The task is kept for a retry if it has failed.
  * @param ofOnEnd `handled` in the commit of its `onEnd`, or the error of its `onEnd`, which makes any
  *   task a failed one
  */
 export function retire(
-  { format, clusterNow }: Runtime,
+  { clusterNow }: Runtime,
   draft: Draft,
   task: StoredTask,
   ofOnEnd?: KeptError | "handled",
 ): void {
   const isHandled = ofOnEnd === "handled";
   const reason = reasonToKeep(task, isHandled ? undefined : ofOnEnd);
-  if (reason !== undefined && format.current >= 10 && !draft.isFork) {
-    format.require(10, "keeping a failed task");
+  if (reason !== undefined && !draft.isFork) {
     const { token, start } = task;
     const failed: FailedTask = {
       token,

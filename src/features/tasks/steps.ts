@@ -448,16 +448,12 @@ class Execution {
   #afterSuccess(name: string, value: unknown): Outcome {
     try {
       const result = encoded(value, "result");
-      const buffers = this.#runtime.format.current >= 10 ? buffersIn(value) : [];
+      const buffers = buffersIn(value);
       return { state: "done", result, ...(buffers.length > 0 && { buffers }) };
     } catch (thrown) {
       this.#meter.count("failures");
       logThrown(this.#log.child({ step: name }), "a step's result cannot be recorded", thrown);
-      return {
-        state: "failed",
-        error: this.#named(thrown, name),
-        ...(this.#runtime.format.current >= 10 && { hadEffect: true }),
-      };
+      return { state: "failed", error: this.#named(thrown, name), hadEffect: true };
     }
   }
 
@@ -473,12 +469,8 @@ class Execution {
     if (this.#refusals.has(thrown as object)) return { state: "failed", error };
     const log = this.#log.child({ step: name, attempt });
     logThrown(log, "a step failed", thrown);
-    const { clusterNow, format, platform } = this.#runtime;
-    const failed: Outcome = {
-      state: "failed",
-      error,
-      ...(format.current >= 10 && { cause: causeOf(thrown) }),
-    };
+    const { clusterNow, platform } = this.#runtime;
+    const failed: Outcome = { state: "failed", error, cause: causeOf(thrown) };
     if (this.#mistakes.has(thrown as object)) return failed;
     const delayMs = await nextAttemptInMs(rules, thrown, attempt, platform.random).catch(
       (bug: unknown) => logThrown(log, "a step's retry option threw, so no attempt follows", bug),
@@ -504,7 +496,7 @@ class Execution {
     record?: OpenStep,
     isDate = false,
   ): Promise<Outcome> {
-    const mark = isDate && this.#runtime.format.current >= 10 && { isDate };
+    const mark = isDate && { isDate };
     const until = record?.until ?? endOf(this.#runtime.clusterNow());
     if (record?.state !== "sleeping") this.#record(name, { state: "sleeping", until, ...mark });
     await this.#run.wait(until);
@@ -576,7 +568,6 @@ class Execution {
     this.#hasFailed = this.#isEnding = true;
     const isRefusal = this.#refusals.has(thrown as object);
     if (!isRefusal) logThrown(this.#log, "a task failed", thrown);
-    if (this.#runtime.format.current < 10) return this.#run.end({ state: "failed", error });
     const original = thrown instanceof LatticeError ? thrown.cause : thrown;
     const cause = original !== undefined && { cause: causeOf(original) };
     const failureOf = this.#trace.conclude(thrown, isRefusal);

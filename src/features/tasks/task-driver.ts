@@ -273,7 +273,7 @@ export class TaskDriver {
       const isInStep = [...task.list("step").values()].some(({ state }) => state === "running");
       if (led === undefined || canCall(this.#runtime, entity, handler)) return false;
       const lacks = `the handler ${splitEntityName(entity).functionName}.${handler}`;
-      noteObstacle(this.#runtime, task, missingCodeError(lacks), name);
+      noteObstacle(task, missingCodeError(lacks), name);
       if (isInStep) return false;
       const calls = this.#missingCalls.get(led) ?? new Map<string, MissingCall>();
       this.#missingCalls.set(led, calls.set(token, { handler, isRepeated: calls.has(token) }));
@@ -425,14 +425,14 @@ export class TaskDriver {
     led.hasWarned = true;
     const error = missingCodeError(lacks);
     const { token } = task;
-    if (this.#runtime.format.current >= 10 && task.obstacle?.error.message !== error.message)
+    if (task.obstacle?.error.message !== error.message)
       this.#act(led, token, () => this.#noteObstacle(led, token, error));
     return false;
   }
 
   #noteObstacle({ name }: EntityWithTasks, token: string, error: TaskError): Promise<void> {
     return this.#turns.change(name, token, (task) => {
-      if (task !== undefined) noteObstacle(this.#runtime, task, error);
+      if (task !== undefined) noteObstacle(task, error);
     });
   }
 
@@ -481,8 +481,7 @@ export class TaskDriver {
       const lostCount = before === undefined ? 0 : before.lostCount + 1;
       if (lostCount >= lostClaimsMax) {
         const message = `task ${task.start.name}: its node was lost ${lostCount} times in a row before it recorded anything`;
-        const trace = this.#runtime.format.current >= 10 && { failure: { steps: [] } };
-        task.end({ state: "failed", error: { code: "aborted", message }, ...trace });
+        task.end({ state: "failed", error: { code: "aborted", message }, failure: { steps: [] } });
         return undefined;
       }
       const run = this.#runs.prepare({ entity, token, claim: id }, task);

@@ -39,13 +39,12 @@ export function outputMember(runtime: Runtime): ContextMember {
 
 /**
  * Returns one page of a task's events.
- * @throws LatticeError `invalid_argument`; `failed_precondition` before format 10
+ * @throws LatticeError `invalid_argument`
  */
 export function readOutput(runtime: Runtime, turn: Turn, options: EventsOptions): EventPage {
-  const { format, values, expiryNow } = runtime;
+  const { values, expiryNow } = runtime;
   const { task: id, after } = options;
   checkName(id, "the id of a task");
-  if (format.current < 10) format.require(10, "reading the output of one task");
   const { entity, feed, hybridTime } = turn.draft!;
   // These are the records from before the turn, so an `onEnd` handler still finds its task.
   const tasks = StoredTask.all(taskRecordsOf(entity, expiryNow()))

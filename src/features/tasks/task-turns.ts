@@ -123,16 +123,15 @@ export class TaskTurns {
     const { entity, token, claim, name, handler, input, principal } = call;
     const entry = `step:${name}` as const;
     const trigger = new TaskTrigger(entity, [token, name]);
-    const { format, clusterNow } = this.#runtime;
+    const { clusterNow } = this.#runtime;
     const startedAt = Math.floor(clusterNow());
     const stamps = () =>
-      format.current >= 10 &&
       ({
         order: call.order ?? null,
         kind: "call",
         startedAt,
         endedAt: Math.floor(clusterNow()),
-      } as const);
+      }) as const;
     let recorded: Outcome | undefined;
     trigger.before = ({ taskRecords }) => {
       const task = StoredTask.find(taskRecords, token);
@@ -165,7 +164,7 @@ export class TaskTurns {
       if (isOutcome(present)) return present;
       outcome &&= { ...outcome, ...stamps() };
       if (outcome !== undefined) task.set(entry, outcome);
-      if (failure !== undefined) noteObstacle(this.#runtime, task, failure, name);
+      if (failure !== undefined) noteObstacle(task, failure, name);
       return outcome;
     });
     if (kept === undefined) throw new LatticeError("unavailable", `${handler} has not run`);
@@ -265,17 +264,11 @@ function record(task: StoredTask, draft: Draft, { changes }: Report, runtime: Ru
   }
 }
 
-function apply(
-  task: StoredTask,
-  draft: Draft,
-  change: Change,
-  { format, clusterNow }: Runtime,
-): void {
+function apply(task: StoredTask, draft: Draft, change: Change, { clusterNow }: Runtime): void {
   switch (change.type) {
     case "step": {
       const entry = `step:${change.name}` as const;
-      if (format.current < 10) task.set(entry, change.record);
-      else task.set(entry, withHistory(change.record, task.get(entry), clusterNow()));
+      task.set(entry, withHistory(change.record, task.get(entry), clusterNow()));
       return;
     }
     case "event": {
@@ -283,7 +276,7 @@ function apply(
       if (task.get("output") === undefined) task.set("output", stamp);
       const { id, principal } = task.start;
       const event = { type: change.name, data: change.data, stamp, principal, trace: "" };
-      draft.emit(format.current >= 10 ? { ...event, task: [id, task.get("output")!] } : event);
+      draft.emit({ ...event, task: [id, task.get("output")!] });
       return;
     }
     case "suspend":

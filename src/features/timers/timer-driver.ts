@@ -168,15 +168,15 @@ export class TimerDriver {
     { timer, accident }: TimerTask,
     { functionName, key }: EntityAddress,
   ): void {
-    const { clusterNow, format, registry } = this.#runtime;
+    const { clusterNow, registry } = this.#runtime;
     if (!draft.take(timer, clusterNow())) return;
-    if (accident === undefined || !isOneOff(timer) || format.current < 10) return;
+    if (accident === undefined || !isOneOff(timer)) return;
     const { operation, input, principal } = timer;
     const call = { functionName, key, operation, input, principal };
     const neverRan =
       accident.code === "not_found" && !registry.hasOperation(functionName, operation);
     if (neverRan) draft.send(call);
-    else parkCall(draft, call, accident, format);
+    else parkCall(draft, call, accident);
   }
 
   #isMissing({ timer, isRefused }: TimerTask, { functionName }: EntityAddress): boolean {

@@ -303,7 +303,7 @@ export class Attempt implements RootPart, CallingPart {
     let [keyCount, bytes] = [this.#home?.keyCount ?? 0, this.#home?.bytes ?? 0];
     for (const answer of answers) {
       this.#turn.noteSeen(answer.seen);
-      keyCount += answer.keyCount - (answer.pageKeyCount ?? 0);
+      keyCount += answer.keyCount - answer.pageKeyCount;
       bytes += answer.bytes;
     }
     const error = excess(keyCount, bytes);

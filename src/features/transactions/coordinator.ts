@@ -6,8 +6,7 @@ import type { Runtime } from "../../runtime/feature.ts";
 import type { Transactor } from "../../runtime/hooks.ts";
 import type { EntityAddress, OpenEntity } from "../../runtime/turns/entity-address.ts";
 import type { Store } from "../../runtime/turns/ports.ts";
-import { notServed, turnError } from "../../runtime/turns/turn-failures.ts";
-import { isUnattended } from "../../runtime/turns/turn-request.ts";
+import { notServed } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import { decisionsOf, hasIntent } from "../../state/envelope/ledger.ts";
@@ -111,14 +110,8 @@ export class Coordinator implements Transactor, Coordination {
   }
 
   #check(turn: Turn): void {
-    const { format } = this.runtime;
-    const { isQuery, function: of } = turn.operation;
+    const { function: of } = turn.operation;
     if (!of.isStateless && of.settings.whenSplit !== "refuse") throw servesSplit(of.name);
-    const isUpgraded = format.current >= 12;
-    if (!isUpgraded && isUnattended(turn.request))
-      throw turnError(turn, "unavailable", "a transaction waits for `latticework upgrade finish`");
-    // A query stores nothing, so it must not settle the format of a new cluster.
-    if (!isUpgraded || !isQuery) format.require(12, "a transaction between any keys");
   }
 
   /**

@@ -54,8 +54,8 @@ export interface Prepared {
   /** The keys that now have an intent. */
   readonly written: readonly EntityName[];
   readonly keyCount: number;
-  /** How many of those keys only pages have read. Nodes of protocol 12 leave it out. */
-  readonly pageKeyCount?: number;
+  /** How many of those keys only pages have read. */
+  readonly pageKeyCount: number;
   readonly bytes: number;
   readonly seen: readonly SeenPosition[];
 }
@@ -63,7 +63,7 @@ export interface Prepared {
 /**
  * Why a branch turns to its coordinator. See `Contender` for the first two. `entangled` means that
  * parallel calls of the attempt depend on each other, and `poll` only asks whether it still runs.
- * `loose` reports that a called handler has left work running; it needs protocol 13.
+ * `loose` reports that a called handler has left work running.
  */
 export type Conflict = "wound" | "die" | "entangled" | "poll" | "loose";
 

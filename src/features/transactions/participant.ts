@@ -189,9 +189,8 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   /** Makes the attempt fail, unless its root has decided before it hears of this. */
   cutOff(): void {
     if (!this.#hasSucceeded) return;
-    const { requests, format, self } = this.#services.runtime;
+    const { requests } = this.#services.runtime;
     const { coordinator, id } = this.ticket;
-    if (coordinator !== self && format.isOlder(coordinator, 13)) return;
     requests.ask(coordinator, conflictRequest, [id, "loose"], { timeoutMs: tellMs }).catch(noop);
   }
 

@@ -49,7 +49,6 @@ function join(turn: Turn, address: EntityAddress, runtime: Runtime): Turn {
     const problem = problemOf(turn, address, runtime);
     if (problem !== undefined)
       throw turnError(turn, "invalid_argument", `ctx.transact: ${problem}`);
-    runtime.format.require(9, "a transaction");
     const isFirst = turn.joined === undefined;
     const other = runtime.turns.join(turn, address);
     // The rest of the turn is synchronous. Any write that is refused in it would leave a part undone.

@@ -20,9 +20,6 @@ import { splitEntityName } from "../../model/ids.ts";
  */
 export async function acquire(turn: Turn, runtime: Runtime, claims: Claims): Promise<void> {
   try {
-    if (runtime.format.current < 11 && isUnattended(turn.request))
-      throw turnError(turn, "unavailable", "a claim waits for `latticework upgrade finish`");
-    runtime.format.require(11, "a unique value");
     awaitMajority(turn, runtime);
     await Promise.all(Object.entries(claims).map(([id, [name]]) => win(turn, runtime, id, name)));
   } catch (error) {
@@ -83,7 +80,6 @@ async function contest(
   if (chain.includes(rival.candidate)) {
     // The rival is waiting for this very call, so a retry would find its claim again.
     const asked = request(askingFor(turn, runtime), rival.candidate, "(claim-pending)", id);
-    // A node of protocol 12 cannot tell.
     if (await asked.catch(() => false)) return "held";
     // The review gets its turn before the retry does.
     review(runtime, id, rival);

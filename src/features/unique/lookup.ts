@@ -35,9 +35,6 @@ export function lookupOperation(runtime: Runtime): InternalOperation {
 }
 
 async function lookUp(asking: Asking, id: string): Promise<string | undefined> {
-  const { format } = asking.runtime;
-  // A lookup stores nothing, so it must not settle the format of a new cluster.
-  if (format.current < 11) format.require(11, "holderOf");
   const pointer = await request(asking, claimKeyOf(id), "(claim-read)", null);
   if (pointer === null) return undefined;
   const standing = await request(asking, pointer.candidate, "(claim-peek)", id);

@@ -6,7 +6,6 @@
  *   POST /admin/cut/ID                keeps it for another minute
  *   POST /admin/cut/ID?end            frees it
  *   POST /admin/restore?step=&backup= one step of a restore for the keys in the body, at any node
- *          &tables                    from older commands: is refused if the cluster cannot store tables yet
  */
 import { restoreSteps } from "../../features/backup/restore-key.ts";
 import type { Cut } from "../../features/backup/take-cut.ts";
@@ -25,14 +24,13 @@ const backupIdLengthMax = 64;
 
 /**
  * Takes a cut (a consistent snapshot for a backup) or, given an id, renews or frees one.
- * @throws LatticeError as `takeCut` does; `failed_precondition` until an upgrade is finished
+ * @throws LatticeError as `takeCut` does
  */
 export async function answerCut(
   node: LatticeNode,
   { query }: AdmittedRequest,
   id: string,
 ): Promise<TakenCut | { readonly id: string }> {
-  node.parts.format.require(9, "a consistent backup");
   if (id !== "") {
     if (new URLSearchParams(query).has("end")) node.backups.endCut(id);
     else node.backups.keepCut(id);
@@ -44,7 +42,7 @@ export async function answerCut(
 
 /**
  * Performs one restore step for each key in the request's body.
- * @throws LatticeError `invalid_argument`; `failed_precondition` until an upgrade is finished
+ * @throws LatticeError `invalid_argument`
  */
 export function restoreLines(node: LatticeNode, request: AdmittedRequest): Promise<WrittenLines> {
   const { foundation, format } = node.parts;
@@ -55,8 +53,6 @@ export function restoreLines(node: LatticeNode, request: AdmittedRequest): Promi
     const wanted = `step= one of ${restoreSteps.join(", ")}, and backup= the sha256 of its manifest`;
     throw new LatticeError("invalid_argument", `add ${wanted}`);
   }
-  format.require(9, "restoring a consistent backup");
-  if (options.has("tables")) format.require(10, "restoring a backup with tables");
   node.parts.fence.begin();
   return writeLines(node, request, async (line) => {
     const entry = unmarked(await readEntry(line, foundation.platform), format);

@@ -7,14 +7,12 @@ import { intervene } from "../../runtime/calls/interventions.ts";
 /**
  * Discards the pending sends of one key to `target`, and returns their number.
  * @param target a function, or `function/key`
- * @throws LatticeError `invalid_argument`; `failed_precondition` during an upgrade
+ * @throws LatticeError `invalid_argument`
  */
 export async function discardPendingTo(
   { parts }: LatticeNode,
   sender: string,
   target: string,
 ): Promise<number> {
-  // Older nodes lack the operation. A new cluster has no need to commit itself to the format.
-  if (parts.format.current < 10) parts.format.require(10, "discarding all sends to a target");
   return (await intervene(parts, checkSender(sender), discardPendingOperation, target)) as number;
 }

@@ -1,15 +1,15 @@
 /**
- * From cluster format 12 on, each image in a backup begins with the format of its cluster:
+ * Each image in a backup begins with the format of its cluster:
  *
  *     0 u8 · cluster format u16 · the image
  *
  * The manifest says the same, but is written by the command, which may be older than the nodes. No
  * image begins with 0, so nodes that do not know the mark refuse the key instead of misreading it.
+ * Backups of clusters before format 12 have no marks.
  */
 import { encodeBase64 } from "../../codec/base64.ts";
 import type { AnyEntry } from "../../features/backup/state-entry.ts";
 import { LatticeError } from "../../model/error.ts";
-import { firstMarkedFormat } from "../../model/version.ts";
 import type { ClusterFormat } from "../../runtime/cluster/cluster-format.ts";
 import { formatSteps } from "../../runtime/cluster/format-steps.ts";
 import { imageStart } from "./long-lines.ts";
@@ -21,7 +21,6 @@ const markBytes = 3;
  * characters of base64, so the image need not be copied.
  */
 export function marked(text: string, format: number): string {
-  if (format < firstMarkedFormat) return text;
   const mark = encodeBase64(Uint8Array.of(0, format >> 8, format));
   return text.replace(imageStart, (start) => start + mark);
 }

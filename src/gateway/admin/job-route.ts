@@ -87,8 +87,10 @@ export async function answerJob(
     throw invalid("job", `this id is mistyped, or belongs to another job: resume it with ${same}`);
   }
   const isResumed = new URLSearchParams(request.query).has("resumed");
-  if (isListing)
-    return { isListed: await node.parts.feature(jobsFeature)!.listKeys(job, isResumed) };
+  if (isListing) {
+    await node.parts.feature(jobsFeature)!.listKeys(job, isResumed);
+    return { isListed: true };
+  }
   return isStep ? forward(node, job) : planOf(node, job, seal);
 }
 

@@ -31,16 +31,13 @@ interface Order {
 
 /**
  * Returns the steps of the work, which advances only while they are read.
- * @throws LatticeError `failed_precondition` during an upgrade, and as `refusedOf` does
+ * @throws LatticeError as `refusedOf` does
  */
 export async function resolveAll(
   node: LatticeNode,
   principal: Principal,
   { action, sender }: Order,
 ): Promise<AsyncIterable<ResolveProgress>> {
-  const { format } = node.parts;
-  // Older nodes lack the operation. A new cluster has no need to commit itself to the format.
-  if (format.current < 10) format.require(10, `${action} with all=true`);
   const view = await refusedOf(node, principal, { sender, limit: "1" });
   const sweep = new Sweep(node, view.count);
   sweep.note(...refusedNotes(view));

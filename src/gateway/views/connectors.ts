@@ -97,20 +97,9 @@ function remedyOf({ kind, remedy }: ConnectorProblem): readonly string[] {
 
 /** Adds up the problems of all nodes by kind, the most urgent first. */
 function problemsOf(figures: readonly ConnectorFigures[]): readonly ConnectorProblem[] {
-  const all = figures.flatMap((each) => each.problems ?? problemsOfOlderNode(each));
+  const all = figures.flatMap((each) => each.problems);
   return problemKinds.flatMap((kind) => {
     const alike = all.filter((problem) => problem.kind === kind);
     return alike.length === 0 ? [] : { ...alike[0]!, count: sum(alike, ({ count }) => count) };
   });
-}
-
-function problemsOfOlderNode({
-  failing,
-  failingCount,
-}: ConnectorFigures): readonly ConnectorProblem[] {
-  if (failing === undefined) return [];
-  const { key, problem, isStopped } = failing;
-  return isStopped
-    ? [{ kind: "stopped", count: 1, key, problem, remedy: [] }]
-    : [{ kind: "retrying", count: failingCount, key, problem, remedy: [] }];
 }

@@ -121,7 +121,7 @@ function troublesOfNode(
   return [...awaited, ...others, ...otherProblemsOf(status)];
 }
 
-/** What a feature may put into its field of a node's status. Nodes of 0.4.0 state no advice. */
+/** What a feature may put into its field of a node's status. */
 type StatedProblem = { readonly problem?: unknown } & Partial<Pick<Remark, "advice" | "command">>;
 
 /**

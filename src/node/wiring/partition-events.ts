@@ -46,9 +46,7 @@ export function partitionEvents(parts: NodeParts): PartitionEvents {
       parts.clockWatch.observe(nodeOf(from), time);
     },
     isAwaited: (partition) => parts.calls.isAwaited(partition),
-    mayHaveTables: () => parts.format.current >= 10,
     roomFor: (to) => parts.links.roomFor(nodeOf(to)),
-    protocolOf: (to) => parts.links.link(nodeOf(to))?.data?.protocol ?? 0,
     send: (to, message) =>
       parts.links.send(nodeOf(to), "data", { type: "replication", from: parts.self, to, message }),
   };
@@ -108,12 +106,6 @@ export function diskEvents(parts: NodeParts): DiskEvents {
       // Before the start no replica has its copy yet, and the image would say that there is none.
       if (parts.isStarted && !parts.isStopped) parts.partitions.writeImage(partition);
     },
-    allowParts: () => {
-      if (parts.format.current < 10) return false;
-      parts.format.require(10, "a large partition");
-      return true;
-    },
-    allowsEviction: () => parts.format.current >= 10,
     evictionsLost: (partition) => {
       if (!parts.isStopped) parts.partitions.evictionsLost(partition);
     },

@@ -9,7 +9,6 @@ import type { NodeId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import {
-  inspectProtocol,
   type CallMessage,
   type FailureMessage,
   type InspectedMessage,
@@ -98,7 +97,7 @@ export class Attempts {
   inspect(id: number): boolean | Promise<boolean> {
     const node = this.#pending.get(id)?.node;
     if (node === undefined || this.#inspections.size >= limits.callsPerNodeMax) return false;
-    if ((this.#links.link(node)?.data?.protocol ?? 0) < inspectProtocol) return false;
+    if (this.#links.link(node)?.data === undefined) return false;
     const round = ++this.#lastRound;
     return new Promise((resolve) => {
       this.#inspections.set(round, { node, resolve });

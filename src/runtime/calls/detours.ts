@@ -12,8 +12,6 @@ import type { RequestName } from "../operations.ts";
 
 /** Asks a node which partitions it leads. */
 export const leadsRequest: RequestName<null, PrimariesMessage["entries"]> = "(leads)";
-/** The first protocol whose nodes pass requests on. */
-const detourProtocol = 13;
 /** How many nodes are tried as the way in one second. */
 const triesMax = 3;
 /** A link that has been missing for this many seconds is reported. New links take a moment. */
@@ -109,7 +107,7 @@ export class Detours {
   /** The way that worked last, and then a few others, which differ from second to second. */
   #candidates({ via, lookCount }: Gap): NodeId[] {
     const able = [...this.#options.links.upLinks()]
-      .filter(({ data }) => (data?.protocol ?? 0) >= detourProtocol)
+      .filter(({ data }) => data !== undefined)
       .map(({ identity }) => identity.id);
     const from = (lookCount * triesMax) % Math.max(1, able.length);
     const others = [...able.slice(from), ...able.slice(0, from)].filter((node) => node !== via);

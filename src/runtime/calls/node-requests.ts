@@ -31,7 +31,7 @@ export interface NodeRequestsOptions {
   readonly detours: Pick<Detours, "nodes" | "via">;
 }
 
-/** Has a node send a request to another, and returns the encoded answer. It needs protocol 13. */
+/** Has a node send a request to another, and returns the encoded answer. */
 const detourRequest: RequestName<readonly [NodeId, operation: string, unknown], Uint8Array> =
   "(detour)";
 

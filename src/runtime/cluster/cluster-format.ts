@@ -4,12 +4,16 @@
  * therefore the same on all nodes, and rises only when the operator finishes an upgrade
  * (`finish-upgrade.ts`).
  *
+ * A node never runs below `oldestFormat`. It holds the steps up to that format as finished from its
+ * start, and so finishes them for every data folder, bucket and node that it meets. Formats only
+ * add, so nothing has to be converted. A peer adopts the stages in the handshake, before any data.
+ *
  * When a node reaches a new stage of an upgrade, it first tells its disk and its peers, so that
  * neither receives data in a format that it has not been told about.
  */
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
-import { newestFormat } from "../../model/version.ts";
+import { newestFormat, oldestFormat } from "../../model/version.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { FormatStages, RefusedMessage } from "../../wire/messages.ts";
 import type { Buggify } from "../buggify.ts";
@@ -21,7 +25,7 @@ import {
   areSameStages,
   commonStages,
   formatAt,
-  formatDemandedAt,
+  protocolDemandedAt,
   stagesBy,
   stagesIn,
   stagesOf,
@@ -39,17 +43,23 @@ export interface ClusterFormatOptions {
 export class ClusterFormat {
   readonly #options: ClusterFormatOptions;
   readonly #refusals: RefusalLog;
+  readonly #oldest: Format;
   #stages: FormatStages;
   #current: Format;
   /** The newest format that `require` has secured, so that its further calls cost nothing. */
   #required = 0;
+  #hasLoggedFinish = false;
 
   constructor(options: ClusterFormatOptions) {
     const { platform, disk, buggify } = options;
     this.#options = options;
     this.#refusals = new RefusalLog(platform.clock, platform.logger);
-    this.#stages = disk?.owner ? stagesOf(disk.owner) : firstStages(buggify?.format);
+    this.#oldest = buggify?.oldestFormat ?? oldestFormat;
+    const found = disk?.owner ? stagesOf(disk.owner) : firstStages(buggify?.format);
+    const ended = stagesBy(({ format }) => (format <= this.#oldest ? "finished" : undefined));
+    this.#stages = { ...found, ...ended };
     this.#current = formatAt(this.#stages);
+    this.#logIfFinishing(found, "its data folder");
   }
 
   get stages(): FormatStages {
@@ -84,26 +94,13 @@ export class ClusterFormat {
   }
 
   /**
-   * Like `require`, for ordinary calls that can do without the format. Returns false instead of
-   * throwing, and also on a lone node that may yet have to join an older cluster.
-   * @param isCutOff whether the node is known to have a cluster, even without a link to it
-   */
-  claim(format: Format, isCutOff: boolean): boolean {
-    if (format <= this.#required) return true;
-    if (this.current < format) return false;
-    const isAlone = !isCutOff && [...this.#options.links.upLinks()].length === 0;
-    if (isAlone && formatDemandedAt(this.#stages) < format) return false;
-    this.require(format, "a call");
-    return true;
-  }
-
-  /**
    * Takes over the upgrade stages of an earlier cluster, whose state this node is about to load.
    * @param what names that state in the error message
    * @throws LatticeError `failed_precondition` if this node is bound to an older format
    */
   inherit(stages: FormatStages, what: string): void {
     if (!this.advance(stages)) this.require(formatAt(stages), what);
+    this.#logIfFinishing(stages, what);
   }
 
   /**
@@ -114,19 +111,17 @@ export class ClusterFormat {
     return (this.#options.links.link(node)?.data?.protocol ?? 0) >= protocol;
   }
 
-  /** Whether another node is linked with less than this protocol version. Without a link, nobody knows. */
-  isOlder(node: NodeId, protocol: number): boolean {
-    return (this.#options.links.link(node)?.data?.protocol ?? protocol) < protocol;
-  }
-
   /**
    * Merges a connecting node's progress in upgrading the cluster format into this node's own.
    * Returns a refusal if their formats are incompatible.
    */
   admit({ node, protocol, features }: Greeting): RefusedMessage | undefined {
     const theirs = stagesIn(features);
-    const isShutOut = protocol < formatDemandedAt(this.#stages);
-    if (!isShutOut && this.advance(theirs)) return undefined;
+    const isShutOut = protocol < protocolDemandedAt(this.#stages);
+    if (!isShutOut && this.advance(theirs)) {
+      this.#logIfFinishing(theirs, `the node ${node.id}`);
+      return undefined;
+    }
     const refused =
       (isShutOut ? refuseOlder(this.#stages) : undefined) ?? refuseMerge(this.#stages, theirs);
     const { id, address } = node;
@@ -141,7 +136,7 @@ export class ClusterFormat {
    */
   linkUp(node: NodeId): void {
     const link = this.#options.links.link(node);
-    if (!this.speaks(node, formatDemandedAt(this.#stages))) link?.terminate();
+    if (!this.speaks(node, protocolDemandedAt(this.#stages))) link?.terminate();
     else link?.send("data", { type: "format", ...this.#stages });
   }
 
@@ -169,6 +164,18 @@ export class ClusterFormat {
     for (const link of [...links.upLinks()]) this.linkUp(link.identity.id);
     platform.logger.info(`the cluster uses format ${this.current}`, { ...stages });
     return true;
+  }
+
+  /** Tells the operator, once, if `what` was in a format that this node does not run in. */
+  #logIfFinishing(found: FormatStages, what: string): void {
+    const format = formatAt(found);
+    if (format >= this.#oldest || this.#hasLoggedFinish) return;
+    this.#hasLoggedFinish = true;
+    this.#options.platform.logger.warn(
+      `this node has finished the upgrade to cluster format ${this.#oldest}, because ${what} had ` +
+        `format ${format}: versions that do not know format ${this.#oldest} are shut out for good. ` +
+        "If such a node still runs, upgrade it now: the calls that it serves alone are lost",
+    );
   }
 }
 

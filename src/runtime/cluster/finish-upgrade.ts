@@ -16,6 +16,7 @@ import { answering, type NodeRequest, type Operations, type RequestName } from "
 import type { ClusterDriver } from "./cluster-driver.ts";
 import type { ClusterFormat } from "./cluster-format.ts";
 import { stagesBy } from "./format-stage.ts";
+import { newestStep } from "./format-steps.ts";
 
 const operation: RequestName<AskedStages, NodeId[]> = "(format)";
 type AskedStages = Partial<FormatStages>;
@@ -88,7 +89,7 @@ async function checkMembers(node: Upgrading): Promise<void> {
   const { format, links, foundation } = node;
   const others = membersOf(node).filter((id) => id !== foundation.identity.id);
   const lost = others.filter((id) => links.link(id) === undefined);
-  const old = others.filter((id) => !lost.includes(id) && !format.speaks(id, newestFormat));
+  const old = others.filter((id) => !lost.includes(id) && !format.speaks(id, newestStep.protocol));
   const obstacles = [
     ...old.map((id) => `${id} runs an older version: upgrade it`),
     ...lost.map(
@@ -138,7 +139,7 @@ async function gatherPromises(node: Upgrading): Promise<void> {
  */
 async function ask(node: Upgrading, member: NodeId, stages: AskedStages): Promise<NodeId[]> {
   const { identity, platform } = node.foundation;
-  if (member !== identity.id && !node.format.speaks(member, newestFormat)) {
+  if (member !== identity.id && !node.format.speaks(member, newestStep.protocol)) {
     throw new LatticeError("unavailable", `${member} does not answer`);
   }
   const until = platform.clock.now() + timeoutMs;

@@ -58,9 +58,9 @@ export function stepDemandedAt(stages: FormatStages): FormatStep | undefined {
   return formatSteps.findLast(({ field }) => !isReversible(stages[field]));
 }
 
-/** The cluster format of `stepDemandedAt`. */
-export function formatDemandedAt(stages: FormatStages): Format {
-  return stepDemandedAt(stages)?.format ?? firstFormat;
+/** The protocol version that a node must speak to link with one at these upgrade stages. */
+export function protocolDemandedAt(stages: FormatStages): number {
+  return stepDemandedAt(stages)?.protocol ?? 0;
 }
 
 export function areSameStages(a: Partial<FormatStages>, b: Partial<FormatStages>): boolean {

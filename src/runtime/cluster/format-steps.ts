@@ -1,13 +1,15 @@
-/** The cluster formats, as steps from each to the next. Every release adds one step. */
+/** The cluster formats, as steps from each to the next. */
 import type { FormatStages } from "../../wire/messages.ts";
 
-/** The version of what a cluster stores. Each format came with the protocol of the same number. */
+/** The version of what a cluster stores. */
 export type Format = typeof firstFormat | FormatStep["format"];
 export type FormatStep = (typeof formatSteps)[number];
 
 interface Step {
   /** The cluster format that the step leads to. */
   readonly format: number;
+  /** The first protocol version whose nodes know the format. */
+  readonly protocol: number;
   /** The field that says how far a node is in this step. */
   readonly field: keyof FormatStages;
   /** The version that keeps earlier releases from opening a data folder after this step. */
@@ -20,49 +22,15 @@ interface Step {
 
 export const firstFormat = 8;
 
+/**
+ * The steps up to `oldestFormat` are always finished. Their rows stay, because earlier releases
+ * take a step that a handshake, a data folder or a bucket does not mention for unfinished.
+ */
 export const formatSteps = [
-  {
-    format: 9,
-    field: "stage",
-    logVersion: 2,
-    bucketFormat: 1,
-    unlocks: ["consistent backups", "tasks", "transactions", "deploys"],
-  },
-  {
-    format: 10,
-    field: "stage10",
-    logVersion: 3,
-    bucketFormat: 1,
-    unlocks: [
-      "tables",
-      "cold keys",
-      "a bucket",
-      "very large keys and partitions",
-      "delivering sends in batches",
-      "events that pass a stuck follower",
-      "keeping the rejected messages of sinks",
-      "keeping more than 128 failed sends",
-      "keeping and retrying failed tasks",
-      "shutting out old nodes after a restore",
-    ],
-  },
-  {
-    format: 11,
-    field: "stage11",
-    logVersion: 4,
-    bucketFormat: 2,
-    unlocks: [
-      "more room for the rejected messages of sinks",
-      "migrating once through splits",
-      "smaller uploads to a bucket",
-      "unique values",
-    ],
-  },
-  {
-    format: 12,
-    field: "stage12",
-    logVersion: 5,
-    bucketFormat: 3,
-    unlocks: ["cursors that reveal nothing", "transactions between any keys"],
-  },
+  { format: 9, protocol: 9, field: "stage", logVersion: 2, bucketFormat: 1, unlocks: [] },
+  { format: 10, protocol: 10, field: "stage10", logVersion: 3, bucketFormat: 1, unlocks: [] },
+  { format: 11, protocol: 11, field: "stage11", logVersion: 4, bucketFormat: 2, unlocks: [] },
+  { format: 12, protocol: 12, field: "stage12", logVersion: 5, bucketFormat: 3, unlocks: [] },
 ] as const satisfies readonly Step[];
+
+export const newestStep = formatSteps.at(-1)!;

@@ -19,7 +19,6 @@ import type { Links } from "../links/links.ts";
 import { RefusalLog } from "../links/refusal-log.ts";
 import type { Partitions } from "../partitions/partitions.ts";
 import { createdAtOf } from "./bootstrap.ts";
-import type { ClusterFormat } from "./cluster-format.ts";
 
 /** The cluster that a node's data comes from. An empty node has no `genesis` (cluster id). */
 export interface Origin {
@@ -36,7 +35,6 @@ export interface GenerationFenceOptions {
   readonly platform: Pick<Platform, "clock" | "logger">;
   readonly disk: Pick<NodeDisk, "owner" | "note"> | undefined;
   readonly links: Pick<Links, "link" | "upLinks">;
-  readonly format: ClusterFormat;
   readonly partitions: Pick<Partitions, "held">;
   /** Whether this node knows of no other member, alive or not. */
   isAlone(): boolean;
@@ -84,16 +82,12 @@ export class GenerationFence {
 
   /**
    * Marks the cluster as restored, so that it refuses the nodes of the cluster that the data came
-   * from. Call this before restoring. It does nothing if the cluster is already marked. It also
-   * does nothing during an unfinished upgrade, because nodes of the previous release would not
-   * enforce it.
+   * from. Call this before restoring. It does nothing if the cluster is already marked.
    * @param genesis the id of the cluster, if this node is only about to create it
    */
   begin(genesis = this.#genesis, heldAt = 0): void {
-    const { format, platform } = this.#options;
-    if (this.#generation !== undefined) return;
-    if (genesis === undefined || format.current < 10) return;
-    format.require(10, "a generation");
+    if (this.#generation !== undefined || genesis === undefined) return;
+    const { platform } = this.#options;
     this.#adopt({ genesis, restoredAt: Math.floor(platform.clock.wallNow()), heldAt });
   }
 

@@ -1,6 +1,5 @@
 /**
  * Splits a partition image, an eviction or a `whole` commit into several records of the disk log.
- * Requires format version 10.
  */
 import type { Chunked } from "../../model/chunked.ts";
 import type { Eviction } from "../../replication/keys/cold.ts";

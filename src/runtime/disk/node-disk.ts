@@ -49,14 +49,6 @@ export interface DiskEvents {
    * If the node cannot do so yet, it is asked again later.
    */
   writeImage(partition: PartitionId): void;
-  /**
-   * Returns whether a partition image may be split over several log records, which is false until
-   * the cluster's upgrade is finished. If it may, this also records that the newer format is in
-   * use.
-   */
-  allowParts(): boolean;
-  /** Whether the cluster's upgrade is finished, so that keys may be evicted. */
-  allowsEviction(): boolean;
   /** Called if evictions of the partition will never be on disk. */
   evictionsLost(partition: PartitionId): void;
   /** Called if a cold key cannot be read. The node must stop at once. */
@@ -131,7 +123,6 @@ export class NodeDisk {
       hasColdKeys: options.coldKeys === true,
       isSynced: (mark) => mark <= this.#syncedMark,
       pin: () => this.pin(),
-      allowParts: () => this.#events?.allowParts() === true,
       ask: this.#ask,
       queued: (journal) => this.#pacer.add(journal),
       // Deleted data leaves the caches no later than the log.
@@ -220,10 +211,10 @@ export class NodeDisk {
     return this.#host.hasColdKeys ? this.#reader : undefined;
   }
 
-  /** Whether keys can be evicted now: the disk works, and the cluster's format allows it. */
+  /** Whether keys can be evicted now, which needs `coldKeys` and a disk that works. */
   get mayEvict(): boolean {
     const isWritable = this.failure === undefined && !this.#isClosed;
-    return this.#host.hasColdKeys && isWritable && this.#events?.allowsEviction() === true;
+    return this.#host.hasColdKeys && isWritable && this.#events !== undefined;
   }
 
   /** The bytes in memory that wait to be synced. */

@@ -45,8 +45,6 @@ export interface JournalHost {
   isSynced(mark: number): boolean;
   /** Keeps all current places readable until the returned function is called. */
   pin(): () => void;
-  /** Whether records of cluster format 10 may be written. Called only when one is about to be. */
-  allowParts(): boolean;
   /** Asks for the journal to be notified once the log is on disk up to the position `mark`. */
   ask(journal: PartitionJournal, mark: number): void;
   /** Schedules calls of the journal's `writeQueued` until its queue is empty. */
@@ -140,7 +138,7 @@ export class PartitionJournal implements Journal {
     for (let next = entities.next(); next.done !== true; next = entities.next()) {
       encoded.push(next.value);
       bytes += bytesOfEntity(next.value);
-      const isLong = encoded.length > limits.sliceKeys && this.#host.allowParts();
+      const isLong = encoded.length > limits.sliceKeys;
       if (!isLong && !this.#needsParts(bytes) && !this.#mayGoCold(next.value)) continue;
       this.#supersede();
       const records = cutIntoParts(head, chain(encoded, entities), this.#host.hasColdKeys);
@@ -191,7 +189,6 @@ export class PartitionJournal implements Journal {
   }
 
   #writeEviction(eviction: Eviction): void {
-    assert(this.#host.allowParts(), "keys are evicted before the upgrade is finished");
     assert(!this.hasQueuedNews, "an eviction overtakes the data that it repeats");
     for (const record of cutEviction(eviction))
       this.#host.places.add(this.partition, [this.#append(record)]);
@@ -205,7 +202,7 @@ export class PartitionJournal implements Journal {
   }
 
   #mayGoCold({ summary }: ImageEntity): boolean {
-    return summary !== undefined && this.#host.hasColdKeys && this.#host.allowParts();
+    return summary !== undefined && this.#host.hasColdKeys;
   }
 
   /**
@@ -214,7 +211,7 @@ export class PartitionJournal implements Journal {
    */
   #needsParts(bytes: number): boolean {
     const bytesMax = this.#host.log.isBehind ? partBytes : singleRecordBytesMax;
-    return bytes > bytesMax && this.#host.allowParts();
+    return bytes > bytesMax;
   }
 
   #enqueue(queued: Queued, isNews: boolean): void {

@@ -1,6 +1,6 @@
 /**
  * The log records from which cold entities are read. They hold each image in one piece, with its
- * summary and CRC, so that a starting node need not look at the image. Requires cluster format 10.
+ * summary and CRC, so that a starting node need not look at the image.
  *
  *   record = 3 entity*              a middle part of a partition image
  *          | 4 committed entity*    an eviction

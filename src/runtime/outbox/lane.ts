@@ -44,12 +44,12 @@ export class Lane<Sender extends ConfirmingSender> {
    * Begins an attempt, or returns `undefined` if no call is left in the outbox. A call that is
    * being retried travels alone.
    */
-  next(mayBatch: boolean): Delivery | undefined {
+  next(): Delivery | undefined {
     const first = this.#waiting.findIndex((entry) => this.sender.pending.has(entry));
     if (first < 0) return undefined;
     this.#remove(first);
     this.attempt += 1;
-    const count = mayBatch && this.attempt === 1 ? this.#batchLength() : 1;
+    const count = this.attempt === 1 ? this.#batchLength() : 1;
     const entries = this.#waiting.slice(0, count);
     return { entries, attempt: this.attempt, isInDoubt: this.#inDoubtCount > 0 };
   }

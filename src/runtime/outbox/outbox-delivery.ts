@@ -41,8 +41,6 @@ interface Committed extends Pick<Entity, "name" | "digest"> {
 
 /** The actions that outbox delivery needs: making a sent call, and removing it from its outbox. */
 export interface OutboxPort extends ConfirmationPort {
-  /** Whether the nodes of the cluster take several calls in one delivery. */
-  mayBatch(): boolean;
   /** Whether a call was sent without a majority, and cannot be removed until there is one again. */
   isOfFork(sender: SendingEntity, entry: OutboxEntry): boolean;
   /** Makes one attempt to deliver calls, and calls `done` once with the outcome. */
@@ -208,7 +206,7 @@ export class OutboxDelivery {
 
   #deliver(lane: Lane<Sender>, ended: () => void): void {
     const { sender } = lane;
-    const delivery = sender.isDropped ? undefined : lane.next(this.#port.mayBatch());
+    const delivery = sender.isDropped ? undefined : lane.next();
     if (delivery === undefined) {
       sender.lanes.delete(lane.target);
       ended();

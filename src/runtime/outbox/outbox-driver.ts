@@ -34,7 +34,6 @@ import type { Defects } from "../diagnostics/defects.ts";
 import type { Announcer } from "../diagnostics/announcer.ts";
 import type { Partitions } from "../partitions/partitions.ts";
 import type { NodeCallRequest } from "../calls/node-call-request.ts";
-import type { ClusterFormat } from "../cluster/cluster-format.ts";
 import { recordFailures } from "./record-failures.ts";
 import { SettledSends } from "./settled-sends.ts";
 
@@ -62,7 +61,6 @@ export interface OutboxDriverOptions extends BatchOptions {
   readonly defects: Defects;
   readonly turns: Turns;
   readonly moves: Moves;
-  readonly format: ClusterFormat;
   readonly partitions: Partitions;
   /** The cluster's time, in milliseconds since the epoch. */
   readonly clusterNow: () => number;
@@ -96,7 +94,6 @@ export class OutboxDriver {
     this.#delivery = new OutboxDelivery(
       { timers, random },
       {
-        mayBatch: () => options.format.current >= 10,
         mayLinger: (entry) => mayLinger(entry, options),
         isOfFork: ({ partition }, { writer }) => {
           const replica = options.partitions.replica(partition);
@@ -333,7 +330,7 @@ export class OutboxDriver {
     this.#options.turns.runInternal(
       this.#options.addresses.ofName(sender.name),
       (draft) => {
-        recordFailures(draft, refused, this.#options.format);
+        recordFailures(draft, refused);
         const failed = new Set(refused.map(({ entry }) => entry));
         draft.confirmSent(over.filter((entry) => !failed.has(entry)));
       },

@@ -8,10 +8,7 @@ import type { LatticeError } from "../../model/error.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { OutboxEntry } from "../../state/envelope/outbox.ts";
 import type { SendRequest } from "../../state/envelope/send.ts";
-import type { ClusterFormat } from "../cluster/cluster-format.ts";
 import { isDeliberate } from "../turns/deliberate-refusal.ts";
-
-export type FormatGate = Pick<ClusterFormat, "current" | "require">;
 
 interface Failure {
   readonly entry: OutboxEntry;
@@ -23,17 +20,12 @@ function isRoutine({ entry, error }: Failure): boolean {
 }
 
 /** Takes failed sends out of delivery, and counts the parked ones that they push out. */
-export function recordFailures(draft: Draft, failed: readonly Failure[], format: FormatGate): void {
+export function recordFailures(draft: Draft, failed: readonly Failure[]): void {
   if (failed.length === 0) return;
-  if (format.current < 10) {
-    for (const { entry, error } of failed) draft.failSent(entry, error);
-    return;
-  }
   const { pending } = draft.outbox;
   const fresh = failed.filter(({ entry }) => pending.has(entry));
   const refusals = fresh.filter(isRoutine);
   const accidents = fresh.filter((failure) => !isRoutine(failure));
-  if (accidents.length > 0) format.require(10, "keeping failed sends");
   for (const { entry, error } of refusals) draft.failSent(entry, error);
   for (const { entry, error } of accidents) draft.parkSent(entry, error);
   makeRoomFor(
@@ -43,13 +35,7 @@ export function recordFailures(draft: Draft, failed: readonly Failure[], format:
 }
 
 /** Parks a call that has failed outside the outbox, without delivering it. */
-export function parkCall(
-  draft: Draft,
-  call: SendRequest,
-  error: LatticeError,
-  format: FormatGate,
-): void {
-  format.require(10, "keeping failed sends");
+export function parkCall(draft: Draft, call: SendRequest, error: LatticeError): void {
   draft.parkUnsent(call, error);
   makeRoomFor(draft, [call]);
 }

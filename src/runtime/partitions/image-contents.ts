@@ -20,17 +20,13 @@ const bulkEntityBytes = 256;
 /** Chunks up to this size are not cut, so that even a page with one huge row arrives whole. */
 const chunkBytesMax = 2 * 1024 * 1024;
 
-/**
- * Cuts entities and a log into runs of about `runBytes`, on demand.
- * @param sliceBytes the size at which an entity in one array is cut
- */
+/** Cuts entities and a log into runs of about `runBytes`, on demand. */
 export function* cutContents(
   entities: Iterable<ImageEntity>,
   log: readonly LogEntry[],
   runBytes: number,
-  sliceBytes = runBytes,
 ): Generator<ImageContents> {
-  for (const run of cutList(cutEntities(entities, sliceBytes), bytesOfEntity, runBytes))
+  for (const run of cutList(cutEntities(entities, runBytes), bytesOfEntity, runBytes))
     yield { entities: run, log: [] };
   for (const run of cutList(log.flatMap(cutCommit), bytesOfCommit, runBytes))
     yield { entities: [], log: run };

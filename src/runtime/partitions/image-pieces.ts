@@ -34,12 +34,6 @@ export const imagePieceBytes = 64 * 1024;
 /** The maximum number of pieces in one image. More would mean a faulty sender. */
 const imagePiecesMax = 65_536;
 
-/**
- * The first protocol version in which one entity may be split across several messages of a
- * partition snapshot.
- */
-export const cutEntitiesSince = 8;
-
 /** Whether a message carries the image of a partition. */
 function isImage(message: PartitionMessage): message is ImageMessage {
   return message.type === "snapshot" || message.type === "copy";
@@ -65,20 +59,18 @@ export function hasCold(message: LongMessage): boolean {
 /**
  * Cuts a message into pieces on demand. Cold entities are read as their pieces come up.
  * @param image a number that identifies this image among the sender's
- * @param cutsEntities whether the receiver supports entities that are split across pieces
  */
 export function* cutImage(
   message: LongMessage,
   image: number,
   pieceBytes: number,
-  cutsEntities = true,
 ): Generator<ImagePiece, undefined> {
   const contents = contentsOf(message);
   const [entities, log] = [entitiesOf(contents), contents.log];
   const nothing: ImageContents = { entities: [], log: [] };
   let index = 0;
   let last = nothing;
-  for (const run of cutContents(entities, log, pieceBytes, cutsEntities ? pieceBytes : Infinity)) {
+  for (const run of cutContents(entities, log, pieceBytes)) {
     if (last !== nothing) yield { type: "piece", image, index: index++, ...last, rest: undefined };
     last = run;
   }

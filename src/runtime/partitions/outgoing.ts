@@ -18,7 +18,6 @@ import type {
 } from "../../wire/replication-messages.ts";
 import {
   contentsOf,
-  cutEntitiesSince,
   cutImage,
   fitsOnePiece,
   hasCold,
@@ -37,15 +36,11 @@ const entitiesPerBatch = 8;
 /** A snapshot waits at most this long for a node that is behind, so that copies still get repaired. */
 export const pauseMsMax = 5_000;
 const pausePollMs = 10;
-/** The first protocol version with the message `compare`. */
-const compareSince = 13;
 
 export interface OutgoingOptions {
   readonly timers: Timers;
   /** The size of the pieces in which a copy of a partition is sent. @default `imagePieceBytes` */
   readonly imagePieceBytes?: number | undefined;
-  /** The protocol version of the link to this process. @default the newest */
-  protocolOf?(to: ProcessId): number;
   /**
    * Whether the link to process `to` has room for messages. If it is full, `flush` is called once
    * it drains.
@@ -106,8 +101,6 @@ export class Outgoing {
   }
 
   push(to: ProcessId, partition: PartitionId, message: PartitionMessage): void {
-    // An older node compares its copy only if it is still at the position of the digest.
-    if (message.type === "compare" && this.#protocolOf(to) < compareSince) return;
     const queue = this.#queueTo(to);
     // A fork is offered again every second, and a large one may take longer to send.
     if (message.type === "forked" && queue.holdsFork(partition)) return;
@@ -147,10 +140,6 @@ export class Outgoing {
     for (const process of this.#queues.keys()) this.drop(process);
   }
 
-  #protocolOf(to: ProcessId): number {
-    return this.#options.protocolOf?.(to) ?? Infinity;
-  }
-
   #queueTo(to: ProcessId): SendQueue {
     let queue = this.#queues.get(to);
     if (queue === undefined) this.#queues.set(to, (queue = new SendQueue()));
@@ -163,8 +152,7 @@ export class Outgoing {
     const { imagePieceBytes: most = imagePieceBytes } = this.#options;
     const isCold = hasCold(message);
     if (!isCold && fitsOnePiece(message, most)) return queue.push({ partition, message });
-    const cutsEntities = this.#protocolOf(to) >= cutEntitiesSince;
-    const pieces = cutImage(message, this.#cutCount++, most, cutsEntities);
+    const pieces = cutImage(message, this.#cutCount++, most);
     const unpin = isCold ? this.#options.pin?.() : undefined;
     const release = (): void => {
       contentsOf(message).bulk?.release?.();

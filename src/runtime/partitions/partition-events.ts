@@ -43,10 +43,6 @@ export interface PartitionEvents {
   /** Whether calls are waiting on this node for the partition to be served. */
   isAwaited(partition: PartitionId): boolean;
   roomFor(to: ProcessId): LinkRoom;
-  /** The protocol version of the link to a process; 0 without a link. */
-  protocolOf(to: ProcessId): number;
   /** Sends a message to a process, or returns the error that prevents it. */
   send(to: ProcessId, message: ReplicationMessage): LatticeError | undefined;
-  /** Whether the cluster's format allows tables, whose images may take seconds to send. */
-  mayHaveTables(): boolean;
 }

@@ -43,7 +43,7 @@ import { KeyBudget, type KeyBudgetOptions } from "./key-budget.ts";
 import { KeyPacker } from "./key-packer.ts";
 import { Outgoing } from "./outgoing.ts";
 import type { PartitionEvents } from "./partition-events.ts";
-import { OpenBatches, receiptsSince } from "./receipts.ts";
+import { OpenBatches } from "./receipts.ts";
 import { ReplicaTicks } from "./replica-ticks.ts";
 import { Sweep } from "./sweep.ts";
 
@@ -174,11 +174,7 @@ export class Partitions implements Serving {
       timers: platform.timers,
       imagePieceBytes: buggify?.imagePieceBytes,
       roomFor: (to) => events.roomFor(to),
-      protocolOf: (to) => events.protocolOf(to),
-      send: (to, { entries }) => {
-        const hasReceipts = events.protocolOf(to) >= receiptsSince;
-        return this.#send(to, hasReceipts ? this.#batches.open(to, entries) : { entries });
-      },
+      send: (to, { entries }) => this.#send(to, this.#batches.open(to, entries)),
       isBehind: (to) => this.intake.isOtherBehind(nodeOf(to)),
       expectsMore: options.expectsCommits,
       pin: () => options.disk?.pin(),
@@ -604,7 +600,6 @@ export class Partitions implements Serving {
   }
 
   #notePiece(partition: PartitionId, sentTo?: ProcessId): void {
-    if (!this.#options.events.mayHaveTables()) return;
     this.#pieceAt.set(partition, this.#now());
     if (sentTo !== undefined) this.#pieceSentAt.set(sentTo, this.#now());
   }

@@ -11,9 +11,6 @@
 import type { ProcessId } from "../../model/ids.ts";
 import type { ReplicationMessage } from "../../wire/replication-messages.ts";
 
-/** The first protocol version that can acknowledge a whole batch of deltas with one receipt. */
-export const receiptsSince = 9;
-
 type Entries = ReplicationMessage["entries"];
 
 interface Batch {

@@ -157,7 +157,7 @@ export class Transactions {
     if (admission?.type === "prelude") throw isHeld(standIn);
     standIn.enter("running");
     const start = { hybridTime: store.hybridTime(now), isEmpty: admission !== undefined };
-    standIn.draft = draftOf(standIn, open, this.#services, start);
+    standIn.draft = draftOf(standIn, open, start);
     this.#hooks.of(standIn.operation.function).beforeHandler(standIn, open.entity);
   }
 }

@@ -92,7 +92,6 @@ function copiesRefusal(
 export function draftOf(
   turn: Turn,
   open: OpenEntity,
-  { claimFormat11 }: TurnServices,
   { hybridTime, isEmpty }: { readonly hybridTime: HybridTime; readonly isEmpty: boolean },
 ): Draft {
   const { entity, confirmed, writer, usedUp } = open;
@@ -110,7 +109,7 @@ export function draftOf(
     hybridTime: stamp,
     hasExpired: isEmpty,
     code,
-    claimFormat11: isQuery ? undefined : claimFormat11,
+    storesVersion: !isQuery,
   });
 }
 

@@ -116,7 +116,7 @@ export class TurnRunner {
       turn.heldBy = open.heldBy ?? 0;
       noteStanding(turn, this.#services);
       const isEmpty = admission === "empty";
-      turn.draft = draftOf(turn, open, this.#services, { hybridTime, isEmpty });
+      turn.draft = draftOf(turn, open, { hybridTime, isEmpty });
       const result = this.#runCode(turn, open.entity);
       // The handler may have caused its own cancellation.
       if (!isInPhase(turn, "running")) return undefined;
@@ -360,7 +360,7 @@ export class TurnRunner {
       // Other transactions may have committed on this key meanwhile.
       const open = this.#reopen(turn)!;
       const start = { hybridTime: turn.draft!.hybridTime, isEmpty: false };
-      turn.draft = draftOf(turn, open, this.#services, start);
+      turn.draft = draftOf(turn, open, start);
       // A deleted key is reaped once its records have ended.
       if (open.entity.isBlank) turn.draft.delete();
     }
@@ -443,7 +443,7 @@ export class TurnRunner {
     const isRecorded = turn.request.retry || isRefusedSend(turn, error);
     if (open !== undefined && turn.isProtected && isRecorded) {
       const now = store.hybridTime(platform.clock.now());
-      const draft = draftOf(turn, open, this.#services, { hybridTime: now, isEmpty: false });
+      const draft = draftOf(turn, open, { hybridTime: now, isEmpty: false });
       const { code, message } = error;
       const data =
         error.data === undefined ? noBytes : this.#services.values.encode(error.data as Value);

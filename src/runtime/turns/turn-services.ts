@@ -14,8 +14,6 @@ export interface TurnServices {
   readonly values: ValueCodec;
   readonly platform: Omit<NodePlatform, "loopDelay">;
   readonly settings: TurnSettings;
-  /** Asks whether a commit may use cluster format 11, to which a yes binds the cluster. */
-  readonly claimFormat11: (isFork: boolean) => boolean;
   /** Delays the moves of partitions while handlers run. It is absent if partitions never move. */
   readonly moves?: Moves;
 }

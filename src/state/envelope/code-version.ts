@@ -6,10 +6,10 @@
  * Commits made in degraded service (on a *fork*) may be merged in later, and the register alone
  * would not show which code made them. There are two kinds of stamp:
  *
- * - An *exact* stamp, `[version]`, needs cluster format 11. A fork's commits then carry their
- *   version, and the primary that merges them corrects the stamp (`../forks/refit-commit.ts`).
- * - The older stamp, `version` or `[version, fork commits]`, is valid only until another fork commit
- *   arrives. A fork that reads it does not count its own commits.
+ * - An *exact* stamp is `[version]`. A fork's commits carry their version, and the primary that
+ *   merges them corrects the stamp (`../forks/refit-commit.ts`).
+ * - The older stamp, `version` or `[version, fork commits]`, is only read: clusters before format 11
+ *   stored it. It is valid until another fork commit arrives, not counting those of the reader.
  */
 import type { WriterId } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
@@ -70,12 +70,6 @@ export function exactVersionIn(stamp: Value | undefined): number | undefined {
 export function hasExactStamp({ contents }: Stamped): boolean {
   const entries = entriesOf(asCell(contents.get(versionField)));
   return entries.length > 0 && entries.every(({ value }) => exactVersionIn(value) !== undefined);
-}
-
-/** The stamp that `writer` leaves in a cluster that does not use format 11. */
-export function olderStamp(version: number, context: CausalVector, writer: WriterId): Value {
-  const forkCommits = forkCommitsIn(context, writer);
-  return forkCommits === 0 ? version : [version, forkCommits];
 }
 
 /** The operation that replaces the stamps of `entity`, which is omitted in a new generation. */

@@ -6,7 +6,7 @@
  * The same call may have been refused on both sides of a network partition. Discarding one of these
  * refusals also hides the other, even if it arrives later.
  *
- * From cluster format 10, only deliberate refusals are kept here (see `parked-sends.ts`).
+ * Only deliberate refusals are added (see `parked-sends.ts`). Clusters before format 10 kept all failures here.
  */
 import type { HybridTime } from "../../model/time.ts";
 import { compareSends, isSameSend, type SendId, type SendRequest, type TimedSend } from "./send.ts";

@@ -1,5 +1,5 @@
 /**
- * Where an entity keeps its failed tasks, from format 10 on: in a hidden field apart from its other
+ * Where an entity keeps its failed tasks: in a hidden field apart from its other
  * tasks, which counts toward neither their size limit nor that of the state.
  * `features/tasks/failed-tasks.ts` says what the entries mean.
  */

@@ -4,8 +4,8 @@
  * maps of cells, which replicates and merges like other state:
  *
  *     head        ""       [id, first, next, bytes, stamp before the first, missed, cursors, aside?]
- *     <id>        number   [type, data, stamp, principal, trace, task? (format 10)]
- *     <id> pins   number   how many deliveries of that event were set aside (format 10)
+ *     <id>        number   [type, data, stamp, principal, trace, task?]
+ *     <id> pins   number   how many deliveries of that event were set aside
  *     unplaced    dot      an event emitted in degraded service, not yet numbered
  *     …                    tables of `features/events`
  *

@@ -1,7 +1,7 @@
 /**
  * The ledger of an entity: what it stores about transactions that are being committed
- * (`features/transactions`). Like the feed, it survives a deletion, and only primaries write it. It
- * requires cluster format 12, and an entity without such a transaction has none.
+ * (`features/transactions`). Like the feed, it survives a deletion, and only primaries write it. An
+ * entity without such a transaction has none.
  *
  *     ""         the intent: [attempt, root, incarnation, [writer, sequence, delta]…]
  *     <attempt>  a decision to commit: the names of the entities that have its intents

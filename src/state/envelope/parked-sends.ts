@@ -1,6 +1,6 @@
 /**
  * The sends of an entity that failed by accident, such as a thrown error or missing code, and now
- * wait for an operator. They need cluster format 10.
+ * wait for an operator.
  *
  * A parked send is still the entry of the outbox, with the same id. An entry only moves forward,
  * from pending to parked to removed, and a merge keeps the later stage. No merge rule limits the

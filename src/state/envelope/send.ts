@@ -20,7 +20,7 @@ export interface SendRequest {
   readonly trace?: string | undefined;
   /** The principal on whose behalf the call was sent, if any. */
   readonly principal?: string | undefined;
-  /** Marks the redelivery of a parked send, which any failure parks again. Requires format 10. */
+  /** Marks the redelivery of a parked send, which any failure parks again. */
   readonly wasParked?: true;
 }
 

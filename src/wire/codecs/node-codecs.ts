@@ -9,7 +9,7 @@ import {
   writeFailure,
   writeReply,
 } from "./call-codec.ts";
-import { bool, list, name, oneOf, since, varint } from "./field.ts";
+import { bool, list, name, oneOf, varint } from "./field.ts";
 import type { FrameLimits } from "./link-codec.ts";
 import { membershipField } from "./membership-fields.ts";
 import { sharedLayouts, tableOf, type Layouts } from "./message-codecs.ts";
@@ -30,7 +30,7 @@ export const nodeCodecs = tableOf({
     stage: oneOf(formatStages),
     stage10: oneOf(formatStages),
     stage11: oneOf(formatStages),
-    stage12: since(12, oneOf(formatStages), "upgrading"),
+    stage12: oneOf(formatStages),
   },
   generation: { genesis: name, restoredAt: varint, heldAt: varint },
   behind: { isBehind: bool },

@@ -35,12 +35,9 @@ const many = rowsOf(300);
 const lineWith = (parts: object): string =>
   JSON.stringify({ function: "room", key: "lobby", ...parts });
 
-async function started(ids = ["a"], format?: 9 | 11) {
+async function started(ids = ["a"]) {
   const options = { functions: { room }, seed: 1, partitionCount: 1 };
-  const cluster = await SimulatedCluster.create({
-    ...options,
-    ...(format && { buggify: { format } }),
-  });
+  const cluster = await SimulatedCluster.create(options);
   const { time } = cluster;
   for (const id of ids) {
     cluster.start(id, { join: id === "a" ? [] : ["a"] });
@@ -150,17 +147,6 @@ for (const [size, messages] of Object.entries({ small: rowsOf(3), large: many })
     ] as const)
       await assert.rejects(write(faulty, always), { code: "invalid_argument", message });
     assert.deepEqual(await rows(), messages);
-  });
-
-  test(`a ${size} table is refused until the upgrade is finished`, async () => {
-    const source = await started(["a"], 11);
-    await source.write(line);
-    const { write, restore, read } = await started(["a", "b"], 9);
-    await assert.rejects(write(line), { code: "failed_precondition" });
-    await assert.rejects(restore(await source.backUp(), "reserve"), {
-      code: "failed_precondition",
-    });
-    assert.equal(await read(), "");
   });
 }
 

@@ -77,15 +77,12 @@ test("a prefix gets a secret, demands it, and lets it be changed or overridden",
   assert.notDeepEqual(bank.head("other").owner!.fingerprints, bank.head().owner!.fingerprints);
 });
 
-test("no secret is demanded before format 11, or after an earlier release has claimed the head", async () => {
-  for (const format of [10, 11] as const) {
-    const bank = await openBank({ buggify: { format } });
-    await bank.start(["a"], { secret: oldSecret });
-    await bank.stop(["a"]);
-    const claimed = encodeHead({ ...bank.head(), genesis: "another" });
-    if (format === 11) bank.bucket.objects.set("prod/head.json", claimed);
-    await bank.start(["b"]);
-  }
+test("no secret is demanded after an earlier release has claimed the head", async () => {
+  const bank = await openBank();
+  await bank.start(["a"], { secret: oldSecret });
+  await bank.stop(["a"]);
+  bank.bucket.objects.set("prod/head.json", encodeHead({ ...bank.head(), genesis: "another" }));
+  await bank.start(["b"]);
 });
 
 for (const ids of [["a"], abc]) {

@@ -31,18 +31,11 @@ function secretsIn(bank: Bank): string[] {
   return [...new Set(texts.join().match(/secret-(key|name|row|value|expired)/g))].sort();
 }
 
-for (const [format, life] of [
-  [11, "is idle"],
-  [10, "is idle"],
-  [11, "restarts often"],
-] as const) {
-  test(`deleted, expired and overwritten data leaves a cluster of format ${format} that ${life}`, async (t) => {
+for (const life of ["is idle", "restarts often"]) {
+  test(`deleted, expired and overwritten data leaves a cluster that ${life}`, async (t) => {
     lowerLimits(t, rewriteLimits, { ageMsMin: 0, bytesMin: 1 });
     const soon = { tombstoneMs: 70_000, lapsedKeptMs: 5_000, watermarkLagMs: 1_000 };
-    const bank = await openBank(
-      { buggify: { ...soon, ...(format === 10 && { format }) } },
-      { person },
-    );
+    const bank = await openBank({ buggify: soon }, { person });
     const { time } = bank;
     const get = (key: string) => bank.node().get<typeof person>("person", key);
     const live = async (ms: number): Promise<void> => {
@@ -81,7 +74,7 @@ for (const [format, life] of [
     );
     await bank.stop(["a"]);
     await bank.start(["x"]);
-    assert.deepEqual([await bank.total(), bank.head().format], [money, format === 10 ? 1 : 2]);
+    assert.equal(await bank.total(), money);
   });
 }
 

@@ -30,7 +30,7 @@ for (const [sample, format] of [
   test(`a cluster goes on from a bucket of ${sample}, in cluster format ${format}`, async (t) => {
     const functions = functionsThat({ isOpen: true });
     await using node = await startNode({ ...local, functions, bucket: await copyOf(t, sample) });
-    assert.equal(node.status().format, format);
+    assert.equal(node.status().format, 12);
     const statesOf = async (name: "box" | "thing") =>
       Object.fromEntries(
         (await collect(node.exportState([name]))).map((one) => [one.key, one.state]),

@@ -5,6 +5,8 @@ import { newestFormat } from "../../../src/model/version.ts";
 import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { money, openBank, prod, type Bank } from "./bank.ts";
 
+type Settings = { oldestFormat?: 11; format?: 11 };
+
 /** The formats of a node's cluster and of its bucket. */
 function formatsOf(bank: Bank, id: string, prefix?: string): unknown[] {
   return [bank.node(id).status().format, bank.head(prefix).format];
@@ -19,16 +21,16 @@ async function funded(options?: Parameters<typeof openBank>[0]): Promise<Bank> {
 }
 
 test("an unfinished upgrade outlasts all nodes, and so does a finish in an idle cluster", async () => {
-  const buggify: { format: 10 | undefined } = { format: 10 };
+  const buggify: Settings = { oldestFormat: 11, format: 11 };
   const bank = await funded({ buggify });
   // Later nodes learn the format from the bucket alone.
-  buggify.format = undefined;
+  delete buggify.format;
   await bank.stop(["a"]);
   await bank.start(["b", "c"]);
   await bank.start(["copy"], { bucket: "s3://simulated/copy", from: prod });
   await bank.time.sleep(60_000);
-  for (const id of ["b", "c"]) assert.deepEqual(formatsOf(bank, id), [10, 1]);
-  assert.deepEqual(formatsOf(bank, "copy", "copy"), [10, 1]);
+  for (const id of ["b", "c"]) assert.deepEqual(formatsOf(bank, id), [11, 2]);
+  assert.deepEqual(formatsOf(bank, "copy", "copy"), [11, 2]);
 
   await bank.time.settled(finishUpgrade(bank.node("c").parts));
   await bank.time.sleep(25_000);
@@ -39,9 +41,18 @@ test("an unfinished upgrade outlasts all nodes, and so does a finish in an idle 
   bank.assertNoDefects();
 });
 
-test("a new cluster has nothing to finish after a restart", async () => {
-  const bank = await funded();
+test("a bucket below the oldest format is finished by the node that loads it, also after a crash", async () => {
+  const buggify: Settings = { oldestFormat: 11, format: 11 };
+  const bank = await funded({ buggify });
   await bank.stop(["a"]);
+  assert.equal(bank.head().format, 2);
+  delete buggify.format;
+  delete buggify.oldestFormat;
   await bank.start(["b"]);
-  assert.deepEqual(formatsOf(bank, "b"), [newestFormat, 2]);
+  bank.kill(["b"]);
+  await bank.start(["c"]);
+  await bank.time.sleep(25_000);
+  assert.deepEqual(formatsOf(bank, "c"), [12, 3]);
+  assert.equal(await bank.total("c"), money);
+  bank.assertNoDefects();
 });

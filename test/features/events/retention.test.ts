@@ -22,12 +22,9 @@ const chat = defineFunction({
 });
 
 /** Starts a cluster, and runs a task to its end. */
-async function answered(ids: readonly string[], format: 9 | 10 = 10): Promise<SimulatedCluster> {
+async function answered(ids: readonly string[]): Promise<SimulatedCluster> {
   const options = { functions: { chat }, seed: 1, partitionCount: 1, hasDisks: true };
-  const cluster = await SimulatedCluster.create({
-    ...options,
-    buggify: format === 9 ? { format } : {},
-  });
+  const cluster = await SimulatedCluster.create(options);
   const { time } = cluster;
   for (const id of ids) cluster.start(id, { join: id === "a" ? [] : ["a"] });
   await time.sleep(20_000);
@@ -46,19 +43,17 @@ function keptCounts(cluster: SimulatedCluster): number[] {
     .map(({ feedIfAny }) => new Feed(feedIfAny).count);
 }
 
-for (const format of [9, 10] as const) {
-  test(`the next primary drops old events, in format ${format}`, async () => {
-    const cluster = await answered(["a", "b", "c"], format);
-    cluster.crash(
-      cluster
-        .running()
-        .find(({ parts }) => parts.partitions.isPrimary(0))!
-        .status().node,
-    );
-    await cluster.time.sleep(200_000);
-    assert.deepEqual(keptCounts(cluster), [0, 0]);
-  });
-}
+test("the next primary drops old events", async () => {
+  const cluster = await answered(["a", "b", "c"]);
+  cluster.crash(
+    cluster
+      .running()
+      .find(({ parts }) => parts.partitions.isPrimary(0))!
+      .status().node,
+  );
+  await cluster.time.sleep(200_000);
+  assert.deepEqual(keptCounts(cluster), [0, 0]);
+});
 
 test("a node may sleep through the time of its events, and drops them when it starts", async () => {
   const cluster = await answered(["a"]);

@@ -183,21 +183,4 @@ describe("stuck keys", () => {
     const got = fresh.get<typeof functions.customer>("customer", "stuck").got();
     assert.deepEqual(await time.settled(got), range(50));
   });
-
-  it("have nothing set aside before the upgrade is finished", async () => {
-    const { outage, functions } = createShop();
-    const cluster = await SimulatedCluster.create({ functions, seed: 1, buggify: { format: 9 } });
-    const { time } = cluster;
-    cluster.start("a", { join: [] });
-    await time.sleep(1_000);
-    const node = cluster.running()[0]!;
-    const got = () => time.settled(node.get<typeof functions.customer>("customer", "ann").got());
-    const all = [...orders(range(200), ["stuck"], 2_000), ...orders([7], ["ann"])];
-    await time.settled(node.get<typeof functions.shop>("shop", "s").place(all));
-    await time.sleep(1_000);
-    assert.deepEqual(await got(), []);
-    outage.isOn = false;
-    await time.sleep(70_000);
-    assert.deepEqual(await got(), [7]);
-  });
 });

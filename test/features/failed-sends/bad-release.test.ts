@@ -21,7 +21,7 @@ const upTo = (length: number): number[] => Array.from({ length }, (_, at) => at)
 /** 63 calls with this input fill the room for parked sends. */
 const large = "x".repeat(512 * 1024);
 
-async function open(nodes: string[], buggify: { format?: 9 } = {}) {
+async function open(nodes: string[]) {
   const code = { mode: "throw", taken: [] as number[] };
   const till = defineFunction({
     state: {},
@@ -76,7 +76,6 @@ async function open(nodes: string[], buggify: { format?: 9 } = {}) {
   await cluster.form(nodes, {
     functions: { shop, cart, orders, till },
     partitionCount: 16,
-    buggify,
   });
   const node = cluster.node("a");
   const ann = node.get<typeof cart>("cart", "ann");
@@ -220,11 +219,4 @@ test("the stored form of a redelivered call stays readable", () => {
   const writer = new ByteWriter();
   writeRequest(writer, request);
   assert.deepEqual([...writer.take()], [...stored]);
-});
-
-test("until the upgrade is finished, a sender keeps 128 calls", async () => {
-  const { order, all, overview } = await open(["a"], { format: 9 });
-  await order("throw", 200);
-  assert.equal((await overview()).refusedSendCount, 128);
-  await assert.rejects(all("redeliver"), { code: "failed_precondition" });
 });

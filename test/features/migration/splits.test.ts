@@ -97,13 +97,3 @@ test("a migration outlives the unconfirmed call that made it, if a later call bu
   const wanted = { price: 300, visits: 1, points: 10, rows: { gift: 1 }, notes: ["hello", "one"] };
   for (const key of keys) assert.deepEqual(await read(key), wanted);
 });
-
-test("until an upgrade is finished, migrate takes effect once, and again after a merge", async () => {
-  const { deploy, split, item, read } = await stocked({ buggify: { format: 10 } });
-  await deploy(2);
-  await split(async () => {
-    await each((key) => Promise.all(["a", "b"].map((id) => item(key, id).visit())));
-    for (const key of keys) assert.equal((await item(key, "b").read()).price, 300);
-  });
-  for (const key of keys) assert.equal((await read(key)).points, 30);
-});

@@ -1,10 +1,9 @@
-/** Writing rows through a node: failed turns, transactions, migration, and an unfinished upgrade. */
+/** Writing rows through a node: failed turns, transactions and migration. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import type { Logger } from "../../../src/platform/platform.ts";
 import { silentLogger } from "../../../src/platform/silent-logger.ts";
-import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 const state = { rows: crdt.table<string>(), list: crdt.list<string>() };
@@ -45,7 +44,7 @@ const writer = defineFunction({
   },
 });
 
-async function begin(buggify: { readonly format?: 9 }) {
+async function begin() {
   const functions = { log, strict, writer };
   const warnings: string[] = [];
   const logger = (): Logger => ({
@@ -56,7 +55,6 @@ async function begin(buggify: { readonly format?: 9 }) {
   const cluster = await SimulatedCluster.create({
     functions,
     seed: 1,
-    buggify,
     hasDisks: true,
     logger,
   });
@@ -90,10 +88,8 @@ async function begin(buggify: { readonly format?: 9 }) {
   };
 }
 
-const tooEarly = { code: "failed_precondition", message: /table needs cluster format 10/ };
-
 test("a turn or transaction that fails leaves the rows as they were", async () => {
-  const { run, key, other, node } = await begin({});
+  const { run, key, other, node } = await begin();
   await run(key().put(1));
   await assert.rejects(run(key().clearAndFail()), { code: "not_found" });
   assert.deepEqual(await run(key().rowKeys()), [1]);
@@ -102,34 +98,19 @@ test("a turn or transaction that fails leaves the rows as they were", async () =
   assert.equal(await run(node().get<typeof strict>("strict", "{t}").size()), 2);
 });
 
-test("until the upgrade is finished, calls cannot write rows, and sends and timers wait", async () => {
-  const { cluster, run, key, other, node } = await begin({ format: 9 });
-  await assert.rejects(run(key().put(1)), tooEarly);
-  await assert.rejects(run(other.transact([1])), tooEarly);
-  await run(other.send(2));
-  await run(key().putLater(3));
-  await cluster.time.sleep(10_000);
-  assert.deepEqual(await run(key().rowKeys()), []);
-  await run(finishUpgrade(node().parts));
-  await cluster.time.sleep(60_000);
-  assert.deepEqual(await run(key().rowKeys()), [2, 3]);
-});
-
-test("migrate copies a full list into a table, once the upgrade is finished", async () => {
-  const { run, key, node, deploy } = await begin({ format: 9 });
+test("migrate copies a full list into a table", async () => {
+  const { run, key, deploy } = await begin();
   for (let count = 0; count < 4; count++) await run(key().push());
   await assert.rejects(run(key().push()), { code: "too_large", message: /crdt\.table\(\)/ });
   const appending = await deploy((_, size) => size);
   await assert.rejects(run(appending.touch()), /same key in every run/);
   const copying = await deploy((index) => index);
   assert.equal(await run(copying.size()), 4);
-  await assert.rejects(run(copying.touch()), tooEarly);
-  await run(finishUpgrade(node().parts));
   assert.equal(await run(copying.touch()), 4);
 });
 
 test("a bound of the wrong type is logged once", async () => {
-  const { run, key, warnings } = await begin({});
+  const { run, key, warnings } = await begin();
   await run(key().put(5));
   for (const bound of ["1", "2"]) assert.equal(await run(key().countBelow(bound)), 1);
   assert.equal(warnings.filter((text) => text.startsWith("rows: lt is a string")).length, 1);

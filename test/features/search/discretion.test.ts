@@ -164,14 +164,6 @@ test("a strict function takes only encrypted cursors of the same function and or
     await assert.rejects(page({ cursor }), { code: "invalid_argument", message: /earlier page/ });
 });
 
-test("before format 12, a strict function takes the plain cursors that it makes", async () => {
-  const { fill, run, node } = await started(["a"], { buggify: { format: 11 } });
-  await fill();
-  const lot = node().get<typeof auction>("auction", "lot");
-  const { cursor } = await run(lot.page({}));
-  assert.deepEqual(keysOf(await run(lot.page({ cursor }))), [keys[1]]);
-});
-
 test("plain and encrypted cursors work in every other search", async () => {
   const { fill, page, run, node } = await started(["a"]);
   await fill();
@@ -244,17 +236,6 @@ test("the key shows in no count, listing or export", async () => {
   const before = await seen();
   await page();
   assert.deepEqual(await seen(), before);
-});
-
-test("cursors stay plain before format 12, and only a linked node binds itself to it", async () => {
-  const old = await started(three, { buggify: { format: 11 } });
-  const [lone, linked] = [await started(["a"]), await started(three)];
-  for (const { fill } of [old, lone, linked]) await fill();
-  assert.match(bytesOf((await old.page()).cursor!), /"ann",4711/);
-  for (const { page } of [lone, linked])
-    assert.doesNotMatch(bytesOf((await page()).cursor!), /ann/);
-  const stages = [lone, linked].map(({ node }) => node().parts.format.stages.stage12);
-  assert.deepEqual(stages, ["fresh", "native"]);
 });
 
 /** Five nodes, and orders with a tag whose partition outlasts two owners of the key `name`. */

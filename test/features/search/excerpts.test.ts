@@ -154,11 +154,6 @@ test("a new primary builds its index without reading cold keys", async () => {
   assert.deepEqual([await total(), readCount() - before], [10, 0]);
 });
 
-test("no excerpts are written until the upgrade is finished", async () => {
-  const { cluster } = await filled(["a"], { format: 10 });
-  assert.equal(cluster.disks.get("a")!.root.find("excerpts"), undefined);
-});
-
 test("deleted, expired and overwritten values leave the excerpts when their partition's log is compacted", async () => {
   const { cluster, options, time, node, order, total, readCount, restart } = await filled();
   const secrets = ["k0", "k1", "k2", "k3"];

@@ -326,12 +326,6 @@ test("a client needs grants for the prefix and each key, and finds no internal q
   await assert.rejects(reader.find("post", {}).page().then(), denied);
 });
 
-test("pages store nothing, and so work in a cluster of an older format", async () => {
-  const { client } = await guardedCluster({ buggify: { format: 10 } });
-  assert.equal((await client.find("post", { rank: 1 }).page()).items.length, 1);
-  assert.deepEqual(await client.queryMany("post", ["p1"], "rank"), [1]);
-});
-
 test("a node may use internal queries", async () => {
   await using cluster = await clusterWith(2, 1);
   const own = cluster.node("node-1").find("post", { rank: 1 }).page({ query: "secret" });

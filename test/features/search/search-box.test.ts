@@ -5,7 +5,6 @@ import { Validator } from "@seriousme/openapi-schema-validator";
 import { crdt, defineFunction, words } from "../../../src/entry/main.ts";
 import { startNode } from "../../../src/entry/node.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
-import { ClusterFormat } from "../../../src/runtime/cluster/cluster-format.ts";
 import { collect } from "../../support/collect.ts";
 import { nextOf } from "../../support/next-of.ts";
 
@@ -118,15 +117,6 @@ test("a misuse of words or all is refused with its remedy", async () => {
     await assert.rejects(search, { code: "invalid_argument", message });
   }
   await assert.rejects(async () => cluster.client.total("post", { by: "text" }), /grouped/);
-});
-
-test("words and all are refused while a node of the last release leads a partition", async (t) => {
-  await using cluster = await filled();
-  t.mock.method(ClusterFormat.prototype, "isOlder", (_: string, protocol: number) => protocol > 11);
-  const total = async (where: object) => cluster.client.total("post", { where });
-  for (const where of [{ text: { words: "a" } }, { likes: { all: [1] } }])
-    await assert.rejects(total(where), { code: "failed_precondition", message: /upgrade every/ });
-  assert.equal((await total({ likes: { in: [1] } })).count, 1);
 });
 
 test("words can be searched by HTTP, and OpenAPI describes them", async (t) => {

@@ -1,13 +1,11 @@
 /** Watched searches, and watched queries that search, are told of changes and otherwise rest. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Client } from "../../../src/entry/client.ts";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 import { SearchInterests } from "../../../src/features/search/query/interests.ts";
 import { Searches } from "../../../src/features/search/searches.ts";
 import { NodeRequests } from "../../../src/runtime/calls/node-requests.ts";
-import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 
 const issue = defineFunction({
   state: { rank: crdt.register(0), title: crdt.register("") },
@@ -162,18 +160,4 @@ test("many searches that change all the time run about five times a second", asy
   await cluster.advance(500);
   assert.ok(mock.callCount() < 10 * totals.length, `${mock.callCount()} runs`);
   assert.ok(totals.every(({ value }) => value!.count === 100));
-});
-
-test("a watched search stays current in a cluster of an older format", async (t) => {
-  const cluster = new VirtualCluster();
-  t.after(() => cluster.end());
-  cluster.settings = { functions, partitionCount: 16, buggify: { format: 8 } };
-  await cluster.form(["a", "b"]);
-  const client = (await cluster.client("client", ["a"])) as unknown as Client<typeof functions>;
-  const total = follow(client.total("issue").watch());
-  for (const [count, key] of ["first", "second"].entries()) {
-    await cluster.sleep(2_000);
-    assert.equal(total.value?.count, count);
-    await cluster.settled(client.get("issue", key).move(1));
-  }
 });

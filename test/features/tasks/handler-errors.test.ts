@@ -14,7 +14,7 @@ import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 const principal = { id: "operator", grants: [{ may: "operate" }] } as const;
 
 /** Runs a task until it ends with `status`, under a release whose handlers throw. */
-async function ended(status: TaskEnd["status"], { isUpgrading = false, refuses = false } = {}) {
+async function ended(status: TaskEnd["status"], { refuses = false } = {}) {
   const world = { isBroken: true, runCount: 0, ends: [] as TaskEnd[] };
   const order = defineFunction({
     state: { saved: crdt.counter() },
@@ -46,7 +46,6 @@ async function ended(status: TaskEnd["status"], { isUpgrading = false, refuses =
     functions: { order },
     seed: 1,
     exposeErrors: false,
-    buggify: isUpgrading ? { format: 9 } : {},
   });
   const { time } = cluster;
   cluster.start("a", { join: [] });
@@ -99,11 +98,9 @@ describe("a task whose onEnd throws", () => {
     assert.deepEqual([world.ends.at(-1)?.status, detail()], ["done", null]);
   });
 
-  it("is not kept after ctx.fail, or in format 9", async () => {
-    for (const options of [{ refuses: true }, { isUpgrading: true }]) {
-      const { world, detail } = await ended("done", options);
-      assert.deepEqual([world.ends.length, detail()], [1, null]);
-    }
+  it("is not kept after ctx.fail", async () => {
+    const { world, detail } = await ended("done", { refuses: true });
+    assert.deepEqual([world.ends.length, detail()], [1, null]);
   });
 
   it("can be read as format 10 has stored it", () => {

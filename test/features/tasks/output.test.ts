@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { crdt, defineFunction, event, internal, type TaskEnd } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
-import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 const chat = defineFunction({
   eventsKept: 2,
@@ -107,21 +106,6 @@ describe("the output of one task", () => {
     assert.deepEqual(before, ["a", "end"]);
     assert.deepEqual(after, ["a", "b", "end"]);
   });
-
-  for (const format of [9, undefined] as const) {
-    it(`is ${format === 9 ? "refused" : "read"} on a node in format ${format ?? 10}`, async () => {
-      const cluster = await SimulatedCluster.create({ functions, seed: 1, buggify: { format } });
-      cluster.start("a", { join: [] });
-      await cluster.time.sleep(1_000);
-      const key = cluster.running()[0]!.get<typeof chat>("chat", "c");
-      await cluster.time.settled(key.ask(["one", "a", "end?"]));
-      const first = cluster.time.settled(
-        key.events({ task: "one" })[Symbol.asyncIterator]().next(),
-      );
-      if (format === 9) await assert.rejects(first, { code: "failed_precondition" });
-      else assert.equal(((await first).value as { data: string }).data, "a");
-    });
-  }
 
   it("is served over HTTP, as a page and as a stream that resumes and ends", async () => {
     await using cluster = await createTestCluster({ functions });

@@ -435,9 +435,9 @@ describe("bad input", () => {
 });
 
 describe("an operator", () => {
-  async function nodeWith(buggify: { readonly format?: 8 }) {
+  async function startedNode() {
     const functions = functionsWith({ work: (task) => task.waitFor("go") });
-    const cluster = await SimulatedCluster.create({ functions, seed: 1, buggify });
+    const cluster = await SimulatedCluster.create({ functions, seed: 1 });
     cluster.start("a", { join: [] });
     await cluster.time.sleep(1_000);
     const node = cluster.running()[0]!;
@@ -445,7 +445,7 @@ describe("an operator", () => {
   }
 
   it("can cancel a task", async () => {
-    const { time, node, job } = await nodeWith({});
+    const { time, node, job } = await startedNode();
     const cancel = (id: string) =>
       time.settled(node.parts.caller.change("job/j", cancelTaskOperation, id));
     assert.deepEqual(
@@ -454,13 +454,5 @@ describe("an operator", () => {
     );
     await time.sleep(100);
     assert.equal((await time.settled(job.ends()))[0]?.status, "cancelled");
-  });
-
-  it("must finish an upgrade before tasks start", async () => {
-    const { time, job } = await nodeWith({ format: 8 });
-    await assert.rejects(time.settled(job.start()), {
-      code: "failed_precondition",
-      message: /upgrade finish/,
-    });
   });
 });

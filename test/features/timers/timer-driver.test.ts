@@ -15,8 +15,7 @@ test("a timer waits a day for a handler that does not exist, and then becomes a 
   const told: string[] = [];
   const events = { tell: ({ type }: Happening) => void told.push(type) };
   const clusterNow = (): number => stage.node.clock.wallNow() + aheadMs;
-  const format = { current: 10 } as never;
-  const stage: TurnStage = new TurnStage({ alarm }, {}, { events, clusterNow, format });
+  const stage: TurnStage = new TurnStage({ alarm }, {}, { events, clusterNow });
   const entity = stage.store.entity("alarm/a");
   const dueAt = stage.node.clock.wallNow();
   const draft = new Draft({ entity, shape: {}, writer: 7, hybridTime: 1 });

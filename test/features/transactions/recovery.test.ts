@@ -5,7 +5,6 @@ import { crdt, defineFunction, event, on, transaction } from "../../../src/entry
 import { doctorOf } from "../../../src/gateway/views/doctor.ts";
 import { overviewOf } from "../../../src/gateway/views/overview.ts";
 import { anybody } from "../../../src/runtime/clients/access.ts";
-import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { openBank, prod } from "../bucket/bank.ts";
 import { takeBackup } from "./backups.ts";
 import { stall } from "./stall.ts";
@@ -212,11 +211,4 @@ test("a node that is alone keeps all of a large transaction through a power cut,
     (await time.settled(Promise.all(Array.from("012345", (key) => get(key).letter())))).join(""),
     "yyyyyy",
   );
-});
-
-test("a transaction waits for the end of an upgrade", async () => {
-  const { get, run, node } = await started({ buggify: { format: 11 } });
-  await assert.rejects(run(get("editor", "e").edit()), /upgrade finish/);
-  await run(finishUpgrade(node().parts));
-  await run(get("editor", "e").edit());
 });

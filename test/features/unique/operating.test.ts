@@ -6,7 +6,6 @@ import { encodeValue } from "../../../src/codec/value-bytes.ts";
 import { searcherOf } from "../../../src/client/searcher.ts";
 import type { ImageEntry } from "../../../src/features/backup/state-entry.ts";
 import { entryOf, lineOf } from "../../../src/gateway/admin/state-lines.ts";
-import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { collect } from "../../support/collect.ts";
 import { openBank } from "../bucket/bank.ts";
 import { outcomeOf, taken, user } from "./site.ts";
@@ -137,15 +136,6 @@ test("cold keys keep their values", async () => {
   });
   await assert.rejects(take("bob", "x"), taken);
   assert.equal(await holder("x"), "ann");
-});
-
-test("unique values are refused until an upgrade is finished", async () => {
-  const { run, take, holder, node } = await started({ buggify: { format: 10 } });
-  const refused = { code: "failed_precondition", message: /upgrade finish/ };
-  await assert.rejects(take("ann", "x"), refused);
-  await assert.rejects(holder("x"), refused);
-  await run(finishUpgrade(node().parts));
-  await take("ann", "x");
 });
 
 test("a lookup needs the grant to list its prefix", async () => {

@@ -1,4 +1,4 @@
-/** What the upgrade tests deploy: the start file's functions, a queue, orders, a table, and a bank that needs format 9. */
+/** What the upgrade tests deploy: the start file's functions, a queue, orders, a table, and a bank. */
 import { crdt, defineFunction, type TaskEnd } from "latticework";
 import { journal } from "./upgraded-journal.ts";
 import { order } from "./upgraded-orders.ts";

@@ -1,4 +1,4 @@
-/** Transactions between any keys, which need cluster format 12. */
+/** Transactions between any keys, which need 0.5.0 or later. */
 import { crdt, defineFunction, transaction } from "latticework";
 
 export const wallet = defineFunction({

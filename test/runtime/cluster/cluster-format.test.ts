@@ -1,13 +1,24 @@
-/** Which nodes link at which stage, and what those of the last release are told. */
+/**
+ * Which nodes link at which stage, and what older ones are told. No step lies beyond the oldest
+ * format, so the tests of the stages lower that, and take the step to 12.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newestFormat } from "../../../src/model/version.ts";
+import { upgradeFindingOf } from "../../../src/gateway/views/upgrade.ts";
+import { newestFormat, oldestFormat } from "../../../src/model/version.ts";
 import { placementVersion } from "../../../src/ring/placement.ts";
 import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
-import { commonStages, formatAt, stagesBy } from "../../../src/runtime/cluster/format-stage.ts";
-import { formatSteps } from "../../../src/runtime/cluster/format-steps.ts";
+import {
+  commonStages,
+  featuresOf,
+  formatAt,
+  stagesBy,
+  stagesIn,
+  stagesOf,
+} from "../../../src/runtime/cluster/format-stage.ts";
+import { newestStep } from "../../../src/runtime/cluster/format-steps.ts";
 import { formatVersion } from "../../../src/storage/format.ts";
-import { protocolMax } from "../../../src/wire/agreement.ts";
+import { nodeProtocolMin, protocolMax } from "../../../src/wire/agreement.ts";
 import { formatStages, type FormatStage, type HelloMessage } from "../../../src/wire/messages.ts";
 import { dialRaw, type RawPeer } from "../../node/support/raw-peer.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
@@ -16,15 +27,23 @@ import { releasedStages } from "./released-stages.ts";
 const settings = { partitionCount: 64, replicas: 3, placementVersion };
 const old = { id: "old", boot: 1, address: "ws://old:7400", zone: "", weight: 1, settings };
 let greetingCount = 0;
+const finished = stagesOf(stagesBy(() => "finished"));
+const withStep = { buggify: { oldestFormat: 11 } } as const;
+/** The greeting of a node that does not know the step to 12. */
+const unaware = {
+  node: old,
+  protocol: 11,
+  features: ["stage=native", "stage10=native", "stage11=native"],
+};
 
 /** Says hello to `a` as the last release does, and waits for the answer. */
 async function greet(cluster: VirtualCluster, changes: Partial<HelloMessage> = {}) {
   const peer = await dialRaw(cluster, `old-${(greetingCount += 1)}`, "a", true);
   peer.channel.send({
     type: "hello",
-    protocolMin: 10,
-    protocolMax: 11,
-    features: ["stage=native", "stage10=native", "stage11=native"],
+    protocolMin: 11,
+    protocolMax: 13,
+    features: featuresOf(finished),
     channel: "control",
     cluster: "default",
     node: old,
@@ -39,9 +58,9 @@ function answerTo({ received: [first] }: RawPeer): string | undefined {
 }
 
 test("the last step leads to the newest format and log, and to a protocol that is spoken", () => {
-  const { format, logVersion } = formatSteps.at(-1)!;
+  const { format, logVersion, protocol } = newestStep;
   assert.deepEqual([format, logVersion], [newestFormat, formatVersion]);
-  assert.ok(format <= protocolMax);
+  assert.ok(protocol <= protocolMax && oldestFormat <= newestFormat);
 });
 
 test("two nodes agree on their stage, and only a fresh one ever lowers its format", () => {
@@ -64,11 +83,11 @@ for (const [stage, answer, format] of [
   ["native", "not_ready", 12],
   ["finished", "protocol_mismatch", 12],
 ] as const) {
-  test(`a node that is ${stage} answers the last release with ${answer}`, async () => {
+  test(`a node that is ${stage} answers one that does not know the step with ${answer}`, async () => {
     const cluster = new VirtualCluster();
-    const { node } = await cluster.start("a");
+    const { node } = await cluster.start("a", withStep);
     node.parts.format.advance({ stage12: stage });
-    assert.equal(answerTo(await greet(cluster)), answer);
+    assert.equal(node.parts.format.admit(unaware)?.code ?? "welcome", answer);
     assert.equal(node.status().format, format);
     const isLogged = cluster.lines("warn").some(({ fields }) => fields["peer"] === "old");
     assert.equal(isLogged, answer !== "welcome");
@@ -76,52 +95,40 @@ for (const [stage, answer, format] of [
   });
 }
 
-test("a node of protocol 8 to 10 is told the way out, and never by a mismatch, which would end it", async () => {
+test("a node of protocol 8 to 12 is told the way out, and never by a mismatch, which would end it", async () => {
   const cluster = new VirtualCluster();
-  const { format } = (await cluster.start("a")).node.parts;
-  for (const stage of ["fresh", "finished"] as const) {
-    format.advance(stagesBy(() => stage));
-    for (const spoken of [8, 9, 10]) {
-      const peer = await greet(cluster, { protocolMin: 8, protocolMax: spoken, features: [] });
-      assert.equal(answerTo(peer), "not_ready");
-      assert.match(JSON.stringify(peer.received), /upgraded to 0\.4\.0 first/);
-    }
-    assert.equal(format.current, 12);
+  await cluster.start("a");
+  for (let spoken = 8; spoken < nodeProtocolMin; spoken++) {
+    const peer = await greet(cluster, { protocolMin: 8, protocolMax: spoken, features: [] });
+    assert.equal(answerTo(peer), "not_ready");
+    assert.match(JSON.stringify(peer.received), /upgraded to 0\.6\.0 first/);
   }
   await cluster.end();
 });
 
-test("a node of the last release is welcome at every stage of its own upgrades", async () => {
+test("at whatever stage a node of the last release is, its welcome finishes the upgrade, which is logged once", async () => {
   for (const { stages, format } of releasedStages) {
     const cluster = new VirtualCluster();
     const { node } = await cluster.start("a");
-    const features = Object.entries(stages).map((entry) => entry.join("="));
-    assert.equal(answerTo(await greet(cluster, { features })), "welcome");
-    assert.deepEqual(node.parts.format.stages, { ...stages, stage12: "upgrading" });
-    assert.equal(node.status().format, format);
+    for (const channel of ["control", "data"] as const) {
+      const [welcome] = (await greet(cluster, { channel, features: featuresOf(stages) })).received;
+      assert.ok(welcome?.type === "welcome");
+      assert.deepEqual(commonStages(stages, stagesIn(welcome.features)), finished);
+    }
+    assert.deepEqual([node.parts.format.stages, node.status().format], [finished, 12]);
+    const told = JSON.stringify(cluster.lines("warn")).match(/finished the upgrade[^:]*/g);
+    const text = `finished the upgrade to cluster format 12, because the node old had format ${format}`;
+    assert.deepEqual(told, format < 12 ? [text] : null);
     await cluster.end();
   }
 });
 
-test("a new cluster that has only used format 11 still lets the last release in", async () => {
+test("a linked node that does not know the step holds the upgrade up, and is cut off by a promise", async (t) => {
   const cluster = new VirtualCluster();
-  const { format } = (await cluster.start("a")).node.parts;
-  format.require(11, "a unique value");
-  assert.equal(answerTo(await greet(cluster)), "welcome");
-  assert.deepEqual(format.stages, {
-    stage: "native",
-    stage10: "native",
-    stage11: "native",
-    stage12: "upgrading",
-  });
-  await cluster.end();
-});
-
-test("a linked node of the last release holds the upgrade up, and is cut off by a promise", async () => {
-  const cluster = new VirtualCluster();
-  const { parts } = (await cluster.start("a")).node;
-  await greet(cluster);
-  const data = await greet(cluster, { channel: "data" });
+  const { parts } = (await cluster.start("a", withStep)).node;
+  t.mock.method(parts.format, "speaks", (_: string, protocol: number) => protocol <= 11);
+  await greet(cluster, { features: unaware.features });
+  const data = await greet(cluster, { channel: "data", features: unaware.features });
   await cluster.until("it is a member", () => parts.cluster.members.has("old"));
   await assert.rejects(cluster.settled(finishUpgrade(parts)), /old runs an older version/);
   // As if it had joined just after the members were checked.
@@ -134,10 +141,10 @@ test("a linked node of the last release holds the upgrade up, and is cut off by 
 /** `a` and `b` are upgrading; then `c` founds a cluster at an address that they dial now and then. */
 async function withFounder(): Promise<VirtualCluster> {
   const cluster = new VirtualCluster();
-  await cluster.form(["a", "b", "c"], { buggify: { format: 11 } });
+  await cluster.form(["a", "b", "c"], { buggify: { oldestFormat: 11, format: 11 } });
   cluster.crash("c");
   await cluster.sleep(20_000);
-  await cluster.start("c", { join: [] });
+  await cluster.start("c", { ...withStep, join: [] });
   assert.equal(cluster.node("c").status().format, 12);
   return cluster;
 }
@@ -164,10 +171,25 @@ test("a founder that has used the new format does not finish another cluster's u
 
 test("the first use of the new format fixes it on all nodes of a new cluster", async () => {
   const cluster = new VirtualCluster();
-  await cluster.form(["a", "b"]);
+  await cluster.form(["a", "b"], withStep);
   cluster.node("b").parts.format.require(12, "a marvel");
   await cluster.sleep(100);
-  assert.equal(answerTo(await greet(cluster)), "not_ready");
-  assert.equal((await cluster.start("c")).node.parts.format.stages.stage12, "native");
+  assert.equal(cluster.node("a").parts.format.admit(unaware)?.code, "not_ready");
+  assert.equal((await cluster.start("c", withStep)).node.parts.format.stages.stage12, "native");
+  await cluster.end();
+});
+
+test("status says how far an upgrade is, and what finishes it", async () => {
+  const cluster = new VirtualCluster();
+  const { node } = await cluster.start("a", withStep);
+  const health = new Map([["a", { status: node.status() }]]) as never;
+  const findingAt = (stage12: FormatStage) => upgradeFindingOf({ ...finished, stage12 }, health);
+  assert.match(findingAt("upgrading").what, /format 11, so you can still go back/);
+  assert.match(findingAt("promised").what, /format 12 was interrupted/);
+  for (const stage of ["upgrading", "promised", "finished"] as const)
+    assert.equal(
+      findingAt(stage).command?.join(" "),
+      stage === "finished" ? undefined : "upgrade finish",
+    );
   await cluster.end();
 });

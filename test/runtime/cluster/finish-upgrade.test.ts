@@ -1,17 +1,19 @@
-/** `upgrade finish` in clusters whose nodes crash, split, restart and join meanwhile. */
+/**
+ * `upgrade finish` in clusters whose nodes crash, split, restart and join meanwhile. No step lies
+ * beyond the oldest format, so these tests lower that, and take the step to 12.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { LatticeError } from "../../../src/model/error.ts";
 import { randomBelow } from "../../../src/model/random.ts";
 import type { NodeParts } from "../../../src/node/node-parts.ts";
+import type { Buggify } from "../../../src/runtime/buggify.ts";
 import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
-import { formatDemandedAt } from "../../../src/runtime/cluster/format-stage.ts";
+import { stepDemandedAt } from "../../../src/runtime/cluster/format-stage.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { whyBusy } from "../../../src/testing/why-busy.ts";
-import type { FormatStages } from "../../../src/wire/messages.ts";
 import { isThorough } from "../../support/is-thorough.ts";
-import { releasedStages } from "./released-stages.ts";
 
 const tally = defineFunction({
   acks: "durable",
@@ -22,17 +24,14 @@ const tally = defineFunction({
 const functions = { tally };
 const ids = ["a", "b", "c"];
 
-/** Three nodes with disks, which have replaced those of the last release at one of its stages. */
+/** Three nodes with disks, which have yet to take the step to 12. */
 async function upgraded(
   seed = 1,
-  stages: Partial<FormatStages> = { stage: "native", stage10: "native", stage11: "native" },
+  buggify: Buggify = { oldestFormat: 11, format: 11 },
 ): Promise<SimulatedCluster> {
-  const options = { functions, seed, partitionCount: 8, hasDisks: true };
+  const options = { functions, seed, partitionCount: 8, hasDisks: true, buggify };
   const cluster = await SimulatedCluster.create(options);
-  cluster.start("a", { join: [] });
-  await atRest(cluster);
-  partsOf(cluster, "a").format.advance({ ...stages, stage12: "upgrading" });
-  for (const id of ["b", "c"]) cluster.start(id, { join: ["a"] });
+  for (const id of ids) cluster.start(id, { join: id === "a" ? [] : ["a"] });
   await atRest(cluster);
   return cluster;
 }
@@ -58,34 +57,57 @@ function finish(cluster: SimulatedCluster, id = "a") {
   return cluster.time.settled(finishUpgrade(partsOf(cluster, id)));
 }
 
-for (const { stages, format: before } of releasedStages) {
-  const stage = Object.values(stages).join(" and ");
-
-  test(`a cluster that the last release left ${stage} gets the newest format by one finish`, async () => {
-    const cluster = await upgraded(1, stages);
-    const { format } = partsOf(cluster, "c");
-    assert.equal(format.current, before);
-    assert.throws(() => format.require(12, "a marvel"), {
-      code: "failed_precondition",
-      message: /^a marvel needs cluster format 12.*`latticework upgrade finish`$/,
-    });
-    assert.deepEqual(await finish(cluster), { format: 12, changed: true, unconfirmed: [] });
-    for (const node of cluster.running()) {
-      node.parts.format.require(12, "a marvel");
-      assert.equal(node.status().format, 12);
-    }
-    assert.deepEqual(await finish(cluster, "b"), { format: 12, changed: false, unconfirmed: [] });
+test("what needs the newest format is refused until the upgrade is finished", async () => {
+  const cluster = await upgraded();
+  const { format } = partsOf(cluster, "c");
+  assert.equal(format.current, 11);
+  assert.throws(() => format.require(12, "a marvel"), {
+    code: "failed_precondition",
+    message: /^a marvel needs cluster format 12.*`latticework upgrade finish`$/,
   });
+  assert.deepEqual(await finish(cluster), { format: 12, changed: true, unconfirmed: [] });
+  for (const node of cluster.running()) {
+    node.parts.format.require(12, "a marvel");
+    assert.equal(node.status().format, 12);
+  }
+  assert.deepEqual(await finish(cluster, "b"), { format: 12, changed: false, unconfirmed: [] });
+});
 
-  test(`what needs format ${before} works in the middle of a finish from ${stage}`, async () => {
-    const cluster = await upgraded(1, stages);
-    cluster.disks.get("b")!.failsNextSync = true;
-    await assert.rejects(finish(cluster), /interrupted/);
-    for (const { parts } of cluster.running()) parts.format.require(before, "a feature");
-    await cluster.time.sleep(10_000);
-    assert.equal((await finish(cluster)).changed, true);
-  });
-}
+test("a cluster below the oldest format is finished by the nodes that open its disks, whenever the power fails", async () => {
+  const buggify: { oldestFormat?: 8; format?: 8 } = {};
+  const seen = new Set<string>();
+  for (const afterMs of [0, 1, 2, 3, 5, 8, 13, 50]) {
+    const cluster = await upgraded(
+      1 + afterMs,
+      Object.assign(buggify, { oldestFormat: 8, format: 8 }),
+    );
+    const count = () => cluster.life("b").node!.get<typeof tally>("tally", "k");
+    await cluster.time.settled(count().add());
+    for (const id of ids) cluster.powerOff(id);
+    delete buggify.oldestFormat;
+    delete buggify.format;
+    cluster.start("a", { join: [] });
+    await cluster.time.sleep(afterMs);
+    cluster.powerOff("a");
+
+    // The nodes of the last release, which run in any format, find the disks as before or finished.
+    buggify.oldestFormat = 8;
+    cluster.start("a", { join: [] });
+    await cluster.time.sleep(1_000);
+    seen.add([...new Set(Object.values(partsOf(cluster, "a").format.stages))].join());
+    cluster.start("b", { join: ["a"] });
+    delete buggify.oldestFormat;
+    cluster.start("c", { join: ["a"] });
+    await atRest(cluster);
+    assert.deepEqual(
+      cluster.running().map((node) => node.status().format),
+      [12, 12, 12],
+    );
+    assert.equal(await cluster.time.settled(count().count()), 1);
+    assert.equal((await finish(cluster)).changed, false);
+  }
+  assert.deepEqual([...seen].sort(), ["finished", "upgrading"]);
+});
 
 test("a finished upgrade outlasts a power cut of all nodes, and so does an unfinished one", async () => {
   const cluster = await upgraded();
@@ -153,13 +175,18 @@ test("nobody switches while one promise is not on its disk; the command can be r
   cluster.disks.get("b")!.failsNextSync = true;
   await assert.rejects(finish(cluster), { code: "unavailable", message: /interrupted.*again$/ });
   assert.deepEqual(stagesOf(cluster), ["promised", "promised", "promised"]);
+  partsOf(cluster, "a").format.require(11, "an older feature");
   assert.throws(() => partsOf(cluster, "a").format.require(12, "a marvel"));
   await cluster.time.sleep(10_000);
   assert.equal((await finish(cluster, "c")).changed, true);
 });
 
 test("a cluster that begins in the old format finishes without disks too", async () => {
-  const cluster = await SimulatedCluster.create({ functions, seed: 1, buggify: { format: 8 } });
+  const cluster = await SimulatedCluster.create({
+    functions,
+    seed: 1,
+    buggify: { oldestFormat: 11, format: 11 },
+  });
   for (const id of ids) cluster.start(id, { join: id === "a" ? [] : ["a"] });
   await atRest(cluster);
   assert.equal((await finish(cluster)).changed, true);
@@ -196,7 +223,9 @@ async function disturbFinish(cluster: SimulatedCluster, seed: number): Promise<s
   cluster.network.split(...[...cluster.lives.keys()].map((id) => [id]));
   for (const id of ids) cluster.start(id, { join: [] });
   await time.sleep(1_000);
-  const mayGoBack = ids.filter((id) => formatDemandedAt(partsOf(cluster, id).format.stages) < 12);
+  const mayGoBack = ids.filter(
+    (id) => stepDemandedAt(partsOf(cluster, id).format.stages)!.format < 12,
+  );
   if (hasSwitched) assert.deepEqual(mayGoBack, [], `seed ${seed}`);
   return hasSwitched ? "switched" : mayGoBack.length < ids.length ? "halfway" : "not begun";
 }
@@ -204,7 +233,7 @@ async function disturbFinish(cluster: SimulatedCluster, seed: number): Promise<s
 test("whatever strikes during a finish, no member can go back once one has switched", async () => {
   const outcomes = new Set<string>();
   for (let seed = 1; seed <= (isThorough ? 500 : 30); seed++) {
-    const cluster = await upgraded(seed, releasedStages[seed % releasedStages.length]!.stages);
+    const cluster = await upgraded(seed);
     const count = () => cluster.life("a").node!.get<typeof tally>("tally", "k");
     await cluster.time.settled(count().add());
     outcomes.add(await disturbFinish(cluster, seed));

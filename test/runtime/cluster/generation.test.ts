@@ -97,11 +97,3 @@ test("a member that missed the restore, an early empty node and a later cluster 
   assert.deepEqual(peersOf("a"), ["absent", "b", "early", "later"]);
   assert.equal(await count("a"), 200);
 });
-
-test("a restore before the upgrade is finished leaves the way back open", async () => {
-  const { cluster, start, restore } = await open({ format: 9 });
-  await start("a");
-  await restore("a");
-  assert.equal(cluster.life("a").node!.status().format, 9);
-  assert.ok(!("generation" in cluster.life("a").node!.parts.foundation.disk!.owner!));
-});

@@ -5,7 +5,6 @@ import { defineFunction } from "../../../src/definition/define-function.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { blankSummary } from "../../../src/model/entity-summary.ts";
 import { Copy } from "../../../src/replication/copy/copy.ts";
-import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { Entity } from "../../../src/state/entity.ts";
 import { logSizes } from "../../../src/storage/disk-log.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
@@ -30,7 +29,7 @@ const keys = Array.from({ length: 60 }, (_, at) => `k${at}`);
 const dataBytes = keys.length * keyBytes;
 
 /** Starts nodes with one partition and small segments, which evict every key at once. */
-async function filled(t: TestContext, ids = ["a"], format?: 9) {
+async function filled(t: TestContext, ids = ["a"]) {
   const sizes = { ...logSizes };
   Object.assign(logSizes, { segmentBytes: 128 * 1024, groupBytes: 64 * 1024 });
   t.after(() => Object.assign(logSizes, sizes));
@@ -40,7 +39,7 @@ async function filled(t: TestContext, ids = ["a"], format?: 9) {
     partitionCount: 1,
     hasDisks: true,
     coldKeys: true,
-    buggify: { evictAlways: true, format },
+    buggify: { evictAlways: true },
   });
   const { time } = cluster;
   const start = async (id: string) => {
@@ -226,17 +225,6 @@ test("cleaning that meets a damaged key stops the node, and deletes nothing", as
   assert.equal(disk.holder, undefined);
   assert.match(cluster.life("a").node!.failure!.message, /\.segment.*damaged/);
   assert.ok(old.every((each) => filesIn(disk.root).includes(each)));
-});
-
-test("no key is evicted until the upgrade is finished", async (t) => {
-  const { time, parts, coldCount, checkAll } = await filled(t, ["a"], 9);
-  parts().partitions.writeImage(0);
-  await time.sleep(3_000);
-  assert.deepEqual([coldCount(), parts().format.current], [0, 9]);
-  await time.settled(finishUpgrade(parts()));
-  await time.sleep(3_000);
-  assert.equal(coldCount(), keys.length);
-  await checkAll(0);
 });
 
 test("a start reads only those large commits again that no image has replaced", async (t) => {

@@ -26,13 +26,12 @@ const keys = Array.from({ length: 16 }, (_, at) => `k${at}`);
 const imageBytes = keys.length * 1_000_000;
 
 /** A node with one large partition. */
-async function filled(format?: 9) {
+async function filled() {
   const cluster = await SimulatedCluster.create({
     functions: { file },
     seed: 1,
     partitionCount: 1,
     hasDisks: true,
-    buggify: { format },
   });
   const { time } = cluster;
   const node = () => cluster.life("a").node!;
@@ -64,7 +63,6 @@ test("durable calls go on while the log is cleaned, and survive a power cut betw
       keys.map(() => [1_000_000, round + 1]),
     );
   }
-  assert.equal(node().parts.format.stages.stage10, "native");
 });
 
 test("a round of parts ends after its time, also while the last round is still being written", async () => {
@@ -102,12 +100,6 @@ test("a disk that fails between parts gets a whole new log", async () => {
   );
 });
 
-test("until the upgrade is finished, an image is one record", async () => {
-  const { node } = await filled(9);
-  node().parts.partitions.writeImage(0);
-  assert.ok(node().parts.foundation.disk!.figures.waitingBytes > imageBytes);
-});
-
 for (const kind of ["whole image", "image of differences"]) {
   test(`what follows another node's ${kind} is neither synced nor replayed without it`, async () => {
     const replica = (await filled()).node().parts.partitions.replica(0)!;
@@ -129,8 +121,6 @@ for (const kind of ["whole image", "image of differences"]) {
         disk.begin(owner, {
           synced: (_partition, mark) => void (syncedMark = mark),
           writeImage: () => {},
-          allowParts: () => true,
-          allowsEviction: () => true,
           evictionsLost: () => {},
           unreadable: () => {},
           changed: () => {},

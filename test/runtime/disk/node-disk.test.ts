@@ -28,8 +28,6 @@ async function damaged(members: readonly MemberIdentity[] = []) {
   const nothing = {
     synced: () => {},
     writeImage: () => {},
-    allowParts: () => true,
-    allowsEviction: () => true,
     evictionsLost: () => {},
     unreadable: () => {},
     changed: () => {},
@@ -81,8 +79,6 @@ test("a start that takes long says how far it is, and how long the rest will tak
     const nothing = {
       synced: () => {},
       writeImage: () => {},
-      allowParts: () => true,
-      allowsEviction: () => true,
       evictionsLost: () => {},
       unreadable: () => {},
       changed: () => {},

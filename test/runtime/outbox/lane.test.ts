@@ -26,11 +26,11 @@ function laneOf(calls: readonly Partial<OutboxEntry>[], discarded = 0) {
 
 const numbersOf = ({ entries }: Delivery): number[] => entries.map(({ number }) => number);
 
-function deliverAll(lane: ReturnType<typeof laneOf>, mayBatch = true): number[][] {
-  const delivery = lane.next(mayBatch);
+function deliverAll(lane: ReturnType<typeof laneOf>): number[][] {
+  const delivery = lane.next();
   if (delivery === undefined) return [];
   lane.advance(delivery, delivery.entries.length, delivery.entries.length);
-  return [numbersOf(delivery), ...deliverAll(lane, mayBatch)];
+  return [numbersOf(delivery), ...deliverAll(lane)];
 }
 
 test("a batch ends before another writer's call, a discarded call and a large one", () => {
@@ -43,16 +43,12 @@ test("a batch ends before another writer's call, a discarded call and a large on
   ]);
 });
 
-test("calls travel alone until the upgrade is finished", () => {
-  assert.deepEqual(deliverAll(laneOf([{}, {}]), false), [[1], [2]]);
-});
-
 test("after a lost answer, the first call travels alone and the others stay in doubt", () => {
   const lane = laneOf([{}, {}, {}]);
-  lane.advance(lane.next(true)!, 0, 3);
-  const retry = lane.next(true)!;
+  lane.advance(lane.next()!, 0, 3);
+  const retry = lane.next()!;
   assert.deepEqual([numbersOf(retry), retry.isInDoubt], [[1], true]);
   lane.advance(retry, 1, 0);
-  const rest = lane.next(true)!;
+  const rest = lane.next()!;
   assert.deepEqual([numbersOf(rest), rest.isInDoubt], [[2, 3], true]);
 });

@@ -66,10 +66,6 @@ class Stage implements OutboxPort {
     return key !== "urgent";
   }
 
-  mayBatch(): boolean {
-    return false;
-  }
-
   deliver(
     { name: from }: SendingEntity,
     { entries, attempt }: Delivery,

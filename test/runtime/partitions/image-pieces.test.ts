@@ -68,13 +68,6 @@ test("no piece is much longer than it may be, whatever an entity weighs", () => 
   assert.deepEqual(join(new ImageAssembly(), parts), [message]);
 });
 
-test("whoever speaks version 7 gets every entity in one part", () => {
-  const message = snapshot([10, 300, 0, 70], []);
-  const parts = [...cutImage(message, 1, 50, false)];
-  const names = parts.flatMap((part) => part.entities);
-  assert.deepEqual(names, message.copy.entities);
-});
-
 test("an image that misses a piece is lost, and the next one is not", () => {
   const parts = [...cutImage(snapshot([50, 50, 50, 50], []), 1, 60)];
   assert.ok(parts.length >= 3);

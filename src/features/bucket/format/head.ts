@@ -44,7 +44,7 @@ export interface Head {
   readonly sweptAt: number;
   /** How long instants are kept, as a coordinator was last told. */
   readonly keepMs?: number | undefined;
-  /** The cluster that owns the prefix, written from cluster format 11 on. Read it with `ownerOf`. */
+  /** The cluster that owns the prefix, which clusters before format 11 did not write. Read it with `ownerOf`. */
   readonly owner?: Owner | undefined;
   /** The process that asks the cluster to hand the prefix over, or for which it has closed the head. */
   readonly successor?: ProcessId | undefined;

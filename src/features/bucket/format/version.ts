@@ -3,12 +3,12 @@
  * go back, and then keeps earlier releases from loading what they may not understand.
  */
 import { stagesOf, stepDemandedAt } from "../../../runtime/cluster/format-stage.ts";
-import { formatSteps } from "../../../runtime/cluster/format-steps.ts";
+import { newestStep } from "../../../runtime/cluster/format-steps.ts";
 import type { FormatStages } from "../../../wire/messages.ts";
 import type { Instant } from "./instant.ts";
 
 export const firstBucketFormat = 1;
-export const newestBucketFormat = formatSteps.at(-1)!.bucketFormat;
+export const newestBucketFormat = newestStep.bucketFormat;
 
 /** The format that a cluster writes at these upgrade stages. */
 export function bucketFormatAt(stages: FormatStages): number {

@@ -66,11 +66,9 @@ export class Ownership {
    * Returns the owner for the head `next`, which is to replace `found`.
    * @throws Superseded if the cluster must stop, and any other LatticeError if it must not write now
    */
-  async confirm(found: Head | undefined, next: NewHead): Promise<Owner | undefined> {
+  async confirm(found: Head | undefined, next: NewHead): Promise<Owner> {
     const owner = ownerOf(found);
     if (owner !== undefined && owner.writer !== this.#process) await this.#check(found!, owner);
-    // A coordinator of an earlier release would keep the owner without updating it.
-    if (this.#runtime.format.current < 11) return undefined;
     const stamps = await this.#newStamps(owner?.stamps ?? [], next.instant !== found?.instant);
     const { fingerprints } = this.#buckets;
     return { genesis: next.genesis, ...fingerprints.for(next), writer: this.#process, stamps };
@@ -82,8 +80,8 @@ export class Ownership {
 
   /** Leaves a stamp with the other nodes, which may save the last instant after this one has gone. */
   async leaving(): Promise<void> {
-    const { format, requests } = this.#runtime;
-    const stamp = format.current >= 11 ? await this.#stamp(false) : null;
+    const { requests } = this.#runtime;
+    const stamp = await this.#stamp(false);
     if (stamp !== null) await requests.askAll(lastStampRequest, stamp, { timeoutMs: stampMs });
   }
 

@@ -54,8 +54,7 @@ export class Chain {
    */
   async save(isLast: boolean, survivors?: Survey): Promise<number> {
     const head = this.#head.current ?? (await this.#head.change());
-    const { format, clusterNow } = this.#runtime;
-    if (format.current >= 11) format.require(11, "smaller uploads to a bucket");
+    const { clusterNow } = this.#runtime;
     if (this.#head.wasMissing) this.#checkedAt = -Infinity;
     this.#head.wasMissing = false;
     let newest = await this.#readParent(head.instant);
@@ -106,13 +105,13 @@ export class Chain {
   }
 
   async #write(saved: Instant, isRepair: boolean): Promise<Parent> {
-    const { format, number, checkpoint } = saved;
+    const { number, checkpoint } = saved;
     const writtenAt = dateOf(saved);
     const objects = saved.objects.map((one) =>
       one.number === number ? { ...one, writtenAt } : one,
     );
     const instant = { ...saved, objects };
-    const isWhole = isRepair || format === firstBucketFormat || number === checkpoint;
+    const isWhole = isRepair || number === checkpoint;
     const basis = isWhole ? undefined : basisAfter(this.parent!);
     return { key: await this.#archive.writeInstant(instant, basis), instant, basis };
   }

@@ -31,10 +31,9 @@ export function recordsOf(
   { copy }: FrozenPartition,
   name: EntityName,
   changes: Changes | undefined,
-  mayPatch: boolean,
 ): Iterable<RecordBody> {
   return (
-    (changes && differenceOf(copy, name, changes, mayPatch)) ??
+    (changes && differenceOf(copy, name, changes)) ??
     Array.from(copy.takeImages([name]), ({ image, summary }) => ({
       image: bytesOf(image),
       summary,
@@ -47,10 +46,9 @@ function differenceOf(
   copy: FrozenPartition["copy"],
   name: EntityName,
   { history, since }: Changes,
-  mayPatch: boolean,
 ): Iterable<RecordBody> | undefined {
   const recent = history.commitsSince(name, since);
-  const rows = mayPatch ? RowLog.of(history).after(name, since) : undefined;
+  const rows = RowLog.of(history).after(name, since);
   const entity = (recent ?? rows) && copy.glance(name);
   if (entity === undefined) return undefined;
   const patches = rows && patchesOf(entity.clone(), rows);

@@ -48,8 +48,7 @@ export class ClusterHead {
    * @throws Taken if the head is another cluster's
    */
   async change(changesTo: (head: NewHead) => Partial<Head> = () => ({})): Promise<Head> {
-    const { format, fence } = this.#runtime;
-    format.require(10, "a bucket");
+    const { fence } = this.#runtime;
     fence.begin();
     const { genesis } = fence.generation!;
     const { hasDisk: hasDisks, own } = this.#buckets;
@@ -58,9 +57,8 @@ export class ClusterHead {
       if (found.isClosed && this.hasEnded) return undefined;
       // Another node may have recorded that a copy was let go before this one hears of it.
       if (found.heldAt === 0) fence.resume();
-      // Version 0.3.0 would never clear the field, and nodes with data folders hold no answers back.
-      const isStopping =
-        (this.isStopping && !hasDisks && found.format > firstBucketFormat) || undefined;
+      // Nodes with data folders hold no answers back.
+      const isStopping = (this.isStopping && !hasDisks) || undefined;
       const facts = { members: this.#members(), heldAt: fence.heldAt, hasDisks, isStopping };
       const head = { ...found, ...facts, keepMs: own!.keepMs ?? found.keepMs, isClosed: false };
       return { ...head, ...changesTo(head) };

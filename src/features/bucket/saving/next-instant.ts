@@ -11,7 +11,7 @@ import {
   type SavedPartition,
 } from "../format/instant.ts";
 import type { StoredInstant } from "../format/instant-delta.ts";
-import { bucketFormatAt, firstBucketFormat } from "../format/version.ts";
+import { bucketFormatAt } from "../format/version.ts";
 
 const mebibyte = 1024 * 1024;
 
@@ -125,13 +125,12 @@ export function instantAfter(
   uploads: readonly Uploaded[],
 ): Instant {
   const before = parent?.instant;
-  const isDelta = !isCheckpoint && bucketFormatAt(stages) > firstBucketFormat;
   const partitions = uploads
     .flatMap((uploaded) => uploaded.partitions)
     .sort((a, b) => a.partition - b.partition)
     .map((part) => {
       const old = before?.partitions[part.partition];
-      return isDelta && isAsBefore(old!, part)
+      return !isCheckpoint && isAsBefore(old!, part)
         ? old!
         : partitionAfter(old, part, number, isCheckpoint);
     });

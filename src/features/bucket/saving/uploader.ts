@@ -9,7 +9,6 @@ import type { Archive } from "../archive.ts";
 import { changesOf, recordsOf, type Changes } from "./changed-records.ts";
 import { ObjectWriter } from "../format/data-object.ts";
 import { dataKey, encodePartitions, type ObjectKind, type SavedObject } from "../format/instant.ts";
-import { bucketFormatAt, firstBucketFormat } from "../format/version.ts";
 import { chainLimits, type Uploaded, type UploadedPartition } from "./next-instant.ts";
 import type { UploadOrder } from "../requests.ts";
 import { RowLog } from "./row-log.ts";
@@ -34,7 +33,6 @@ export class Uploader {
   readonly #cuts: Pick<HeldCuts, "partOf" | "release">;
   readonly #archive: Archive;
   readonly #order: UploadOrder;
-  readonly #mayPatch: boolean;
   /** The unfinished objects. */
   readonly #writers = new Map<ObjectKind, ObjectWriter>();
   readonly #puts: Promise<SavedObject>[] = [];
@@ -46,7 +44,6 @@ export class Uploader {
     this.#cuts = cuts;
     this.#archive = archive;
     this.#order = order;
-    this.#mayPatch = bucketFormatAt(runtime.format.stages) > firstBucketFormat;
   }
 
   /** @throws LatticeError if the store fails, or the cut is no longer held */
@@ -103,7 +100,7 @@ export class Uploader {
       const frozen = this.#cuts.partOf(cut, partition);
       const writer = this.#writerOf(kind);
       const before = writer.rawBytes;
-      for (const record of recordsOf(frozen, name, changes, this.#mayPatch)) {
+      for (const record of recordsOf(frozen, name, changes)) {
         writer.add({ partition, name, ...record });
         if (writer.blockBytes >= blockBytes) await this.#endBlock(writer);
       }

@@ -18,7 +18,7 @@ import { announceStart } from "./announce-start.ts";
 import { checkCount, checkHead, instantToCopy } from "./check-start.ts";
 import { renewMs } from "../saving/coordinator.ts";
 import { clusterTimeOf, dateOf } from "../format/dating.ts";
-import { ownerOf, type Head, type Owner } from "../format/head.ts";
+import type { Head, Owner } from "../format/head.ts";
 import { instantFolder, type Instant } from "../format/instant.ts";
 import { firstBucketFormat, stagesAt } from "../format/version.ts";
 import type { HeadKeeper, NewHead } from "../head-keeper.ts";
@@ -227,7 +227,7 @@ export class Founder {
   }
 
   async #claimAndLoad(founding: Founding, old: Head | undefined): Promise<boolean> {
-    const { format, fence, hasCluster } = this.#runtime;
+    const { fence, hasCluster } = this.#runtime;
     const { genesis } = founding;
     try {
       const head = this.#heads && (await this.#claim(this.#heads, genesis, old));
@@ -237,7 +237,6 @@ export class Founder {
         return false;
       }
       this.#claimed = genesis;
-      format.require(10, "a bucket");
       announceStart(this.#runtime, this.#buckets, old);
       const heldAt = await this.#load(founding, head);
       await founding.finish();
@@ -282,9 +281,7 @@ export class Founder {
     );
   }
 
-  /** A head without an owner may be of an older format, so the coordinator decides that after the load. */
-  #ownerAfter(old: Head | undefined, genesis: string): Owner | undefined {
-    if (old !== undefined && ownerOf(old) === undefined) return undefined;
+  #ownerAfter(old: Head | undefined, genesis: string): Owner {
     const { self, boot } = this.#runtime;
     const fingerprints = this.#buckets.fingerprints.for(old ?? { genesis });
     return { genesis, ...fingerprints, writer: processId(self, boot), stamps: [] };

@@ -7,7 +7,6 @@ import { exchange, storeOperations } from "./key-store.ts";
 
 /** Asks a node for the secrets that it knows. */
 const knownOperation: RequestName<null, readonly string[]> = "(cursor-secrets)";
-const sealedFormat = 12;
 /** The first character of an encrypted cursor. A plain one begins with `W`. */
 const sealedMark = "e";
 /** A cursor is padded to a multiple of this, so that nearly all have the same length. */
@@ -35,16 +34,8 @@ export class KeyRing {
     return [...this.#ciphers.keys()];
   }
 
-  /** Whether the cluster's format lets `seal` encrypt. */
-  get seals(): boolean {
-    return this.#runtime.format.current >= sealedFormat;
-  }
-
-  /** Encrypts a plain cursor, unless the cluster's format is too old. It never fails. */
+  /** Encrypts a plain cursor. It never fails. */
   async seal(cursor: string): Promise<string> {
-    if (!this.seals) return cursor;
-    // A lone node stays free to join an older cluster, but its cursors must reveal nothing either.
-    this.#runtime.format.claim(sealedFormat, false);
     if (this.#ciphers.size === 0) await this.#obtain();
     const [cipher] = this.#ciphers.values();
     const json = Buffer.from(cursor, "base64url");
@@ -65,7 +56,7 @@ export class KeyRing {
       for (const cipher of this.#ciphers.values()) plain ??= cipher.decrypt(bytes);
       return plain !== undefined;
     };
-    if (!isOpened() && this.seals && !(await this.#learn(isOpened, null))) {
+    if (!isOpened() && !(await this.#learn(isOpened, null))) {
       const message = "page: the cursor cannot be read now, because its key has no majority";
       throw new LatticeError("unavailable", message, { retryAfterMs: patienceMs });
     }
@@ -106,7 +97,6 @@ export class KeyRing {
 
   #keepStoring(): void {
     const { scheduler } = this.#runtime;
-    if (!this.seals) return;
     exchange(this.#runtime, [this.#secrets, null], storeAgainMs).then(
       (secrets) => this.#add(secrets),
       () => scheduler.after(storeAgainMs, () => this.#keepStoring()),

@@ -209,10 +209,10 @@ export class Pages {
     throw new CursorError("of the same search in a strict function");
   }
 
-  /** Whether a strict function makes the search, in a cluster that can encrypt cursors. */
+  /** Whether a strict function makes the search. */
   #takesOnlyBound({ requester }: PageRequest): boolean {
     const searcher = requester?.chain.at(-1);
-    if (searcher === undefined || !this.#keyRing.seals) return false;
+    if (searcher === undefined) return false;
     const { registry } = this.#runtime;
     const { functionName } = splitEntityName(entityOf(searcher));
     return registry.has(functionName) && registry.find(functionName).settings.strict === true;

@@ -37,7 +37,7 @@ export const reportOperation: RequestName<Report, readonly ReadTag[]> = "(reads-
 /** Asks a node for the report that it owes the given host, and whether it serves any key degraded. */
 export const owedOperation: RequestName<NodeId, Report & { readonly isDegraded: boolean }> =
   "(reads-owed)";
-/** Asks a node for its report to the given host as it stands. It needs cluster format 12. */
+/** Asks a node for its report to the given host as it stands. */
 export const heldOperation: RequestName<NodeId, Report> = "(reads-held)";
 /** Tells a node that runs are over. */
 export const releaseOperation: RequestName<readonly ReadTag[], null> = "(reads-release)";

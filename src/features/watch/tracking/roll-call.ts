@@ -35,9 +35,9 @@ export class RollCall {
 
   /** Asks the nodes that have not answered for the latest run. */
   ask(): void {
-    const { requests, self, format, platform } = this.#runtime;
+    const { requests, self, platform } = this.#runtime;
     const [count, now] = [this.#endedCount, platform.clock.now()];
-    if (format.current < 12 || now < this.#nextAt) return;
+    if (now < this.#nextAt) return;
     const isDue = (node: NodeId): boolean => !this.covers(node, count) && !this.#asking.has(node);
     const nodes = [self, ...requests.peers].filter(isDue);
     this.#nextAt = now + nodes.length * pausePerNodeMs;
