@@ -19,6 +19,7 @@ import {
   type OptionRule,
 } from "../definition/checks/options.ts";
 import { metadataOfCall, plainMetadata, type CallName } from "../model/call-metadata.ts";
+import { unconnectedSuffix } from "../model/ids.ts";
 import { limits } from "../model/limits.ts";
 import { checkKey } from "../model/names.ts";
 import { checkValue } from "../model/value-check.ts";
@@ -28,11 +29,13 @@ import type { Timers } from "../platform/platform.ts";
 import type { HttpAnswer } from "../transport/http.ts";
 import {
   callerOfHash,
+  sampleShare,
+  type AnswerSample,
   type CallTerms,
   type HttpAttempt,
   type HttpOutcome,
 } from "../wire/http-call.ts";
-import type { CallMessage, CatalogueEntry } from "../wire/messages.ts";
+import { replyFlags, type CallMessage, type CatalogueEntry } from "../wire/messages.ts";
 import type { AdmittedRequest } from "./authorization.ts";
 import type { HangUps } from "./hang-ups.ts";
 import { checkMethod } from "./router.ts";
@@ -41,6 +44,11 @@ import { answerWithBeats } from "./slow-answer.ts";
 /** The largest input, and room for the rest of an attempt. */
 const bodyBytesMax = limits.clientPayloadBytesMax + 8 * 1024;
 const beatMsMin = 50;
+/** A smaller result is always sent whole. */
+const sampledBytesMin = 16 * 1024;
+const sampleBytesMin = 4 * 1024;
+/** The result of a run of this length is sent whole, because it would cost too much to get again. */
+const dearRunMs = 1_000;
 
 export async function answerClient(
   node: LatticeNode,
@@ -61,9 +69,12 @@ export async function answerClient(
   if (entry.stateless) checkStatelessCall(functionName, options);
   const isAgreed = attempt.kind === terms.kind && attempt.deadlineMs === terms.deadlineMs;
   const serve = () => clients.serveOne(callOf(attempt, options, principal.id), principal);
+  const arrivedAt = calls.now();
   const encoded = (answer?: HttpOutcome["answer"]): Uint8Array => {
+    const sample = attempt.takesSample ? sampleOf(answer, calls.now() - arrivedAt) : undefined;
     const outcome: HttpOutcome = {
-      answer: answer && wellFormed(answer),
+      answer: answer && sample === undefined ? wellFormed(answer) : undefined,
+      sample,
       terms,
       whenSplit: entry.whenSplit,
       time: calls.knowsTime ? calls.endAfter(0) : 0,
@@ -75,6 +86,14 @@ export async function answerClient(
     ? hangUps.limit(calls, { http, path: [functionName] }, serve)
     : Promise.resolve(undefined);
   return answerWithBeats(timers, answer.then(encoded), attempt.beatMs);
+}
+
+function sampleOf(answer: HttpOutcome["answer"], workMs: number): AnswerSample | undefined {
+  if (answer?.type !== "reply" || answer.value.length < sampledBytesMin) return undefined;
+  if (workMs >= dearRunMs && (answer.flags & replyFlags.fromDedupe) === 0) return undefined;
+  const wholeBytes = answer.value.length;
+  const bytes = answer.value.subarray(0, Math.max(sampleBytesMin, wholeBytes * sampleShare));
+  return { bytes, wholeBytes, workMs };
 }
 
 /** Replaces half a character in a failure's message, as the encoding for a WebSocket does. */
@@ -89,7 +108,7 @@ function termsOf(entry: CatalogueEntry, operation: string): CallTerms {
 }
 
 function callOf(attempt: HttpAttempt, options: CallOptions, principal: string): CallMessage {
-  const { functionName, key, operation, input, ageTime, ageId } = attempt;
+  const { functionName, key, operation, input, ageTime } = attempt;
   const name = nameOf(attempt, options);
   const behalf = { principal, inSession: false };
   const metadata = metadataOfCall(name, behalf, options, attempt.kind === "query");
@@ -102,7 +121,7 @@ function callOf(attempt: HttpAttempt, options: CallOptions, principal: string): 
     functionName,
     key,
     operation,
-    metadata: ageTime === 0 ? metadata : { ...metadata, ageTime, ageId },
+    metadata: Object.assign(metadata, { ageTime, ageId: ageIdOf(attempt, name) }),
     timeoutMs: attempt.timeoutMs,
     received: name.number,
     settled: name.number,
@@ -112,6 +131,13 @@ function callOf(attempt: HttpAttempt, options: CallOptions, principal: string): 
     seen: undefined,
     input,
   };
+}
+
+/** Returns the id by which a call's copies find its run (`runtime/calls/shared-runs.ts`), or "". */
+function ageIdOf({ ageId }: HttpAttempt, { caller, number }: CallName): string {
+  if (ageId !== "") return ageId + unconnectedSuffix;
+  // The caller of a lane ends in that suffix too.
+  return number === 0 ? "" : `${number}:${caller}`;
 }
 
 function nameOf({ kind, secret, number, endsAt }: HttpAttempt, options: CallOptions): CallName {
@@ -146,6 +172,7 @@ const rules = Object.entries<OptionRule>({
   retry: boolean,
   degradedAllowed: boolean,
   beatMs: { wanted: beat.wanted, accepts: (value) => value === undefined || beat.accepts(value) },
+  takesSample: { wanted: boolean.wanted, accepts: (value) => boolean.accepts(value ?? false) },
 } satisfies Record<Exclude<keyof HttpAttempt, "nonce">, OptionRule>);
 
 /** Decodes and validates an attempt. Unknown fields are ignored, so that later clients can add some. */

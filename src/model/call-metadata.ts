@@ -53,6 +53,7 @@ export interface CallMetadata {
    * `ageId` "") until assigned.
    */
   readonly ageTime: HybridTime;
+  /** Tells root calls of the same age apart. One from `latticework/http` has it from the start. */
   readonly ageId: string;
   /**
    * The entities whose handlers led to this nested call, outermost first; at most 16. They are

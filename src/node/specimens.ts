@@ -25,6 +25,7 @@ import { Slot } from "../replication/keys/slot.ts";
 import { ForwardedCall } from "../runtime/calls/call-server.ts";
 import { NodeCall } from "../runtime/calls/node-call.ts";
 import { ServedCall } from "../runtime/calls/served-call.ts";
+import { SharedRun, SharingRequest } from "../runtime/calls/shared-runs.ts";
 import { WaitingCall } from "../runtime/calls/waiting-calls.ts";
 import { TurnPromise } from "../runtime/context/turn-promise.ts";
 import { BatchRun } from "../runtime/outbox/batch-run.ts";
@@ -94,6 +95,8 @@ const transient = [
   ForwardedCall,
   NodeCall,
   ServedCall,
+  SharedRun,
+  SharingRequest,
   WaitingCall,
   BatchRun,
   Confirmations,

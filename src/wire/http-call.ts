@@ -16,6 +16,8 @@ export const movedTokenSegment = "token";
 export const httpCallType = "application/vnd.latticework.call";
 /** The type of an answer that has taken longer than `beatMs`: spaces, then the outcome in base64. */
 export const slowAnswerType = "application/vnd.latticework.slow-answer";
+/** A probe or a sample has this share of the size of the transfer whose time it predicts. */
+export const sampleShare = 1 / 32;
 
 /** What a caller must know about an operation to time and retry its calls. */
 export interface CallTerms {
@@ -25,7 +27,9 @@ export interface CallTerms {
 }
 
 /** An attempt, with the terms that its caller assumes. The other fields are as in `CallMessage`. */
-export interface HttpAttempt extends CallTerms {
+export interface HttpAttempt extends Omit<CallTerms, "kind"> {
+  /** No operation has the kind `probe`, so such an attempt runs nothing. */
+  readonly kind: CallTerms["kind"] | "probe";
   readonly functionName: string;
   readonly key: string;
   readonly operation: string;
@@ -39,11 +43,14 @@ export interface HttpAttempt extends CallTerms {
   readonly number: number;
   readonly endsAt: number;
   readonly ageTime: number;
+  /** Is the same in a call's copies, even while `ageTime` is 0. Clients before 0.7.0 then send "". */
   readonly ageId: string;
   readonly retry: boolean;
   readonly degradedAllowed: boolean;
   /** How often the node is to show that it is still working. Nodes before 0.6.0 never do. */
   readonly beatMs?: number | undefined;
+  /** Whether an earlier request is open, which may be receiving the answer. Nodes before 0.7.0 ignore it. */
+  readonly takesSample?: boolean | undefined;
   /** Differs in every request, so that no cache has an answer for it. Nodes ignore it. */
   readonly nonce?: string;
 }
@@ -62,6 +69,15 @@ export interface HttpOutcome {
   /** The cluster time, or 0 if the node does not know it yet. */
   readonly time: number;
   readonly principal: string;
-  /** Absent if the attempt did not run, because it assumed other terms. */
+  /** Absent if the attempt did not run, because it assumed other terms, or if there is a `sample`. */
   readonly answer?: ReplyMessage | FailureMessage | undefined;
+  readonly sample?: AnswerSample | undefined;
+}
+
+/** Takes the place of a large result. The time that it takes to arrive tells how long the whole would. */
+export interface AnswerSample {
+  readonly bytes: Uint8Array;
+  readonly wholeBytes: number;
+  /** How long the request was at the node. */
+  readonly workMs: number;
 }

@@ -33,6 +33,7 @@ import { failureOf, ServedCall, type CallUnderWay, type Origin } from "./served-
 import { catchUp, emptyReply, NewestReads, withReadFrom, type Copies } from "./newest-read.ts";
 import { checkStagesForClients, Pipes, stagesOf, type StageCaller } from "./piped-call.ts";
 import { Prefetch } from "./prefetch.ts";
+import { mayHaveCopies, SharedRuns } from "./shared-runs.ts";
 import { WaitingCalls, type WaitingCall } from "./waiting-calls.ts";
 
 /**
@@ -84,6 +85,7 @@ export class CallServer {
   readonly #isLinked = (node: NodeId): boolean => this.#options.links.link(node) !== undefined;
   readonly #waiting: WaitingCalls;
   readonly #prefetch: Prefetch;
+  readonly #shared: SharedRuns;
   /** Serves queries that read from several owners (`readFrom: n`). */
   readonly newestReads: NewestReads;
   /** Serves chains of calls (`pipe`). */
@@ -98,6 +100,7 @@ export class CallServer {
   constructor(options: CallServerOptions) {
     this.#options = options;
     this.#prefetch = new Prefetch(options.addresses, options.turns.meter.metering);
+    this.#shared = new SharedRuns(options.clock);
     this.newestReads = new NewestReads({
       ...options,
       askHere: (call, origin) => this.serve(call, origin, undefined, this.now()),
@@ -196,7 +199,7 @@ export class CallServer {
     known: EntityAddress | undefined,
     arrivedAt: number,
   ): CallUnderWay | undefined {
-    if (this.#internal(call)?.runsOn === "node") return this.#options.requests.serve(call, origin);
+    if (this.#internal(call)?.runsOn === "node") return this.#serveRequest(call, origin);
     const address = this.#addressOf(call, origin, known);
     if (address === undefined) return undefined;
     const { opened, partition } = address;
@@ -231,6 +234,11 @@ export class CallServer {
    */
   isTurn(call: Named): boolean {
     return this.#internal(call)?.runsOn !== "key";
+  }
+
+  #serveRequest(call: CallMessage, origin: Origin): CallUnderWay | undefined {
+    const begin = (from: Origin) => this.#options.requests.serve(call, from);
+    return mayHaveCopies(call) ? this.#shared.serve(call, origin, begin) : begin(origin);
   }
 
   #internal({ operation }: Named): InternalOperation | undefined {
@@ -394,6 +402,27 @@ export class CallServer {
     if (call.piped) return this.pipes.begin(call, address, origin);
     const internal = this.#internal(call);
     if (internal?.runsOn === "key") return internal.serve(call, address, origin);
+    return mayHaveCopies(call)
+      ? this.#submitShared(call, address, origin, arrivedAt)
+      : this.#submit(call, address, origin, arrivedAt);
+  }
+
+  /** Has a method of its own, because V8 would allocate the closure's context for every call. */
+  #submitShared(
+    call: CallMessage,
+    address: EntityAddress,
+    origin: Origin,
+    arrivedAt: number,
+  ): CallUnderWay | undefined {
+    return this.#shared.serve(call, origin, (all) => this.#submit(call, address, all, arrivedAt));
+  }
+
+  #submit(
+    call: CallMessage,
+    address: EntityAddress,
+    origin: Origin,
+    arrivedAt: number,
+  ): CallUnderWay | undefined {
     this.servedCount += 1;
     const { self } = this.#options;
     const served = new ServedCall(call, { address, origin, self, now: arrivedAt });

@@ -25,10 +25,12 @@ export interface Origin {
   /** The node that the call came from, or "" for a client. */
   readonly node: NodeId;
   /** The principal of a client. */
-  readonly principal?: Principal;
+  readonly principal?: Principal | undefined;
   answer(message: ReplyMessage | FailureMessage): void;
   /** Marks a call as finished, so that it no longer counts as in flight. */
   done(id: number): void;
+  /** As in `TurnRequest`. */
+  noteFailure?(): boolean;
 }
 
 /** A call that its sender may still cancel. */
@@ -107,6 +109,10 @@ export class ServedCall implements TurnRequest {
 
   hasNoEffect(): boolean | Promise<boolean> {
     return !this.retry && (this.turn?.hasNoEffect?.() ?? false);
+  }
+
+  noteFailure(): boolean {
+    return this.#origin.noteFailure?.() === true;
   }
 
   settle(outcome: TurnOutcome): void {

@@ -46,6 +46,11 @@ export interface TurnRequest {
   readonly deadlineAt: number;
   /** Receives the call's outcome. Called exactly once, possibly before `submit` returns. */
   settle(outcome: TurnOutcome): void;
+  /**
+   * Is told that the operation has failed, before that is confirmed. Returns whether the failure
+   * must be recorded like that of a retry, because the call has copies.
+   */
+  noteFailure?(): boolean;
   /** The batch of sends that the call belongs to, if any. */
   readonly batch?: TurnBatch;
   /** Whether the call came from a client or another node. */

@@ -440,14 +440,16 @@ export class TurnRunner {
       this.#ends.settle(turn, failed(failures.leadershipEnded(turn)));
       return;
     }
-    const isRecorded = turn.request.retry || isRefusedSend(turn, error);
+    const { request } = turn;
+    const isRecorded =
+      request.noteFailure?.() === true || request.retry || isRefusedSend(turn, error);
     if (open !== undefined && turn.isProtected && isRecorded) {
       const now = store.hybridTime(platform.clock.now());
       const draft = draftOf(turn, open, { hybridTime: now, isEmpty: false });
       const { code, message } = error;
       const data =
         error.data === undefined ? noBytes : this.#services.values.encode(error.data as Value);
-      const until = failsUntil(turn.request.metadata, hybridTimeToMs(now));
+      const until = failsUntil(request.metadata, hybridTimeToMs(now));
       draft.recordResult({ ...recordOf(turn, { type: "failed", code, message, data }), until });
       commit = draft.finish(this.#services.settings);
     }
