@@ -1,15 +1,14 @@
 /** The client's side of `holderOf`. Any node answers it. */
-import { mergeCallOptions, noCallOptions } from "../definition/calling/call-options.ts";
+import { searchOptionsOf } from "../definition/calling/call-options.ts";
 import type { HandleCallee } from "../definition/calling/handle.ts";
 import type { Holders } from "../definition/unique.ts";
-import { limits } from "../model/limits.ts";
 import { holderOperation } from "../model/readings.ts";
 
 export function holdersOf<F>(call: HandleCallee["call"]): Holders<F> {
   return {
     async holderOf(functionName, name, value, given = {}) {
-      const { prefix = "", timeoutMs = limits.deadlineMsDefault, signal } = given;
-      const options = mergeCallOptions(noCallOptions, { timeoutMs, signal });
+      const { prefix = "" } = given;
+      const options = searchOptionsOf(given);
       const input = { name, value, prefix };
       const key = await call({
         functionName,

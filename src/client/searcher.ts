@@ -2,11 +2,7 @@
  * The caller's side of `keys`, `find`, `total` and `queryMany`. A node validates the search and
  * merges the results; this file pages through them.
  */
-import {
-  mergeCallOptions,
-  noCallOptions,
-  type CallOptions,
-} from "../definition/calling/call-options.ts";
+import { searchOptionsOf, type CallOptions } from "../definition/calling/call-options.ts";
 import type { HandleCallee } from "../definition/calling/handle.ts";
 import type { Watch } from "../definition/calling/watch.ts";
 import { holdersOf } from "./holders.ts";
@@ -207,14 +203,9 @@ function searchOf(
   type: SearchInput["type"],
   functionName: string,
   where: unknown = {},
-  { timeoutMs = limits.deadlineMsDefault, signal, ...options }: Options = {},
+  { timeoutMs, signal, ...options }: Options = {},
 ): Search {
   if (isRecord(where)) checkDefined(type, where);
   const input = checkValue({ type, where, options }, type) as unknown as SearchInput;
-  const isUsual = timeoutMs === limits.deadlineMsDefault && signal === undefined;
-  return {
-    functionName,
-    input,
-    options: isUsual ? { timeoutMs } : mergeCallOptions(noCallOptions, { timeoutMs, signal }),
-  };
+  return { functionName, input, options: searchOptionsOf({ timeoutMs, signal }) };
 }

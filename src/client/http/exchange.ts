@@ -2,7 +2,7 @@
 import { nodeAuthorizationHeader, withLogin, withoutLogin } from "../../model/address-login.ts";
 import { noBytes, noop } from "../../model/empty.ts";
 import { httpCallPath, movedTokenSegment } from "../../wire/http-call.ts";
-import { readFailure, readResponse, type Exchange } from "./responses.ts";
+import { readFailure, readResponse, type Exchange, type Heard } from "./responses.ts";
 
 export interface Sender {
   readonly fetch: ((request: Request) => Response | Promise<Response>) | undefined;
@@ -15,8 +15,7 @@ export interface Sender {
 interface Sending {
   readonly body: Uint8Array;
   readonly signal: AbortSignal;
-  /** Called whenever a node shows that it is working on the request. */
-  readonly heard: () => void;
+  readonly heard: Heard;
 }
 
 /** The limit of the Fetch standard. */

@@ -1,10 +1,12 @@
 /** One call over HTTP, with all its attempts. The README of `client` explains the rules. */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
+import { usualSearchOptions } from "../../definition/calling/call-options.ts";
 import type { HandleCall } from "../../definition/calling/handle.ts";
 import type { Reply } from "../../definition/calling/reply.ts";
-import { noop } from "../../model/empty.ts";
 import { LatticeError, refusalCodes, withDetails } from "../../model/error.ts";
 import { callId, entityName } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
+import { isReading } from "../../model/readings.ts";
 import { nextHybridTime } from "../../model/time.ts";
 import { checkValue } from "../../model/value-check.ts";
 import { pause } from "../../platform/pause.ts";
@@ -21,38 +23,24 @@ import {
   type FailedCall,
 } from "../call-errors.ts";
 import { encodeInput } from "../call-preparation.ts";
-import { exchange, type Sender } from "./exchange.ts";
+import type { Sender } from "./exchange.ts";
 import { callIdOf, nonce, randomId, type KnownCluster, type Lane } from "./known-cluster.ts";
+import { OpenRequests, timers, type OpenRequest } from "./open-requests.ts";
 import type { Exchange, Unanswered } from "./responses.ts";
 
-/** The bounds of the silence after which a call is first sent again. */
-const patienceMs = { min: 200, max: 1_000 } as const;
-/** A working node is asked for this many signs of life within that time. */
-const beatCount = 3;
-/** While the cluster is known to be slow, a call is at least this many times as patient. */
-const slowFactor = 4;
-/** A call that finds every node down gives up after this long, as `connect` does by default. */
+/** A call that finds every node down gives up after this long, unless it was told how long to wait. */
 const unreachableMs = 5_000;
 /** A request that breaks off after this long has probably reached a node. */
 const heldMs = 500;
-
-const timers = {
-  after(delayMs: number, run: () => void): Timer {
-    const timeout = setTimeout(run, delayMs);
-    return { cancel: () => clearTimeout(timeout) };
-  },
-};
 
 /** A failed attempt, with the error of the call if no other attempt follows. */
 interface Failure extends AttemptFailure {
   readonly error: () => LatticeError;
 }
 
-interface OpenRequest {
-  readonly node: string;
-  readonly mayWrite: boolean;
-  /** Whether the node has given a sign of life. */
-  isAlive: boolean;
+interface Asking {
+  readonly kind: CallTerms["kind"];
+  readonly takesSample?: boolean;
 }
 
 export class HttpCall implements FailedCall {
@@ -72,24 +60,27 @@ export class HttpCall implements FailedCall {
   readonly #tried = new Set<string>();
   /** When each address that has turned the call away may be asked again: for a misfit, never. */
   readonly #restsUntil = new Map<string, number>();
-  /** The requests that have fallen silent. They stay open, because their nodes may only be slow. */
-  readonly #silent = new Set<Promise<void>>();
-  #silenceCount = 0;
-  #patienceFactor = 1;
-  /** How many attempts may have taken effect. */
+  readonly #requests: OpenRequests;
+  /** How many requests may take or have taken effect, including those that are unanswered. */
   #doubtCount = 0;
-  /** Ends the call with the answer to one of those requests. */
+  /** The handler's failure, as told to a silent request. It ends the call once no doubt is left. */
+  #failure: FailureMessage | undefined;
+  /** Ends the call with the answer to a silent request. */
   #answerLate: ((answer: ReplyMessage | FailureMessage) => void) | undefined;
   #terms: CallTerms;
+  /** Whether a node has told the terms. */
+  #knowsTerms: boolean;
   #progress: CallProgress;
   #deadline: Timer | undefined;
   #lane: Lane | undefined;
   #endsAt = 0;
-  #age = { ageTime: 0, ageId: "" };
+  #age = { ageTime: 0, ageId: nonce() };
   /** The request that is under way. */
   #open: OpenRequest | undefined;
   #wasReached = false;
   #giveUpAt: number | undefined;
+  /** The latest time within the deadline that a `Retry-After` has named. */
+  #invitedAt = -Infinity;
   #problem = "";
 
   constructor(cluster: KnownCluster, request: HandleCall) {
@@ -100,7 +91,10 @@ export class HttpCall implements FailedCall {
     this.entityName = entityName(this.functionName, this.key);
     this.#cluster = cluster;
     this.#input = encodeInput({ name: this.functionName }, this.operation, request.input);
-    this.#terms = cluster.termsOf(request);
+    this.#requests = new OpenRequests(cluster, this, this.#stop.signal);
+    const terms = cluster.termsOf(request);
+    this.#knowsTerms = terms !== undefined;
+    this.#terms = terms ?? assumedTerms(request);
     this.#progress = noProgress({ ...flagsOf(this.#terms), whenSplit: "refuse" });
   }
 
@@ -109,11 +103,13 @@ export class HttpCall implements FailedCall {
   }
 
   get wasSent(): boolean {
-    return this.#progress.mayHaveRun || this.#open?.mayWrite === true;
+    return this.#progress.mayHaveRun || this.#doubtCount > 0;
   }
 
   get totalMs(): number {
-    return Math.min(this.request.options.timeoutMs ?? Infinity, this.#terms.deadlineMs);
+    const { deadlineMs } = this.#terms;
+    const { timeoutMs = deadlineMs } = this.request.options;
+    return this.#knowsTerms ? Math.min(timeoutMs, deadlineMs) : timeoutMs;
   }
 
   get callId(): string | undefined {
@@ -130,13 +126,10 @@ export class HttpCall implements FailedCall {
     return this.#startedAt + this.totalMs - performance.now();
   }
 
-  get #firstPatienceMs(): number {
-    return Math.max(patienceMs.min, Math.min(patienceMs.max, this.totalMs / 5));
-  }
-
-  get #patienceMs(): number {
-    const factor = Math.max(this.#patienceFactor, this.#cluster.isSlow ? slowFactor : 1);
-    return this.#firstPatienceMs * factor;
+  /** Whether the caller has said how long it will wait, or can end the wait by itself. */
+  get #hasOwnLimit(): boolean {
+    const { options } = this.request;
+    return options !== usualSearchOptions && (options.timeoutMs ?? options.signal) !== undefined;
   }
 
   /** @param prepare is called once, so all attempts carry the same credentials */
@@ -152,7 +145,10 @@ export class HttpCall implements FailedCall {
     try {
       const sender = await this.#unlessStopped(prepare());
       const answer = await new Promise<ReplyMessage | FailureMessage>((resolve, reject) => {
-        this.#answerLate = resolve;
+        this.#answerLate = (late) => {
+          resolve(late);
+          this.#stop.abort();
+        };
         this.#retrying(sender).then(resolve, reject);
       });
       if (answer.type === "failure") throw failureError(this, answer);
@@ -162,7 +158,7 @@ export class HttpCall implements FailedCall {
       if (error instanceof LatticeError && error.indeterminate) this.#lane = undefined;
       throw error;
     } finally {
-      if (this.#silenceCount > 0) this.#stop.abort();
+      if (this.#requests.mayLinger) this.#stop.abort();
       this.#deadline?.cancel();
       signal?.removeEventListener("abort", cancel);
       if (this.#lane !== undefined) this.#cluster.freeLane(this.#lane);
@@ -171,11 +167,19 @@ export class HttpCall implements FailedCall {
 
   #setDeadline(): void {
     this.#deadline?.cancel();
-    this.#deadline = timers.after(Math.max(0, this.#remainingMs), () => {
-      if (this.#open?.isAlive === false) this.#cluster.failed(this.#open.node);
-      this.#cluster.forgetTerms(this.request);
-      this.#stop.abort(deadlineError(this, this.#open?.node ?? "", this.#problem));
-    });
+    this.#deadline = timers.after(Math.max(0, this.#remainingMs), () => this.#expire());
+  }
+
+  #expire(): void {
+    if (this.#open?.isAlive === false) this.#cluster.failed(this.#open.node);
+    this.#cluster.forgetTerms(this.request);
+    this.#stop.abort(deadlineError(this, this.#open?.node ?? "", this.#problem));
+  }
+
+  /** Gives the other requests a moment to be answered, so that a failure need not be indeterminate. */
+  #grace(): Promise<void> {
+    const graceMs = Math.min(this.#requests.firstPatienceMs, this.#remainingMs / 2);
+    return pause(timers, graceMs, this.#stop.signal);
   }
 
   /** Waits for work that may not heed a signal, such as a user's `auth` or `fetch`. */
@@ -201,8 +205,7 @@ export class HttpCall implements FailedCall {
       if (end.code !== "not_sent") told = end;
       const decision = this.#decide(end);
       if (decision.type === "settle") {
-        // That a copy was turned away must not fail a call that is only slow.
-        if (isPassing(end)) await this.#unlessStopped(Promise.all(this.#silent));
+        await this.#hearOthers(end);
         throw (told ?? end).error();
       }
       if (decision.type === "wait") {
@@ -216,22 +219,30 @@ export class HttpCall implements FailedCall {
     }
   }
 
+  /** Lets the silent requests have their say, before the call ends with this failure. */
+  async #hearOthers(end: Failure): Promise<void> {
+    // That a copy was turned away must not fail a call that is only slow.
+    if (isPassing(end)) await this.#unlessStopped(this.#requests.untilEnded());
+    else if (this.#requests.hasSilent && this.#progress.mayHaveRun)
+      await Promise.race([this.#requests.untilEnded(), this.#grace()]);
+  }
+
   get #firstRestEndsAt(): number {
     return Math.min(...this.#cluster.nodes.map((node) => this.#restsUntil.get(node) ?? 0));
   }
 
   #decide(end: Failure): Decision {
     const now = performance.now();
-    if (end.code === "link_lost" || end.code === "indeterminate" || end.indeterminate)
-      this.#doubtCount += 1;
     // A proxy may have worked on the request for long before it reports the first failure.
     this.#giveUpAt ??= (end.code === "not_sent" ? this.#startedAt : now) + unreachableMs;
     // The node that has broken off a call may be restarting, and then tells what became of it.
-    const isPatient = this.#wasReached || (end.code === "not_sent" && this.#progress.mayHaveRun);
+    const mayRestart = end.code === "not_sent" && this.#progress.mayHaveRun;
+    const isPatient = this.#hasOwnLimit || this.#wasReached || mayRestart;
+    const giveUpAt = Math.max(this.#giveUpAt, this.#invitedAt + unreachableMs);
     return this.#cluster.policy.decide(this.#progress, {
       ...end,
       othersLeft: this.#tried.size < this.#cluster.nodes.length,
-      remainingMs: Math.min(this.#remainingMs, isPatient ? Infinity : this.#giveUpAt - now),
+      remainingMs: Math.min(this.#remainingMs, isPatient ? Infinity : giveUpAt - now),
     });
   }
 
@@ -241,7 +252,7 @@ export class HttpCall implements FailedCall {
     let got = await this.#send(sender, node, isRisky ? "query" : this.#terms.kind);
     if (got.type === "outcome" && got.outcome.answer === undefined)
       got = await this.#send(sender, node, this.#terms.kind);
-    if (got.type === "refused") return this.#refusal(got.error);
+    if (got.type === "refused") return this.#refusal(got.error, got.isByProxy);
     if (got.type !== "outcome") return this.#unanswered(node, got);
     const { answer } = got.outcome;
     if (answer === undefined)
@@ -255,10 +266,18 @@ export class HttpCall implements FailedCall {
     return { ...answer, error: () => failureError(this, answer) };
   }
 
-  #refusal(refusal: LatticeError): Failure {
-    const { code, retryAfterMs = 0 } = refusal;
+  #refusal(refusal: LatticeError, isByProxy = false): Failure {
+    const { retryAfterMs = 0 } = refusal;
+    // The retry budget protects nodes. It would fail calls that a proxy has only asked to wait.
+    const isAwaited =
+      isByProxy && refusal.code === "overloaded" && (retryAfterMs > 0 || this.#hasOwnLimit);
     const error = () => withDetails(refusal, { indeterminate: this.wasSent });
-    return { code, retryAfterMs, indeterminate: false, error };
+    return {
+      code: isAwaited ? "not_sent" : refusal.code,
+      retryAfterMs,
+      indeterminate: false,
+      error,
+    };
   }
 
   #unanswered(node: string, got: Unanswered): Failure {
@@ -266,7 +285,10 @@ export class HttpCall implements FailedCall {
     this.#problem = `${node}: ${got.problem}`;
     const now = performance.now();
     const restMs = got.type === "misfit" ? Infinity : got.retryAfterMs;
-    if (restMs !== undefined) this.#restsUntil.set(node, now + restMs);
+    if (restMs !== undefined) {
+      this.#restsUntil.set(node, now + restMs);
+      if (restMs < this.#remainingMs) this.#invitedAt = Math.max(this.#invitedAt, now + restMs);
+    }
     const retryAfterMs = Math.max(0, Math.ceil(this.#firstRestEndsAt - now));
     if (got.type === "misfit" && retryAfterMs === Infinity) {
       const message = `no node serves latticework/http (${this.#problem}); ${got.advice}`;
@@ -279,96 +301,66 @@ export class HttpCall implements FailedCall {
   }
 
   async #send(sender: Sender, node: string, kind: CallTerms["kind"]): Promise<Exchange> {
+    const got = await this.#request(sender, node, { kind, takesSample: this.#requests.hasSilent });
+    const isSample = got.type === "outcome" && got.outcome.sample !== undefined;
+    return isSample ? this.#request(sender, node, { kind }) : got;
+  }
+
+  /** Sends one request. One that may be repeated counts as lost as soon as it is silent for too long. */
+  async #request(sender: Sender, node: string, asking: Asking): Promise<Exchange> {
+    const { kind } = asking;
+    if (this.#requests.isDownloading) await this.#requests.untilDownloaded();
+    if (this.#remainingMs <= 0) this.#expire();
     this.#stop.signal.throwIfAborted();
     const sentAt = performance.now();
-    const open: OpenRequest = { node, mayWrite: kind !== "query", isAlive: false };
+    const open: OpenRequest = { sender, node, body: this.#bodyOf(asking), sentAt, isAlive: false };
     this.#open = open;
     try {
-      const got = await this.#unlessStopped(this.#exchangeUnlessSilent(sender, open, kind));
+      const got = await this.#unlessStopped(this.#exchange(open, kind));
+      if (got === undefined) {
+        this.#wasReached = true;
+        return { type: kind === "query" ? "not_sent" : "link_lost", problem: "it does not answer" };
+      }
       if (got.type === "outcome") this.#learn(node, got.outcome);
-      // An outcome without an answer has only told the terms, and the call is yet to be sent.
-      const isHeard = got.type === "outcome" ? got.outcome.answer !== undefined : open.isAlive;
-      if (isHeard || got.type === "refused") this.#wasReached = true;
-      if (got.type !== "link_lost") return got;
-      if (got.isOutage !== true && performance.now() - sentAt >= heldMs) this.#wasReached = true;
-      return kind === "query" ? { ...got, type: "not_sent" } : got;
+      this.#wasReached ||= showsCluster(got, open);
+      return got.type === "link_lost" && kind === "query" ? { ...got, type: "not_sent" } : got;
     } finally {
       this.#open = undefined;
     }
   }
 
-  /** Sends a request. One that may be repeated counts as lost as soon as its node is silent for too long. */
-  #exchangeUnlessSilent(
-    sender: Sender,
-    open: OpenRequest,
-    kind: CallTerms["kind"],
-  ): Promise<Exchange> {
-    // A node records the failure only of a retry. After that of a first attempt, a copy may still succeed.
-    const isFailureFinal = kind === "query" || this.#progress.mayHaveRun;
-    const { signal } = this.#stop;
-    return new Promise((resolve, reject) => {
-      let timer: Timer | undefined;
-      let isSilent = false;
-      const stopWaiting = (): void => timer?.cancel();
-      const wait = (): void => {
-        stopWaiting();
-        if (kind === "stateless" || isSilent || signal.aborted) return;
-        timer = timers.after(this.#patienceMs, () => {
-          isSilent = true;
-          this.#keepOpen(answer, open.node, { kind, isFailureFinal });
-          resolve({ type: "link_lost", problem: "it does not answer" });
-        });
-      };
-      const heard = (): void => {
-        if (!open.isAlive && !isSilent && this.#silent.size > 0) this.#cluster.noteStall();
-        open.isAlive = true;
-        wait();
-      };
-      const answer = exchange(sender, open.node, { body: this.#bodyOf(kind), signal, heard });
-      wait();
-      signal.addEventListener("abort", stopWaiting);
-      void answer.then(resolve, reject).then(() => {
-        stopWaiting();
-        signal.removeEventListener("abort", stopWaiting);
-      });
+  /** Resolves with `undefined` if the request falls silent. Its answer may then still end the call. */
+  #exchange(open: OpenRequest, kind: CallTerms["kind"]): Promise<Exchange | undefined> {
+    // Nodes record the failure of a retry. After that of a first attempt, a copy may still succeed.
+    const isRetry = this.#progress.mayHaveRun;
+    if (kind !== "query") this.#doubtCount += 1;
+    const answer = this.#requests.send(open).then((got) => {
+      if (kind !== "query" && hasHadNoEffect(got)) this.#liftDoubt();
+      return got;
+    });
+    if (kind === "stateless") return answer;
+    return this.#requests.unlessSilent(open, answer, (got) => {
+      if (got.type === "outcome" && kind === this.#terms.kind && !this.#stop.signal.aborted)
+        this.#heardLate(open.node, got.outcome, isRetry);
     });
   }
 
-  /** Lets a silent request end the call, if it is answered before a later one. */
-  #keepOpen(
-    request: Promise<Exchange>,
-    node: string,
-    {
-      kind,
-      isFailureFinal,
-    }: { readonly kind: CallTerms["kind"]; readonly isFailureFinal: boolean },
-  ): void {
-    // Patience grows, so that a slow call is sent only a few times even if no sign of life gets
-    // through. Among stalled nodes it stays short, for as long as the retry budget lasts.
-    const { hasStalls, budget } = this.#cluster;
-    if (++this.#silenceCount > 1 && !(hasStalls && budget.spend())) this.#patienceFactor *= 2;
-    this.#wasReached = true;
-    const ended = request
-      .then((got) => {
-        if (got.type !== "outcome" || kind !== this.#terms.kind || this.#stop.signal.aborted)
-          return;
-        const { answer } = got.outcome;
-        if (answer === undefined) return;
-        if (answer.type === "failure" && !isOfHandler(answer)) return;
-        if (answer.type === "failure" && !isFailureFinal) return this.#firstHasFailed();
-        this.#learn(node, got.outcome);
-        this.#cluster.noteSlowness();
-        this.#answerLate!(answer);
-      })
-      .catch(noop)
-      .finally(() => this.#silent.delete(ended));
-    this.#silent.add(ended);
+  #liftDoubt(): void {
+    if (--this.#doubtCount > 0) return;
+    this.#progress.mayHaveRun = false;
+    if (this.#failure !== undefined) this.#answerLate!(this.#failure);
   }
 
-  /** Lifts the doubt about the first attempt, so that a refusal of its only copy is not indeterminate. */
-  #firstHasFailed(): void {
+  #heardLate(node: string, outcome: HttpOutcome, isRetry: boolean): void {
+    const { answer } = outcome;
+    if (answer === undefined) return;
     this.#progress.mayHaveBegun = true;
-    this.#progress.mayHaveRun = --this.#doubtCount > 0;
+    if (answer.type === "failure" && !isOfHandler(answer)) return;
+    this.#learn(node, outcome);
+    this.#cluster.noteSlowness();
+    if (answer.type === "reply" || this.#doubtCount === 0) return this.#answerLate!(answer);
+    this.#failure = answer;
+    if (isRetry) void this.#grace().then(() => this.#answerLate!(answer));
   }
 
   #learn(node: string, outcome: HttpOutcome): void {
@@ -379,6 +371,7 @@ export class HttpCall implements FailedCall {
     const { whenSplit = outcome.whenSplit } = this.request.options;
     this.principal = outcome.principal;
     this.#terms = terms;
+    this.#knowsTerms = true;
     this.#progress = { ...this.#progress, ...flagsOf(terms), whenSplit };
     if (outcome.answer !== undefined) return;
     this.#setDeadline();
@@ -386,7 +379,11 @@ export class HttpCall implements FailedCall {
     if (!this.#progress.mayHaveRun && !this.#progress.mayHaveBegun) this.#endsAt = 0;
   }
 
-  #bodyOf(kind: CallTerms["kind"]): Uint8Array {
+  probeOf(inputBytes: number): Uint8Array {
+    return this.#bodyOf({ kind: "probe" }, this.#input.subarray(0, inputBytes));
+  }
+
+  #bodyOf({ kind, takesSample }: Pick<HttpAttempt, keyof Asking>, input = this.#input): Uint8Array {
     const { acks, whenSplit, readFrom, idempotencyKey, traceparent } = this.request.options;
     const { time } = this.#cluster;
     if (kind === "protected") {
@@ -394,7 +391,7 @@ export class HttpCall implements FailedCall {
       this.#endsAt ||= time.at(this.#startedAt + this.totalMs);
     }
     // Wait–die needs the same age for all attempts of a call: that of its start.
-    if (this.#progress.keepsAge && this.#age.ageId === "")
+    if (this.#progress.keepsAge && this.#age.ageTime === 0)
       this.#age = { ageTime: nextHybridTime(0, time.at(this.#startedAt)), ageId: randomId() };
     const attempt: HttpAttempt = {
       kind,
@@ -402,7 +399,7 @@ export class HttpCall implements FailedCall {
       functionName: this.functionName,
       key: this.key,
       operation: this.operation,
-      input: this.#input,
+      input,
       options: { acks, whenSplit, readFrom, idempotencyKey, traceparent },
       timeoutMs: Math.max(1, Math.ceil(this.#remainingMs)),
       ...(this.#lane ?? { secret: "", number: 0 }),
@@ -410,7 +407,8 @@ export class HttpCall implements FailedCall {
       ...this.#age,
       retry: this.#progress.mayHaveRun,
       degradedAllowed: this.#progress.degradedAllowed,
-      beatMs: kind === "stateless" ? undefined : Math.floor(this.#firstPatienceMs / beatCount),
+      beatMs: kind === "stateless" ? undefined : this.#requests.beatMs,
+      takesSample,
       nonce: nonce(),
     };
     return encodeValue(checkValue(attempt, "call"));
@@ -423,6 +421,28 @@ export class HttpCall implements FailedCall {
     const synced = (flags & replyFlags.synced) !== 0;
     return { value, degraded, copies, synced, node, hops } satisfies Reply<unknown>;
   }
+}
+
+/** An unknown operation is taken for a query. If it is none, nodes say so instead of running it. */
+function assumedTerms({ operation }: HandleCall): CallTerms {
+  const deadlineMs = isReading(operation) ? limits.deadlineMsMax : limits.deadlineMsDefault;
+  return { kind: "query", deadlineMs };
+}
+
+/** Whether what became of a request shows that the cluster is up. */
+function showsCluster(got: Exchange, { isAlive, sentAt }: OpenRequest): boolean {
+  // An outcome without an answer has only told the terms, and the call is yet to be sent.
+  if (got.type === "outcome") return got.outcome.answer !== undefined;
+  if (isAlive || got.type === "refused") return true;
+  return got.type === "link_lost" && got.isOutage !== true && performance.now() - sentAt >= heldMs;
+}
+
+/** Whether what became of a request shows that it has not taken effect, and never will. */
+function hasHadNoEffect(got: Exchange): boolean {
+  if (got.type !== "outcome") return got.type !== "link_lost";
+  const { answer, sample } = got.outcome;
+  if (answer === undefined) return sample === undefined;
+  return answer.type === "failure" && answer.code !== "indeterminate" && !answer.indeterminate;
 }
 
 /** Whether a failure is the call's own outcome, which no other attempt would change. */

@@ -7,8 +7,6 @@ import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import { encodeBase64 } from "../../codec/base64.ts";
 import type { HandleCall } from "../../definition/calling/handle.ts";
 import { callId } from "../../model/ids.ts";
-import { limits } from "../../model/limits.ts";
-import { isReading } from "../../model/readings.ts";
 import { RetryBudget } from "../../routing/retry-budget.ts";
 import { RetryPolicy } from "../../routing/retry-policy.ts";
 import { callerOfHash, type CallTerms, type HttpOutcome } from "../../wire/http-call.ts";
@@ -25,6 +23,11 @@ const upMs = 1_000;
  * snapshot, and those must not continue the same lane.
  */
 const laneRestMsMax = 1_000;
+/**
+ * Until a stall has shown, the copies of all calls together are held to a rate that any link can
+ * spare. Each counts with its headers, and a large one only as much as the probe that precedes it.
+ */
+const copying = { bytesPerMs: 1, burstMs: 4_000, headerBytes: 256, bytesMax: 2_048 } as const;
 
 /**
  * A caller id under which one call runs at a time. Each call acknowledges the one before, so a key
@@ -55,6 +58,8 @@ export class KnownCluster {
   readonly #answeredAt = new Map<string, number>();
   #stalledAt = -Infinity;
   #slowAt = -Infinity;
+  /** When the copies so far will have been paid for, at the rate of `copying`. */
+  #copiesPaidAt = -Infinity;
   #lanes: (Lane & { readonly freedAt: number })[] = [];
   /** Processes begin at different nodes. Next.js forbids random numbers while it prerenders. */
   #turn = Math.floor(performance.now());
@@ -89,6 +94,16 @@ export class KnownCluster {
     return performance.now() - this.#stalledAt < avoidMs;
   }
 
+  /** Whether a silent request of this size may be repeated now. If so, that is counted. */
+  mayRepeat(bodyBytes: number): boolean {
+    if (this.hasStalls) return true;
+    const now = performance.now();
+    if (this.#copiesPaidAt > now + copying.burstMs) return false;
+    const bytes = Math.min(bodyBytes + copying.headerBytes, copying.bytesMax);
+    this.#copiesPaidAt = Math.max(this.#copiesPaidAt, now) + bytes / copying.bytesPerMs;
+    return true;
+  }
+
   /** Notes that a silent request was answered before its copy, which was therefore needless. */
   noteSlowness(): void {
     this.#slowAt = performance.now();
@@ -111,10 +126,8 @@ export class KnownCluster {
     return performance.now() - (this.#answeredAt.get(node) ?? -Infinity) < upMs;
   }
 
-  /** An unknown operation is taken for a query. If it is none, nodes say so instead of running it. */
-  termsOf({ functionName, operation }: HandleCall): CallTerms {
-    const deadlineMs = isReading(operation) ? limits.deadlineMsMax : limits.deadlineMsDefault;
-    return this.#terms.get(`${functionName} ${operation}`) ?? { kind: "query", deadlineMs };
+  termsOf({ functionName, operation }: HandleCall): CallTerms | undefined {
+    return this.#terms.get(`${functionName} ${operation}`);
   }
 
   /** A deadline that is too short for any answer would otherwise never be corrected. */
@@ -145,7 +158,11 @@ let requestCount = 0;
 
 /** Returns a text that no other request has. Next.js forbids `Date` and random numbers while it prerenders. */
 export function nonce(): string {
-  return `${performance.timeOrigin} ${performance.now()} ${requestCount++}`;
+  const { timeOrigin } = performance;
+  // In workerd, all processes have the same origin.
+  if (!(timeOrigin > 0)) return randomId();
+  const parts = [timeOrigin * 1_000, performance.now() * 1_000, requestCount++];
+  return parts.map((part) => Math.floor(part).toString(36)).join("+");
 }
 
 function random(): number {

@@ -9,7 +9,7 @@ import { httpCallType, slowAnswerType, type HttpOutcome } from "../../wire/http-
 export type Exchange =
   | { readonly type: "outcome"; readonly outcome: HttpOutcome }
   /** A node or a proxy has turned the request away. */
-  | { readonly type: "refused"; readonly error: LatticeError }
+  | { readonly type: "refused"; readonly error: LatticeError; readonly isByProxy?: boolean }
   | Unanswered;
 
 export type Unanswered =
@@ -25,6 +25,10 @@ export type Unanswered =
       readonly isOutage?: boolean;
     };
 
+/** Is called for each part of a node's answer: a sign of life, or a part of the outcome. */
+export type Heard = (isOutcome: boolean) => void;
+
+const space = 0x20;
 /** The codes with which Node.js and Bun report that no connection was made, or its TLS handshake failed. */
 const unconnected =
   /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT|ConnectionRefused|ERR_INVALID_URL|ERR_TLS_CERT_ALTNAME_INVALID|CERT_HAS_EXPIRED|\w*SELF_SIGNED_CERT\w*|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$/;
@@ -56,13 +60,13 @@ export function readFailure(error: unknown): Exchange {
   return { type: unconnected.test(code) ? "not_sent" : "link_lost", problem: message || code };
 }
 
-/** @param heard is called for each part of a node's answer */
-export async function readResponse(response: Response, heard: () => void): Promise<Exchange> {
+export async function readResponse(response: Response, heard: Heard): Promise<Exchange> {
   const { status, headers } = response;
   const type = headers.get("content-type") ?? "no content type";
   const isSlow = type.startsWith(slowAnswerType);
   if (isSlow || type.startsWith(httpCallType)) {
-    const body = await bodyOf(response, heard);
+    heard(!isSlow);
+    const body = await bodyOf(response, (part) => heard(!isSlow || part.at(-1) !== space));
     const bytes = isSlow ? decodeBase64(new TextDecoder().decode(body).trim()) : body;
     return { type: "outcome", outcome: decodeValue(bytes!) as unknown as HttpOutcome };
   }
@@ -72,14 +76,14 @@ export async function readResponse(response: Response, heard: () => void): Promi
   return (isProblem ? readProblem(status, text) : undefined) ?? readStatus(response, type, text);
 }
 
-async function bodyOf(response: Response, heard: () => void): Promise<Uint8Array> {
+async function bodyOf(response: Response, onPart: (part: Uint8Array) => void): Promise<Uint8Array> {
   const reader = (response.body as ReadableStream<Uint8Array> | null)?.getReader();
   // Not every `fetch` has streams.
   if (reader === undefined) return new Uint8Array(await response.arrayBuffer());
   const parts: Uint8Array[] = [];
   for (let part = await reader.read(); !part.done; part = await reader.read()) {
     parts.push(part.value);
-    heard();
+    onPart(part.value);
   }
   return joined(parts);
 }
@@ -114,7 +118,8 @@ function readStatus({ status, headers }: Response, type: string, text: string): 
     const advice = headers.has("www-authenticate")
       ? "; check the user and password in the address"
       : "";
-    return { type: "refused", error: new LatticeError(code, why + advice, { retryAfterMs }) };
+    const error = new LatticeError(code, why + advice, { retryAfterMs });
+    return { type: "refused", error, isByProxy: true };
   }
   if (repeatable.includes(status)) return { type: "not_sent", problem, retryAfterMs };
   if (timeouts.includes(status)) return { type: "link_lost", problem, retryAfterMs };

@@ -154,6 +154,16 @@ function merge<O extends CallOptions>(options: O, added: O, rules: OptionRules):
   return Object.freeze({ ...merged, traceparent: readTraceparent(traceparent) });
 }
 
+/** The options of a search whose caller has given none. Its timeout is not one that the caller has stated. */
+export const usualSearchOptions: CallOptions = { timeoutMs: limits.deadlineMsDefault };
+
+/** Returns the options for the calls of a search. */
+export function searchOptionsOf(given: AskOptions): CallOptions {
+  if (given.timeoutMs === undefined && given.signal === undefined) return usualSearchOptions;
+  const { timeoutMs = limits.deadlineMsDefault, signal } = given;
+  return mergeCallOptions(noCallOptions, { timeoutMs, signal });
+}
+
 /**
  * Recognizes an `AbortSignal` by its shape, because it may come from another realm or a polyfill.
  */
