@@ -24,11 +24,6 @@ function isOfToken({ code, function: name }: LatticeError): boolean {
   return name === undefined && (isGuest || code === "unauthenticated");
 }
 
-/** Whether a request failed because what it names does not exist. */
-export function isNotFound(error: unknown): boolean {
-  return error instanceof LatticeError && error.code === "not_found";
-}
-
 export function reportFailure(error: unknown, terminal: Terminal): ExitCode {
   if (error instanceof UsageError) {
     say(terminal, "usage", error.message);

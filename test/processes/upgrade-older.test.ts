@@ -117,7 +117,7 @@ describe("with earlier releases", { ...requires("history"), concurrency: 4 }, ()
       );
       await site.until("status names the old member", async () => {
         const { how, stdout, stderr } = await site.run("new", 2, "status");
-        return how !== 0 && /● n0 /.test(stdout + stderr);
+        return how !== 0 && (stdout + stderr).includes("● n0 ");
       });
       kept.push(...(await add(0, "cut off")));
       // The others keep running, so even their degraded calls are merged.

@@ -71,7 +71,10 @@ describe("with the last release", { ...requires("history"), concurrency: 2 }, ()
     await site.stop(2, "SIGKILL");
 
     site.start("new", 3, site.joining(0));
-    await site.logged(3, /finished the upgrade to cluster format 12, because the node n. had format 11/);
+    await site.logged(
+      3,
+      /finished the upgrade to cluster format 12, because the node n. had format 11/,
+    );
     for (const at of [0, 1]) await site.logged(at, /the cluster uses format 12/);
     // A transaction between any keys stores what format 11 lacks.
     const payer = (await site.connect("new", 3)).get("wallet", "payer");

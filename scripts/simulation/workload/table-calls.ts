@@ -17,7 +17,7 @@ import type { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts
 import type { History } from "../history.ts";
 import { committedEntity } from "../judges/committed-entity.ts";
 import type { Violations } from "../judges/invariants.ts";
-import { type Scenario } from "../scenario.ts";
+import type { Scenario } from "../scenario.ts";
 
 const shape = {
   /** A row for each edit that took effect, by its id. */

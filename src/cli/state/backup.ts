@@ -79,7 +79,7 @@ async function copy({ cluster, terminal, write }: Omit<Copying, "wanted">): Prom
       },
     });
   const keys = await holding(cluster, cut, read);
-  const { absent = [] } = cut;
+  const { absent } = cut;
   const { bytes, pendingSends } = tally;
   // An upgrade may have been finished meanwhile. The keys have their own marks, in case nobody answers.
   await cluster.look().catch(() => undefined);

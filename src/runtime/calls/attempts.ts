@@ -8,11 +8,11 @@ import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
-import {
-  type CallMessage,
-  type FailureMessage,
-  type InspectedMessage,
-  type ReplyMessage,
+import type {
+  CallMessage,
+  FailureMessage,
+  InspectedMessage,
+  ReplyMessage,
 } from "../../wire/messages.ts";
 import type { Links } from "../links/links.ts";
 import { copyCall } from "./copy-call.ts";

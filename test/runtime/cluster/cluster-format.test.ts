@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { upgradeFindingOf } from "../../../src/gateway/views/upgrade.ts";
-import { newestFormat, oldestFormat } from "../../../src/model/version.ts";
+import { newestFormat } from "../../../src/model/version.ts";
 import { placementVersion } from "../../../src/ring/placement.ts";
 import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import {
@@ -60,7 +60,7 @@ function answerTo({ received: [first] }: RawPeer): string | undefined {
 test("the last step leads to the newest format and log, and to a protocol that is spoken", () => {
   const { format, logVersion, protocol } = newestStep;
   assert.deepEqual([format, logVersion], [newestFormat, formatVersion]);
-  assert.ok(protocol <= protocolMax && oldestFormat <= newestFormat);
+  assert.ok(protocol <= protocolMax);
 });
 
 test("two nodes agree on their stage, and only a fresh one ever lowers its format", () => {
