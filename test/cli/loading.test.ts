@@ -37,7 +37,7 @@ function project(files: Files): string {
   return path.join(folder, Object.keys(files)[0]!);
 }
 
-const programs = await bundle(["src/cli/functions-file.ts", "src/platform/node/import-project.ts"]);
+const programs = await bundle(["src/cli/functions-file.ts", "src/loader/import-project.ts"]);
 const [ofDev, ofStart] = programs.map((file) => JSON.stringify(pathToFileURL(file).href));
 
 /**

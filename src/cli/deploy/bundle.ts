@@ -7,8 +7,8 @@ import { existsSync } from "node:fs";
 import path from "node:path";
 import type * as Esbuild from "esbuild";
 import { limits } from "../../model/limits.ts";
-import { esbuild } from "../../platform/node/load-esbuild.ts";
-import { importAdvice, projectOptions } from "../../platform/node/project-compiler.ts";
+import { esbuild } from "../../loader/load-esbuild.ts";
+import { importAdvice, projectOptions } from "../../loader/project-compiler.ts";
 import { UsageError } from "../usage-error.ts";
 import {
   bindFileUses,

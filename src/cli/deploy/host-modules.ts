@@ -1,7 +1,7 @@
 /** Leaves out of a bundle the modules that the node provides. */
 import { isBuiltin } from "node:module";
 import type { Plugin } from "esbuild";
-import { declaredFormat } from "../../platform/node/project-files.ts";
+import { declaredFormat } from "../../loader/project-files.ts";
 
 /** Packages that the node provides to bundles, because only one copy of each may be loaded. */
 const shared = ["latticework", "yjs"];

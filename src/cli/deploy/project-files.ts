@@ -3,14 +3,14 @@ import { readFileSync } from "node:fs";
 import { SourceMap, type SourceMapPayload } from "node:module";
 import path from "node:path";
 import type { Location, Plugin } from "esbuild";
-import { linksOf } from "../../platform/node/module-links.ts";
-import { ProjectCompiler, type CompiledFile } from "../../platform/node/project-compiler.ts";
+import { linksOf } from "../../loader/module-links.ts";
+import { ProjectCompiler, type CompiledFile } from "../../loader/project-compiler.ts";
 import {
   isLatticework,
   isOwn,
   needsCompiler,
   serverOnly,
-} from "../../platform/node/project-files.ts";
+} from "../../loader/project-files.ts";
 
 /** The text of a file as the bundler gets it. */
 export interface Source {

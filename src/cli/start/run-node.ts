@@ -5,7 +5,7 @@ import { pathToFileURL } from "node:url";
 import { LatticeError, type Functions } from "latticework";
 import { startNode, type Node } from "latticework/node";
 import { tuneCollector } from "../../platform/node/collector.ts";
-import { importProject } from "../../platform/node/import-project.ts";
+import { importProject } from "../../loader/import-project.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { programOf, type NodeProgram } from "../node-program.ts";
 import { UsageError } from "../usage-error.ts";

@@ -7,7 +7,7 @@ import { isError } from "../../model/any-realm.ts";
 import { LatticeError, type ErrorCode } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
-import { importProject } from "../../platform/node/import-project.ts";
+import { importProject } from "../../loader/import-project.ts";
 import type { ModuleEnd } from "./module-end.ts";
 
 export interface ModuleRun {

@@ -8,7 +8,7 @@ import path from "node:path";
 import { pathToFileURL } from "node:url";
 import { parse } from "es-module-lexer/minimal";
 import { declaredFormat, isLatticework, isOwn, isPath, needsCompiler } from "./project-files.ts";
-import { requireFrom } from "./require-from.ts";
+import { requireFrom } from "../platform/node/require-from.ts";
 
 /** Lists the user's files that a module may load, or returns `undefined` if one needs the compiler. */
 export async function plainFilesOf(entry: string): Promise<ReadonlySet<string> | undefined> {

@@ -22,7 +22,7 @@ import {
   type Exports,
   type Importer,
 } from "./project-module.ts";
-import { requireFrom } from "./require-from.ts";
+import { requireFrom } from "../platform/node/require-from.ts";
 
 export interface LoaderOptions {
   /** Receives warnings about the project. By default they become warnings of the process. */

@@ -9,7 +9,7 @@ import { esbuild } from "./load-esbuild.ts";
 import { importName, linksOf, type Link } from "./module-links.ts";
 import type { CompiledFile } from "./project-compiler.ts";
 import { needsCompiler } from "./project-files.ts";
-import { requireFrom } from "./require-from.ts";
+import { requireFrom } from "../platform/node/require-from.ts";
 
 export type Exports = Readonly<Record<string, unknown>>;
 type Getter = () => unknown;

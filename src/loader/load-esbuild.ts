@@ -1,7 +1,7 @@
 /** Loads esbuild when it is first needed, in a mode in which its synchronous calls are safe. */
 import { isMainThread } from "node:worker_threads";
 import type * as Esbuild from "esbuild";
-import { requireFrom } from "./require-from.ts";
+import { requireFrom } from "../platform/node/require-from.ts";
 
 /** If this is "0" while esbuild loads, each synchronous call starts a process, instead of asking a thread. */
 const threadsVariable = "ESBUILD_WORKER_THREADS";

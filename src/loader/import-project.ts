@@ -5,7 +5,7 @@ import { plainFilesOf } from "./plain-javascript.ts";
 import { serverOnly } from "./project-files.ts";
 import type { ProjectLoader } from "./project-loader.ts";
 import type { Exports } from "./project-module.ts";
-import { requireFrom } from "./require-from.ts";
+import { requireFrom } from "../platform/node/require-from.ts";
 
 /** The modules that have been imported, by URL. */
 const modules = new Map<string, Promise<Exports>>();

@@ -1,7 +1,7 @@
 /** Applies `emitDecoratorMetadata`, which esbuild lacks, with the project's own TypeScript. */
 import type { TsConfigJson } from "get-tsconfig";
 import { linksOf } from "./module-links.ts";
-import { requireFrom } from "./require-from.ts";
+import { requireFrom } from "../platform/node/require-from.ts";
 
 interface TypeScript {
   transpileModule?(source: string, options: object): { outputText: string };
