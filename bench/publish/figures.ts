@@ -79,6 +79,7 @@ const cartsByClient: Pair = ["carts", "carts-in-redis"];
 const cartsByHttp: Pair = ["carts-by-http", "carts-in-redis"];
 
 const flights: Pair = ["flights-on-three", "flights-on-redis"];
+const flightsOnNewNodes: Pair = ["flights-on-three-new", "flights-on-redis"];
 const bankOnOne: Pair = ["bank-on-one", "bank-postgres"];
 const bankOnThree: Pair = ["bank-on-three", "bank-postgres-standbys"];
 const tpccOnThree: Pair = ["tpcc-on-three", "tpcc-postgres-standbys"];
@@ -92,21 +93,16 @@ type Work = readonly [work: string, peer: string, Pair, load?: string | number];
 const works: Record<string, readonly Work[]> = {
   headline: [
     ["a blogging site's mix of requests, one node", "Node.js and PostgreSQL", site, "mix"],
-    ["the same site: favoriting an article", "Node.js and PostgreSQL", site, "favorite"],
     ["adding to a cart, one node", "Node.js and Redis", cartsByClient, "add to a map of 20"],
-    ["durable transfers, one node", "PostgreSQL", bankOnOne, "uniform"],
     ["durable transfers, three nodes", "PostgreSQL, two standbys", bankOnThree, "uniform"],
-    ["the same in one partition", "PostgreSQL, two standbys", bankInOnePartition, "uniform"],
-    ["a mix derived from TPC-C, three nodes", "PostgreSQL, two standbys", tpccOnThree],
-    ["the same in one partition", "PostgreSQL, two standbys", tpccInOnePartition],
-    ["the flights of `npm start`, three nodes", "Redis, two replicas", flights],
-    ["the same in one partition", "Redis, two replicas", flightsInOnePartition],
-    ["counters, one node", "Redis", ["latticework", "redis"], many],
+    ["the flights of `npm start`, three warm nodes", "Redis, two replicas", flights],
+    ["the same on three new nodes", "Redis, two replicas", flightsOnNewNodes],
   ],
+  counters: [["one node, 256 callers", "Redis", ["latticework", "redis"], many]],
   flights: [
     ["three warm nodes", "Redis", flights],
     ["three warm nodes, one partition", "Redis", flightsInOnePartition],
-    ["three new nodes", "Redis", ["flights-on-three-new", "flights-on-redis"]],
+    ["three new nodes", "Redis", flightsOnNewNodes],
     ["one warm node", "Redis", ["flights-on-one", "flights-on-redis"]],
   ],
   transactions: [

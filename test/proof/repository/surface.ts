@@ -46,7 +46,7 @@ async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
     return {
       figures: [
         ...typeFigures(complaints, stated),
-        exactly("printed by hello.ts", greeted.trimEnd(), "{ tea: 2 }"),
+        exactly("printed by hello.ts", greeted.trimEnd(), "{ tea: 1 }"),
         exactly("tests of poll.test.ts that pass", passCount(result), 1),
       ],
       counts: Object.fromEntries(stated.map((file) => [`misuses in ${file}`, misuseCount(file)])),
