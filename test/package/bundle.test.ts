@@ -6,6 +6,8 @@ import assert from "node:assert/strict";
 import path from "node:path";
 import { after, before, test } from "node:test";
 import esbuild, { type BuildOptions } from "esbuild";
+import { defineFunction } from "latticework";
+import { startNode } from "latticework/node";
 import { runNode } from "../support/run-command.ts";
 import { Project } from "./project.ts";
 
@@ -74,6 +76,36 @@ for (const [index, [layout, options]] of Object.entries(layouts).entries()) {
     assert.match(String(page), /has no console.*leave the package out of the bundle/);
   });
 }
+
+test("a client runs as an ES module that has no require, and leaves none behind", async () => {
+  const folder = project.write("client", {
+    "main.js": `
+import { connect } from "latticework/client";
+const client = await connect({ nodes: [process.argv[2]] });
+console.log(await client.get("shop", "a").name(), "require" in globalThis);
+await client.close();
+`,
+  });
+  const shop = defineFunction({ queries: { name: () => "tea" } });
+  const options = { listen: { port: 0 }, logger: "silent", partitions: 1 } as const;
+  await using node = await startNode({ functions: { shop }, ...options });
+  for (const more of [{}, { splitting: true, minify: true }]) {
+    await esbuild.build({
+      absWorkingDir: folder,
+      entryPoints: ["main.js"],
+      outdir: "out",
+      bundle: true,
+      platform: "node",
+      format: "esm",
+      logLevel: "silent",
+      ...more,
+    });
+    assert.equal(
+      (await runNode(["out/main.js", node.address], { cwd: folder })).trim(),
+      "tea false",
+    );
+  }
+});
 
 test("a node that its bundle leaves out has threads and its console", async () => {
   const folder = project.write("external", {

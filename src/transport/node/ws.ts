@@ -2,7 +2,7 @@
  * Loads `ws`. The order of these imports matters, so the build leaves this file out of its bundles,
  * in which packages are imported first.
  */
-import { restoreEnvironment } from "../../platform/node/ws-addons.ts";
+import { restoreEnvironment } from "../../platform/node/ws-environment.ts";
 import * as ws from "ws";
 
 restoreEnvironment();
