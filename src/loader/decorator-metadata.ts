@@ -15,7 +15,7 @@ export function withDecoratorMetadata(
   warn: (warning: string) => void,
 ): string {
   const isAsked = options.emitDecoratorMetadata === true && options.experimentalDecorators === true;
-  if (!isAsked || !/\.[cm]?tsx?$/.test(file) || !/(?:^|[{(,;]|export)\s*@\w/m.test(source))
+  if (!isAsked || !/\.[cm]?tsx?$/.test(file) || !/(?:^|[{}(,;]|export)\s*@\w/m.test(source))
     return source;
   const compiled = typeScriptOf(file).transpileModule?.(source, {
     fileName: file.replace(/\.[cm]ts$/, ".ts"),
@@ -44,21 +44,24 @@ function typeScriptOf(file: string): TypeScript {
 }
 
 /**
- * Metadata mentions imported names that may be only types. This reads them from their module's
- * namespace, where a missing name is no error.
+ * Metadata mentions imported names that may be only types, or classes that a cycle of imports has not
+ * defined yet. This reads them from their module's namespace, where neither is an error.
  */
 function withOptionalTypes(code: string): string {
   const { links } = linksOf(code.match(/^import .*$/gm)?.join("\n") ?? "");
-  const added = new Set<string>();
+  const added: string[] = [];
   const replaced = code.replace(
-    /typeof ([\w$]+) !== "undefined" && \1\b/g,
-    (test, local: string) => {
-      const at = links.findIndex(({ names }) => (names.get(local) ?? "*") !== "*");
-      if (at < 0) return test;
-      const { id, names } = links[at]!;
-      added.add(`\nimport * as $types${at} from ${JSON.stringify(id)};`);
-      return `$types${at}[${JSON.stringify(names.get(local))}]`.padEnd(test.length);
+    /typeof ([\w$]+) !== "undefined" && \1(?![\w$])((?:\.[\w$]+)*)/g,
+    (test, local: string, members: string) => {
+      const link = links.find(({ names }) => names.has(local));
+      if (link === undefined) return test;
+      const name = link.names.get(local)!;
+      const [read, all] = [`$type${added.length}$`, `$types${added.length}$`];
+      const value = (name === "*" ? all : `${all}[${JSON.stringify(name)}]`) + members;
+      added.push(`\nimport * as ${all} from ${JSON.stringify(link.id)};
+        function ${read}() { try { return ${value}; } catch {} }`);
+      return `${read}()`.padEnd(test.length);
     },
   );
-  return replaced + [...added].join("");
+  return replaced + added.join("");
 }

@@ -1,14 +1,22 @@
 /** Loads esbuild when it is first needed, in a mode in which its synchronous calls are safe. */
-import { isMainThread } from "node:worker_threads";
+import { isMainThread, workerData } from "node:worker_threads";
 import type * as Esbuild from "esbuild";
 import { requireFrom } from "../platform/node/require-from.ts";
+import { borrowedEsbuild, borrowerData, type SyncEsbuild } from "./shared-esbuild.ts";
 
 /** If this is "0" while esbuild loads, each synchronous call starts a process, instead of asking a thread. */
 const threadsVariable = "ESBUILD_WORKER_THREADS";
 
 let loaded: typeof Esbuild | undefined;
+let borrowed: SyncEsbuild | undefined;
 
-export function esbuild(): typeof Esbuild {
+/** The synchronous calls of esbuild. A thread of `ctx.compute` borrows them from its parent. */
+export function esbuild(): SyncEsbuild {
+  if (workerData !== borrowerData) return ownEsbuild();
+  return (borrowed ??= borrowedEsbuild(requireFrom(import.meta.url).resolve("esbuild")));
+}
+
+export function ownEsbuild(): typeof Esbuild {
   if (loaded !== undefined) return loaded;
   const require = requireFrom(import.meta.url);
   // A thread may be terminated, and could then not collect a lasting child process.

@@ -7,6 +7,8 @@ export interface Link {
   /** The imported names, by the local names that they get. A namespace has the name `*`. */
   readonly names: ReadonlyMap<string, string>;
   readonly isExportAll: boolean;
+  /** The attribute `type`, such as `json`. */
+  readonly type: string | undefined;
 }
 
 export interface ModuleLinks {
@@ -25,16 +27,22 @@ export const importName = "$load$";
 
 const specifier = /("(?:\\.|[^"\\])*"|[^\s,{}]+)(?: as ("(?:\\.|[^"\\])*"|[^\s,{}]+))?/g;
 
+/** The attributes after the name of a module. The lexer does not know their older keyword, `assert`. */
+const attributes = /(?: (?:with|assert) \{(?:[^}]*?\btype: "(\w+)")?[^}]*\})?/y;
+
 export function linksOf(code: string): ModuleLinks {
   const [imports, exported] = parse(code);
   const links: Link[] = [];
   let body = "";
-  for (const { n: id = "", d: kind, s, ss: start, se: end } of imports) {
+  for (const { n: id = "", d: kind, s, e, ss: start } of imports) {
     if (kind >= 0) body += code.slice(body.length, start) + importName;
     if (kind !== -1) continue;
     const isExportAll = code.startsWith("export", start);
     const clause = code.slice(start + "import".length, s - 1).replace(/from\s*$/, "");
-    links.push({ id, names: isExportAll ? new Map() : importedNames(clause), isExportAll });
+    attributes.lastIndex = e + 1;
+    const [, type] = attributes.exec(code)!;
+    const end = attributes.lastIndex;
+    links.push({ id, names: isExportAll ? new Map() : importedNames(clause), isExportAll, type });
     body += code.slice(body.length, start) + blanked(code.slice(start, end));
   }
   body += code.slice(body.length);
@@ -48,6 +56,28 @@ export function linksOf(code: string): ModuleLinks {
     exports,
     body: body.slice(0, start) + blanked(body.slice(start, end)) + body.slice(end),
   };
+}
+
+/** Any JavaScript, with `importName` in place of each `import()`. */
+export function withImportName(source: string): string {
+  let text = "";
+  for (const { d: kind, ss: start } of lexed(source)?.[0] ?? [])
+    if (kind >= 0) text += source.slice(text.length, start) + importName;
+  return text + source.slice(text.length);
+}
+
+/** The imports and exports of any JavaScript, or `undefined` if the lexer cannot read it. */
+export function lexed(source: string): ReturnType<typeof parse> | undefined {
+  try {
+    return parse(source);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Whether JavaScript has the syntax of an ES module. */
+export function isModuleSyntax([imports, exports]: ReturnType<typeof parse>): boolean {
+  return exports.length > 0 || imports.some(({ d }) => d < 0);
 }
 
 function importedNames(clause: string): Map<string, string> {

@@ -1,17 +1,24 @@
 /**
- * Tells, before any code runs, whether Node.js can load a project by itself and finds the same files as
- * the compiler. Such a project starts without the compiler. A doubt costs only time.
+ * Tells, before any code runs, whether Node.js can load a whole project by itself and finds the same
+ * files as the compiler. Such a project starts without the compiler. In doubt, `NativeModules` decides
+ * for each file.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import path from "node:path";
-import { pathToFileURL } from "node:url";
-import { parse } from "es-module-lexer/minimal";
+import { isModuleSyntax, lexed } from "./module-links.ts";
 import { declaredFormat, isLatticework, isOwn, isPath, needsCompiler } from "./project-files.ts";
 import { requireFrom } from "../platform/node/require-from.ts";
 
-/** Lists the user's files that a module may load, or returns `undefined` if one needs the compiler. */
-export async function plainFilesOf(entry: string): Promise<ReadonlySet<string> | undefined> {
+export interface PlainProject {
+  /** The user's files that the project may load. */
+  readonly files: ReadonlySet<string>;
+  /** The first file and those that are imported lazily. Each must pass `linksNatively`. */
+  readonly roots: ReadonlySet<string>;
+}
+
+/** Returns `undefined` if one of the project's files may need the compiler. */
+export function plainProjectOf(entry: string): PlainProject | undefined {
   const first = plainFileOf(entry, entry, true);
   if (first === undefined) return undefined;
   const files = new Set([first]);
@@ -21,23 +28,36 @@ export async function plainFilesOf(entry: string): Promise<ReadonlySet<string> |
     if (imports === undefined) return undefined;
     for (const { id, form } of imports) {
       files.add(id);
-      if (form === "dynamic") roots.add(id);
+      if (form !== "dynamic") continue;
+      // Node.js imports JSON only with an attribute.
+      if (id.endsWith(".json")) return undefined;
+      roots.add(id);
     }
   }
-  for (const root of roots) if (!(await linksNatively(pathToFileURL(root).href))) return undefined;
-  return files;
+  return { files, roots };
 }
 
 /**
  * Whether Node.js finds a module's static imports and their names. None of them runs, because the
- * module that is imported before them throws.
+ * module that is imported before them throws. Each CommonJS file among them leaves an empty module in
+ * the cache of `require`, in which Node.js runs it later.
  */
 export async function linksNatively(url: string): Promise<boolean> {
-  const probe = `import "data:text/javascript,throw true"; import ${JSON.stringify(url)};`;
-  return import(`data:text/javascript,${encodeURIComponent(probe)}`).then(
+  return import(
+    dataUrlOf(`import "data:text/javascript,throw true"; import ${JSON.stringify(url)};`)
+  ).then(
     () => false,
     (thrown: unknown) => thrown === true,
   );
+}
+
+export function dataUrlOf(code: string): string {
+  return `data:text/javascript,${encodeURIComponent(code)}`;
+}
+
+/** The arguments of the calls of `require` in a file. A computed one is `undefined`. */
+export function requiredBy(source: string): readonly (string | undefined)[] {
+  return [...source.matchAll(/(?<![\w$.])require\((?:(["'])([^"']+)\1\))?/g)].map(([, , id]) => id);
 }
 
 interface Import {
@@ -58,9 +78,9 @@ function ownImportsOf(file: string): readonly Import[] | undefined {
 /** Lists a file's imports, or returns `undefined` if one is computed or the file mixes both formats. */
 function importsOf(file: string): readonly Import[] | undefined {
   const source = readFileSync(file, "utf8");
-  const [imports, exports] = lexed(source) ?? [];
-  if (imports === undefined || exports === undefined) return undefined;
-  const isModule = exports.length > 0 || imports.some(({ d }) => d < 0);
+  const parsed = lexed(source);
+  if (parsed === undefined) return undefined;
+  const isModule = isModuleSyntax(parsed);
   const format = declaredFormat(file);
   if (
     isModule
@@ -68,24 +88,13 @@ function importsOf(file: string): readonly Import[] | undefined {
       : format === "module" && /\bexports\b|\brequire\(/.test(source)
   )
     return undefined;
-  const required = isModule
-    ? []
-    : [...source.matchAll(/(?<![\w$.])require\((?:(["'])([^"']+)\1\))?/g)];
   const all = [
-    ...imports
+    ...parsed[0]
       .filter(({ d }) => d !== -2)
       .map(({ n, d }) => ({ id: n, form: d < 0 ? "static" : "dynamic" })),
-    ...required.map(([, , id]) => ({ id, form: "require" })),
+    ...(isModule ? [] : requiredBy(source)).map((id) => ({ id, form: "require" })),
   ];
   return all.every((each): each is Import => each.id !== undefined) ? all : undefined;
-}
-
-function lexed(source: string): ReturnType<typeof parse> | undefined {
-  try {
-    return parse(source);
-  } catch {
-    return undefined;
-  }
 }
 
 /** Whether an ES module uses a name of CommonJS that it neither declares nor tests for. */

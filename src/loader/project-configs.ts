@@ -7,13 +7,22 @@ import {
   parseTsconfig,
   type TsConfigResult,
 } from "get-tsconfig";
-import { isOwn } from "./project-files.ts";
+import { attempt, projectOptions } from "./esbuild-options.ts";
+import { esbuild } from "./load-esbuild.ts";
+import { isOwn, nearest, needsCompiler } from "./project-files.ts";
+
+const configNames = ["tsconfig.json", "jsconfig.json"];
 
 /** The configurations of a project. Each is read once, so a reload needs a new instance. */
 export class ProjectConfigs {
-  /** The configuration files that have been read. */
+  /** The user's configuration files that have been read, and those that they extend. */
   readonly files = new Set<string>();
   readonly #projects = new Map<string, readonly TsConfigResult[]>();
+  readonly #warn: (warning: string) => void;
+
+  constructor(warn: (warning: string) => void) {
+    this.#warn = warn;
+  }
 
   /**
    * Lists the configurations for a file: the nearest one and those that it refers to. Those that
@@ -21,11 +30,14 @@ export class ProjectConfigs {
    * outside every `include`.
    */
   of(file: string): readonly TsConfigResult[] {
-    const nearest = isOwn(file) ? nearestConfig(path.dirname(file)) : undefined;
-    if (nearest === undefined) return [];
-    const projects = this.#projects.get(nearest) ?? this.#withReferences(nearest);
-    this.#projects.set(nearest, projects);
-    if (projects.length === 1) return projects;
+    const isConfigured = isOwn(file) || needsCompiler(file);
+    const root = nearest(isConfigured ? configNames : [], path.dirname(file));
+    if (root === undefined) return [];
+    const projects =
+      this.#projects.get(root) ??
+      this.#withReferences(root).filter((project) => this.#isReadable(project.path));
+    this.#projects.set(root, projects);
+    if (projects.length <= 1) return projects;
     const own = projects.filter((project) => createFilesMatcher(project)(file) !== undefined);
     return [...new Set([...own, ...projects])];
   }
@@ -35,8 +47,7 @@ export class ProjectConfigs {
     const files = new Set([root]);
     const projects: TsConfigResult[] = [];
     for (const file of files) {
-      this.files.add(file);
-      const config = parsed(file);
+      const config = this.#parsed(file);
       projects.push({ path: file, config });
       for (const { path: name } of config.references ?? []) {
         const other = path.resolve(file, "..", name, name.endsWith(".json") ? "" : "tsconfig.json");
@@ -44,6 +55,34 @@ export class ProjectConfigs {
       }
     }
     return projects;
+  }
+
+  #parsed(file: string): TsConfigResult["config"] {
+    // The keys of this cache are the only place where get-tsconfig names the files that it has read.
+    const cache = new Map<string, string>();
+    try {
+      return parseTsconfig(file, cache);
+    } catch {
+      // esbuild reads the file too. It tolerates a base that is not installed, and reports other faults.
+      return {};
+    } finally {
+      const read = [...cache.keys()].flatMap(
+        (key) => /^readFileSync:(.*):utf8$/.exec(key)?.[1] ?? [],
+      );
+      for (const each of [file, ...read]) if (isOwn(each)) this.files.add(path.resolve(each));
+    }
+  }
+
+  /** Whether esbuild can read a configuration. One that is invalid or incomplete gets a warning. */
+  #isReadable(tsconfig: string): boolean {
+    const built = attempt(() =>
+      esbuild().buildSync({ ...projectOptions, stdin: { contents: "" }, tsconfig }),
+    );
+    const lacking =
+      "warnings" in built ? built.warnings.filter(({ text }) => text.includes("base config")) : [];
+    for (const { text } of isOwn(tsconfig) ? [...built.errors, ...lacking] : [])
+      this.#warn(`${tsconfig}: ${text}, so some compiler options are not applied`);
+    return built.errors.length === 0;
   }
 }
 
@@ -59,21 +98,6 @@ export function mappedPaths(
       source,
     ]),
   );
-}
-
-function parsed(file: string): TsConfigResult["config"] {
-  try {
-    return parseTsconfig(file);
-  } catch {
-    // esbuild reads the file too. It tolerates a base that is not installed, and reports other faults.
-    return {};
-  }
-}
-
-function nearestConfig(folder: string): string | undefined {
-  const files = ["tsconfig.json", "jsconfig.json"].map((name) => path.join(folder, name));
-  const parent = path.dirname(folder);
-  return files.find(existsSync) ?? (parent === folder ? undefined : nearestConfig(parent));
 }
 
 /**

@@ -25,16 +25,33 @@ export function isPath(id: string): boolean {
   return /^\.\.?(?:\/|$)/.test(id) || path.isAbsolute(id);
 }
 
+/** Whether a file is JavaScript without JSX, in either format. */
+export function isJavaScript(file: string): boolean {
+  return /\.[cm]?js$/.test(file);
+}
+
 /** The module format that a file's extension or else the nearest `package.json` declares, if any. */
 export function declaredFormat(file: string): string | undefined {
   if (/\.m[jt]s$/.test(file)) return "module";
-  return /\.c[jt]s$/.test(file) ? "commonjs" : packageType(path.dirname(file));
+  if (/\.c[jt]s$/.test(file)) return "commonjs";
+  return /"type"\s*:\s*"(module|commonjs)"/.exec(manifestTextOf(file))?.[1];
 }
 
-function packageType(folder: string): string | undefined {
-  const manifest = path.join(folder, "package.json");
-  if (existsSync(manifest))
-    return /"type"\s*:\s*"(module|commonjs)"/.exec(readFileSync(manifest, "utf8"))?.[1];
+/** The text of the nearest `package.json`, which is empty if there is none. */
+export function manifestTextOf(file: string): string {
+  const manifest = manifestOf(file);
+  return manifest === undefined ? "" : readFileSync(manifest, "utf8");
+}
+
+/** The path of the nearest `package.json`. */
+export function manifestOf(file: string): string | undefined {
+  return nearest(["package.json"], path.dirname(file));
+}
+
+/** The first file with one of these names in a folder or above it, but not above an installed package. */
+export function nearest(names: readonly string[], folder: string): string | undefined {
+  if (path.basename(folder) === "node_modules") return undefined;
+  const found = names.map((name) => path.join(folder, name)).find(existsSync);
   const parent = path.dirname(folder);
-  return parent === folder ? undefined : packageType(parent);
+  return found ?? (parent === folder ? undefined : nearest(names, parent));
 }

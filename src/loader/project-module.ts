@@ -3,38 +3,26 @@
  * and before version 22.15 lets only another thread supply their code.
  */
 import { Module } from "node:module";
-import path from "node:path";
-import { pathToFileURL } from "node:url";
+import { types } from "node:util";
+import { runScript, scriptOf, type Exports, type Importer } from "./commonjs-files.ts";
 import { esbuild } from "./load-esbuild.ts";
-import { importName, linksOf, type Link } from "./module-links.ts";
+import { linksOf, type Link, type ModuleLinks } from "./module-links.ts";
 import type { CompiledFile } from "./project-compiler.ts";
-import { needsCompiler } from "./project-files.ts";
-import { requireFrom } from "../platform/node/require-from.ts";
+import { declaredFormat, needsCompiler } from "./project-files.ts";
 
-export type Exports = Readonly<Record<string, unknown>>;
 type Getter = () => unknown;
-
-/** How a running file reaches other files. */
-export interface Importer {
-  readonly require: (id: string) => unknown;
-  readonly import: (id: unknown) => Promise<Exports>;
-  readonly resolve: (id: string) => string;
-  /** Finds a file for `require.resolve`, which by itself knows neither TypeScript nor `paths`. */
-  readonly findSource: (id: string) => string | undefined;
-}
 
 type Steps = Generator<void, void> | AsyncGenerator<void, void>;
 type Factory = (imported: object, publish: (getters: Record<string, Getter>) => void) => Steps;
 
 export class ProjectModule {
   readonly file: string;
-  readonly links: readonly Link[];
+  readonly parts: ModuleLinks;
   /** The module's exports. Its functions can be called before it runs, as in a cycle of imports. */
   readonly namespace: Exports = Object.defineProperty({}, "__esModule", { value: true });
   readonly awaits: boolean;
   /** The CommonJS module of a file that assigns `module.exports` instead of exporting. */
   readonly script: Module | undefined;
-  readonly #exports: ReadonlyMap<string, string>;
   /** The imported values, by their local names. */
   readonly #imported = {};
   /** The modules that have `export *` from this one. */
@@ -43,18 +31,11 @@ export class ProjectModule {
 
   /** Prepares a module, and runs none of its code. */
   constructor(file: string, { code, format }: CompiledFile, importer: Importer) {
-    const { links, exports, body } = linksOf(code);
     this.file = file;
-    this.links = links;
-    this.#exports = exports;
-    const { text, awaits } = factoryOf(
-      body,
-      links,
-      exports,
-      format === "module" && !needsCompiler(file),
-    );
+    this.parts = linksOf(code);
+    const { text, awaits } = factoryOf(file, this.parts, format);
     this.awaits = awaits;
-    const script = scriptOf(file, importer);
+    const script = scriptOf(new Module(file), importer);
     this.script = format === "mixed" ? script : undefined;
     this.#steps = (runScript(script, text) as Factory).call(
       undefined,
@@ -80,7 +61,7 @@ export class ProjectModule {
     }
     if (isExportAll) {
       if (source instanceof ProjectModule) source.#heirs.add(this);
-      for (const name of Object.keys(namespace))
+      for (const name of namesOf(namespace))
         if (name !== "default") this.#export(name, getterOf(namespace, name));
     }
     return [...names]
@@ -88,11 +69,10 @@ export class ProjectModule {
       .map(([local]) => local);
   }
 
-  /** Removes the re-exports of an import that is only a type, and returns whether there were any. */
-  dropExportsOf(local: string): boolean {
-    const names = [...this.#exports].filter(([, each]) => each === local);
-    for (const [name] of names) Reflect.deleteProperty(this.namespace, name);
-    return names.length > 0;
+  /** Removes the re-exports of an import that is only a type. */
+  dropExportsOf(local: string): void {
+    for (const [name, each] of this.parts.exports)
+      if (each === local) Reflect.deleteProperty(this.namespace, name);
   }
 
   #export(name: string, get: Getter): void {
@@ -102,49 +82,22 @@ export class ProjectModule {
   }
 }
 
-/** Makes the CommonJS module in which a file runs. Node.js applies source maps to such modules. */
-export function scriptOf(file: string, importer: Importer): Module {
-  const script = Object.assign(new Module(file), { filename: file, require: importer.require });
-  const url = pathToFileURL(file).href;
-  const meta = {
-    url,
-    filename: file,
-    dirname: path.dirname(file),
-    resolve: importer.resolve,
-    env: process.env,
-  };
-  const paths = requireFrom(file).resolve.paths("package") ?? [];
-  const widen = (require: NodeJS.Require): void => {
-    const { resolve } = require;
-    const widened = (id: string, options?: NodeJS.RequireResolveOptions): string =>
-      (options === undefined ? importer.findSource(id) : undefined) ?? resolve(id, options);
-    require.resolve = Object.assign(widened, resolve);
-  };
-  return Object.assign(script, { paths, latticework: { meta, import: importer.import, widen } });
-}
-
-/** Runs CommonJS code whose `import()` has been replaced by `linksOf`. */
-export function runScript(script: Module, code: string): unknown {
-  const load = `function ${importName}(id) { return module.latticework.import(id); }`;
-  // This method is how every loader of CommonJS runs code, but it has no declared type.
-  const { _compile: compile } = script as unknown as Record<
-    "_compile",
-    (...words: string[]) => unknown
-  >;
-  return compile.call(script, `${code}\n${load}`, script.filename, "commonjs");
-}
-
 /**
  * Turns the body of a module into a generator, whose first step publishes the exports and whose
  * second runs the code. Each imported name becomes a property, so it follows its variable.
  */
 function factoryOf(
-  body: string,
-  links: readonly Link[],
-  exports: ReadonlyMap<string, string>,
-  isJavaScript: boolean,
+  file: string,
+  { body, links, exports }: ModuleLinks,
+  format: CompiledFile["format"],
 ): { readonly text: string; readonly awaits: boolean } {
-  const getters = [...exports].map(([name, local]) => `[${JSON.stringify(name)}]: () => ${local}`);
+  const isJavaScript = format === "module" && !needsCompiler(file);
+  // In what `tsc` compiles to CommonJS, a cycle sees `undefined` for an export that has no value yet.
+  const isLenient = needsCompiler(file) && declaredFormat(file) !== "module";
+  const getters = [...exports].map(
+    ([name, local]) =>
+      `[${JSON.stringify(name)}]: () => ${isLenient ? `{ try { return ${local}; } catch {} }` : local}`,
+  );
   const source = `${body.replace(/^#!/, "//")}\nfunction $getters() { return { ${getters.join()} }; }`;
   const locals = links.flatMap(({ names }) => [...names.keys()]);
   const define = Object.fromEntries(locals.map((local) => [local, `$imported.${local}`]));
@@ -174,7 +127,14 @@ function factoryOf(
   }
 }
 
+function namesOf(namespace: Exports): readonly string[] {
+  const isNative = types.isModuleNamespaceObject(namespace);
+  return isNative ? Object.getOwnPropertyNames(namespace) : Object.keys(namespace);
+}
+
 function getterOf(namespace: Exports, name: string): Getter {
+  // A namespace of Node.js throws if it is asked about an export that has no value yet.
+  if (types.isModuleNamespaceObject(namespace)) return () => namespace[name];
   // eslint-disable-next-line @typescript-eslint/unbound-method -- the getters of namespaces use no `this`
   return Object.getOwnPropertyDescriptor(namespace, name)?.get ?? (() => namespace[name]);
 }

@@ -1,5 +1,6 @@
 /** Small projects, with what the first file of each exports as `functions`, or why it is refused. */
 
+/** Texts by their paths. `-> target` stands for a symbolic link. */
 export type Files = Readonly<Record<string, string>>;
 
 const esm = { "package.json": `{ "type": "module" }` };
@@ -52,6 +53,22 @@ const types = {
 const typeImports = `import { Row, n } from "./types"; import { Only } from "./only"; import { Options, value } from "typed";
   export { id, Local, Only } from "./all"; export { Row, Options };
   export const functions = [n as Row as Only, value];`;
+const metadata = {
+  ...config({ target: "ES2021", experimentalDecorators: true, emitDecoratorMetadata: true }),
+  "node_modules/typescript/index.js": `module.exports = require("node:module").createRequire(${JSON.stringify(import.meta.url)})("typescript");`,
+};
+const compiled = {
+  "node_modules/compiled/package.json": "{}",
+  "node_modules/compiled/index.js": "exports.__esModule = true; exports.default = 1;",
+};
+/** A package of a workspace, with an old build. */
+const workspace = (manifest: object): Files => ({
+  "node_modules/rates": "-> ../rates",
+  "rates/package.json": JSON.stringify({ type: "module", ...manifest }),
+  "rates/source.js": "export const rate = 16;",
+  "rates/source.ts": "export const rate: number = 19;",
+});
+const rate = `import { rate } from "rates"; export const functions = [rate];`;
 const noAuth = /export.* "auth"/;
 const reexport = (from: string): string =>
   `export { auth } from "${from}"; export const functions = [];`;
@@ -128,11 +145,20 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
     [20],
   ],
   "class fields of the target ES2017": [
-    { "main.ts": cents, "line.ts": line, ...esm, ...config({ ...alias, target: "ES2017" }) },
+    {
+      "main.ts": cents.replace("@/line", "./line.js"),
+      "line.ts": line,
+      ...esm,
+      ...config({ target: "ES2017" }),
+    },
     ["5"],
   ],
   "class fields of the target ES2022": [
-    { "main.ts": cents, "line.ts": line, ...config({ ...alias, target: "ES2022" }) },
+    {
+      "main.ts": cents.replace("@/line", "./line"),
+      "line.ts": line,
+      ...config({ target: "ES2022" }),
+    },
     ["undefined"],
   ],
   "a lazy import of a barrel whose source awaits": [
@@ -140,6 +166,7 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
       "main.ts": `export const functions = [(await import("./barrel.ts")).late];`,
       "barrel.ts": `export * from "./late.ts";`,
       "late.ts": "await new Promise((resolve) => setTimeout(resolve, 20)); export const late = 1;",
+      ...esm,
     },
     [1],
   ],
@@ -158,12 +185,90 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
         const service = () => {};
         @service class Shop { constructor(pool: Pool, row: Row, name: string) {} }`,
       "pool.ts": "export class Pool {} export interface Row {}",
-      ...config({ experimentalDecorators: true, emitDecoratorMetadata: true }),
-      "node_modules/typescript/index.js": `module.exports = require("node:module").createRequire(${JSON.stringify(import.meta.url)})("typescript");`,
+      ...metadata,
     },
     ["Pool", "Object", "String"],
   ],
-  JSX: [{ ...jsx, ...config({ jsx: "react-jsx" }) }, ["phello"]],
+  "the name of a class with metadata": [
+    {
+      "main.ts": `export const functions: string[] = [];
+        const Entity = () => (entity: Function) => void functions.push(entity.name);
+        @Entity() export class User { static first = () => new User(); }
+        @Entity() class Row2 {}
+        functions.push(User.first().constructor.name, Row2.name);`,
+      ...metadata,
+    },
+    ["User", "Row2", "User", "Row2"],
+  ],
+  ...Object.fromEntries(
+    [{ experimentalDecorators: true }, { target: "ES2020" }].map((options) => [
+      `the name of a class that mentions itself, with ${Object.keys(options)[0]!}`,
+      [
+        {
+          "main.ts": `const traced = (..._: unknown[]) => {};
+            class Paid { @traced describe() {} static of() { return new Paid(); } }
+            class Sum { static zero = new Sum(); }
+            export const functions = [Paid.of().constructor.name, Sum.zero.constructor.name];`,
+          ...config(options),
+        },
+        ["Paid", "Sum"],
+      ],
+    ]),
+  ),
+  "names that shadow others": [
+    {
+      "main.ts": `import Nameless, { inner } from "./inner.mjs"; class Money {} function pay() {} const ship = 1;
+        const shadows = () => { class Money {} function pay() {} const ship = () => {}; return [Money, pay, ship]; };
+        export const functions = [Money, pay, ...shadows(), inner(), Nameless].map(({ name }) => name);`,
+      "inner.mjs": `class Cent {} export const inner = () => { class Cent {} return Cent; }; export default class {}`,
+    },
+    ["Money", "pay", "Money", "pay", "ship", "Cent", "default"],
+  ],
+  "entities that refer to each other": [
+    {
+      "main.ts": `import "./user"; export { types as functions } from "./orm";`,
+      "orm.ts": `export const types: string[] = []; export const Relation = (_: () => Function) => () => {};
+        (Reflect as any).metadata = (_: string, type = Object) => () => void types.push(type.name);`,
+      "user.ts": `import { Relation } from "./orm"; import { Post } from "./post";
+        export class User { @Relation(() => Post) last: Post; }`,
+      "post.ts": `import { Relation } from "./orm"; import { User } from "./user"; import * as users from "./user";
+        export class Post { @Relation(() => User) author: User; @Relation(() => users.User) editor: users.User; }`,
+      ...metadata,
+    },
+    ["Object", "Object", "Post"],
+  ],
+  "a cycle that reads an export early, in a CommonJS package": [
+    {
+      "main.ts": `import { a } from "./a"; export const functions = a;`,
+      "a.ts": `import { b } from "./b"; export const a: string[] = [b];`,
+      "b.ts": `import { a } from "./a"; export const b: string = typeof a;`,
+      ...commonJs,
+    },
+    ["undefined"],
+  ],
+  "decorators in an installed package": [
+    {
+      "main.ts": `export { functions } from "shop";`,
+      "node_modules/shop/package.json": `{ "exports": "./main.ts" }`,
+      "node_modules/shop/tsconfig.json": `{ "compilerOptions": { "experimentalDecorators": true } }`,
+      "node_modules/shop/main.ts": decorated,
+    },
+    ["string"],
+  ],
+  "JSX that is left to a framework": [{ ...jsx, ...config({ jsx: "preserve" }) }, ["phello"]],
+  "JSX without a configuration, and in an installed package": [
+    {
+      ...jsx,
+      "main.mjs": `import { mail } from "./mail"; import own from "./own"; import pragma from "./pragma"; import sign from "sign";
+        export const functions = [mail, own, pragma, sign];`,
+      "own.jsx": `const React = { createElement: () => "own" }; export default <p />;`,
+      "pragma.tsx": `/** @jsx h */ const h = () => "pragma"; export default <p />;`,
+      "node_modules/sign/package.json": `{ "exports": "./main.tsx" }`,
+      "node_modules/sign/main.tsx": "export default <b>bye</b> as React.ReactNode;",
+    },
+    ["phello", "own", "pragma", "bbye"],
+  ],
+  JSX: [{ "main.ts": jsx["main.mjs"], ...jsx, ...config({ jsx: "react-jsx" }) }, ["phello"]],
   "JSX that a reference configures": [
     {
       ...jsx,
@@ -180,6 +285,114 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
       "b.json": "[3]",
     },
     [{ default: 1, n: 2 }, 2, [3], [3]],
+  ],
+  "JSON with assert, and a text with an attribute": [
+    {
+      "main.ts": `import a, { n } from "./a.json" assert { type: "json" }; import { n as m } from "./a.json" with { type: "json" };
+        import text from "./a.md" with { type: "text" }; import code from "./b.ts" with { type: "text" };
+        export const functions = [a, n, m, text, code];`,
+      "a.json": `{ "n": 2 }`,
+      "a.md": "Be brief.",
+      "b.ts": "type B = 1;",
+    },
+    [{ n: 2 }, 2, 2, "Be brief.", "type B = 1;"],
+  ],
+  "a CommonJS file beside JSON that is imported lazily": [
+    {
+      "main.mjs": `import limits from "./limits.cjs";
+        export const functions = [limits, (await import("./a.json", { with: { type: "json" } })).default];`,
+      "limits.cjs": `module.exports = require("./more.cjs");`,
+      "more.cjs": "exports.most = 500;",
+      "a.json": "1",
+    },
+    [{ most: 500 }, 1],
+  ],
+  "a CommonJS file below a module that Node.js cannot link": [
+    {
+      "main.mjs": `import { most } from "./limits.cjs"; import { lazily } from "./lazy.mjs";
+        export const functions = [most, await lazily()];`,
+      "limits.cjs": "Object.assign(module.exports, { most: 500 });",
+      "lazy.mjs": `export const lazily = async () => (await import("./late.mjs")).most;`,
+      "late.mjs": `export { most } from "./limits.cjs";`,
+    },
+    [500, 500],
+  ],
+  "a CommonJS file that exports a promise": [
+    {
+      "main.mts": `import connecting from "./database.cjs";
+        export const functions = [await connecting, await (await import("./database.cjs")).default];`,
+      "database.cjs": "module.exports = Promise.resolve(3);",
+    },
+    [3, 3],
+  ],
+  "JavaScript below TypeScript, which needs more than Node.js gives it": [
+    {
+      "main.ts": `import a from "./a.mjs"; import b from "./b.js"; import c from "./c.mjs"; import d from "./d.mjs";
+        export const functions = [a, b, c, d];`,
+      "a.mjs": `import * as all from "./late.cjs"; export default all.late;`,
+      "b.js": `import one from "compiled"; export default one;`,
+      "c.mjs": `export default require("./late.cjs").late;`,
+      "d.mjs": `import "server-only"; export default 4;`,
+      "late.cjs": "Object.assign(exports, { late: 2 });",
+      ...compiled,
+    },
+    [2, 1, 2, 4],
+  ],
+  "exports of a package that lack their extensions": [
+    {
+      "main.ts": `import a from "ui/a"; import b from "ui/b"; export const functions = [a, b];`,
+      "node_modules/ui/package.json": `{ "exports": { "./*": "./src/*" } }`,
+      "node_modules/ui/src/a.ts": "export default 1 as number;",
+      "node_modules/ui/src/b/index.js": "module.exports = 2;",
+    },
+    [1, 2],
+  ],
+  "an old compiled file that has the name of the import": [
+    {
+      "main.ts": `import { price } from "./price.js"; export const functions = price;`,
+      "price.ts": `import all from "compiled"; export const price = [20, typeof all];`,
+      "price.js": "export const price = [10];",
+      ...compiled,
+      ...esm,
+    },
+    [20, "object"],
+  ],
+  "a package of the workspace that is also in paths": [
+    {
+      "main.ts": rate,
+      ...workspace({ exports: "./source.js" }),
+      ...config({ paths: { rates: ["./rates/source.ts"] } }),
+    },
+    [19],
+  ],
+  "a package of the workspace with a custom condition": [
+    {
+      "main.ts": rate,
+      ...workspace({ exports: { source: "./source.ts", default: "./source.js" } }),
+      ...config({ customConditions: ["source"] }),
+    },
+    [19],
+  ],
+  "files that are imported for their effects, although the package denies any": [
+    {
+      "main.ts": `import "./first.cjs"; import "./second.js"; import { all } from "./barrel.js"; export const functions = all;`,
+      "first.cjs": `require("./runs.cjs").runs.push("first");`,
+      "second.ts": `import { runs } from "./runs.cjs"; import whole from "compiled"; runs.push(typeof whole);`,
+      "barrel.ts": `export { runs as all } from "./once.mjs"; import { runs } from "./runs.cjs"; runs.push("barrel");`,
+      "package.json": `{ "type": "module", "sideEffects": false }`,
+      ...once,
+      ...compiled,
+    },
+    ["first", "object", "ran", "barrel"],
+  ],
+  "a link to a release, whose packages are linked too": [
+    {
+      "current/main.ts": `import { rate } from "vat"; export const functions = [rate];`,
+      current: "-> releases/7",
+      "releases/7/node_modules": "-> ../../shared/node_modules",
+      "shared/node_modules/vat/index.js": "exports.rate = 19;",
+    },
+    [19],
   ],
   "enums, namespaces and await in a CommonJS package": [
     {
@@ -247,7 +460,7 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
         export let count = 0; export function raise() { count += 1; } export function hoisted() { return 7; }`,
       "b.ts": `import { order } from "./order"; import { hoisted } from "./all"; order.push("b");
         export const early = hoisted();`,
-      "last.cjs": `require("./order.ts").order.push("last");`,
+      "last.cjs": `require("./order").order.push("last");`,
     },
     [7, 1, ["b", "a", "last"]],
   ],
@@ -311,6 +524,33 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
   "such types under verbatimModuleSyntax": [
     { "main.ts": typeImports, ...types, ...esm, ...config({ verbatimModuleSyntax: true }) },
     [1, 2],
+  ],
+  "a barrel that passes on types of every kind": [
+    {
+      "main.ts": `import { n } from "./barrel"; export * from "./barrel"; export const functions = [n];`,
+      "barrel.ts": `export { default as Order, n, auth as login } from "./order"; export { infer } from "typed";
+        export { row, Check } from "./documented.js";`,
+      "order.ts": `const glob = "/*"; interface Order {} export const n = 1; export type auth = 1; export default Order; // */`,
+      "documented.js": "/** @typedef {{ id: string }} row */\n/** @callback Check */\nexport {};",
+      "node_modules/typed/index.js": "exports.value = 2;",
+      "node_modules/typed/index.d.ts": "export type infer = 1;",
+    },
+    [1],
+  ],
+  "a missing value of a package that is used and passed on": [
+    {
+      "main.ts": `import { Gone } from "login"; export { Gone }; export const functions = [() => Gone];`,
+      "node_modules/login/index.js": "exports.other = 1;",
+    },
+    /export.* "Gone"/,
+  ],
+  "a re-export of a function that its file does not export": [
+    { "main.ts": `export { cart } from "./cart";`, "cart.ts": "const cart = 1; export {};" },
+    /export.* "cart"/,
+  ],
+  "a path that a package does not export": [
+    { "main.ts": `import "ui/inner";`, "node_modules/ui/package.json": `{ "exports": "./a.js" }` },
+    /ui is installed, but does not export that path/,
   ],
   "an unused import under verbatimModuleSyntax": [
     {
@@ -391,5 +631,131 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
   "a syntax error": [
     { "main.ts": "type A = 1;\n\nexport const functions = ;" },
     /main\.ts:3: Unexpected/,
+  ],
+};
+
+/** Gives a project an import that cannot be checked before it runs. */
+const computed = "export const load = (name) => import(name);";
+
+/** Hooks as users register them: they load `.sql`, and a module that is no file. */
+export const hooks = `import { readFileSync } from "node:fs";
+  export const resolve = (id, context, next) =>
+    id === "virtual:n" ? { url: "data:text/javascript,export default 7", shortCircuit: true } : next(id, context);
+  export const load = (url, context, next) => url.endsWith(".sql")
+    ? { format: "module", source: "export default " + JSON.stringify(readFileSync(new URL(url), "utf8")), shortCircuit: true }
+    : next(url, context);`;
+
+/** Projects that rely on Node.js itself, which runs them with `hooks` and `--conditions=live`. */
+export const nativeProjects: Readonly<Record<string, readonly [Files, unknown]>> = {
+  "a condition": [
+    {
+      "main.mjs": `import a from "pay"; import b from "./b.cjs"; ${computed}
+        export const functions = [a, b, (await load("pay")).default];`,
+      "b.cjs": `module.exports = require(["pay"][0]);`,
+      "node_modules/pay/package.json": `{ "exports": { "live": "./live.js", "default": "./test.js" } }`,
+      "node_modules/pay/live.js": `module.exports = "live";`,
+      "node_modules/pay/test.js": `module.exports = "test";`,
+    },
+    ["live", "live", "live"],
+  ],
+  ...Object.fromEntries(
+    Object.entries({
+      "main.mjs": `import own from "./settings.mjs"; import theirs from "reader"; ${computed}
+        export const functions = [own === theirs, own === (await load("./settings.mjs")).default];`,
+      "main.mts": `import own from "./settings.mjs"; import theirs from "reader";
+        export const functions = [own === theirs, true as boolean];`,
+      "main.cjs": `const own = require("./settings.mjs").default;
+        exports.functions = [own === require(["reader"][0]).default, true];`,
+    }).map(([name, text]) => [
+      `a module that both ${name} and a package import`,
+      [
+        {
+          [name]: text,
+          "settings.mjs": `// Use import.meta.dirname instead of __dirname.\nexport default {}; ${computed}`,
+          "node_modules/reader/package.json": `{ "exports": "./main.mjs" }`,
+          "node_modules/reader/main.mjs": `export { default } from "../../settings.mjs";`,
+        },
+        [true, true],
+      ],
+    ]),
+  ),
+  "a package that is missing": [
+    {
+      "main.mjs": `${computed} const codeOf = async (use) => { try { await use(); } catch ({ code }) { return code; } };
+        export const functions = [await codeOf(() => import.meta.resolve("absent")), await codeOf(() => load("absent"))];`,
+    },
+    ["ERR_MODULE_NOT_FOUND", "ERR_MODULE_NOT_FOUND"],
+  ],
+  "modules that await each other": [
+    {
+      "main.mjs": `import a from "./a.mjs"; import "./b.mjs"; export const functions = [a]; ${computed}`,
+      "gate.mjs":
+        "export let open; export const gate = new Promise((resolve) => (open = resolve));",
+      "a.mjs": `import { gate } from "./gate.mjs"; export default await gate;`,
+      "b.mjs": `import { open } from "./gate.mjs"; await null; open(1);`,
+    },
+    [1],
+  ],
+  "the user's own hooks": [
+    {
+      "main.mjs": `import a from "./a.sql"; import n from "virtual:n"; ${computed}
+        export const functions = [a, n, (await load("./b.sql")).default, (await load("virtual:n")).default];`,
+      "a.sql": "select 1",
+      "b.sql": "select 2",
+    },
+    ["select 1", 7, "select 2", 7],
+  ],
+  "a query that makes another instance": [
+    {
+      "main.mjs": `import a from "./a.mjs"; ${computed} const other = await load("./a.mjs?2");
+        export const functions = [a === other.default, other[Symbol.toStringTag]];`,
+      "a.mjs": "export default {};",
+    },
+    [false, "Module"],
+  ],
+  "a CommonJS file that runs a program unless it is required": [
+    {
+      "main.cjs": `exports.functions = [require(["./tool.cjs"][0]).isRequired];`,
+      "tool.cjs": "exports.isRequired = Boolean(module.parent);",
+    },
+    [true],
+  ],
+};
+
+/** Projects in which JavaScript finds out only while it runs that it needs the compiler. */
+export const lateProjects: Readonly<Record<string, readonly [Files, unknown]>> = {
+  "computed imports of TypeScript, an alias, JSON and a short name": [
+    {
+      "main.mjs": `#!/usr/bin/env node\nimport { runs } from "./once.mjs"; import old from "./old.cjs"; ${computed}
+        const all = await Promise.all(["./a.ts", "@/a", "./b.json", "./c", "./d.mjs"].map(load));
+        export const functions = [runs, ...all.map((each) => each.default), old.now("./a"), await old.later("./a")];`,
+      "old.cjs": `exports.now = (name) => require(name).default; exports.later = async (name) => (await import(name)).default;`,
+      "a.ts": `import { runs } from "./once.mjs"; export default runs.length as number;`,
+      "b.json": "2",
+      "c.mjs": "export default 3;",
+      "d.mjs": `export { default } from "./a.ts";`,
+      ...once,
+      ...config(alias),
+    },
+    [["ran"], 1, 1, 2, 3, 1, 1, 1],
+  ],
+  "plug-ins that import the modules that wait for them": [
+    {
+      "main.mjs": `import { plugins } from "./plugins.mjs"; export const name = "shop";
+        export const functions = plugins.map((plugin) => plugin.default());`,
+      "plugins.mjs": `export const n = 1; export const plugins = [];
+        for (const file of ["./a.ts", "./b.mjs"]) plugins.push(await import(file));`,
+      "a.ts": `import { name } from "./main.mjs"; import { n } from "./plugins.mjs"; const early = n; export default () => name + early;`,
+      "b.mjs": `import { name } from "./main.mjs"; export default () => name;`,
+    },
+    ["shop1", "shop"],
+  ],
+  "such a plug-in of TypeScript": [
+    {
+      "main.ts": `import plugin from "./plugins.mjs"; export const n = 1; export const functions = [plugin.default()];`,
+      "plugins.mjs": `export default await import(["./a.ts"][0]);`,
+      "a.ts": `import { n } from "./main.ts"; export default () => n;`,
+    },
+    [1],
   ],
 };

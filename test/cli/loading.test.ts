@@ -1,4 +1,4 @@
-/** `dev`, `start`, `deploy` and `ctx.compute` resolve and compile a project alike. */
+/** `dev`, `start`, `deploy` and `ctx.compute` run a project alike, and as Node.js and `tsc` do. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import {
@@ -8,19 +8,30 @@ import {
   readFileSync,
   realpathSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { after, test } from "node:test";
+import { after, test, type TestContext } from "node:test";
 import { pathToFileURL } from "node:url";
 import { compileFunction } from "node:vm";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { bundle } from "../../scripts/programs/bundle.ts";
 import { bundleOf } from "../../src/cli/deploy/bundle.ts";
 import { FunctionsFile } from "../../src/cli/functions-file.ts";
-import { decorated, paths, projects, sources, type Files } from "./loading-projects.ts";
+import { compileWithTsc } from "./compile-with-tsc.ts";
+import {
+  decorated,
+  hooks,
+  lateProjects,
+  nativeProjects,
+  paths,
+  projects,
+  sources,
+  type Files,
+} from "./loading-projects.ts";
 
 type Outcome = { readonly value: unknown } | { readonly refusal: string };
 
@@ -30,9 +41,15 @@ after(() => rmSync(root, { recursive: true }));
 /** Writes a project, and returns the path of its first file. */
 function project(files: Files): string {
   const folder = mkdtempSync(path.join(root, "project-"));
-  for (const [name, text] of Object.entries(files)) {
-    mkdirSync(path.join(folder, name, ".."), { recursive: true });
-    writeFileSync(path.join(folder, name), text);
+  const isLink = ([, text]: readonly [string, string]): boolean => text.startsWith("-> ");
+  const all = Object.entries(files);
+  for (const entry of [...all.filter(isLink), ...all.filter((each) => !isLink(each))]) {
+    const [file, text] = [path.join(folder, entry[0]), entry[1]];
+    mkdirSync(path.dirname(file), { recursive: true });
+    if (isLink(entry)) {
+      mkdirSync(path.join(file, "..", text.slice(3)), { recursive: true });
+      symlinkSync(text.slice(3), file);
+    } else writeFileSync(file, text);
   }
   return path.join(folder, Object.keys(files)[0]!);
 }
@@ -56,7 +73,7 @@ async function inProcess(
     process.stdout.write(JSON.stringify(outcomes), () => process.kill(process.pid, "SIGKILL"));`;
   const env = { ...process.env, TMPDIR: path.join(root, "absent"), NODE_OPTIONS };
   // The process kills itself, because process.exit() has been seen to hang on Node.js 26.
-  const args = ["--input-type=module", "-e", code, ...files];
+  const args = ["-e", code, ...files];
   const [printed, problems] = await new Promise<string[]>((resolve) => {
     execFile(process.execPath, args, { cwd: repositoryRoot, env }, (_, ...texts) => resolve(texts));
   });
@@ -81,6 +98,18 @@ async function deployed(file: string): Promise<Outcome> {
 const asStart = `import { importProject } from ${ofStart!};
   const load = async (file) => (await importProject(pathToFileURL(file).href)).functions;`;
 
+// If a CommonJS file throws, Node.js also reports that as an unhandled rejection.
+const asNode = `process.on("unhandledRejection", () => {});
+const load = async (file) => {
+  const all = await import(pathToFileURL(file).href);
+  return all.functions ?? all.default.functions;
+};`;
+
+type Way = (files: readonly string[], nodeOptions?: string) => Promise<readonly Outcome[]>;
+type Table = typeof projects;
+
+const inNode: Way = (files, nodeOptions) =>
+  inProcess(asNode, files.map(compileWithTsc), nodeOptions);
 const ways = {
   dev: (files) =>
     inProcess(
@@ -88,9 +117,9 @@ const ways = {
        const load = async (file) => (await new FunctionsFile(file).load()).functions;`,
       files,
     ),
-  start: (files) => inProcess(asStart, files),
+  start: (files, nodeOptions?) => inProcess(asStart, files, nodeOptions),
   deploy: (files) => Promise.all(files.map(deployed)),
-  "ctx.compute": (files) =>
+  "ctx.compute": (files, nodeOptions?) =>
     inProcess(
       `import { writeFileSync } from "node:fs";
        import { defineFunction } from "latticework";
@@ -107,23 +136,92 @@ const ways = {
          return client.get("work", "one").run(pathToFileURL(file + ".mjs").href);
        };`,
       files,
+      nodeOptions,
     ),
-} satisfies Record<string, (files: readonly string[]) => Promise<readonly Outcome[]>>;
+} satisfies Record<string, Way>;
 
-for (const [way, load] of Object.entries(ways)) {
-  test(`${way} gives the same results as the others`, async (t) => {
-    const rows = Object.entries(projects);
-    const outcomes = await load(rows.map(([, [files]]) => project(files)));
-    for (const [at, [name, [, expected]]] of rows.entries()) {
-      await t.test(name, () => {
-        const outcome = outcomes[at]!;
-        if (expected instanceof RegExp)
-          assert.match("refusal" in outcome ? outcome.refusal : "", expected);
-        else assert.deepEqual(outcome, { value: expected });
-      });
-    }
-  });
+async function check(t: TestContext, table: Table, load: Way, nodeOptions?: string): Promise<void> {
+  const rows = Object.entries(table);
+  const outcomes = await load(
+    rows.map(([, [files]]) => project(files)),
+    nodeOptions,
+  );
+  for (const [at, [name, [, expected]]] of rows.entries()) {
+    await t.test(name, () => {
+      const outcome = outcomes[at]!;
+      if (expected instanceof RegExp)
+        assert.match("refusal" in outcome ? outcome.refusal : "", expected);
+      else assert.deepEqual(outcome, { value: expected });
+    });
+  }
 }
+
+for (const [way, load] of Object.entries(ways))
+  test(`${way} gives the same results as the others`, (t) => check(t, projects, load));
+
+test("Node.js, after tsc where there is TypeScript, gives those results too", async (t) => {
+  const rows = Object.entries(projects).filter(([, [, expected]]) => !(expected instanceof RegExp));
+  const outcomes = await inNode(rows.map(([, [files]]) => project(files)));
+  const refused = rows.filter((_, at) => "refusal" in outcomes[at]!).map(([name]) => name);
+  // The others need what only a bundler offers, such as `paths`.
+  assert.ok(refused.length < rows.length / 2, refused.join("\n"));
+  for (const [at, [name, [, value]]] of rows.entries())
+    if (!refused.includes(name))
+      await t.test(name, () => assert.deepEqual(outcomes[at], { value }));
+});
+
+const hooked = pathToFileURL(
+  project({
+    "register.mjs": `import { register } from "node:module"; register("./hooks.mjs", import.meta.url);`,
+    "hooks.mjs": hooks,
+  }),
+);
+for (const way of ["start", "ctx.compute", "Node.js"] as const)
+  test(`${way} runs projects that rely on Node.js itself`, (t) =>
+    check(
+      t,
+      nativeProjects,
+      way === "Node.js" ? inNode : ways[way],
+      `--conditions=live --import=${hooked.href}`,
+    ));
+
+for (const way of ["dev", "start", "ctx.compute"] as const)
+  test(`${way} compiles what JavaScript imports while it runs`, (t) =>
+    check(t, lateProjects, ways[way]));
+
+test("a function whose file has a renamed class can still be sent as text", async () => {
+  const file = project({
+    "main.ts": `class Row {} const run = () => { class Row {} const name = () => Row.name; return name(); };
+      export const functions = [Row.name, new Function(\`return (\${run})()\`)()];`,
+  });
+  assert.deepEqual(await ways.start([file]), [{ value: ["Row", "Row"] }]);
+});
+
+test("a thread of ctx.compute compiles without starting processes", async () => {
+  const file = project({
+    "main.ts": `import { n } from "./n"; export const functions = [n, Object.keys(require.cache).some((file) => file.includes("esbuild"))];`,
+    "n.ts": "export const n: number = 1;",
+  });
+  assert.deepEqual(await ways["ctx.compute"]([file]), [{ value: [1, false] }]);
+});
+
+test("dev and deploy warn where a file runs twice, or Node.js would give it another default import", async () => {
+  const file = project({
+    "main.ts": `import "./price.js"; import "./old.js"; export const functions = [];`,
+    "old.js": `import "./price.js"; import one from "compiled"; export default one;`,
+    "price.ts": "export {};",
+    "price.js": "export {};",
+    "node_modules/compiled/index.js": "exports.__esModule = true; exports.default = 1;",
+  });
+  const [ofLoad, ofBundle]: [string[], string[]] = [[], []];
+  await new FunctionsFile(file, { warn: (text) => ofLoad.push(text) }).load();
+  await bundleOf(file, [], (text) => ofBundle.push(text));
+  assert.match(
+    ofLoad.join("\n"),
+    /^.*old\.js: the default import of "compiled".*\nboth .*price\.ts and .*price\.js run.*$/,
+  );
+  assert.deepEqual(ofBundle, ofLoad);
+});
 
 test("where paths hide a package, each command loads what 0.4.0 did, and says so", async () => {
   const file = project({
@@ -265,8 +363,9 @@ test("deploy says that auth is not applied, however the file exports it", async 
   assert.ok(!(await isTold("main.cjs", "exports.functions = {};")));
 });
 
-test("dev notices a mapped file that appears, and watches it and the configuration", async () => {
-  const main = project({ ...sources, "main.ts": `export * from "@/new";`, "tsconfig.json": paths });
+test("dev notices a mapped file that appears, and watches it and the configurations", async () => {
+  const configs = { "tsconfig.json": `{ "extends": "./base" }`, "base.json": paths };
+  const main = project({ ...sources, "main.ts": `export * from "@/new";`, ...configs });
   const file = new FunctionsFile(main);
   await assert.rejects(file.load());
   assert.equal(file.hasFoundMissing, false);
@@ -274,5 +373,9 @@ test("dev notices a mapped file that appears, and watches it and the configurati
   writeFileSync(added, "export const functions = [];");
   assert.equal(file.hasFoundMissing, true);
   await file.load();
-  assert.deepEqual(file.sources, [main, added, path.join(main, "../tsconfig.json")]);
+  assert.deepEqual(file.sources, [
+    main,
+    added,
+    ...Object.keys(configs).map((name) => path.join(main, "..", name)),
+  ]);
 });

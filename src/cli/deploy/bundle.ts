@@ -6,9 +6,11 @@
 import { existsSync } from "node:fs";
 import path from "node:path";
 import type * as Esbuild from "esbuild";
+import { projectOptions } from "../../loader/esbuild-options.ts";
+import { ownEsbuild } from "../../loader/load-esbuild.ts";
+import { declaredFormat } from "../../loader/project-files.ts";
+import { importAdvice } from "../../loader/project-resolver.ts";
 import { limits } from "../../model/limits.ts";
-import { esbuild } from "../../loader/load-esbuild.ts";
-import { importAdvice, projectOptions } from "../../loader/project-compiler.ts";
 import { UsageError } from "../usage-error.ts";
 import {
   bindFileUses,
@@ -69,7 +71,9 @@ export async function bundleOf(
   const output = textOf(".js");
   if (exportsAuth(output))
     warn("auth is not applied: the nodes keep the auth of their start file until you restart them");
-  const patched = withImportChecks(withWholeDefault(withOptionalExtensions(output)));
+  const patched = withImportChecks(
+    withModuleDefaults(withWholeDefault(withOptionalExtensions(output)), metafile),
+  );
   const { code, uses } = bindFileUses(patched.replace(authMark, ""), metafile);
   // Such code often never runs on a node, so it gets only a warning.
   const byOwner = new Map(uses.map((use) => [packageOf(use.file) ?? use.file, use]));
@@ -93,7 +97,7 @@ async function build(
     resolveDir: process.cwd(),
   };
   const buildWith = (...plugins: Esbuild.Plugin[]): Promise<Built> =>
-    esbuild().build({
+    ownEsbuild().build({
       ...buildOptions,
       stdin,
       plugins: [hostModules(external, mayAwait), ...plugins, files.plugin],
@@ -127,13 +131,27 @@ function withOptionalExtensions(output: string): string {
 
 /**
  * Patches esbuild's output so that the default import of a compiled package that has no default export
- * is the whole package, as in Node.js.
+ * is the whole package, and so that the namespace of a promise is no promise, both as in Node.js.
  */
 function withWholeDefault(output: string): string {
-  return output.replace(
-    /^( +isNodeMode \|\| .*!(\w+)\.__esModule) \?/m,
-    '$1 || !("default" in $2) ?',
-  );
+  return output
+    .replace(/^(var __toESM\d* = .* (\w+) != null) \?/m, "$1 && !($2 instanceof Promise) ?")
+    .replace(/^( +isNodeMode \|\| .*!(\w+)\.__esModule) \?/m, '$1 || !("default" in $2) ?');
+}
+
+/**
+ * Patches esbuild's output so that a declared ES module imports CommonJS as it does in Node.js. esbuild
+ * ignores the `package.json` of a file that a plugin has found.
+ */
+function withModuleDefaults(output: string, { inputs }: Esbuild.Metafile): string {
+  const pattern = /^\/\/ (.+)$|(\b__toESM\(require_[\w$]+\(\))\)/gm;
+  let isModule = false;
+  return output.replace(pattern, (match, file?: string, call?: string) => {
+    if (call !== undefined) return isModule ? `${call}, 1)` : match;
+    if (Object.hasOwn(inputs, file!))
+      isModule = existsSync(file!) && declaredFormat(path.resolve(file!)) === "module";
+    return match;
+  });
 }
 
 function exportsAuth(output: string): boolean {
@@ -157,7 +175,8 @@ function problemOf({ id, text, location }: Esbuild.Message, files: ProjectFiles)
   if (id === "empty-import-meta") return `${place}: ${cannotUse("import.meta", file)}`;
   if (text.includes('".node"')) return `${place}: ${cannotUse("a native addon", file)}`;
   if (packageOf(file) !== undefined) return `${place}: ${text}: ${cureFor(file)}`;
-  return `${place}: ${text}${text.startsWith("Could not resolve") ? `: ${importAdvice}` : ""}`;
+  const name = /^Could not resolve "(.*)"/.exec(text)?.[1];
+  return `${place}: ${text}${name === undefined ? "" : `: ${importAdvice(name, path.resolve(file))}`}`;
 }
 
 function cannotUse(what: string, file: string): string {

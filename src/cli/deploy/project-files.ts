@@ -2,15 +2,11 @@
 import { readFileSync } from "node:fs";
 import { SourceMap, type SourceMapPayload } from "node:module";
 import path from "node:path";
-import type { Location, Plugin } from "esbuild";
+import type { Location, OnResolveArgs, OnResolveResult, Plugin } from "esbuild";
 import { linksOf } from "../../loader/module-links.ts";
 import { ProjectCompiler, type CompiledFile } from "../../loader/project-compiler.ts";
-import {
-  isLatticework,
-  isOwn,
-  needsCompiler,
-  serverOnly,
-} from "../../loader/project-files.ts";
+import { isOwn, manifestTextOf, needsCompiler, serverOnly } from "../../loader/project-files.ts";
+import { mayPassOnType } from "../../loader/type-exports.ts";
 
 /** The text of a file as the bundler gets it. */
 export interface Source {
@@ -20,6 +16,10 @@ export interface Source {
 
 /** A call of this name marks an imported value, until `withImportChecks` replaces it. */
 const needs = "latticeworkNeeds";
+
+/** Matches the attributes of an import that do not change its value, of which the bundler refuses some. */
+const idleAttributes =
+  /^((?:import|export|\}) .*") (?:with|assert) \{(?! type: "(?:text|bytes)").*\};$/gm;
 
 export class ProjectFiles {
   readonly #compiler: ProjectCompiler;
@@ -32,16 +32,12 @@ export class ProjectFiles {
   readonly plugin: Plugin = {
     name: "project",
     setup: (build) => {
-      build.onResolve({ filter: /^[^./]/, namespace: "file" }, ({ path: id, importer, kind }) => {
-        if (id === serverOnly) return { path: id, namespace: "empty" };
-        if (!isOwn(importer) || this.#compiler.configs.of(importer).length === 0) return undefined;
-        const form = kind.startsWith("require") ? "require" : "import";
-        const { file, bundled, isHidden } = this.#compiler.resolve([id], importer, form)[0]!;
-        return isHidden || file === undefined || file === bundled ? undefined : { path: file };
-      });
+      build.onResolve({ filter: /./, namespace: "file" }, (request) => this.#resolve(request));
       build.onLoad({ filter: /./, namespace: "empty" }, () => ({ contents: "" }));
-      build.onLoad({ filter: /\.[cm]?[jt]sx?$/, namespace: "file" }, ({ path: file }) =>
-        isOwn(file) || needsCompiler(file) ? this.sourceOf(file) : undefined,
+      build.onLoad(
+        { filter: /\.[cm]?[jt]sx?$/, namespace: "file" },
+        ({ path: file, with: { type } }) =>
+          isCompiled(file) && type === undefined ? this.sourceOf(file) : undefined,
       );
     },
   };
@@ -63,15 +59,28 @@ export class ProjectFiles {
     return isMapped ? `${file}:${entry.originalLine + 1}` : file;
   }
 
+  /** Finds a file as the other commands do, where the bundler would not. */
+  #resolve({ path: id, importer, kind }: OnResolveArgs): OnResolveResult | undefined {
+    if (id === serverOnly) return { path: id, namespace: "empty" };
+    if (!path.isAbsolute(importer) || !isCompiled(importer)) return undefined;
+    const form = kind.startsWith("require") ? "require" : "import";
+    const { file, bundled, isHidden } = this.#compiler.resolver.resolve([id], importer, form)[0]!;
+    if (isHidden || file === undefined) return undefined;
+    // The bundler would believe "sideEffects", and drop files that the other commands run.
+    const mayBeDropped = isOwn(file) && manifestTextOf(file).includes('"sideEffects"');
+    const suffix = /(?<=\.\w+)\?.*/.exec(id)?.[0] ?? "";
+    return file !== bundled || mayBeDropped ? { path: file, suffix } : undefined;
+  }
+
   #read(file: string): Source {
-    const compiled = isOwn(file) || needsCompiler(file) ? this.#compiled(file) : undefined;
+    const compiled = isCompiled(file) ? this.#compiled(file) : undefined;
     const checks =
       compiled === undefined || compiled.format === "commonjs"
         ? ""
         : this.#checksOf(file, compiled.code);
     // The loader of TypeScript tolerates the re-export of a type.
     if (compiled !== undefined && needsCompiler(file))
-      return { contents: compiled.code + checks, loader: "ts" };
+      return { contents: compiled.code.replace(idleAttributes, "$1;") + checks, loader: "ts" };
     return { contents: readFileSync(file, "utf8") + checks, loader: "default" };
   }
 
@@ -89,16 +98,19 @@ export class ProjectFiles {
    * type, but refuses a missing value that is used.
    */
   #checksOf(file: string, code: string): string {
-    const { links, exports } = linksOf(code);
-    const exported = new Set(exports.values());
-    const isType = (name: string, id: string): boolean => {
-      const [found] = isLatticework(id) ? [] : this.#compiler.resolve([id], file, "import");
-      return this.#compiler.mayBeType(name, found?.file);
-    };
-    const checks = links.flatMap(({ id, names }) =>
-      [...names].map(([local, name]) => {
-        if (name === "*") return "";
-        if (needsCompiler(file) && exported.has(local) && isType(name, id)) return "";
+    const parts = linksOf(code);
+    const links = parts.links.filter(({ type }) => type !== "text" && type !== "bytes");
+    const { resolver } = this.#compiler;
+    // One request for all imports saves one for each.
+    resolver.resolve(
+      links.map(({ id }) => id),
+      file,
+      "import",
+    );
+    const checks = links.flatMap((link) =>
+      [...link.names].map(([local, name]) => {
+        const { id } = link;
+        if (name === "*" || mayPassOnType({ file, parts }, link, local, resolver)) return "";
         const problem = `${path.relative(".", file)}: "${id}" has no export "${name}"`;
         const statement = `import { ${JSON.stringify(name)} as $${local}$ } from ${JSON.stringify(id)};`;
         return `\n${statement} ${needs}($${local}$, ${JSON.stringify(problem)});`;
@@ -108,6 +120,10 @@ export class ProjectFiles {
     const stars = links.filter(({ isExportAll }) => isExportAll);
     return [...checks, ...stars.map(({ id }) => `\nimport ${JSON.stringify(id)};`)].join("");
   }
+}
+
+function isCompiled(file: string): boolean {
+  return isOwn(file) || needsCompiler(file);
 }
 
 /**

@@ -9,6 +9,7 @@
 import { existsSync } from "node:fs";
 import { pathToFileURL } from "node:url";
 import type { Piscina } from "piscina";
+import { borrowerData, lendEsbuild } from "../../loader/shared-esbuild.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { Compute, ComputeRun } from "../../platform/compute.ts";
 import type { Logger } from "../../platform/platform.ts";
@@ -111,6 +112,7 @@ export class ThreadPool implements Compute {
       // In this repository the sources run as TypeScript, and threads need their own loader for
       // that.
       ...(filename.endsWith(".ts") ? { execArgv: ["--import", "tsx"] } : {}),
+      workerData: borrowerData,
       minThreads: 0,
       maxThreads: this.#threads,
       idleTimeout: idleThreadMs,
@@ -118,6 +120,7 @@ export class ThreadPool implements Compute {
       // continue.
       atomics: "disabled",
     });
+    pool.on("message", lendEsbuild);
     // An error in an idle thread; without a listener it would end the process.
     pool.on("error", (error: unknown) => {
       this.#logger.warn("a thread of ctx.compute failed", { error });

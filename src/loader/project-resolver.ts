@@ -1,0 +1,204 @@
+/** Finds the files behind a user's imports, with esbuild. It is synchronous, because `require` is. */
+import { existsSync, realpathSync, statSync } from "node:fs";
+import path from "node:path";
+import type * as Esbuild from "esbuild";
+import type { TsConfigResult } from "get-tsconfig";
+import { requireFrom } from "../platform/node/require-from.ts";
+import { attempt, compileError, projectOptions } from "./esbuild-options.ts";
+import { esbuild } from "./load-esbuild.ts";
+import { mappedPaths, type ProjectConfigs } from "./project-configs.ts";
+import { isOwn, isPath, manifestOf, needsCompiler } from "./project-files.ts";
+
+export type ImportKind = "import" | "require";
+
+export interface Resolution {
+  /** The file that the import stands for, if there is one. */
+  readonly file: string | undefined;
+  /** The file that esbuild's bundler finds by itself. */
+  readonly bundled: string | undefined;
+  /**
+   * Whether `paths` hide an installed package. `deploy` then takes the bundler's file and the other
+   * commands the package, because released projects rely on both.
+   */
+  readonly isHidden: boolean;
+}
+
+type FindOptions = Pick<Esbuild.BuildOptions, "tsconfigRaw" | "resolveExtensions" | "conditions">;
+type Found = ReadonlyMap<string, string | undefined>;
+
+/** Makes esbuild ignore `paths`. */
+const unmapped = { tsconfigRaw: {} };
+
+/** Remembers the files that it has found, so a reload needs a new instance. */
+export class ProjectResolver {
+  readonly #configs: ProjectConfigs;
+  readonly #warn: (warning: string) => void;
+  /** The files that have been found, by the import and the way in which it was looked up. */
+  readonly #found = new Map<string, string>();
+  /** The files that imports have led to. */
+  readonly #chosen = new Set<string | undefined>();
+  /** The sources that run in place of compiled files, by the compiled file. */
+  readonly #sources = new Map<string | undefined, string>();
+
+  constructor(configs: ProjectConfigs, warn: (warning: string) => void) {
+    this.#configs = configs;
+    this.#warn = warn;
+  }
+
+  /** Resolves imports of one file, in their order. */
+  resolve(ids: readonly string[], importer: string, kind: ImportKind): readonly Resolution[] {
+    const find = (some: readonly string[], options: FindOptions): Found =>
+      this.#find(some, importer, kind, options);
+    const projects = this.#configs.of(importer);
+    const names = projects.length === 0 ? [] : ids.filter((id) => !isPath(id));
+    const pathsOf = new Map(names.map((id) => [id, mappedPaths(id, importer, projects)]));
+    const direct = find(ids, unmapped);
+    const mapped = find([...names, ...[...pathsOf.values()].flat()], {});
+    const conditions = conditionsOf(projects);
+    const custom = find(conditions === undefined ? [] : names, { ...unmapped, ...conditions });
+    return ids.map((id) => {
+      const installed = direct.get(id);
+      const bundled = mapped.get(id) ?? installed;
+      const aliased = mapped.get(pathsOf.get(id)?.find((each) => mapped.get(each)) ?? id);
+      const found =
+        installed ??
+        aliased ??
+        custom.get(id) ??
+        [...find(completionsOf(id), unmapped).values()].find(Boolean);
+      const source = sourceOf(found, id, importer, [aliased, custom.get(id)]);
+      const isHidden = source === undefined && installed !== undefined && bundled !== installed;
+      if (isHidden) this.#warn(hiddenWarning(id, bundled!));
+      this.#choose(found, source);
+      return { file: source ?? found, bundled, isHidden };
+    });
+  }
+
+  /** The file behind one import, if there is one. */
+  fileOf(id: string, importer: string, kind: ImportKind = "import"): string | undefined {
+    return this.resolve([id], importer, kind)[0]!.file;
+  }
+
+  /** Warns if TypeScript imports a source and JavaScript its compiled file. */
+  #choose(found: string | undefined, source: string | undefined): void {
+    if (source === undefined) this.#chosen.add(found);
+    else this.#sources.set(found, source);
+    const other = this.#chosen.has(found) ? this.#sources.get(found) : undefined;
+    if (other === undefined) return;
+    this.#warn(
+      `both ${other} and ${found!} run, because TypeScript imports the source, and JavaScript ` +
+        "the compiled file: compile the whole project, or import the source everywhere",
+    );
+  }
+
+  /** Finds files as esbuild does. In a package, it prefers JavaScript to the source beside it. */
+  #find(ids: readonly string[], importer: string, kind: ImportKind, options: FindOptions): Found {
+    const keyOf = (id: string): string =>
+      JSON.stringify([path.dirname(importer), id, kind, options]);
+    const known = ids.map((id) => [id, this.#found.get(keyOf(id)) ?? named(id, importer)] as const);
+    const others = known.filter(([, file]) => file === undefined).map(([id]) => id);
+    const found = askBundler(others, importer, kind, options);
+    const doubtful = others.filter((id) => {
+      const file = found.get(id);
+      return file !== undefined && !isOwn(file) && needsCompiler(file);
+    });
+    const resolveExtensions = [".js", ...projectOptions.resolveExtensions];
+    const again = askBundler(doubtful, importer, kind, { ...options, resolveExtensions });
+    const all = new Map([...known, ...found, ...again]);
+    for (const [id, file] of all) if (file !== undefined) this.#found.set(keyOf(id), file);
+    return all;
+  }
+}
+
+/** What to do about an import that leads nowhere. */
+export function importAdvice(id: string, importer: string): string {
+  const name = isPath(id) ? undefined : /^((?:@[^/]+\/)?[^/]+)\//.exec(id)?.[1];
+  const folders = name === undefined ? [] : (requireFrom(importer).resolve.paths(id) ?? []);
+  if (folders.some((folder) => existsSync(path.join(folder, name!))))
+    return `check its spelling: the package ${name!} is installed, but does not export that path`;
+  return 'check its spelling, install its package, or map it in "paths" of the nearest tsconfig.json';
+}
+
+/**
+ * The source that `tsc` reads where Node.js would find the user's compiled file, which may be old.
+ * @param others what `paths` and `customConditions` make of the import
+ */
+function sourceOf(
+  found: string | undefined,
+  id: string,
+  importer: string,
+  others: readonly (string | undefined)[],
+): string | undefined {
+  if (found === undefined || !isOwn(found) || !needsCompiler(importer)) return undefined;
+  const inWorkspace = others.find(
+    (other) => other !== undefined && other !== found && manifestOf(other) === manifestOf(found),
+  );
+  if (inWorkspace !== undefined || !/\.[cm]?js$/.test(id)) return inWorkspace;
+  const beside = ["ts", "tsx"].map((end) => found.replace(/js$/, end));
+  return beside.find((file) => file !== found && file !== importer && existsSync(file));
+}
+
+function conditionsOf([project]: readonly TsConfigResult[]): FindOptions | undefined {
+  const custom = project?.config.compilerOptions?.customConditions;
+  return custom && { conditions: [...projectOptions.conditions, ...custom] };
+}
+
+/** The full names of a path in a package. esbuild adds no extension to what `exports` give. */
+function completionsOf(id: string): readonly string[] {
+  if (isPath(id) || !/^(?:@[^/]+\/[^/]+\/|[^@/]+\/|#)/.test(id)) return [];
+  return [id, `${id}/index`].flatMap((base) =>
+    projectOptions.resolveExtensions.map((extension) => base + extension),
+  );
+}
+
+/** The file that an import names in full, which saves asking esbuild. */
+function named(id: string, importer: string): string | undefined {
+  if (!isPath(id) || !/\.\w+$/.test(id)) return undefined;
+  const file = path.resolve(importer, "..", id);
+  return existsSync(file) && statSync(file).isFile() ? realpathSync(file) : undefined;
+}
+
+/**
+ * Bundles a module that has only these imports, all optional, and tells esbuild that every file is
+ * empty. Its report then lists the files, and none has been read.
+ */
+function askBundler(
+  ids: readonly string[],
+  importer: string,
+  kind: ImportKind,
+  { resolveExtensions: order = projectOptions.resolveExtensions, ...options }: FindOptions,
+): Found {
+  if (ids.length === 0 || !existsSync(path.dirname(importer))) return new Map();
+  // The paths in esbuild's report are relative to the real folder, not to a link to it.
+  const folder = realpathSync(path.dirname(importer));
+  const extensions = [...order, ...ids.map((id) => path.extname(id))].filter((each) =>
+    /^(?:\.[\w-]+)?$/.test(each),
+  );
+  const lines = ids.map((id) => `try { await ${kind}(${JSON.stringify(id)}); } catch {}`);
+  const built = attempt(() =>
+    esbuild().buildSync({
+      ...projectOptions,
+      ...options,
+      absWorkingDir: folder,
+      stdin: { contents: lines.join("\n"), resolveDir: folder },
+      bundle: true,
+      format: "esm",
+      // In packages, esbuild tries no extension at all unless one of them stands for JavaScript.
+      resolveExtensions: [...order, ".unused"],
+      loader: { ...Object.fromEntries(extensions.map((each) => [each, "empty"])), ".unused": "js" },
+    }),
+  );
+  if (!("metafile" in built)) throw compileError(importer, built);
+  const { imports } = built.metafile.inputs["<stdin>"]!;
+  return new Map(
+    imports.map(({ path: found, external }, at) => [
+      ids[at]!,
+      external === true
+        ? undefined
+        : path.resolve(folder, found.replace(/(?<=\.\w+)[?#][^/]*$/, "")),
+    ]),
+  );
+}
+
+function hiddenWarning(id: string, bundled: string): string {
+  return `"${id}" is bundled from ${bundled}, but dev and start load the installed package: rename one of them`;
+}
