@@ -18,6 +18,7 @@ export interface Importer {
 
 /** The modules that `requireScript` has put into the cache of Node.js. */
 const made = new WeakSet<Module>();
+// eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- the cache holds instances, but is declared with an interface
 const cache = requireFrom(import.meta.url).cache as Record<string, Module | undefined>;
 
 /**

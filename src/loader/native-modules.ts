@@ -195,7 +195,10 @@ function plainFileOf(file: string, resolver: ProjectResolver): PlainFile | undef
   const targets = resolver.resolve(ids, file, "import").map((each) => each.file ?? "");
   const needsLoader = statics.some(({ ss: start, s: end }, at) => {
     const target = targets[at]!;
-    return needsCompiler(target) || (dependsOnLoader(source.slice(start, end), format) && isCommonJs(target));
+    return (
+      needsCompiler(target) ||
+      (dependsOnLoader(source.slice(start, end), format) && isCommonJs(target))
+    );
   });
   if (needsLoader) return undefined;
   const imports = targets.filter((target) => isOwn(target) && isJavaScript(target));

@@ -165,7 +165,9 @@ export class ProjectLoader {
     if (known !== undefined) return known;
     if (!readableFiles.test(file)) return { type: "foreign", file, request };
     if (!isOwn(file) && !needsCompiler(file) && !isFirst) return { type: "native", file };
-    return this.#natives?.mayTake(file) === true ? { type: "undecided", file, query } : this.#open(file, query);
+    return this.#natives?.mayTake(file) === true
+      ? { type: "undecided", file, query }
+      : this.#open(file, query);
   }
 
   #asset(file: string, type: "text" | "bytes"): Target {
