@@ -45,6 +45,7 @@ const knownNeeds = [
   "caddy",
   "chromium",
   "deno",
+  "history",
   "minio",
   "nats-server",
   "netns",

@@ -42,8 +42,9 @@ export function judgeRun(
   totalMs: number,
   limits: RunLimits,
 ): RunJudgement {
-  const tests = outcomes.filter(({ isSuite }) => !isSuite);
-  const skips = tests.filter(({ skip }) => skip !== undefined && skip !== false).map(toSkip);
+  // A skipped suite declares none of its tests, so it stands for them.
+  const tests = outcomes.filter((outcome) => !outcome.isSuite || isSkipped(outcome));
+  const skips = tests.filter(isSkipped).map(toSkip);
   return {
     testCount: tests.length,
     skips,
@@ -55,6 +56,10 @@ export function judgeRun(
       ...overBudget(totalMs, limits.budgetMs),
     ],
   };
+}
+
+function isSkipped({ skip }: TestOutcome): boolean {
+  return skip !== undefined && skip !== false;
 }
 
 function toSkip({ name, file, skip }: TestOutcome): Skip {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { after, test, type TestContext } from "node:test";
+import { after, before, describe, test, type TestContext } from "node:test";
 import { pathToFileURL } from "node:url";
 import * as main from "latticework";
 import * as nodes from "latticework/node";
@@ -11,6 +11,7 @@ import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { newestFormat } from "../../src/model/version.ts";
 import { program, runCli } from "../cli/cli-process.ts";
 import { buildRelease, lastRelease, releases } from "../support/last-release.ts";
+import { requires } from "../support/requires.ts";
 
 type Version = typeof main & typeof nodes & { readonly cli: string };
 
@@ -26,10 +27,10 @@ async function load(commit: string): Promise<Version> {
 }
 
 const today: Version = { ...main, ...nodes, cli: program };
-const last = await load(lastRelease);
+let last: Version;
 /** The last release that does not know cluster format 12. */
-const old = await load(releases["0.4.0"]);
-const older = await load(releases["0.3.0"]);
+let old: Version;
+let older: Version;
 const folder = mkdtempSync(path.join(tmpdir(), "backup-formats-"));
 after(() => rmSync(folder, { recursive: true }));
 
@@ -94,42 +95,50 @@ async function refuses(command: Version, node: Node, words: readonly string[], w
   for await (const key of node.keys("item")) assert.fail(`${key} was written`);
 }
 
-test("the last release and this version restore each other's backups", async (t) => {
-  for (const [name, from, to] of [
-    ["from-last", last, today],
-    ["to-last", today, last],
-  ] as const) {
-    await save(from, await start(t, from), name);
-    await restores(to, await start(t, to), name);
-  }
-});
+describe("with earlier releases", requires("history"), () => {
+  before(async () => {
+    last = await load(lastRelease);
+    old = await load(releases["0.4.0"]);
+    older = await load(releases["0.3.0"]);
+  });
 
-test("earlier releases refuse a backup of today's format, whichever command brings it", async (t) => {
-  assert.equal(await save(today, await start(t, today), "today"), newestFormat);
-  for (const release of [older, old]) {
-    const node = await start(t, release);
-    await refuses(release, node, ["restore", "today"], /written by a later version/);
-    await refuses(today, node, ["restore", "today"], /later cluster format.*upgrade finish/);
-    await refuses(release, node, ["import", "today/state.ndjson"], /unknown version/);
-  }
-  await restores(today, await start(t, today), "today");
-});
+  test("the last release and this version restore each other's backups", async (t) => {
+    for (const [name, from, to] of [
+      ["from-last", last, today],
+      ["to-last", today, last],
+    ] as const) {
+      await save(from, await start(t, from), name);
+      await restores(to, await start(t, to), name);
+    }
+  });
 
-test("what an old command saves from today's nodes is restored only by today's nodes", async (t) => {
-  assert.equal(await save(old, await start(t, today), "by-old-command"), 2);
-  for (const release of [older, old])
-    await refuses(
-      release,
-      await start(t, release),
-      ["restore", "by-old-command"],
-      /unknown version/,
-    );
-  for (const command of [old, today])
-    await restores(command, await start(t, today), "by-old-command");
-});
+  test("earlier releases refuse a backup of today's format, whichever command brings it", async (t) => {
+    assert.equal(await save(today, await start(t, today), "today"), newestFormat);
+    for (const release of [older, old]) {
+      const node = await start(t, release);
+      await refuses(release, node, ["restore", "today"], /written by a later version/);
+      await refuses(today, node, ["restore", "today"], /later cluster format.*upgrade finish/);
+      await refuses(release, node, ["import", "today/state.ndjson"], /unknown version/);
+    }
+    await restores(today, await start(t, today), "today");
+  });
 
-test("0.4.0 restores what today's command saves from its nodes", async (t) => {
-  assert.equal(await save(today, await start(t, old), "by-new-command"), 3);
-  for (const version of [old, today])
-    await restores(version, await start(t, version), "by-new-command");
+  test("what an old command saves from today's nodes is restored only by today's nodes", async (t) => {
+    assert.equal(await save(old, await start(t, today), "by-old-command"), 2);
+    for (const release of [older, old])
+      await refuses(
+        release,
+        await start(t, release),
+        ["restore", "by-old-command"],
+        /unknown version/,
+      );
+    for (const command of [old, today])
+      await restores(command, await start(t, today), "by-old-command");
+  });
+
+  test("0.4.0 restores what today's command saves from its nodes", async (t) => {
+    assert.equal(await save(today, await start(t, old), "by-new-command"), 3);
+    for (const version of [old, today])
+      await restores(version, await start(t, version), "by-new-command");
+  });
 });

@@ -47,6 +47,14 @@ test("a skip for want of what CI_REQUIRE names is a problem", () => {
   assert.match(problems.join(), /which CI_REQUIRE forbids/);
 });
 
+test("a skipped suite is listed and judged as a skipped test is", () => {
+  const outcomes = [testOutcome({ isSuite: true, skip: "needs history: none" })];
+  const { skips, problems } = judgeRun(outcomes, 1000, limits);
+  assert.deepEqual([skips.length, problems], [1, []]);
+  const strict = judgeRun(outcomes, 1000, { ...limits, required: ["history"] });
+  assert.match(strict.problems.join(), /which CI_REQUIRE forbids/);
+});
+
 test("how long a run takes is a problem only for who has set a budget", () => {
   assert.deepEqual(judgeRun([testOutcome()], 1e9, limits).problems, []);
   const budget = { ...limits, budgetMs: 300_000 };
