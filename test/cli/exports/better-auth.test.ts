@@ -3,7 +3,11 @@ import assert from "node:assert/strict";
 import path from "node:path";
 import { test } from "node:test";
 import { startNode } from "latticework/node";
-import { assertRowsWork, copySample, sampleNames } from "../../node/data-folders/better-auth/open.ts";
+import {
+  assertRowsWork,
+  copySample,
+  sampleNames,
+} from "../../node/data-folders/better-auth/open.ts";
 import { nodeOptions } from "../../node/data-folders/better-auth/site.ts";
 import { runCli } from "../cli-process.ts";
 

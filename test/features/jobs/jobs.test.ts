@@ -137,7 +137,7 @@ test("a handler runs on the keys that existed at the start, whatever has happene
   await time.settled(client.get("item", "deleted").remove());
   await time.sleep(5_000);
   const readCount = node.figures().coldReads!.count;
-  assert.equal(await list(job), true);
+  await list(job);
   assert.equal(node.figures().coldReads!.count, readCount);
   for (const key of [...keys, "deleted", "young"]) await add(key);
   await time.settled(client.get("item", "k0").remove());

@@ -30,7 +30,7 @@ export function authOn(host: AuthHost, mail: (token: string) => void = () => und
     logger: { disabled: true },
     emailAndPassword: {
       enabled: true,
-      sendResetPassword: ({ token }) => Promise.resolve(mail(token)),
+      sendResetPassword: ({ token }) => Promise.resolve(token).then(mail),
     },
   });
 }
