@@ -25,7 +25,7 @@ import {
 import { encodeInput } from "../call-preparation.ts";
 import type { Sender } from "./exchange.ts";
 import { callIdOf, nonce, randomId, type KnownCluster, type Lane } from "./known-cluster.ts";
-import { OpenRequests, timers, type OpenRequest } from "./open-requests.ts";
+import { OpenRequests, smallRequestBytesMax, timers, type OpenRequest } from "./open-requests.ts";
 import type { Exchange, Unanswered } from "./responses.ts";
 
 /** A call that finds every node down gives up after this long, unless it was told how long to wait. */
@@ -36,11 +36,15 @@ const heldMs = 500;
 /** A failed attempt, with the error of the call if no other attempt follows. */
 interface Failure extends AttemptFailure {
   readonly error: () => LatticeError;
+  /** Whether only this request was turned away, which says nothing about the others. */
+  readonly isRefusal?: boolean;
 }
 
 interface Asking {
   readonly kind: CallTerms["kind"];
   readonly takesSample?: boolean;
+  /** Whether to send a probe without the input, which only learns the terms. */
+  readonly isProbe?: boolean;
 }
 
 export class HttpCall implements FailedCall {
@@ -246,10 +250,18 @@ export class HttpCall implements FailedCall {
     });
   }
 
-  async #attempt(sender: Sender, node: string): Promise<ReplyMessage | Failure> {
-    // A call that cannot be repeated first makes sure of its node, by a request that runs nothing.
+  /** Sends the first request of an attempt. It runs nothing if the terms or the node need checking. */
+  #begin(sender: Sender, node: string): Promise<Exchange> {
+    // A call that cannot be repeated first makes sure of its node.
     const isRisky = this.#terms.kind === "stateless" && !this.#cluster.isUp(node);
-    let got = await this.#send(sender, node, isRisky ? "query" : this.#terms.kind);
+    // A large input would be uploaded twice if the request that carries it runs nothing.
+    const isProbe = (isRisky || !this.#knowsTerms) && this.#input.length > smallRequestBytesMax;
+    if (isProbe) return this.#request(sender, node, { kind: "query", isProbe });
+    return this.#send(sender, node, isRisky ? "query" : this.#terms.kind);
+  }
+
+  async #attempt(sender: Sender, node: string): Promise<ReplyMessage | Failure> {
+    let got = await this.#begin(sender, node);
     if (got.type === "outcome" && got.outcome.answer === undefined)
       got = await this.#send(sender, node, this.#terms.kind);
     if (got.type === "refused") return this.#refusal(got.error, got.isByProxy);
@@ -277,6 +289,7 @@ export class HttpCall implements FailedCall {
       retryAfterMs,
       indeterminate: false,
       error,
+      isRefusal: true,
     };
   }
 
@@ -313,7 +326,8 @@ export class HttpCall implements FailedCall {
     if (this.#remainingMs <= 0) this.#expire();
     this.#stop.signal.throwIfAborted();
     const sentAt = performance.now();
-    const open: OpenRequest = { sender, node, body: this.#bodyOf(asking), sentAt, isAlive: false };
+    const body = asking.isProbe === true ? this.probeOf(0) : this.#bodyOf(asking);
+    const open: OpenRequest = { sender, node, body, sentAt, isAlive: false };
     this.#open = open;
     try {
       const got = await this.#unlessStopped(this.#exchange(open, kind));
@@ -383,7 +397,10 @@ export class HttpCall implements FailedCall {
     return this.#bodyOf({ kind: "probe" }, this.#input.subarray(0, inputBytes));
   }
 
-  #bodyOf({ kind, takesSample }: Pick<HttpAttempt, keyof Asking>, input = this.#input): Uint8Array {
+  #bodyOf(
+    { kind, takesSample }: Pick<HttpAttempt, "kind" | "takesSample">,
+    input = this.#input,
+  ): Uint8Array {
     const { acks, whenSplit, readFrom, idempotencyKey, traceparent } = this.request.options;
     const { time } = this.#cluster;
     if (kind === "protected") {
@@ -452,8 +469,8 @@ function isOfHandler({ code, indeterminate }: FailureMessage): boolean {
 }
 
 /** Whether an attempt has failed for a reason that says nothing about the other attempts. */
-function isPassing({ code }: Failure): boolean {
-  return code === "not_sent" || code === "link_lost" || code === "overloaded";
+function isPassing({ code, isRefusal = false }: Failure): boolean {
+  return isRefusal || code === "not_sent" || code === "link_lost" || code === "overloaded";
 }
 
 function flagsOf({ kind }: CallTerms): Pick<CallProgress, "isQuery" | "isProtected"> {

@@ -21,7 +21,7 @@ const slowFactor = 4;
 /** An answer that has begun to arrive may pause for this many times the first patience. */
 const downloadFactor = 10;
 /** A larger request is sent again only after a probe has measured the link. */
-const smallRequestBytesMax = 2_048;
+export const smallRequestBytesMax = 2_048;
 /** The first probe waits for as long as the upload would take at 1 Mbit/s. */
 const assumedBytesPerMs = 125;
 /** A transfer is given this many times as long as its probe or sample predicts. */

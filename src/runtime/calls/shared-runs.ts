@@ -112,13 +112,12 @@ export class SharedRun implements Origin {
   }
 
   /**
-   * The caller takes the failure of a copy for final, so a shared failure must be recorded. A slow
-   * one is too, or a copy that is on its way would run the handler again. That does not hold for an
-   * idempotency key, under which a later call may want another try.
+   * A shared or slow failure is recorded, or a copy that is on its way would run the handler again.
+   * That does not hold for an idempotency key, under which a later call may want another try.
    */
   noteFailure(): boolean {
     const isSlow = this.#runs.clock.now() - this.#begunAt >= slowRunMs;
-    const isRecorded = this.#hasHadCopy || (isSlow && this.#call.metadata.number > 0);
+    const isRecorded = (this.#hasHadCopy || isSlow) && this.#call.metadata.number > 0;
     if (!isRecorded && this.#call.metadata.caller !== "") this.#close();
     return isRecorded;
   }

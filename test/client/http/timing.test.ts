@@ -362,7 +362,7 @@ test("a request shares no run of another call, user or input", async (t) => {
   assert.equal(await runCountWith(search, {}, limited), 2);
 });
 
-test("a shared or slow refusal is remembered for copies that come after it", async (t) => {
+test("a shared or slow refusal is remembered for late copies, but not under an idempotency key", async (t) => {
   const { clientOf, ask, takeRunCount, cluster } = await startBalanced(t);
   const runCountOf = async (ms: number, options = {}) => {
     const { client, bodies, settled } = clientOf();
@@ -373,10 +373,11 @@ test("a shared or slow refusal is remembered for copies that come after it", asy
   };
   const counts = [
     await runCountOf(500),
+    await runCountOf(1_500),
     await runCountOf(1_500, { idempotencyKey: "shared" }),
     await runCountOf(500, { idempotencyKey: "may be tried again" }),
   ];
-  assert.deepEqual(counts, [1, 1, 2]);
+  assert.deepEqual(counts, [1, 1, 2, 2]);
   const { client, settled } = clientOf();
   assert.deepEqual(await settled(collect(client.keys("ledger"))), []);
 });
@@ -414,6 +415,25 @@ test("uploads over a slow link are sent little more than once", async (t) => {
     const uploads = Array.from({ length: count }, (_, n) => client.get("ledger", `${n}`).work(job));
     await settled(Promise.all(uploads));
     assert.ok(up.bytes < 1.3 * count * (bytes + 400), `${up.bytes} for ${count} of ${bytes}`);
+  }
+});
+
+test("a client's first call uploads its input once", async (t) => {
+  const { clientOf } = await startBalanced(t);
+  const { client, up, settled } = clientOf({ upload: 400 });
+  await settled(client.get("ledger", "k").work({ photo: new Uint8Array(300_000) }));
+  assert.ok(up.bytes < 330_000, `${up.bytes} bytes`);
+});
+
+test("a slow call succeeds although a proxy refuses its copies", async () => {
+  for (const status of [401, 403, 404]) {
+    let requestCount = 0;
+    const node = playNode(() => after(6_000, reply));
+    // The first request only learns the terms.
+    const fetch = (request: Request) =>
+      ++requestCount <= 2 ? node(request) : Promise.resolve(new Response("no", { status }));
+    assert.equal(await inTime(counterBehind(fetch).add(1)), 1);
+    assert.ok(requestCount > 2);
   }
 });
 
