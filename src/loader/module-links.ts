@@ -1,4 +1,5 @@
 /** Reads the imports and exports of a module that a compiler has printed, so in a regular form. */
+import { isBuiltin } from "node:module";
 import { parse } from "es-module-lexer/minimal";
 
 /** One `import` or `export *` statement. */
@@ -58,11 +59,11 @@ export function linksOf(code: string): ModuleLinks {
   };
 }
 
-/** Any JavaScript, with `importName` in place of each `import()`. */
+/** Any JavaScript, with `importName` in place of each `import()` that is not of a built-in module. */
 export function withImportName(source: string): string {
   let text = "";
-  for (const { d: kind, ss: start } of lexed(source)?.[0] ?? [])
-    if (kind >= 0) text += source.slice(text.length, start) + importName;
+  for (const { d: kind, n: id = "", ss: start } of lexed(source)?.[0] ?? [])
+    if (kind >= 0 && !isBuiltin(id)) text += source.slice(text.length, start) + importName;
   return text + source.slice(text.length);
 }
 

@@ -48,6 +48,8 @@ interface PlainFile {
   readonly isModule: boolean;
   /** The user's JavaScript files that it imports statically. */
   readonly imports: readonly string[];
+  /** Whether it imports names from CommonJS, which keep their first values under Node.js. */
+  readonly copiesValues?: boolean;
   /** The text of an ES module that calls `import()`. */
   readonly lazySource?: string | undefined;
 }
@@ -75,10 +77,17 @@ export class NativeModules {
     return this.#files.native.has(file);
   }
 
-  /** Whether a file is an ES module that `take` may be able to hand over. */
-  mayTake(file: string): boolean {
-    if (this.has(file) || !isJavaScript(file)) return false;
-    return this.#plainOf(file)?.isModule === true && this.#graphOf(file) !== undefined;
+  /**
+   * Whether a file is an ES module that `take` may be able to hand over.
+   * @param isBelowLoader whether a module of the loader imports it. Node.js could not run such a
+   *   program, and in the loader's, a name from CommonJS follows later assignments.
+   */
+  mayTake(file: string, isBelowLoader = false): boolean {
+    if (this.has(file) || !isJavaScript(file) || this.#plainOf(file)?.isModule !== true)
+      return false;
+    const isFit = (each: string): boolean =>
+      !isBelowLoader || this.#plainOf(each)!.copiesValues !== true;
+    return this.#graphOf(file)?.every(isFit) === true;
   }
 
   /** Leaves an ES module to Node.js from now on, if Node.js can link it. Runs no code. */
@@ -97,7 +106,7 @@ export class NativeModules {
   }
 
   /** Hands over the ES modules that a CommonJS file requires, because `require` cannot wait for `take`. */
-  async takeRequired(script: string): Promise<void> {
+  async takeRequired(script: string, isBelowLoader = false): Promise<void> {
     if (!isJavaScript(script) || this.#scripts.has(script)) return;
     this.#scripts.add(script);
     const ids = requiredBy(readFileSync(script, "utf8")).flatMap((id) =>
@@ -105,7 +114,8 @@ export class NativeModules {
     );
     for (const { file } of this.#loader.resolver.resolve(ids, script, "require")) {
       if (file === undefined || !isOwn(file) || !isJavaScript(file)) continue;
-      await (this.#plainOf(file)?.isModule === false ? this.takeRequired(file) : this.take(file));
+      if (this.#plainOf(file)?.isModule === false) await this.takeRequired(file, isBelowLoader);
+      else if (this.mayTake(file, isBelowLoader)) await this.take(file);
     }
   }
 
@@ -193,16 +203,19 @@ function plainFileOf(file: string, resolver: ProjectResolver): PlainFile | undef
   if (ids.includes(serverOnly)) return undefined;
   // An import that leads nowhere may be one for the user's own hooks, so Node.js judges it.
   const targets = resolver.resolve(ids, file, "import").map((each) => each.file ?? "");
-  const needsLoader = statics.some(({ ss: start, s: end }, at) => {
-    const target = targets[at]!;
-    return (
-      needsCompiler(target) ||
-      (dependsOnLoader(source.slice(start, end), format) && isCommonJs(target))
-    );
-  });
-  if (needsLoader) return undefined;
+  const clauses = statics
+    .filter((_, at) => isCommonJs(targets[at]!))
+    .map(({ ss: start, s: end }) => source.slice(start, end));
+  if (targets.some(needsCompiler) || clauses.some((clause) => dependsOnLoader(clause, format)))
+    return undefined;
+  const copiesValues = clauses.some((clause) => clause.includes("{"));
   const imports = targets.filter((target) => isOwn(target) && isJavaScript(target));
-  return { isModule: true, imports, lazySource: all.some(({ d }) => d >= 0) ? source : undefined };
+  return {
+    isModule: true,
+    imports,
+    copiesValues,
+    lazySource: all.some(({ d }) => d >= 0) ? source : undefined,
+  };
 }
 
 /** Whether an ES module uses a name that only the loader gives it, and does not test for one. */

@@ -61,7 +61,10 @@ export class ProjectCompiler {
     const [project] = this.configs.of(file);
     const options = project?.config.compilerOptions ?? {};
     const source = readFileSync(file, "utf8");
-    const contents = withDecoratorMetadata(source, file, options, this.#warn);
+    const contents = withDecoratorMetadata(source, file, options, {
+      warn: this.#warn,
+      resolver: this.resolver,
+    });
     const isBare = project === undefined && isOwn(file);
     const isExperimental = isBare && this.#bareDecorators === "experimental";
     const more: TsConfigJson.CompilerOptions = isExperimental

@@ -2,7 +2,7 @@
  * Runs a user's files as `ProjectCompiler` resolves and compiles them, each once, and leaves installed
  * packages to Node.js. Nothing is written to disk.
  */
-import { readFileSync, realpathSync } from "node:fs";
+import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { requireFrom } from "../platform/node/require-from.ts";
@@ -80,7 +80,7 @@ export class ProjectLoader {
       options.production &&
       new NativeModules(options.production, {
         resolver: this.#compiler.resolver,
-        hasOpened: (file) => this.#targets.get(file)?.type === "module",
+        hasOpened: (file) => this.#hasOpened(file),
         importerOf: (file, waiter) => this.#importerOf(file, () => waiter),
       });
     process.setSourceMapsEnabled(true);
@@ -98,7 +98,8 @@ export class ProjectLoader {
 
   /** Imports a file by its absolute path. */
   async import(file: string): Promise<Exports> {
-    const real = realpathSync(file);
+    // A name such as `price.js` may stand for `price.ts`.
+    const real = existsSync(file) ? realpathSync(file) : file;
     return this.#importerOf(real).import(real);
   }
 
@@ -151,23 +152,28 @@ export class ProjectLoader {
     return requests.map((request, at): Target => {
       if (special[at] !== undefined) return special[at];
       const [id, query, file] = [ids[at]!, queries[at]!, files.shift()];
-      if (file !== undefined) return this.#targetOf(file, query, request, id === importer);
+      if (file !== undefined) return this.#targetOf(file, query, request, importer);
       const mayExist = kind === "require" || request.isLazy === true || URL.canParse(id);
       if (this.#natives !== undefined && mayExist) return { type: "foreign", file: id, request };
       throw this.#notFound(id, importer, kind);
     });
   }
 
-  /** @param isFirst whether this is the file that the command was given, which may lie in a package */
-  #targetOf(file: string, query: string, request: Request, isFirst: boolean): Target {
+  #targetOf(file: string, query: string, request: Request, importer: string): Target {
     if (request.type === "text" || request.type === "bytes") return this.#asset(file, request.type);
     const known = this.#targets.get(file + query);
     if (known !== undefined) return known;
     if (!readableFiles.test(file)) return { type: "foreign", file, request };
-    if (!isOwn(file) && !needsCompiler(file) && !isFirst) return { type: "native", file };
-    return this.#natives?.mayTake(file) === true
+    // The file that a command was given imports itself, and may lie in a package.
+    if (!isOwn(file) && !needsCompiler(file) && request.id !== importer)
+      return { type: "native", file };
+    return this.#natives?.mayTake(file, this.#hasOpened(importer)) === true
       ? { type: "undecided", file, query }
       : this.#open(file, query);
+  }
+
+  #hasOpened(file: string): boolean {
+    return this.#targets.get(file)?.type === "module";
   }
 
   #asset(file: string, type: "text" | "bytes"): Target {
@@ -240,7 +246,8 @@ export class ProjectLoader {
 
   /** Decides who runs a user's JavaScript. */
   async #decided(target: Target, waiter: Waiter | undefined): Promise<Target> {
-    if (target.type === "script") await this.#natives?.takeRequired(target.file);
+    if (target.type === "script")
+      await this.#natives?.takeRequired(target.file, waiter !== undefined && "module" in waiter);
     if (target.type === "undecided" && !this.#isCycle(target, waiter))
       await this.#natives!.take(target.file);
     return this.#settled(target);

@@ -189,6 +189,23 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
     },
     ["Pool", "Object", "String"],
   ],
+  "the metadata of imported enums and aliases": [
+    {
+      "main.ts": `import { Role, Level, Id, Pool, Row } from "./all"; import type { Flag } from "./all"; import { Size } from "sizes";
+        export const functions: string[] = [];
+        (Reflect as any).metadata = (_: string, types: Function[]) => () => {
+          functions.push(...[types ?? []].flat().map(({ name }) => name));
+        };
+        const note = (..._: unknown[]) => {};
+        @note class Shop { @note role: Role; constructor(a: Level, b: Id, c: Pool, d: Flag, e: Row, f: Size) {} }`,
+      "all.ts": `export * from "./kinds"; export class Pool {} export interface Row {}`,
+      "kinds.ts": `export enum Role { admin = "admin" } export enum Level { low } export type Id = "a" | "b"; export type Flag = boolean;`,
+      "node_modules/sizes/index.js": `exports.Size = { small: 0, 0: "small" };`,
+      "node_modules/sizes/index.d.ts": "export declare enum Size { small = 0 }",
+      ...metadata,
+    },
+    ["String", "Number", "String", "Pool", "Boolean", "Object", "Number"],
+  ],
   "the name of a class with metadata": [
     {
       "main.ts": `export const functions: string[] = [];
@@ -328,15 +345,17 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
   "JavaScript below TypeScript, which needs more than Node.js gives it": [
     {
       "main.ts": `import a from "./a.mjs"; import b from "./b.js"; import c from "./c.mjs"; import d from "./d.mjs";
-        export const functions = [a, b, c, d];`,
+        import e from "./e.mjs"; export const functions = [a, b, c, d, e];`,
       "a.mjs": `import * as all from "./late.cjs"; export default all.late;`,
       "b.js": `import one from "compiled"; export default one;`,
       "c.mjs": `export default require("./late.cjs").late;`,
       "d.mjs": `import "server-only"; export default 4;`,
+      "e.mjs": `import { pool, open } from "./pool.cjs"; open(); export default pool;`,
+      "pool.cjs": "exports.pool = 0; exports.open = () => { exports.pool = 5; };",
       "late.cjs": "Object.assign(exports, { late: 2 });",
       ...compiled,
     },
-    [2, 1, 2, 4],
+    [2, 1, 2, 4, 5],
   ],
   "exports of a package that lack their extensions": [
     {
@@ -704,6 +723,13 @@ export const nativeProjects: Readonly<Record<string, readonly [Files, unknown]>>
       "b.sql": "select 2",
     },
     ["select 1", 7, "select 2", 7],
+  ],
+  "a function that imports a built-in module, as text for a worker": [
+    {
+      "main.mjs": `${computed} const work = async () => (await import("node:path")).posix.sep;
+        export const functions = [String(work).includes('import("node:path")'), await work()];`,
+    },
+    [true, "/"],
   ],
   "a query that makes another instance": [
     {

@@ -197,6 +197,11 @@ test("a function whose file has a renamed class can still be sent as text", asyn
   assert.deepEqual(await ways.start([file]), [{ value: ["Row", "Row"] }]);
 });
 
+test("the name of a compiled file finds its source, as the URL of a module for ctx.compute may", async () => {
+  const file = project({ "price.ts": "export const functions = [1 as number];" });
+  assert.deepEqual(await ways.start([file.replace(/ts$/, "js")]), [{ value: [1] }]);
+});
+
 test("a thread of ctx.compute compiles without starting processes", async () => {
   const file = project({
     "main.ts": `import { n } from "./n"; export const functions = [n, Object.keys(require.cache).some((file) => file.includes("esbuild"))];`,
