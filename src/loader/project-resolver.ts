@@ -35,10 +35,8 @@ export class ProjectResolver {
   readonly #warn: (warning: string) => void;
   /** The files that have been found, by the import and the way in which it was looked up. */
   readonly #found = new Map<string, string>();
-  /** The files that imports have led to. */
-  readonly #chosen = new Set<string | undefined>();
-  /** The sources that run in place of compiled files, by the compiled file. */
-  readonly #sources = new Map<string | undefined, string>();
+  /** What runs for each file that imports have led to: the file itself, or its source. */
+  readonly #chosen = new Map<string, string>();
 
   constructor(configs: ProjectConfigs, warn: (warning: string) => void) {
     this.#configs = configs;
@@ -66,10 +64,10 @@ export class ProjectResolver {
         custom.get(id) ??
         [...find(completionsOf(id), unmapped).values()].find(Boolean);
       const source = sourceOf(found, id, importer, [aliased, custom.get(id)]);
-      const isHidden = source === undefined && installed !== undefined && bundled !== installed;
+      const file = found && this.#choose(found, source, importer);
+      const isHidden = file !== undefined && file === installed && !source && bundled !== file;
       if (isHidden) this.#warn(hiddenWarning(id, bundled!));
-      this.#choose(found, source);
-      return { file: source ?? found, bundled, isHidden };
+      return { file, bundled, isHidden };
     });
   }
 
@@ -78,16 +76,15 @@ export class ProjectResolver {
     return this.resolve([id], importer, kind)[0]!.file;
   }
 
-  /** Warns if TypeScript imports a source and JavaScript its compiled file. */
-  #choose(found: string | undefined, source: string | undefined): void {
-    if (source === undefined) this.#chosen.add(found);
-    else this.#sources.set(found, source);
-    const other = this.#chosen.has(found) ? this.#sources.get(found) : undefined;
-    if (other === undefined) return;
-    this.#warn(
-      `both ${other} and ${found!} run, because TypeScript imports the source, and JavaScript ` +
-        "the compiled file: compile the whole project, or import the source everywhere",
-    );
+  /** Chooses between a compiled file and its source. The first import decides, so that only one of them runs. */
+  #choose(found: string, source: string | undefined, importer: string): string {
+    const file = this.#chosen.get(found) ?? source ?? found;
+    this.#chosen.set(found, file);
+    if (source !== undefined && source !== file)
+      this.#warn(
+        `${file} runs instead of ${source}, because JavaScript imports it first: keep it compiled`,
+      );
+    return file === importer ? found : file;
   }
 
   /** Finds files as esbuild does. In a package, it prefers JavaScript to the source beside it. */

@@ -376,6 +376,16 @@ export const projects: Readonly<Record<string, readonly [Files, unknown]>> = {
     },
     [20, "object"],
   ],
+  "such a file that JavaScript imports too": [
+    {
+      "main.ts": `import { prices } from "./price.js"; import "./sale.js"; export const functions = prices;`,
+      "sale.js": `import { prices } from "./price.js"; prices.push(15);`,
+      "price.ts": "export const prices: number[] = [20];",
+      "price.js": "export const prices = [10];",
+      ...esm,
+    },
+    [20, 15],
+  ],
   "a package of the workspace that is also in paths": [
     {
       "main.ts": rate,

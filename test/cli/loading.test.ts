@@ -210,10 +210,11 @@ test("a thread of ctx.compute compiles without starting processes", async () => 
   assert.deepEqual(await ways["ctx.compute"]([file]), [{ value: [1, false] }]);
 });
 
-test("dev and deploy warn where a file runs twice, or Node.js would give it another default import", async () => {
+test("dev and deploy warn where a build runs instead of its source, or Node.js would give it another default import", async () => {
   const file = project({
-    "main.ts": `import "./price.js"; import "./old.js"; export const functions = [];`,
-    "old.js": `import "./price.js"; import one from "compiled"; export default one;`,
+    "main.ts": `import "./old.js"; export const functions = [];`,
+    "late.ts": `import "./price.js";`,
+    "old.js": `import "./price.js"; import "./late.ts"; import one from "compiled"; export default one;`,
     "price.ts": "export {};",
     "price.js": "export {};",
     "node_modules/compiled/index.js": "exports.__esModule = true; exports.default = 1;",
@@ -223,7 +224,7 @@ test("dev and deploy warn where a file runs twice, or Node.js would give it anot
   await bundleOf(file, [], (text) => ofBundle.push(text));
   assert.match(
     ofLoad.join("\n"),
-    /^.*old\.js: the default import of "compiled".*\nboth .*price\.ts and .*price\.js run.*$/,
+    /^.*old\.js: the default import of "compiled".*\n.*price\.js runs instead of .*price\.ts, .*$/,
   );
   assert.deepEqual(ofBundle, ofLoad);
 });
