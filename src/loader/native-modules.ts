@@ -238,8 +238,14 @@ function dependsOnLoader(clause: string, format: string | undefined): boolean {
   );
 }
 
+/** What `isCommonJs` has found, by file. Many modules import the same large package. */
+const commonJsFiles = new Map<string, boolean>();
+
 function isCommonJs(file: string): boolean {
   if (!isJavaScript(file) || declaredFormat(file) === "module") return false;
-  const parsed = lexed(readFileSync(file, "utf8"));
-  return parsed === undefined || !isModuleSyntax(parsed);
+  if (!commonJsFiles.has(file)) {
+    const parsed = lexed(readFileSync(file, "utf8"));
+    commonJsFiles.set(file, parsed === undefined || !isModuleSyntax(parsed));
+  }
+  return commonJsFiles.get(file)!;
 }
