@@ -17,6 +17,7 @@ import { entityOf } from "../context/call-chain.ts";
 import { DueQueue, notQueued, type QueueItem } from "../scheduler/due-queue.ts";
 import { LinkedList, type Link } from "../scheduler/linked-list.ts";
 import type { EntityQueue } from "./entity-queue.ts";
+import { allowedMsOf, isAsHurried } from "./shedding.ts";
 import { isPartOfCall, isUnattended, isWatched } from "./turn-request.ts";
 import type { Turn } from "./turn.ts";
 
@@ -37,6 +38,8 @@ const callHeapBytes = 1_024;
 const chargeMs = { min: 0.001, max: 25 } as const;
 /** A caller's pace is known after `min` calls, and is the mean of about the last `max`. */
 const paceCalls = { min: 32, max: 256 } as const;
+/** So many late calls show that their caller asks for too much, however short their timeouts were. */
+const lateCallsMin = 32;
 /** A longer gap between two calls counts as this long, because it may be a single stall. */
 const paceMsMax = 100;
 /** An empty backlog forgets its functions if it knows more than this many. */
@@ -196,16 +199,21 @@ export class Backlog {
    */
   noteOverdue(turn: Turn): void {
     const caller = this.#lineIfAny(turn);
-    if (caller !== undefined && turn.openId <= caller.turns.first!.openId) caller.hadOverdue = true;
+    if (caller === undefined || turn.openId > caller.turns.first!.openId) return;
+    const showsOverload = ++caller.lateCount >= lateCallsMin;
+    caller.lateAllowedMs = showsOverload
+      ? Infinity
+      : Math.max(caller.lateAllowedMs, allowedMsOf(turn));
   }
 
   /**
-   * Estimates how long a new turn would wait. It is 0 until a call of the same caller has waited too
-   * long, because the pace of a burst says too little about its rest.
+   * Estimates how long a new turn would wait. It is 0 until a call of the same caller, with as much
+   * time, has waited too long, or many have, because the pace of a burst says too little about its rest.
    */
   expectedWaitMs(turn: Turn): number {
     const caller = this.#lineIfAny(turn);
-    return caller?.hadOverdue === true ? caller.expectedWaitMs : 0;
+    if (caller === undefined || !isAsHurried(allowedMsOf(turn), caller.lateAllowedMs)) return 0;
+    return caller.expectedWaitMs;
   }
 
   #lineIfAny(turn: Turn): CallerLine | undefined {
@@ -308,7 +316,9 @@ export class CallerLine {
   readonly id: CallerId;
   readonly link: Link<CallerLine>;
   readonly turns = new LinkedList<Turn>();
-  hadOverdue = false;
+  lateCount = 0;
+  /** The longest time that a late call was allowed, or `Infinity` once many were late. */
+  lateAllowedMs = -Infinity;
   #takenCount = 0;
   #takenAt = -Infinity;
   /** The mean time from one call to the next. V8 stores -0 as a fraction from the start. */

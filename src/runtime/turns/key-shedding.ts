@@ -2,9 +2,9 @@
  * Decides which of the transactions that wait for one key are refused as `overloaded`. The oldest gets
  * the lock first, so under overload each would get it just before its deadline, and die holding it.
  * The rules are those of `shedding.ts`: a burst that fits its timeouts is served whole, and
- * transactions are refused on arrival only after some have in fact come too late.
+ * a transaction is refused early only after one with as much time has in fact come too late.
  */
-import { admittedShare, answerMarginMs, mayShed } from "./shedding.ts";
+import { admittedShare, allowedMsOf, answerMarginMs, isAsHurried, mayShed } from "./shedding.ts";
 import type { Lock } from "./transaction-part.ts";
 import type { Turn } from "./turn.ts";
 
@@ -19,17 +19,22 @@ export class KeyShedding {
   #grantedAt = -Infinity;
   /** How long a transaction needs the key, as learned from those that got it too late. */
   #needMs = 0;
-  #isOverloaded = false;
+  /** The longest time that a transaction was allowed, of those that came too late. */
+  #lateAllowedMs = -Infinity;
   /** Whether one has come too late since the last pass over the line. */
   #isPassDue = false;
 
   /** Removes and returns the waiting locks that cannot be used in time. */
   takeLateLocks(wanted: Lock[], now: number): readonly Lock[] {
     // A transaction that has the key already, and asks for a higher mode, is never refused.
-    const lastAtOf = (lock: Lock): number =>
-      lock.mode === "none" ? this.#lastAt(lock.deadlineAt, allowedOf(lock)) : Infinity;
-    if (wanted[0] !== undefined && now > lastAtOf(wanted[0])) this.noteLate();
+    const first = wanted[0];
+    if (first?.mode === "none" && now > this.#lastAt(first.deadlineAt, allowedOf(first)))
+      this.noteLate(allowedOf(first));
     if (!this.#isPassDue) return none;
+    const lastAtOf = (lock: Lock): number =>
+      lock.mode === "none" && this.#isOverloadedFor(allowedOf(lock))
+        ? this.#lastAt(lock.deadlineAt, allowedOf(lock))
+        : Infinity;
     return this.#sift(wanted.splice(0), wanted, lastAtOf, now);
   }
 
@@ -37,8 +42,8 @@ export class KeyShedding {
   lateRoots(queue: { readonly waiting: readonly Turn[] }, now: number): readonly Turn[] {
     if (!this.#isPassDue) return none;
     const lastAtOf = (turn: Turn): number =>
-      isWaitingRoot(turn)
-        ? this.#lastAt(turn.deadlineAt, turn.deadlineAt - turn.request.arrivedAt)
+      isWaitingRoot(turn) && this.#isOverloadedFor(allowedMsOf(turn))
+        ? this.#lastAt(turn.deadlineAt, allowedMsOf(turn))
         : Infinity;
     // Internal turns, such as the removal of a decision, take no time.
     const line = queue.waiting.filter(({ operation }) => !operation.isInternal);
@@ -47,13 +52,14 @@ export class KeyShedding {
 
   /** Whether to refuse a transaction on arrival, given its time and how many are ahead of it. */
   isHopeless(allowedMs: number, aheadCount: number): boolean {
-    if (!this.#isOverloaded || aheadCount === 0) return false;
+    if (!this.#isOverloadedFor(allowedMs) || aheadCount === 0) return false;
     return aheadCount * this.#paceMs > admittedShare * allowedMs - this.#needOf(allowedMs);
   }
 
-  /** Notes that a transaction has waited in vain. */
-  noteLate(): void {
-    this.#isOverloaded = this.#isPassDue = true;
+  /** Notes that a call has waited in vain, given the time that it was allowed. */
+  noteLate(allowedMs: number): void {
+    this.#lateAllowedMs = Math.max(this.#lateAllowedMs, allowedMs);
+    this.#isPassDue = true;
   }
 
   noteGranted(now: number): void {
@@ -68,7 +74,11 @@ export class KeyShedding {
     const heldMs = now - this.#grantedAt;
     if (now <= deadlineAt - answerMarginMs(allowedMs) / 2 || heldMs > allowedMs / 2) return;
     this.#needMs = Math.max(this.#needMs, heldMs);
-    this.noteLate();
+    this.noteLate(allowedMs);
+  }
+
+  #isOverloadedFor(allowedMs: number): boolean {
+    return isAsHurried(allowedMs, this.#lateAllowedMs);
   }
 
   /** Adds to `kept` those of a line that will get the key in time at its pace, and returns the others. */
@@ -85,7 +95,7 @@ export class KeyShedding {
   }
 
   #needOf(allowedMs: number): number {
-    return Math.min(this.#needMs, allowedMs / 2);
+    return this.#isOverloadedFor(allowedMs) ? Math.min(this.#needMs, allowedMs / 2) : 0;
   }
 }
 

@@ -1,7 +1,7 @@
 /**
  * Decides which waiting calls are refused as `overloaded`. A call waits for as long as it can still
  * be answered in time, so a burst that fits its timeouts is served whole. Stricter rules apply only
- * after calls have in fact come too late.
+ * after calls have in fact come too late, and only to calls that have no more time than those had.
  */
 import { LatticeError } from "../../model/error.ts";
 import type { RegisteredOperation } from "../registry/registry.ts";
@@ -18,6 +18,8 @@ export const admittedShare = 0.7;
 /** What an operation's calls need, as learned from those that began too late to end in time. */
 interface Need {
   ms: number;
+  /** The longest time that one of them was allowed. More patient calls are not held to this need. */
+  allowedMs: number;
   /** When the overload last showed. Calls that arrived later are not held to this need. */
   shownAt: number;
 }
@@ -28,14 +30,14 @@ export class Shedding {
   /** The time from which a waiting turn may no longer begin. */
   lastStartAt(turn: Turn): number {
     if (!mayShed(turn) || turn.request.continuesSeries === true) return turn.deadlineAt;
-    const neededMs = Math.min(this.#needOf(turn)?.ms ?? 0, allowedMs(turn) / 2);
+    const neededMs = Math.min(this.#needOf(turn)?.ms ?? 0, allowedMsOf(turn) / 2);
     return turn.deadlineAt - marginOf(turn) - neededMs;
   }
 
   /** Whether to refuse an arriving turn at once, given how long it is expected to wait. */
   isHopeless(turn: Turn, waitMs: number): boolean {
     if (turn.request.continuesSeries === true) return false;
-    return waitMs > 0 && waitMs > admittedShare * allowedMs(turn) - marginMs.min;
+    return waitMs > 0 && waitMs > admittedShare * allowedMsOf(turn) - marginMs.min;
   }
 
   noteShed(turn: Turn, now: number): void {
@@ -47,15 +49,29 @@ export class Shedding {
   noteEnded(turn: Turn, now: number): void {
     const ranMs = now - turn.request.arrivedAt - turn.queuedMs;
     const isLate = now > turn.deadlineAt - marginOf(turn) / 2;
-    if (!isLate || ranMs > allowedMs(turn) / 2 || !mayShed(turn)) return;
-    const ms = Math.max(ranMs, this.#needOf(turn)?.ms ?? 0);
-    this.#needs.set(turn.operation, { ms, shownAt: now });
+    if (!isLate || ranMs > allowedMsOf(turn) / 2 || !mayShed(turn)) return;
+    const need = this.#needOf(turn);
+    this.#needs.set(turn.operation, {
+      ms: Math.max(ranMs, need?.ms ?? 0),
+      allowedMs: Math.max(allowedMsOf(turn), need?.allowedMs ?? 0),
+      shownAt: now,
+    });
   }
 
-  #needOf({ operation, request }: Turn): Need | undefined {
-    const need = this.#needs.get(operation);
-    return need !== undefined && request.arrivedAt <= need.shownAt ? need : undefined;
+  #needOf(turn: Turn): Need | undefined {
+    const need = this.#needs.get(turn.operation);
+    if (need === undefined || turn.request.arrivedAt > need.shownAt) return undefined;
+    return isAsHurried(allowedMsOf(turn), need.allowedMs) ? need : undefined;
   }
+}
+
+/**
+ * Whether a call has about as little time as one that came too late, or less. A late call shows an
+ * overload only for such calls: that one gave up after a second says nothing about those who wait 30.
+ * @param lateAllowedMs the time that the late call was allowed, or `-Infinity` if none was late
+ */
+export function isAsHurried(allowedMs: number, lateAllowedMs: number): boolean {
+  return allowedMs - answerMarginMs(allowedMs) <= lateAllowedMs;
 }
 
 /** Whether a turn is a call from outside that has not begun. All other work waits instead. */
@@ -83,12 +99,13 @@ export function mayHaveRun(turn: Turn, holder: Turn | undefined, store: Store): 
   }
 }
 
-function allowedMs({ deadlineAt, request }: Turn): number {
+/** The time from a call's arrival to its deadline. */
+export function allowedMsOf({ deadlineAt, request }: Turn): number {
   return deadlineAt - request.arrivedAt;
 }
 
 function marginOf(turn: Turn): number {
-  return answerMarginMs(allowedMs(turn));
+  return answerMarginMs(allowedMsOf(turn));
 }
 
 /** A tenth of a call's time, within `marginMs`, but never more than a fifth. */

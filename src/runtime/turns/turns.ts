@@ -578,7 +578,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   #overdue(turn: Turn, now: number): LatticeError {
     if (!mayShed(turn)) return failures.expired(turn);
     this.#backlog.noteOverdue(turn);
-    this.#queues.get(turn.queueName)?.shedding?.noteLate();
+    this.#queues.get(turn.queueName)?.shedding?.noteLate(turn.deadlineAt - turn.request.arrivedAt);
     return this.#shed(turn, now);
   }
 

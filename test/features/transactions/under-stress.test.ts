@@ -76,6 +76,34 @@ test("a burst that fits its timeouts is served whole, also behind slow transacti
   assert.deepEqual(await prices(["hot"]), [204]);
 });
 
+const places: Record<string, (sell: number) => number> = {
+  called: (sell) => code((ctx) => ctx.get(seat, "hot").plainly(sell)),
+  "the root": (sell) => sell,
+};
+for (const [place, bodyOf] of Object.entries(places)) {
+  for (const impatientCount of [1, 10]) {
+    test(`${impatientCount} impatient buyer(s) get no patient one refused by a key that is ${place}`, async () => {
+      const seats = await openSeats(1);
+      const ends: Promise<string>[] = [];
+      const buy = (holdMs: number, timeoutMs: number): void => {
+        const key = place === "the root" ? "hot" : `cart${ends.length}`;
+        const sell = code((ctx) => ctx.sleep(holdMs).then(() => ctx.state.price.add(1)));
+        const body = bodyOf(sell);
+        ends.push(outcomeOf(seats.get(key).with({ timeoutMs }).atomically(body)));
+      };
+      for (let slow = 0; slow < 3; slow++) buy(2_000, 30_000);
+      for (let buyer = 0; buyer < 60; buyer++) {
+        if (buyer < impatientCount) buy(0, 1_000);
+        buy(0, 30_000);
+        await seats.time.sleep(100);
+      }
+      const refused = (await seats.run(Promise.all(ends))).filter((end) => end !== "ok");
+      assert.equal(refused.length, impatientCount);
+      assert.deepEqual(await seats.prices(["hot"]), [63]);
+    });
+  }
+}
+
 test("a transaction that hangs is known to have had no effect", async () => {
   const { cluster, get } = await openWallets();
   for (const key of "abcdef") {

@@ -247,6 +247,28 @@ test("once a caller's calls have waited too long, a hopeless one is refused at o
   assert.equal(problemAnswer(error).headers["retry-after"], "1");
 });
 
+test("one impatient call gets no patient one refused at the pace of slow calls", async () => {
+  const { key } = await start();
+  void key(0, 30_000).hold(9_000);
+  const impatient = codeOf(key(0, 1_000).work(0));
+  const slow = times(60, (at) => codeOf(key(1 + at, 10_000).work(50)));
+  await time.sleep(2_000);
+  const quick = times(500, (at) => codeOf(key(100 + at, 10_000).work(0)));
+  assert.equal(await time.settled(impatient), "overloaded");
+  assert.deepEqual(new Set(await time.settled(Promise.all([...slow, ...quick]))), new Set(["ok"]));
+});
+
+test("what an impatient call needed is not taken from the time of a patient one", async () => {
+  const { key } = await start();
+  const calls = [
+    key(0, 30_000).hold(2_100),
+    key(0, 4_000).hold(1_800),
+    key(0, 30_000).hold(4_000),
+    key(0, 10_000).hold(0),
+  ];
+  assert.equal((await time.settled(Promise.all(calls.map(codeOf)))).at(-1), "ok");
+});
+
 test("a refused repetition of an idempotency key does not deny its first run", async () => {
   const { key } = await start();
   const keyed = (idempotencyKey: string) => key(0).with({ idempotencyKey }).work(1);
