@@ -73,6 +73,7 @@ const namesByFolder = {
   "runtime/partitions": [
     "cold-moves",
     "dormant-keys",
+    "fork-budget",
     "image-pieces",
     "key-budget",
     "large-keys",

@@ -28,6 +28,12 @@ export const sharesWithinKeys = {
   waitingTasks: 1 / 32,
 } as const;
 
+/**
+ * The changes that a node has made without a majority, until they are merged. They are needed only
+ * during a split, and come out of the rest.
+ */
+export const forksShare = 1 / 8;
+
 /** These are needed only while a node loads its keys, before it serves calls. */
 export const sharesAtStart = {
   /** A batch of records from the log. */

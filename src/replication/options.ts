@@ -2,6 +2,7 @@ import type { EntitySummary } from "../model/entity-summary.ts";
 import type { EntityName, NodeId, PartitionId, ProcessId } from "../model/ids.ts";
 import type { Random } from "../model/random.ts";
 import type { ColdPort } from "./keys/cold.ts";
+import type { ForkBudget } from "./copy/fork-budget.ts";
 import type { Journal } from "./copy/journal.ts";
 import type { Peers } from "./peers.ts";
 import type { EntityFactory, ForkRules, ReplicatedEntity } from "./replicated-entity.ts";
@@ -15,6 +16,8 @@ export interface ReplicaOptions<E extends ReplicatedEntity<E>> {
   readonly random: Random;
   readonly entities: EntityFactory<E>;
   readonly forks: ForkRules<E>;
+  /** The budget that the forks of all replicas of this process share. Without it, a fork has no limit. */
+  readonly forkBudget?: ForkBudget;
   /**
    * The nodes that the placement table initially names for this partition, the preferred primary
    * first.

@@ -297,6 +297,7 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   newFork(): Fork<E> {
-    return new Fork(this.options.entities, this.options.forks, forkWriter(this.options.random));
+    const { entities, forks, random, forkBudget } = this.options;
+    return new Fork(entities, forks, forkWriter(random), forkBudget);
   }
 }

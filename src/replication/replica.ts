@@ -145,8 +145,8 @@ export class Replica<E extends ReplicatedEntity<E>> {
    * must then be refused as `overloaded` before they run.
    */
   get isFull(): boolean {
-    const { degraded, fork, leadership } = this.#state;
-    if (degraded !== undefined) return fork?.isFull ?? false;
+    const { degraded, options, leadership } = this.#state;
+    if (degraded !== undefined) return options.forkBudget?.isSpent ?? false;
     return leadership?.isFull ?? false;
   }
   /**

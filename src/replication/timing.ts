@@ -98,8 +98,6 @@ export const limits = {
   sliceKeys: 4_096,
   /** The maximum number of commits in a partition's uncommitted log. */
   logEntries: 65_536,
-  forkCommits: 10_000,
-  forkBytes: 16 * 1024 * 1024,
   /**
    * The maximum number of commits in one `forked` message, which sends the primary commits that
    * were made without a majority.

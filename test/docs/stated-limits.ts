@@ -18,7 +18,6 @@ import { limits } from "../../src/model/limits.ts";
 import { maxValueDepth } from "../../src/model/value.ts";
 import { computeQueueMax } from "../../src/features/compute/thread-pool.ts";
 import { fullShare } from "../../src/runtime/partitions/memory-watch.ts";
-import { limits as partitionLimits } from "../../src/replication/timing.ts";
 import { maxTableMembers } from "../../src/routing/routing-table.ts";
 import { documentBytesMax } from "../../src/state/documents/document-section.ts";
 import { failedSendsMax } from "../../src/state/envelope/failed-sends.ts";
@@ -32,7 +31,7 @@ import { rowKeyBytesMax, rowKeyItemsMax } from "../../src/state/tables/row-key.t
 import { rangeRowsMax } from "../../src/state/tables/row-range.ts";
 import { leasesMax, timerInputBytesMax, timersMax } from "../../src/state/envelope/timers.ts";
 import { editorLimits } from "../../src/model/documents.ts";
-import { memoryShares, sharesWithinKeys } from "../../src/model/memory-shares.ts";
+import { forksShare, memoryShares, sharesWithinKeys } from "../../src/model/memory-shares.ts";
 import { historyBytesMax } from "../../src/state/drafts/document-draft.ts";
 import { maxHeaderBytes } from "../../src/transport/limits.ts";
 
@@ -132,8 +131,7 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "further calls, in the [backlog](overload.md)": `${count(memoryShares.backlog * 100)} % of its heap`,
   "results kept for retries": `${count(sharesWithinKeys.retries * 100)} % of its heap`,
   "memory in use when a key is created": `${count(fullShare * 100)} %`,
-  "changes to a partition without a majority": count(partitionLimits.forkCommits),
-  "total size of those changes": bytes(partitionLimits.forkBytes),
+  "changes without a majority, at 1 KiB plus their size": `${forksShare * 100} % of its heap`,
   watches: count(limits.watchesPerNodeMax),
   "watches, per client": count(maxWatches),
   "data buffered for a connection that is not reading": bytes(limits.unreadBytesMax),

@@ -11,6 +11,7 @@ import { deltaBytesOf, withDelta } from "../../wire/transaction.ts";
 import type { ColdPort } from "../keys/cold.ts";
 import { addCommit, refitCommit, type Copy } from "./copy.ts";
 import { ForkBasis, type FateOf } from "./fork-basis.ts";
+import type { ForkBudget } from "./fork-budget.ts";
 import { LogIndex, type IndexedCommit } from "./log-index.ts";
 import type { EntityFactory, ForkRules, ReplicatedEntity } from "../replicated-entity.ts";
 import { limits } from "../timing.ts";
@@ -32,8 +33,8 @@ export class Fork<E extends ReplicatedEntity<E>> {
   rewriteCount = 0;
   readonly #factory: EntityFactory<E>;
   readonly #rules: ForkRules<E>;
+  readonly #budget: ForkBudget | undefined;
   #commits: Commit[] = [];
-  #bytes = 0;
   #byEntity = new Map<EntityName, Commit[]>();
   /** The entities as degraded service sees them; `undefined` for those that it cannot serve. */
   readonly #tips = new Map<EntityName, E | undefined>();
@@ -43,7 +44,13 @@ export class Fork<E extends ReplicatedEntity<E>> {
   readonly #cold = new Map<Commit, ColdImage>();
   #unpin: (() => void) | undefined = undefined;
 
-  constructor(factory: EntityFactory<E>, rules: ForkRules<E>, writer: WriterId) {
+  constructor(
+    factory: EntityFactory<E>,
+    rules: ForkRules<E>,
+    writer: WriterId,
+    budget?: ForkBudget,
+  ) {
+    this.#budget = budget;
     this.#rules = rules;
     this.#factory = factory;
     this.writer = writer;
@@ -61,12 +68,6 @@ export class Fork<E extends ReplicatedEntity<E>> {
   /** Whether, as of the last `rebase`, the fork builds on commits that are still uncommitted. */
   get dependsOnLog(): boolean {
     return this.#bases.size > 0;
-  }
-  /**
-   * Whether the fork has reached its limit of commits or bytes, so further calls must be refused.
-   */
-  get isFull(): boolean {
-    return this.#commits.length >= limits.forkCommits || this.#bytes >= limits.forkBytes;
   }
 
   /**
@@ -206,30 +207,52 @@ export class Fork<E extends ReplicatedEntity<E>> {
    */
   merged(ids: readonly CommitId[]): number {
     const gone = new Set(ids.map(commitKey));
-    const all = this.#takeAll();
-    for (const commit of all) {
-      if (gone.has(commitKey(commit))) this.#cold.delete(commit);
-      else this.#push(commit);
-    }
+    const countBefore = this.#commits.length;
+    const isGone = (commit: Commit): boolean => gone.has(commitKey(commit));
+    // A chunk is the front of the fork, unless that was rewritten since. A pass over all commits for
+    // each chunk would take quadratic time.
+    const front = this.#commits.slice(0, ids.length);
+    if (front.every(isGone)) this.#dropFront(front);
+    else
+      for (const commit of this.#takeAll()) {
+        if (isGone(commit)) this.#cold.delete(commit);
+        else this.#push(commit);
+      }
     if (this.#cold.size === 0) {
       this.#unpin?.();
       this.#unpin = undefined;
     }
-    return all.length - this.#commits.length;
+    return countBefore - this.#commits.length;
+  }
+
+  #dropFront(front: readonly Commit[]): void {
+    this.rewriteCount += 1;
+    this.#commits.splice(0, front.length);
+    const counts = new Map<EntityName, number>();
+    for (const commit of front) {
+      counts.set(commit.entity, (counts.get(commit.entity) ?? 0) + 1);
+      this.#cold.delete(commit);
+      this.#budget?.release(commit);
+    }
+    for (const [name, count] of counts) {
+      const own = this.#byEntity.get(name)!;
+      if (own.length === count) this.#byEntity.delete(name);
+      else own.splice(0, count);
+    }
   }
 
   #takeAll(): readonly Commit[] {
     const commits = this.#commits;
     this.rewriteCount += 1;
     this.#commits = [];
-    this.#bytes = 0;
+    for (const commit of commits) this.#budget?.release(commit);
     this.#byEntity = new Map();
     return commits;
   }
 
   #push(commit: Commit): void {
     this.#commits.push(commit);
-    this.#bytes += deltaBytesOf(commit);
+    this.#budget?.charge(commit);
     const own = this.#byEntity.get(commit.entity);
     if (own === undefined) this.#byEntity.set(commit.entity, [commit]);
     else own.push(commit);

@@ -167,7 +167,8 @@ export class EntityStore implements Store {
     if (replica === undefined || replica.isHandingOver) return undefined;
     const { leadership } = replica;
     if (leadership === undefined || this.#minCopies.holds(address.partition)) return undefined;
-    if (replica.isFull) throw tooManyUnconfirmed(address);
+    if (replica.isFull)
+      throw replica.serving === "degraded" ? forksAreFull(address) : tooManyUnconfirmed(address);
     this.#partitions.intake.charge(wakeCost(replica, address.name));
     address.opened = replica.servedSlot(address.name);
     if (address.opened !== undefined) return address.opened;
@@ -204,6 +205,14 @@ function tooManyUnconfirmed({ name }: EntityAddress): LatticeError {
     "overloaded",
     `${name}: too many changes of its partition are waiting to be replicated: try again later`,
     { retryAfterMs: timing.standstillMs / 10 },
+  );
+}
+
+function forksAreFull({ name }: EntityAddress): LatticeError {
+  return new LatticeError(
+    "overloaded",
+    `${name}: this node holds as many changes without a majority as its memory allows. Bring back the other owners, or run "latticework forget" for those that are gone for good`,
+    { retryAfterMs: timing.standstillMs },
   );
 }
 

@@ -21,6 +21,8 @@ import type { Peers } from "../../replication/peers.ts";
 import type { ReplicaOptions } from "../../replication/options.ts";
 import { Replica } from "../../replication/replica.ts";
 import { limits as replicationLimits, timing } from "../../replication/timing.ts";
+import { forksShare } from "../../model/memory-shares.ts";
+import { ForkBudget } from "../../replication/copy/fork-budget.ts";
 import { partitionOf } from "../../ring/partition.ts";
 import type { Placement } from "../../ring/placement.ts";
 import { Entity } from "../../state/entity.ts";
@@ -117,6 +119,7 @@ export class Partitions implements Serving {
   readonly intake: Intake;
   readonly #options: PartitionsOptions;
   readonly #replicas: (Replica<Entity> | undefined)[];
+  readonly #forkBudget: ForkBudget;
   readonly #ticks: ReplicaTicks;
   readonly #outgoing: Outgoing;
   readonly #incoming: Incoming;
@@ -148,6 +151,7 @@ export class Partitions implements Serving {
     this.parsed = new ParsedState(options.timers);
     const { memory, isBusy, timers, defects } = options;
     const { clock, heapBytesMax } = platform;
+    this.#forkBudget = new ForkBudget(forksShare * heapBytesMax);
     const keys = { clock, replicas: this.#replicas, isBusy, buggify };
     const budget = new KeyBudget({ ...memory, ...keys, heapBytesMax });
     this.#packer = new KeyPacker({ ...keys, timers, budget });
@@ -690,6 +694,7 @@ export class Partitions implements Serving {
       random: platform.random,
       entities: Entity,
       forks: forkRules,
+      forkBudget: this.#forkBudget,
       table: this.#placement?.ownersOf(partition) ?? noNodes,
       replicas: this.#options.replicas,
       sliceKeys: this.#options.buggify?.sliceKeys,
