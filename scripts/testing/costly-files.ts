@@ -39,6 +39,7 @@ const namesByFolder = {
     "index-table",
     "interests",
     "random",
+    "sessions",
     "tracking",
     "words",
   ],

@@ -5,6 +5,7 @@
  */
 import { assert } from "../model/assert.ts";
 import { LatticeError } from "../model/error.ts";
+import type { SeenPosition } from "../model/log-position.ts";
 import type { Principal } from "../model/principal.ts";
 import type { Draft } from "../state/draft.ts";
 import type { CallMessage } from "../wire/messages.ts";
@@ -83,7 +84,15 @@ export interface NodeRequest<Input = unknown> {
 }
 
 /** What users' code learns of its caller, if a request makes it run. */
-export type Requester = Pick<CallMessage["metadata"], "principal" | "chain" | "trace" | "readTag">;
+export interface Requester extends Pick<
+  CallMessage["metadata"],
+  "principal" | "chain" | "trace" | "readTag"
+> {
+  /** Whether the caller is in a session, and so must be shown nothing of a replaced primary. */
+  readonly inSession?: boolean;
+  /** Adds to the caller's session the log positions that the answer reflects. */
+  readonly noteSeen?: ((seen: readonly SeenPosition[]) => void) | undefined;
+}
 
 /**
  * Builds the entry of `Hooks.operations` that answers the named request. Only nodes may send the

@@ -14,11 +14,13 @@ import { chainFrom, readable } from "../../runtime/context/call-chain.ts";
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import { promiseOfRead } from "../../runtime/context/turn-promise.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import type { Requester } from "../../runtime/operations.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { adviseOnUnfollowed } from "../watch/unfollowed-reads.ts";
 import { locksKeys, pageLocked, queryManyLocked } from "./in-transactions.ts";
 import type { OwnSearches, Searching } from "./own-searches.ts";
 import { CursorError } from "./pages/cursor.ts";
+import { noteSearched } from "./sessions.ts";
 
 type Verb = keyof FunctionSearcher;
 type Method = (target: unknown, ...rest: unknown[]) => unknown;
@@ -42,8 +44,11 @@ export function searchContext(runtime: Runtime, own: OwnSearches): Record<Verb, 
       const chain = chainFrom(turn).map(readable);
       if (chain.length > limits.callDepthMax) throw tooDeep(turn.label);
       const { request, trace, deadlineAt, signal } = turn;
-      const { principal, readTag } = request.metadata;
-      const requester = { principal, chain, trace: trace.traceparent, readTag };
+      const { principal, readTag, inSession } = request.metadata;
+      const outside = { principal, chain, trace: trace.traceparent, readTag };
+      const requester: Requester = inSession
+        ? { ...outside, inSession, noteSeen: (seen) => noteSearched(turn, seen) }
+        : outside;
       adviseOnUnfollowed(runtime, requester);
       const search = (some: HandleCall) =>
         searchDiscreetly(own, some, { requester, deadlineAt, signal });

@@ -3,6 +3,7 @@ import { holdsWords } from "../../definition/words.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
+import type { SeenPosition } from "../../model/log-position.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { NodeRequest } from "../../runtime/operations.ts";
@@ -20,6 +21,7 @@ import { answerTo, pageLimit } from "./query/answer.ts";
 import { heldType, type ValueType } from "./query/expected-types.ts";
 import { shareOf } from "./query/page.ts";
 import { expectedTypesOf, type FindQuery, type Query, type TotalQuery } from "./query/query.ts";
+import { confirmedOf, positionsOf } from "./sessions.ts";
 
 /** How long a search waits here for a build or a transaction, at most and as a share of its timeout. */
 const wait = { maxMs: 1_000, share: 1 / 4, lookMs: 50 };
@@ -33,6 +35,8 @@ export interface Scanned extends Reading {
   readonly types: readonly (ValueType | null)[];
   /** Whether some partitions are `left` because of a transaction that has not ended. */
   readonly isUndecided?: boolean;
+  /** In a session, the positions of the partitions that were read. */
+  readonly seen?: readonly SeenPosition[];
 }
 
 export class Scanner {
@@ -46,6 +50,23 @@ export class Scanner {
     this.#indexes = indexes;
     this.#changes = runtime.use(openChangesFeature).changes;
     this.#open = new OpenMatches(runtime, indexes, this.#changes);
+  }
+
+  /** Like `scan`, but reads only the partitions of which this node proves to be still the primary. */
+  async scanInSession(
+    request: NodeRequest,
+    query: Query,
+    partitions: readonly PartitionId[],
+    tag?: ReadTag,
+  ): Promise<Scanned> {
+    const confirmed = await confirmedOf(this.#runtime, partitions, request.timeoutMs / 2);
+    const unconfirmed = partitions.filter((one) => !confirmed.has(one));
+    const sure =
+      unconfirmed.length === 0 ? partitions : partitions.filter((one) => confirmed.has(one));
+    const scanned = await this.scan(request, query, sure, tag);
+    const left = new Set(scanned.left);
+    const read = sure.filter((one) => !left.has(one));
+    return { ...scanned, left: [...left, ...unconfirmed], seen: positionsOf(this.#runtime, read) };
   }
 
   async scan(

@@ -21,6 +21,7 @@ import type { Subtotal } from "./query/sums.ts";
 import type { Indexes } from "./indexes.ts";
 import { queryOf } from "./query-of.ts";
 import { Scanner, type Scanned } from "./scan.ts";
+import { searchedPositionsMax } from "./sessions.ts";
 import { hasTag, Shares, type Share } from "./shares.ts";
 
 /** The answer is `null` if the node does not know the digest. */
@@ -46,6 +47,8 @@ interface Scan {
   /** The partitions to search, or their digest (see `Share`). */
   readonly partitions: readonly PartitionId[] | string;
   readonly readTag?: ReadTag;
+  /** Whether the search is made in a session. Nodes before 0.7.0 ignore this. */
+  readonly inSession?: boolean;
 }
 
 interface Gathering {
@@ -78,19 +81,19 @@ export class Searches {
   ): Promise<Part | Total<IndexValue>> {
     if (query.type === "total") return this.#total(request, query);
     if (query.type === "find" && query.offset > 0) return this.#skip(request, query);
-    return pageOf(await this.#gather(request, query));
+    return this.#pageOf(await this.#gather(request, query));
   }
 
   /** Answers another node's request for this node's part of a search. */
   async scan(request: NodeRequest<Scan>): Promise<Scanned | null> {
-    const { search, partitions: asked, readTag } = request.input;
+    const { search, partitions: asked } = request.input;
     const query = queryOf(this.#runtime.registry.find(request.functionName), search);
     const partitions =
       typeof asked === "string"
         ? this.#shares.all.find(({ digest }) => digest === asked)?.partitions
         : asked;
     if (partitions === undefined) return null;
-    const scanned = await this.#scanner.scan(request, query, partitions, readTag);
+    const scanned = await this.#scanHere(request, query, partitions, request.input);
     // Merging cuts the page to a size that can be sent.
     return query.type === "find" ? { ...scanned, part: merged(query, [scanned]) } : scanned;
   }
@@ -98,6 +101,7 @@ export class Searches {
   async #total(request: NodeRequest, query: TotalQuery): Promise<Total<IndexValue>> {
     const at = Math.floor(this.#runtime.clusterNow());
     const { answers, missing } = await this.#gather(request, query);
+    this.#noteSeen(request, answers, []);
     const [all, grouped] = [new TotalMerger(), new TotalMerger()];
     for (const { part, overall } of answers) {
       all.add(overall ?? (part as Subtotal[]));
@@ -114,7 +118,7 @@ export class Searches {
     if (shares.length === 1) {
       const gathering: Gathering = { request, query, answers: [], missing: [], problem: "" };
       await this.#round(gathering, shares, request.timeoutMs * timeShare);
-      if (gathering.missing.length === 0) return pageOf(gathering);
+      if (gathering.missing.length === 0) return this.#pageOf(gathering);
     }
     const input = request.input as SearchInput;
     let { after, offset } = query;
@@ -129,6 +133,30 @@ export class Searches {
       if (!hasMore) return { ...(await next({ limit: 1 })), items: [], hasMore };
     }
     return next();
+  }
+
+  #pageOf(gathering: Gathering): Part {
+    const page = pageOf(gathering);
+    this.#noteSeen(gathering.request, gathering.answers, (page as Page<Row | string>).items);
+    return page;
+  }
+
+  /** Adds the searched partitions to a session, or if they are too many, those of the keys that it is shown. */
+  #noteSeen(
+    request: NodeRequest,
+    answers: readonly Scanned[],
+    items: readonly (Row | string)[],
+  ): void {
+    const noteSeen = request.requester?.noteSeen;
+    if (noteSeen === undefined) return;
+    const seen = answers.flatMap((answer) => answer.seen ?? []);
+    if (seen.length <= searchedPositionsMax) return noteSeen(seen);
+    const partitionOf = (item: Row | string): PartitionId =>
+      this.#runtime.partitions.partitionOf(
+        `${request.functionName}/${typeof item === "string" ? item : item.key}`,
+      );
+    const shown = new Set(items.map(partitionOf));
+    noteSeen(seen.filter(({ partition }) => shown.has(partition)));
   }
 
   #sharesOf({ functionName }: NodeRequest, { prefix }: Query): readonly Share[] {
@@ -189,7 +217,7 @@ export class Searches {
     if (node === "") return partitions;
     try {
       const scanned = await (node === this.#runtime.self
-        ? this.#scanner.scan(request, query, partitions, request.requester?.readTag)
+        ? this.#scanHere(request, query, partitions)
         : this.#send(request, share, timeoutMs));
       return take(gathering, share, scanned);
     } catch (error) {
@@ -201,6 +229,17 @@ export class Searches {
     }
   }
 
+  #scanHere(
+    request: NodeRequest,
+    query: Query,
+    partitions: readonly PartitionId[],
+    { readTag, inSession }: Pick<Scan, "readTag" | "inSession"> = request.requester ?? {},
+  ): Promise<Scanned> {
+    return inSession === true
+      ? this.#scanner.scanInSession(request, query, partitions, readTag)
+      : this.#scanner.scan(request, query, partitions, readTag);
+  }
+
   async #send(
     request: NodeRequest,
     { node, partitions, digest }: Share,
@@ -210,8 +249,12 @@ export class Searches {
     const isWanted = (): boolean =>
       request.isWanted() && partitions.some((partition) => routes.primaryOf(partition) === node);
     const options = { functionName: request.functionName, timeoutMs, isWanted };
-    const readTag = request.requester?.readTag;
-    const scan = { search: request.input, ...(readTag && { readTag }) };
+    const { readTag, inSession } = request.requester ?? {};
+    const scan = {
+      search: request.input,
+      ...(readTag && { readTag }),
+      ...(inSession && { inSession }),
+    };
     const ask = (asked: Scan["partitions"]): Promise<Scanned | null> =>
       requests.ask(node, scanOperation, { partitions: asked, ...scan }, options);
     const scanned = digest === undefined ? null : await ask(digest);

@@ -13,7 +13,12 @@ import { request, type Asking } from "./requests.ts";
 
 export function lookUpFor(turn: Turn, runtime: Runtime, id: string): Promise<string | undefined> {
   const origin = { turn, platform: runtime.platform, what: "ctx.holderOf" };
-  const read = (): Promise<string | undefined> => lookUp(askingFor(turn, runtime), id);
+  const read = (): Promise<string | undefined> => {
+    const asking = askingFor(turn, runtime);
+    if (!turn.request.metadata.inSession) return lookUp(asking, id);
+    const metadata = { ...asking.metadata, inSession: true };
+    return lookUp({ ...asking, metadata, noteSeen: (seen) => turn.noteSeen(seen) }, id);
+  };
   return promiseOfRead(origin, read, (error) => turn.letPass(error));
 }
 
@@ -21,9 +26,11 @@ export function lookupOperation(runtime: Runtime): InternalOperation {
   const { platform, registry, values } = runtime;
   return {
     runsOn: "node",
-    respond: async ({ functionName, input, timeoutMs }) => {
+    respond: async ({ functionName, input, timeoutMs, requester }) => {
       const { name, value, prefix } = checked(input);
-      const asking = { runtime, deadlineAt: platform.clock.now() + timeoutMs };
+      const { inSession = false, noteSeen } = requester ?? {};
+      const deadlineAt = platform.clock.now() + timeoutMs;
+      const asking = { runtime, deadlineAt, metadata: { inSession }, noteSeen };
       const key = await lookUp(asking, claimIdOf(registry.find(functionName).name, name, value));
       return key?.startsWith(prefix) === true ? key : null;
     },

@@ -4,6 +4,7 @@ import { plainMetadataWith, type CallMetadata } from "../../model/call-metadata.
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
+import type { SeenPosition } from "../../model/log-position.ts";
 import type { Value } from "../../model/value.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
@@ -31,20 +32,23 @@ export interface Asking {
   /** When whoever waits for the answer gives up, on the monotonic clock. */
   readonly deadlineAt: number;
   readonly metadata?: Partial<CallMetadata>;
+  /** Adds the positions that the answer reflects to a session. */
+  readonly noteSeen?: ((seen: readonly SeenPosition[]) => void) | undefined;
 }
 
 /** Requests end this long before the deadline, so that the caller learns why they failed. */
 const marginMs = 500;
 
 export function request<N extends keyof Requests>(
-  { runtime: { caller, values, platform }, deadlineAt, metadata }: Asking,
+  { runtime: { caller, values, platform }, deadlineAt, metadata, noteSeen }: Asking,
   target: EntityName,
   operation: N,
   input: Parameters<Requests[N]>[0],
 ): Promise<ReturnType<Requests[N]>> {
   const remainingMs = Math.min(deadlineAt - platform.clock.now(), limits.deadlineMsMax);
-  // A candidate's answer counts only if a majority then confirms its primary.
-  const readFrom = operation === "(claim-read)" ? "primary" : "linearizable";
+  // A candidate's answer counts only if a majority then confirms its primary. So does any answer in a session.
+  const mayBeStale = operation === "(claim-read)" && metadata?.inSession !== true;
+  const readFrom = mayBeStale ? "primary" : "linearizable";
   const { functionName, key } = splitEntityName(target);
   const call = {
     functionName,
@@ -60,8 +64,9 @@ export function request<N extends keyof Requests>(
   } as const;
   return new Promise((resolve, reject) => {
     caller.call(call, (end) => {
-      if (end.type === "ok") resolve(values.decode(end.value) as ReturnType<Requests[N]>);
-      else reject(anonymous(end.error));
+      if (end.type !== "ok") return reject(anonymous(end.error));
+      if (end.seen !== undefined) noteSeen?.(end.seen);
+      resolve(values.decode(end.value) as ReturnType<Requests[N]>);
     });
   });
 }

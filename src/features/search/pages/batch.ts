@@ -6,6 +6,7 @@ import { decodeValue } from "../../../codec/value-bytes.ts";
 import { plainMetadataWith } from "../../../model/call-metadata.ts";
 import { LatticeError } from "../../../model/error.ts";
 import { limits } from "../../../model/limits.ts";
+import type { SeenPosition } from "../../../model/log-position.ts";
 import type { Value } from "../../../model/value.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { NodeRequest, Requester, RequestName } from "../../../runtime/operations.ts";
@@ -39,13 +40,19 @@ export interface Batch {
   readonly query: string;
   /** The encoded input, empty if there is none. */
   readonly input: Uint8Array;
-  readonly requester: Requester;
+  readonly requester: Omit<Requester, "noteSeen">;
   /** The conditions by which the keys were found, if they were. */
   readonly where?: unknown;
 }
 
 export type KeyOutcome =
-  | { readonly type: "ok"; readonly bytes: number; readonly result?: Value }
+  | {
+      readonly type: "ok";
+      readonly bytes: number;
+      readonly result?: Value;
+      /** In a session, the positions that the result reflects. */
+      readonly seen?: readonly SeenPosition[];
+    }
   /** The key no longer matches, so its query did not run. */
   | { readonly type: "gone" }
   | KeyFailure;
@@ -97,8 +104,7 @@ export class BatchRun implements QuerySeries {
     this.batch = batch;
     this.origin = origin;
     this.input = batch.input.length === 0 ? undefined : decodeValue(batch.input);
-    const { principal, chain, trace, readTag } = batch.requester;
-    this.metadata = plainMetadataWith({ principal, chain, trace, readTag });
+    this.metadata = metadataFor(batch.requester);
     this.deadlineAt = this.#arrivedAt + request.timeoutMs;
   }
 
@@ -166,6 +172,13 @@ export class BatchRun implements QuerySeries {
     }
     return outcomes;
   }
+}
+
+/** The metadata of a batch's queries. They do not know what a session has seen, so they must be fresh. */
+export function metadataFor(requester: Batch["requester"]): TurnRequest["metadata"] {
+  const { principal, chain, trace, readTag, inSession = false } = requester;
+  const readFrom = inSession ? "linearizable" : "primary";
+  return plainMetadataWith({ principal, chain, trace, readTag, inSession, readFrom });
 }
 
 /** Whether no further key is tried. An overloaded node would only refuse them one by one. */
@@ -304,6 +317,8 @@ export class KeyQuery implements TurnRequest, PlainValues {
         bytes: outcome.value.length,
       };
     else this.outcome ??= { type: "ok", bytes: 0 };
+    if (outcome.type === "ok" && outcome.seen.length > 0 && this.outcome.type === "ok")
+      this.outcome = { ...this.outcome, seen: outcome.seen };
     this.#run.answered(this.outcome);
   }
 }

@@ -1,5 +1,4 @@
 /** Runs one query on keys anywhere in the cluster, with one request for each of their primaries. */
-import { plainMetadata } from "../../../model/call-metadata.ts";
 import { LatticeError } from "../../../model/error.ts";
 import type { NodeId } from "../../../model/ids.ts";
 import { limits } from "../../../model/limits.ts";
@@ -14,6 +13,7 @@ import {
   batchOperation,
   BatchRun,
   failureOf,
+  metadataFor,
   queriesAtOnce,
   type Batch,
   type KeyFailure,
@@ -58,6 +58,9 @@ export async function gatherResults(
   // A page is retried as a whole instead, because a single call cannot check its conditions.
   if (gathering.origin === undefined && reads.some(isUnserved))
     await callUnserved(runtime, gathering, [...new Set(reads)].filter(isUnserved));
+  gathering.request.requester?.noteSeen?.(
+    reads.flatMap(({ outcome }) => (outcome?.type === "ok" ? (outcome.seen ?? []) : [])),
+  );
   return resultsOf(reads);
 }
 
@@ -155,10 +158,10 @@ async function callUnserved(
 function call({ calls }: Runtime, { request, batch }: Gathering, key: string): Promise<KeyOutcome> {
   const { functionName, timeoutMs } = request;
   const { query: operation, input, requester } = batch;
-  const metadata = { ...plainMetadata, ...requester };
-  const unused = { settled: 0, signal: undefined, noteSeen: undefined };
+  const metadata = metadataFor(requester);
+  const rest = { settled: 0, signal: undefined, noteSeen: request.requester?.noteSeen };
   return new Promise((resolve) => {
-    calls.ask({ functionName, key, operation, input, metadata, timeoutMs, ...unused }, (end) => {
+    calls.ask({ functionName, key, operation, input, metadata, timeoutMs, ...rest }, (end) => {
       if (end.type === "failed") return resolve(failureOf(end.error));
       const result = resultOf(end);
       const bytes = end.taken === undefined ? end.value.length : plainBytes(end.taken);

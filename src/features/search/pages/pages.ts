@@ -223,8 +223,14 @@ export class Pages {
     const { functionName, principal } = request;
     if (principal !== undefined) registry.checkForClients(functionName, query);
     checkQuery(registry, functionName, query);
-    const { chain, trace, readTag, principal: id } = request.requester ?? plainMetadata;
-    const requester = { chain, trace, readTag, principal: principal?.id ?? id };
+    const { chain, trace, readTag, inSession, principal: id } = request.requester ?? plainMetadata;
+    const requester = {
+      chain,
+      trace,
+      readTag,
+      principal: principal?.id ?? id,
+      ...(inSession && { inSession }),
+    };
     return { query, input: input === undefined ? noBytes : encodeValue(input), requester };
   }
 
