@@ -689,6 +689,7 @@ export class NodeParts {
       joinWaitMs,
       minNodes,
       aliveNodes: () => aliveNodes(this.cluster.members),
+      dial: (address) => this.links.dial(address),
       isBeingJudged: () => this.links.isBeingJudged,
       isLinked: (node) => this.peers.hasSpoken(node),
       prepare: (genesis) => {

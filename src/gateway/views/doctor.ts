@@ -15,6 +15,7 @@ import { connectorsOf } from "./connectors.ts";
 import { failingKeysOf } from "./failing-keys.ts";
 import { fullOutboxesOf } from "./full-outboxes.ts";
 import { largePartitionRemarks } from "./large-partition.ts";
+import { misfitFindingsOf } from "./misfits.ts";
 import { quarantineOf } from "./quarantine.ts";
 import { lostSendsOf, refusedOf } from "./refused.ts";
 import { strainRemarks } from "./strained-nodes.ts";
@@ -43,6 +44,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     failing,
     savedAside,
     now,
+    misfits,
   ] = await Promise.all([
     survey(node, "health"),
     survey(node, "setup"),
@@ -58,6 +60,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     failingKeysOf(node, principal),
     savedAsideOf(node),
     bucketNowOf(node),
+    survey(node, "misfits"),
   ]);
   const troubles = troublesOf(members, health).map((trouble) => ({ isGood: false, ...trouble }));
   const well = { isGood: true, what: "all nodes answer, and every key has its copies" };
@@ -76,6 +79,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     ...quarantineRemarks(quarantine).map((remark) => ({ isGood: false, ...remark })),
     ...connectors.troubles.map((remark) => ({ isGood: false, ...remark })),
     ...setupFindingsOf(setup),
+    ...misfitFindingsOf(misfits),
     ...bucketFindingsOf(health, now),
     upgradeFindingOf(node.parts.format.stages, health),
     ...uncountedNotes(counts.tasksNotReported).map((what) => ({ isGood: true, what })),

@@ -117,6 +117,7 @@ function reportersOf(parts: NodeParts, life: Life) {
       clockSkewMs: parts.clockWatch.wallSkewMs,
       isExposed: parts.settings.insecure && !isLoopbackHost(parts.settings.host),
     }),
+    misfits: () => parts.links.misfits.recent,
     largestPartition: () =>
       [...parts.partitions.held()]
         .map(([partition, { entityCount: keyCount }]) => ({ partition, keyCount }))

@@ -81,7 +81,7 @@ export function linkEvents(parts: NodeParts): LinkEvents {
 /** Returns the handlers for refused handshakes between nodes. */
 function refusalEvents(
   parts: NodeParts,
-): Pick<LinkEvents, "refused" | "unproven" | "strangerRefused"> {
+): Pick<LinkEvents, "refused" | "notRefused" | "unproven" | "strangerRefused"> {
   const { logger, clock } = parts.foundation.platform;
   const refusals = new RefusalLog(clock, logger);
   return {
@@ -97,9 +97,11 @@ function refusalEvents(
         refusals.warn("a handshake was refused", address, { address, code, message });
         if (!mismatches.has(code)) return;
         const error = new LatticeError("incompatible", `${address} refused this node: ${message}`);
-        parts.bootstrap.misfit(address, error);
+        if (code === "settings_mismatch") parts.bootstrap.differs(address, error);
+        else parts.bootstrap.misfit(address, error);
       }
     },
+    notRefused: (address) => parts.bootstrap.differsNoMore(address),
     unproven: (address, message) => {
       refusals.warn("a node does not share the secret", address, { address, message });
       parts.bootstrap.misfit(

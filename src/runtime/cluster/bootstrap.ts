@@ -10,6 +10,10 @@
  *
  * A node that is refused for a mismatch creates no cluster: it gives up, unless another of its join
  * addresses admits it.
+ *
+ * A refusal for other settings comes from a cluster of the same name, or from a node that is starting
+ * too, and does not say which. So nobody creates a cluster while such a refusal stands. The smaller
+ * side gives up first. The other then finds those addresses silent, or gives up after `outlastMs`.
  */
 import type { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
@@ -21,6 +25,10 @@ const recheckMs = 100;
  * address. A server that takes longer is assumed not to be a cluster node.
  */
 const judgementMsMax = 10_000;
+/** How long a node outlasts one with other settings, which gives up well before if it is only starting. */
+const outlastMs = 10_000;
+/** How often a node with other settings is dialled, to see whether it is still there. */
+const redialMs = 500;
 /** How often a node logs that it is still waiting for a cluster. */
 const sayEveryMs = 10_000;
 /**
@@ -41,6 +49,7 @@ export interface BootstrapOptions {
   /** The members that are considered alive, including this node. */
   aliveNodes(): readonly NodeId[];
   isLinked(node: NodeId): boolean;
+  dial(address: string): void;
   /**
    * Whether a server at a join address has answered but not yet admitted this node. It may belong
    * to an existing cluster.
@@ -79,6 +88,9 @@ export class Bootstrap {
    * with its error.
    */
   readonly #misfits = new Map<string, LatticeError>();
+  /** Those of them that have other settings, each with the time since which it refuses this node. */
+  readonly #differingSince = new Map<string, number>();
+  #redialAt = -Infinity;
   #timer: Timer | undefined;
   /** Whether the cluster exists, as far as this node knows. */
   #exists = false;
@@ -125,11 +137,28 @@ export class Bootstrap {
   }
 
   /**
-   * Records that the node at `address` has a different cluster name, secret, setting or protocol.
+   * Records that the node at `address` has a different cluster name, secret or protocol.
    */
   misfit(address: string, error: LatticeError): void {
     this.#misfits.set(address, error);
-    if (this.#misfits.size >= this.#elsewhere.size) this.#giveUp();
+    // A name may stand for many nodes, so the refusal of one of its addresses is not that of all.
+    if (this.elsewhere.every((one) => this.#misfits.has(one))) this.#giveUp();
+  }
+
+  /** Records that the node at `address` has the same cluster name, but other settings. */
+  differs(address: string, error: LatticeError): void {
+    if (this.#exists || this.#isStopped) return;
+    const { platform, joinWaitMs } = this.#options;
+    const now = platform.clock.now();
+    const since = this.#differingSince.get(address) ?? now;
+    this.#differingSince.set(address, since);
+    if (now - since >= Math.max(outlastMs, 2 * joinWaitMs)) this.#end(error);
+    else this.misfit(address, error);
+  }
+
+  /** Records that whoever had other settings at `address` has ended, or has been corrected. */
+  differsNoMore(address: string): void {
+    if (this.#differingSince.delete(address)) this.#misfits.delete(address);
   }
 
   /** Records that a cluster exists, so that this node does not create one. */
@@ -162,23 +191,37 @@ export class Bootstrap {
     if (this.#options.isBeingJudged()) this.#heardAt = now;
     const hasWaited = now >= this.#startedAt + this.#options.joinWaitMs;
     if (hasWaited && this.#giveUp()) return;
-    if (now >= this.#dueAt && alive[0] === self) {
+    if (this.#differingSince.size > 0) this.#redial(now);
+    else if (now >= this.#dueAt && alive[0] === self) {
       this.#create();
       return;
     }
     this.#say(alive, now);
   }
 
+  #redial(now: number): void {
+    if (now < this.#redialAt) return;
+    this.#redialAt = now + redialMs;
+    for (const address of this.#differingSince.keys()) this.#options.dial(address);
+  }
+
   /**
-   * Gives up joining if this node was refused as incompatible and has met no compatible node.
-   * Returns whether it gave up.
+   * Gives up joining if this node was refused as incompatible and has met no compatible node, or if
+   * more nodes have other settings than share its own. Returns whether it gave up.
    */
   #giveUp(): boolean {
-    const [error] = this.#misfits.values();
-    if (error === undefined || this.#exists || this.#options.aliveNodes().length > 1) return false;
+    const [address] =
+      this.#differingSince.size > 0 ? this.#differingSince.keys() : this.#misfits.keys();
+    if (address === undefined || this.#exists) return false;
+    const aliveCount = this.#options.aliveNodes().length;
+    if (aliveCount > 1 && aliveCount >= this.#differingSince.size) return false;
+    this.#end(this.#misfits.get(address)!);
+    return true;
+  }
+
+  #end(error: LatticeError): void {
     this.stop();
     this.#options.giveUp(error);
-    return true;
   }
 
   #say(alive: readonly NodeId[], now: number): void {

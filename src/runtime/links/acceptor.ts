@@ -28,6 +28,7 @@ import {
   type LocalIdentity,
 } from "./handshake.ts";
 import type { DuplicateNode } from "./link-events.ts";
+import type { Misfit } from "./misfits.ts";
 import type { LinkChannel } from "./peer-link.ts";
 
 export interface AcceptorOptions {
@@ -39,6 +40,8 @@ export interface AcceptorOptions {
   /** Whether nodes have to prove that they know the cluster's secret. */
   readonly hasSecret: boolean;
   local(): LocalIdentity;
+  /** Called when a node is refused because its settings differ. */
+  misfit(refused: Misfit): void;
   /**
    * Returns a refusal if the peer belongs to another generation of the cluster, such as the
    * original of a restored cluster. This check comes before that of the node id. Both clusters may
@@ -188,7 +191,7 @@ export class Acceptor {
       ? refusal("leaving", "this node is leaving")
       : refuseMisfit(local, message, channel.remoteAddress);
     if (refused !== undefined) {
-      this.#refuse(channel, refused);
+      this.#refuse(channel, refused, message.node);
       return undefined;
     }
     const peer = message.node;
@@ -256,9 +259,10 @@ export class Acceptor {
   #refuse(channel: MessageChannel, refused: RefusedMessage, peer?: NodeIdentity): void {
     channel.send(refused);
     channel.close(closeCodes.refused, refused.code);
-    if (refused.code !== "duplicate_node" || peer === undefined) return;
-    const { id: node, address } = peer;
-    this.#options.duplicateNode({ node, address, message: refused.message });
+    if (peer === undefined) return;
+    const about = { node: peer.id, address: peer.address, message: refused.message };
+    if (refused.code === "duplicate_node") this.#options.duplicateNode(about);
+    else if (refused.code === "settings_mismatch") this.#options.misfit(about);
   }
 }
 

@@ -37,4 +37,6 @@ export interface LinkEvents {
   strangerRefused(remoteAddress: string, message: string): void;
   /** Called when a dialled node refuses the handshake. */
   refused(address: string, code: string, message: string): void;
+  /** Called when a dial ends without a refusal: it was welcomed, or no node has answered. */
+  notRefused(address: string): void;
 }

@@ -27,6 +27,7 @@ import { Dialler, type DialOutcome } from "./dialler.ts";
 import { Acceptor, type AcceptorOptions } from "./acceptor.ts";
 import type { LinkEvents } from "./link-events.ts";
 import { LostLinks } from "./lost-links.ts";
+import { Misfits } from "./misfits.ts";
 import { PeerLink, type LinkChannel } from "./peer-link.ts";
 import type { WantedPeer } from "./wanted-peer.ts";
 
@@ -66,6 +67,7 @@ export interface LinksOptions extends Pick<
 }
 
 export class Links {
+  readonly misfits: Misfits;
   readonly #options: LinksOptions;
   readonly #links = new Map<NodeId, PeerLink>();
   /** The members to which this node tries to keep a link. */
@@ -81,6 +83,7 @@ export class Links {
   constructor(options: LinksOptions) {
     this.#options = options;
     this.#timers = options.timers;
+    this.misfits = new Misfits(options.platform.clock);
     this.#dialler = new Dialler({
       platform: options.platform,
       transport: options.transport,
@@ -98,6 +101,7 @@ export class Links {
       unproven: (remoteAddress, message) => {
         options.events.strangerRefused(remoteAddress, message);
       },
+      misfit: (refused) => this.misfits.note(refused),
       duplicateNode: (refused) => {
         options.events.duplicateNode(refused);
       },
@@ -261,6 +265,7 @@ export class Links {
     if (dialledByUs && kind === "control" && lacksData) this.#dialler.dial(peer.address, "data");
     if (!link.isUp || link.announced) return;
     link.announced = true;
+    this.misfits.linked(peer);
     link.dataHeardAt = this.#options.platform.clock.now();
     this.#endPoliteWait(peer.id);
     this.#timers.after(soundLinkMs, () => {
@@ -343,6 +348,7 @@ export class Links {
 
   #dialled(address: string, kind: LinkChannel, outcome: DialOutcome): void {
     const { events } = this.#options;
+    if (outcome.type !== "refused-hello") events.notRefused(address);
     if (outcome.type === "welcomed") {
       this.#welcomed(address, kind, outcome);
       return;
@@ -357,6 +363,7 @@ export class Links {
         // The previous process is gone, because a node of another cluster has its address.
         if (code === "cluster_mismatch") this.#tellAbout(address, "replaced");
       }
+      if (code === "settings_mismatch") this.misfits.note({ address, message });
       if (code === "boot_too_low" && rememberedBoot !== undefined)
         events.bootTooLow(rememberedBoot);
       else events.refused(address, code, message);

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { doctorOf } from "../../../src/gateway/views/doctor.ts";
+import { anybody } from "../../../src/runtime/clients/access.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 
 function creators(cluster: VirtualCluster): string[] {
@@ -128,5 +130,77 @@ void test("two clusters that were born apart become one, with what both hold", a
   await cluster.until("whole", () => cluster.isWhole, 120_000);
   assert.equal(await cluster.settled(first.get("ledger", "k").total()), 11);
   assert.equal(await cluster.settled(second.get("ledger", "k").total()), 11);
+  await cluster.end();
+});
+
+async function beginAll(cluster: VirtualCluster, hosts: string[], all: string[], changes = {}) {
+  const join = all.map((host) => cluster.address(host));
+  const nodes = [];
+  for (const host of hosts) nodes.push(await cluster.begin(host, { join, ...changes }));
+  return nodes;
+}
+
+async function misfitFindings(cluster: VirtualCluster, host: string) {
+  const { findings } = await cluster.settled(doctorOf(cluster.node(host), anybody));
+  return findings.filter(({ what }) => what.includes("other settings"));
+}
+
+for (const [changes, message] of [
+  [{ partitionCount: 1 }, /partitions is 1 here and 64 in the cluster/],
+  [{ partitionCount: 1, minNodes: 2 }, /partitions is 1 here and 64 in the cluster/],
+  [{ replicas: 5 }, /replicas is 5 here and 3 in the cluster/],
+] as const) {
+  void test(`two nodes with ${JSON.stringify(changes)} become no second cluster, and doctor names them`, async () => {
+    const cluster = new VirtualCluster(6);
+    await cluster.form(["old"]);
+    const added = await beginAll(cluster, ["a", "b"], ["old", "a", "b"], changes);
+    await cluster.until("they give up", () => added.every(({ failed }) => failed), 20_000);
+    assert.deepEqual(creators(cluster), ["old"]);
+    for (const { failed } of added) assert.match(failed!.message, message);
+    const [finding] = await misfitFindings(cluster, "old");
+    assert.match(finding!.what, /a at ws:\/\/a:.*b at ws:\/\/b:/);
+    assert.equal(finding!.isGood, false);
+    for (const host of ["a", "b"]) {
+      cluster.crash(host);
+      await cluster.start(host);
+    }
+    assert.deepEqual(await misfitFindings(cluster, "old"), []);
+    await cluster.end();
+  });
+}
+
+for (const [fitting, misfits] of [
+  ["bc", "a"],
+  ["ab", "c"],
+  ["cde", "ab"],
+]) {
+  for (const minNodes of [1, 2]) {
+    void test(`at a first start with minNodes ${minNodes}, ${fitting} form their cluster although ${misfits} do not fit`, async () => {
+      const cluster = new VirtualCluster(7);
+      const all = `${misfits}${fitting}`.split("");
+      const wrong = await beginAll(cluster, misfits!.split(""), all, {
+        partitionCount: 1,
+        minNodes,
+      });
+      const right = await beginAll(cluster, fitting!.split(""), all, { minNodes });
+      await cluster.until("they serve", () => right.every(({ node }) => node.isReady), 20_000);
+      assert.deepEqual(creators(cluster), [fitting![0]]);
+      for (const { failed, host } of wrong) {
+        assert.equal(failed?.code, "incompatible");
+        cluster.nodes.delete(host);
+      }
+      await cluster.end();
+    });
+  }
+}
+
+void test("doctor names a cluster with other settings that was born apart, on both sides", async () => {
+  const cluster = new VirtualCluster(8);
+  await cluster.begin("a", { join: [cluster.address("b")] });
+  await cluster.sleep(5_000);
+  await cluster.begin("b", { partitionCount: 1 });
+  await cluster.sleep(5_000);
+  assert.match((await misfitFindings(cluster, "a"))[0]!.what, /ws:\/\/b:.*partitions is 64/);
+  assert.match((await misfitFindings(cluster, "b"))[0]!.what, /a at ws:\/\/a:.*partitions is 64/);
   await cluster.end();
 });
