@@ -9,10 +9,12 @@ import { assert } from "../../model/assert.ts";
 import { plainMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
+import { newestPositions, type SeenPosition } from "../../model/log-position.ts";
 import type { Value } from "../../model/value.ts";
 import type { Timers } from "../../platform/platform.ts";
 import { errorCodeOf } from "../../routing/retry-policy.ts";
-import type { CallMessage } from "../../wire/messages.ts";
+import { replyFlags, type CallMessage } from "../../wire/messages.ts";
 import type { Defects } from "../diagnostics/defects.ts";
 import type { Links } from "../links/links.ts";
 import { answering, type NodeRequest, type Operations, type RequestName } from "../operations.ts";
@@ -118,7 +120,14 @@ export class NodeRequests {
       origin.done(id);
       if (answer !== undefined) origin.answer(answer);
     };
-    const reply = { type: "reply", id, flags: 0, copies: 0, hops, node, seen: undefined } as const;
+    let seen: readonly SeenPosition[] | undefined;
+    const noteSeen = (more: readonly SeenPosition[]): void => {
+      seen = newestPositions([...(seen ?? []), ...more]).slice(0, limits.seenPositionsMax);
+    };
+    const reply = (value: Uint8Array): void => {
+      const flags = seen === undefined ? 0 : replyFlags.seen;
+      end({ type: "reply", id, flags, copies: 0, hops, node, seen, value });
+    };
     const isWanted = (): boolean => isOpen;
     this.#respond(() => ({
       operation,
@@ -127,10 +136,10 @@ export class NodeRequests {
       timeoutMs,
       isWanted,
       principal: origin.node === "" ? origin.principal : undefined,
-      requester: call.metadata,
+      requester: call.metadata.inSession ? { ...call.metadata, noteSeen } : call.metadata,
     }))
       .then(
-        (value) => end({ ...reply, value: encodeValue(value as Value) }),
+        (value) => reply(encodeValue(value as Value)),
         (error: unknown) => end(failureOf(id, error as LatticeError, node)),
       )
       .catch((error: unknown) => defects.note(error));

@@ -126,3 +126,20 @@ for (const way of ["total", "find", "page"]) {
     assert.equal(await count, 1);
   });
 }
+
+test("what a client's search has shown, no copy hides from its session", async (t) => {
+  const cluster = await createTestCluster({ functions, partitions: 1 });
+  t.after(() => cluster.close());
+  const client = await cluster.connect({ session: true });
+  await cluster.client.total("todo", {});
+  const [primary, other, behind] = cluster.ownersOf("todo", "milk") as Owners;
+  cluster.split([behind], [primary, other]);
+  await cluster.node(primary).get("todo", "milk").add("ann");
+  assert.equal(await search("total", client, "todo"), 1);
+  const next = cluster.node(behind).session({ token: client.token() });
+  const owner = next
+    .get("todo", "milk")
+    .with({ ...soon, readFrom: "any" })
+    .owner();
+  assert.notEqual(await outcomeOf(owner), "");
+});
