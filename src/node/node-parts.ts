@@ -30,6 +30,8 @@ import { NodeCaller, type NodeCallerOptions } from "../runtime/calls/node-caller
 import { Detours, leadsRequest } from "../runtime/calls/detours.ts";
 import { answering } from "../runtime/operations.ts";
 import { NodeRequests } from "../runtime/calls/node-requests.ts";
+import { sendProbe, serveProbes } from "../runtime/calls/remote-probes.ts";
+import { BackgroundAsks } from "../runtime/outbox/background-asks.ts";
 import { OutboxDriver } from "../runtime/outbox/outbox-driver.ts";
 import { Bootstrap } from "../runtime/cluster/bootstrap.ts";
 import { ClusterDriver, type ClusterEvents } from "../runtime/cluster/cluster-driver.ts";
@@ -104,6 +106,7 @@ export class NodeParts {
   readonly minCopies: MinCopies;
   readonly partitions: Partitions;
   readonly running: RunningHandlers;
+  readonly background: BackgroundAsks;
   readonly turnServices: TurnServices;
   readonly turns: Turns;
   readonly attempts: Attempts;
@@ -218,7 +221,9 @@ export class NodeParts {
     this.partitions = this.#makePartitions();
     this.fence = this.#makeFence();
     this.memory = this.#watchMemory();
-    this.attempts = new Attempts(this.links);
+    this.attempts = new Attempts(this.links, (call, probe) =>
+      sendProbe({ self: identity.id, requests: this.requests, format: this.format }, call, probe),
+    );
     const { clusterClock, scheduler: timers, links, attempts, partitions, hooks } = this;
     const { defects } = foundation;
     const { operations } = hooks;
@@ -233,9 +238,13 @@ export class NodeParts {
       operations,
       detours,
     });
+    operations.addAll(
+      serveProbes((sender, id, probe) => this.callsByPeer.get(sender)?.follow(id, probe) ?? null),
+    );
     const later = { turns: () => this.turns, server: () => this.calls };
     const { watches } = foundation;
     this.caller = new NodeCaller({ ...this.#around(), clusterClock, watches, ...later });
+    this.background = this.#makeBackgroundAsks();
     this.turnServices = this.#makeTurnServices();
     this.turns = new Turns(this.turnServices, hooks);
     this.calls = this.#makeCallServer();
@@ -552,6 +561,18 @@ export class NodeParts {
     });
   }
 
+  #makeBackgroundAsks(): BackgroundAsks {
+    return new BackgroundAsks({
+      registry: this.registry,
+      calls: this.caller,
+      timers: this.scheduler,
+      logger: this.foundation.platform.logger,
+      atOnce: this.settings.buggify?.settledMin,
+      clusterNow: this.clusterNow,
+      keepsRecords: () => this.format.allSpeak(14),
+    });
+  }
+
   #makeTurnServices(): TurnServices {
     const { platform } = this.foundation;
     const { partitions, clusterClock, minCopies } = this;
@@ -563,6 +584,7 @@ export class NodeParts {
       registry: this.registry,
       store: new EntityStore({
         partitions,
+        peers: this.peers,
         clock: platform.clock,
         clusterClock,
         minCopies,
@@ -570,6 +592,7 @@ export class NodeParts {
       }),
       calls: this.caller,
       moves: this.running,
+      background: this.background,
       values: { encode: encodeValue, decode: decodeValue },
       platform,
       settings: {

@@ -27,6 +27,7 @@ import { NodeCall } from "../runtime/calls/node-call.ts";
 import { ServedCall } from "../runtime/calls/served-call.ts";
 import { SharedRun, SharingRequest } from "../runtime/calls/shared-runs.ts";
 import { WaitingCall } from "../runtime/calls/waiting-calls.ts";
+import { Draws } from "../runtime/context/draws.ts";
 import { TurnPromise } from "../runtime/context/turn-promise.ts";
 import { BatchRun } from "../runtime/outbox/batch-run.ts";
 import { Confirmations } from "../runtime/outbox/confirmations.ts";
@@ -90,6 +91,7 @@ const transient = [
   TurnCalls,
   OpenWork,
   OpenChange,
+  Draws,
   TurnPromise,
   Slot,
   ForwardedCall,

@@ -244,6 +244,11 @@ export class Replica<E extends ReplicatedEntity<E>> {
   get leadership(): object | undefined {
     return this.#state.degraded ?? this.#state.leadership;
   }
+  /** The last time at which a majority is known to have had this process as its primary. */
+  get confirmedAt(): number {
+    const { leadership, degraded } = this.#state;
+    return leadership === undefined || degraded !== undefined ? -Infinity : leadership.confirmedAt;
+  }
   /**
    * Whether other owners may depend on this copy. They may while this process is in an owner set
    * that counts in quorums, until the primary allows it to drop the copy (rule 14).

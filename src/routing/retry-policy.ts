@@ -9,7 +9,7 @@
  * | `unavailable`, `not_owner` | no | at once at another owner, else after a back-off |
  * | `unavailable` with a time | no | after `retryAfterMs` and a back-off: no owner can run it sooner |
  * | `degraded_offered` | no | another owner; if none is left, agree where `whenSplit` is `serve` |
- * | `aborted` (wait–die) | no | after a back-off, with the age of the first attempt; sole, the call fails |
+ * | `aborted` | no | after a back-off, with the age of the first attempt; if its caller holds a key, the call fails |
  * | `overloaded` | no | after `retryAfterMs` and a back-off, while the budget lasts; sole, the call fails |
  * | `indeterminate` | unknown | after a back-off if repeatable, else the call fails |
  * | `late` (its end, by the clock there) | no | at once with a new end, unless an earlier attempt may have run |
@@ -20,7 +20,7 @@
  *
  * *Sole* calls are not retried after a refusal. One kind comes from inside a turn, which keeps its
  * entity locked: a call that may not wait in a queue must not wait outside it either, where
- * wait–die cannot see it. So its turn fails, up to the root of the chain, which holds no entity and
+ * no search for deadlocks can see it. So its turn fails, up to the root of the chain, which holds no entity and
  * retries. The other kind comes from an outbox, which retries by itself.
  */
 import type { WhenSplit } from "../model/acks.ts";
@@ -49,10 +49,12 @@ export interface CallProgress {
   readonly isProtected: boolean;
   readonly whenSplit: WhenSplit;
   /**
-   * Whether `aborted`, `overloaded` and `late` fail the call instead of being retried, as for calls
-   * from a handler or an outbox.
+   * Whether `overloaded` and `late` fail the call instead of being retried, as for calls from a
+   * handler or an outbox.
    */
   readonly isSole: boolean;
+  /** Whether `aborted` fails the call too, because a caller must let go of its key, or is an outbox. */
+  readonly passesAborts: boolean;
   /**
    * Whether an earlier attempt had an unknown outcome, which makes every later failure
    * indeterminate.
@@ -73,7 +75,7 @@ export interface CallProgress {
    */
   wasOffered: boolean;
   /**
-   * Whether deadlock prevention (wait–die) has aborted the call. Its retries then keep the first
+   * Whether the call was aborted in a conflict. Its retries then keep the first
    * attempt's age, so it eventually wins.
    */
   keepsAge: boolean;
@@ -90,6 +92,7 @@ export function noProgress(
     isProtected: call.isProtected,
     whenSplit: call.whenSplit,
     isSole: false,
+    passesAborts: false,
     mayHaveRun: false,
     mayHaveBegun: false,
     degradedAllowed: false,
@@ -166,7 +169,7 @@ export class RetryPolicy {
       case "degraded_offered":
         return this.#offered(call, end);
       case "aborted":
-        if (call.isSole) return settle;
+        if (call.passesAborts) return settle;
         call.keepsAge = true;
         return this.#wait(call, end);
       case "overloaded":

@@ -20,6 +20,7 @@ import type { Announcer } from "./diagnostics/announcer.ts";
 import type { Defects } from "./diagnostics/defects.ts";
 import type { NodeDisk } from "./disk/node-disk.ts";
 import type { HookLists, Hooks } from "./hooks.ts";
+import type { BackgroundAsks } from "./outbox/background-asks.ts";
 import type { Operations } from "./operations.ts";
 import type { DormantKeys } from "./partitions/dormant-keys.ts";
 import type { MemoryWatch } from "./partitions/memory-watch.ts";
@@ -88,6 +89,10 @@ export interface Runtime extends TurnServices {
     | "retryBytes"
   >;
   readonly dormantKeys: Pick<DormantKeys, "announceAgain">;
+  readonly background: Pick<
+    BackgroundAsks,
+    "keepsRecords" | "hasRecords" | "changed" | "end" | "told"
+  >;
   /** The estimated memory of the sends that this node has yet to deliver. */
   readonly pendingSendBytes: () => number;
   readonly memory: Pick<MemoryWatch, "fullOwner" | "isTight" | "level">;

@@ -157,7 +157,7 @@ export class Draft<S extends Shape = Shape> {
   #view: View<S> | undefined;
   #envelope: EnvelopeDraft | undefined;
   #record: EndedCall | undefined;
-  #note: EndedCall | undefined;
+  #notes: EndedCall[] | undefined;
   /** The expiry that this turn will write, in its stored form (`envelope/expiry.ts`). */
   #expiry: number | undefined;
   /**
@@ -485,9 +485,17 @@ export class Draft<S extends Shape = Shape> {
     this.#record = call;
   }
 
-  /** Stores a second record beside the result, under another path. */
+  /** Stores a further record, which is not the result of this turn. */
   recordNote(note: EndedCall): void {
-    this.#note = note;
+    (this.#notes ??= []).push(note);
+  }
+
+  /**
+   * Continues on the object that holds the entity after a commit of mere notes. A new entity gets
+   * another object with its first commit.
+   */
+  moveTo(entity: Entity): void {
+    (this.#migration?.scope ?? this.#scope).entity = entity;
   }
 
   /**
@@ -543,6 +551,11 @@ export class Draft<S extends Shape = Shape> {
   }
 
   /** The sequence number of this draft's commit, given that of its writer's last one. */
+  /** The sequence number that the turn's commit will have. */
+  get sequence(): number {
+    return this.#sequenceAfter(this.entity.sequenceOf(this.writer));
+  }
+
   #sequenceAfter(last: number): number {
     return (last === 0 ? this.#usedUp : last) + 1;
   }
@@ -749,7 +762,8 @@ export class Draft<S extends Shape = Shape> {
 
   #collectRecords(): void {
     if (this.#record !== undefined) gathered.push({ type: "record", call: this.#record });
-    if (this.#note !== undefined) gathered.push({ type: "record", call: this.#note });
+    if (this.#notes === undefined) return;
+    for (const call of this.#notes) gathered.push({ type: "record", call });
   }
 
   #collectHidden(): void {

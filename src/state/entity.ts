@@ -528,7 +528,7 @@ export class Entity implements EntityParts {
   }
 
   /** A read-only view of the entity's call records, which only commits add to. */
-  get dedupe(): Pick<DedupeTable, "bytes" | "isOver" | "lookup" | "records"> {
+  get dedupe(): Pick<DedupeTable, "bytes" | "isOver" | "knows" | "lookup" | "records"> {
     return this.dedupeIfAny ?? noDedupe;
   }
 

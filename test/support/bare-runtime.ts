@@ -36,6 +36,7 @@ export function bareRuntime(
       isPrimary: () => false,
       budget: { total: () => 0, lendTo: () => undefined },
     },
+    background: { end: () => undefined },
     pendingSendBytes: () => 0,
     memory: { fullOwner: () => undefined, level: "ample" },
     use: (feature: Feature) => features.get(feature),

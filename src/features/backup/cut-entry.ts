@@ -5,6 +5,7 @@
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import { outboxCaller, outboxSender } from "../../runtime/outbox/outbox-caller.ts";
+import { isLastingName } from "../../runtime/turns/call-records.ts";
 import { timersField } from "../../state/crdt/field-tag.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { CallName } from "../../state/envelope/call-record.ts";
@@ -22,8 +23,7 @@ export function cutEntryOf(entity: Entity, watermark: number): ImageEntry | unde
   checkWhole(entity);
   const records = entity.dedupe.records(watermark);
   const receipts = [...new Set(records.map(({ caller }) => caller))].filter(isSend);
-  // Only sends and calls with an idempotency key are still retried after a restore.
-  const mayComeAgain = receipts.length > 0 || records.some(hasIdempotencyKey);
+  const mayComeAgain = receipts.length > 0 || records.some(outlastsRestore);
   if (!holdsSomething(entity) && !mayComeAgain) return undefined;
   const sends = [...new Set(outbox.entries.map(({ writer }) => outboxCaller(name, writer)))];
   const { functionName, key } = splitEntityName(name);
@@ -38,8 +38,9 @@ export function cutEntryOf(entity: Entity, watermark: number): ImageEntry | unde
   };
 }
 
-function hasIdempotencyKey({ number }: CallName): boolean {
-  return number === 0;
+/** Besides sends, a restored cluster repeats the asks of its background work, and calls with an idempotency key. */
+function outlastsRestore({ caller, number }: CallName): boolean {
+  return number === 0 || isLastingName(caller);
 }
 
 /** Whether the entity holds anything besides deduplication records. */

@@ -3,12 +3,14 @@
  * sends and events. A restore makes two passes over the backup, so that no call reaches a key
  * before it is fully restored (`README.md`). Every step is safe to repeat.
  */
+import { expireOperation } from "../../definition/expiry.ts";
 import { LatticeError } from "../../model/error.ts";
 import { entityName } from "../../model/ids.ts";
 import { checkFunctionName, checkKey } from "../../model/names.ts";
 import type { Value } from "../../model/value.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
+import type { ValueCodec } from "../../runtime/turns/turn-services.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { reservedField } from "../../state/crdt/field-tag.ts";
 import type { Draft } from "../../state/draft.ts";
@@ -17,6 +19,7 @@ import { Entity } from "../../state/entity.ts";
 import type { EndedCall } from "../../state/envelope/call-record.ts";
 import { okOutcome } from "../../state/envelope/outcome.ts";
 import { wholeEnvelopeOf, wholeStateOf, type Adoption } from "../../state/whole-state.ts";
+import { noteOfTimers } from "../timers/restored-timers.ts";
 import { acquire } from "../unique/acquire.ts";
 import { claimsAtStake } from "../unique/claims.ts";
 import { isActive, isSend } from "./cut-entry.ts";
@@ -116,6 +119,8 @@ export function restorationOperation(runtime: Runtime): TurnOperation {
         load,
         fields,
         now: clusterNow(),
+        values,
+        hasOnExpire: operation.function.operations.has(expireOperation),
       });
       // A placeholder gets its values too, so that no key which is restored earlier can take them.
       const isWritten = outcome === "written" || (outcome === "reserved" && step === "reserve");
@@ -135,6 +140,8 @@ interface Restoring extends RestoreInput {
   readonly fields: StateShape["fields"];
   /** The cluster's time, in milliseconds since the epoch. */
   readonly now: number;
+  readonly values: ValueCodec;
+  readonly hasOnExpire: boolean;
 }
 
 /**
@@ -190,6 +197,11 @@ function writeEnvelope(draft: Draft, saved: Entity, restoring: Restoring): void 
   const envelope = wholeEnvelopeOf(saved);
   const records = envelope.records.flatMap((record) => keptOf(record, restoring));
   if (restoring.step === "begin") records.push(noteOf(restoring));
+  const { now, values, hasOnExpire } = restoring;
+  const expiry = hasOnExpire ? saved.expiryTimer(expireOperation) : undefined;
+  const due = saved.timers.concat(expiry ?? []).filter(({ at }) => at <= now);
+  if (due.length > 0)
+    records.push(noteOfTimers(draft, saved, due, { values, until: untilOf(now) }));
   draft.adoptEnvelope({ ...envelope, records });
 }
 

@@ -9,6 +9,7 @@ import type { Draft } from "../../state/draft.ts";
 import { FailedTasks, packRecords, recordsOf, type FailedTask } from "./failed-tasks.ts";
 import { countOutcomes, skipWarning } from "./failure-trace.ts";
 import { keptError, type KeptError } from "./handler-errors.ts";
+import { identityOfCall, identityOfEnd } from "./identities.ts";
 import {
   decoded,
   hasRoom,
@@ -71,7 +72,7 @@ export function changeableFailedTasks(turn: Turn): FailedTasks {
  *   task a failed one
  */
 export function retire(
-  { clusterNow }: Runtime,
+  { clusterNow, background }: Runtime,
   draft: Draft,
   task: StoredTask,
   ofOnEnd?: KeptError | "handled",
@@ -98,7 +99,22 @@ export function retire(
     const isSuperseded = hasTwin || task.get("superseded") === true;
     new FailedTasks(draft.failedTaskRecords).add(failed, isSuperseded, clusterNow());
   }
+  if (reason === undefined) endFailedCalls(background, draft, task);
+  if (!isHandled) background.end(draft.entity.name, { identity: identityOfEnd(task) });
   task.remove();
+}
+
+/** The handler of a failed `task.call` runs again if its task is retried, so its asks end only with the task. */
+function endFailedCalls(
+  background: Runtime["background"],
+  { entity }: Draft,
+  task: StoredTask,
+): void {
+  if (!background.hasRecords) return;
+  for (const [name, step] of task.list("step")) {
+    if (isOutcome(step) && step.state === "failed")
+      background.end(entity.name, { identity: identityOfCall(task.token, name) });
+  }
 }
 
 function reasonToKeep(

@@ -21,6 +21,7 @@ import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Draft } from "../../state/draft.ts";
 import { canCall } from "./context.ts";
 import { thrownBy } from "./handler-errors.ts";
+import { identityOfCall, identityOfEnd } from "./identities.ts";
 import type { Change, HandlerCall, Notes, Report } from "./messages.ts";
 import { RecordRoom } from "./record-room.ts";
 import { noteObstacle } from "./obstacles.ts";
@@ -49,9 +50,9 @@ export class TaskTrigger implements Trigger {
   /** Runs after the turn's handler, as part of the same commit. */
   after: ((draft: Draft, result: Uint8Array) => void) | undefined;
 
-  constructor(entity: EntityName, identity: readonly string[]) {
+  constructor(entity: EntityName, identity: Trigger["identity"]) {
     this.caller = { type: "function", ...splitEntityName(entity) };
-    this.identity = ["task", ...identity];
+    this.identity = identity;
   }
 }
 
@@ -92,7 +93,7 @@ export class TaskTurns {
     change: (task: StoredTask | undefined, draft: Draft) => T,
   ): Promise<T> {
     let result: T | undefined;
-    const trigger = new TaskTrigger(entity, [token]);
+    const trigger = new TaskTrigger(entity, ["task", token]);
     trigger.before = (draft) => {
       const hasExpired = draft.entity.hasExpired(this.#runtime.expiryNow());
       result = change(hasExpired ? undefined : StoredTask.find(draft.taskRecords, token), draft);
@@ -122,7 +123,7 @@ export class TaskTurns {
   async call(call: HandlerCall): Promise<Outcome | null> {
     const { entity, token, claim, name, handler, input, principal } = call;
     const entry = `step:${name}` as const;
-    const trigger = new TaskTrigger(entity, [token, name]);
+    const trigger = new TaskTrigger(entity, identityOfCall(token, name));
     const { clusterNow } = this.#runtime;
     const startedAt = Math.floor(clusterNow());
     const stamps = () =>
@@ -179,11 +180,7 @@ export class TaskTurns {
     const { token, start } = ending;
     const end = endOf(ending);
     const { retryCount } = start;
-    // Each end of a retried task has its own `ctx.callId`. No step has an empty name.
-    const trigger = new TaskTrigger(
-      entity,
-      retryCount === undefined ? [token] : [token, "", `${retryCount}`],
-    );
+    const trigger = new TaskTrigger(entity, identityOfEnd(ending));
     trigger.before = (draft) => {
       const task = StoredTask.find(draft.taskRecords, token);
       if (task?.isEnding !== true || endOf(task).status !== end.status) throw superseded();

@@ -16,6 +16,7 @@ import type { Random } from "../../model/random.ts";
 import type { Job, Scheduler } from "../../runtime/scheduler/scheduler.ts";
 import { WorkQueue } from "../../runtime/scheduler/work-queue.ts";
 import { isSameTimer, type EntityTimer } from "../../state/envelope/timers.ts";
+import { expiryTimerId } from "../../state/envelope/expiry.ts";
 import { notQueued } from "../../runtime/scheduler/due-queue.ts";
 import { isFinal, retryDelayMs } from "../../runtime/outbox/redelivery.ts";
 import { isDeliberate } from "../../runtime/turns/deliberate-refusal.ts";
@@ -47,6 +48,8 @@ export interface TimerDeliveryOptions {
 
 /** How many timers a node may be firing concurrently, not counting those that have stalled. */
 export const firingsMax = 256;
+/** The least time between two runs of a key's `onExpire`, which may let the key expire again at once. */
+const expiryPauseMs = 1_000;
 
 export class TimerDelivery {
   readonly #options: TimerDeliveryOptions;
@@ -132,7 +135,12 @@ export class TimerDelivery {
     pending.timer = timer;
     pending.attempts = 0;
     all.pending.set(timer.id, pending);
-    this.#options.scheduler.at(timer.at, pending);
+    const { scheduler, clusterNow } = this.#options;
+    const hasJustExpired = timer.id === expiryTimerId && before !== undefined && !isWaiting;
+    scheduler.at(
+      hasJustExpired ? Math.max(timer.at, clusterNow() + expiryPauseMs) : timer.at,
+      pending,
+    );
     return pending;
   }
 

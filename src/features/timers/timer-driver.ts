@@ -7,6 +7,7 @@ import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import { TimerDelivery, type TimerTask } from "./timer-delivery.ts";
 import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
+import { majority } from "../../model/acks.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntitySummary } from "../../model/entity-summary.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
@@ -25,6 +26,11 @@ import { callOfTimer } from "./timer-turn.ts";
  * because the timer may have been set by newer code, during a deploy or before a rollback.
  */
 const missingHandlerMs = 24 * 3_600_000;
+/**
+ * A timer fires without asking a majority if one has confirmed this primary within this time. No
+ * takeover is that quick, and the timers of a busy partition then cost no extra message.
+ */
+const confirmedLatelyMs = 100;
 
 /** A rule by which a feature changes which timers an entity runs. */
 export interface TimerRule {
@@ -151,10 +157,45 @@ export class TimerDriver {
       const what = `${address.name}: its handler ${task.timer.operation} is not in this version`;
       done(new LatticeError("unavailable", what));
     } else if (task.isRefused) {
-      turns.runInternal(address, (draft) => this.#giveUp(draft, task, address), settle);
+      this.#drop(task, address, settle);
     } else {
-      turns.submitOwn({ ...callOfTimer(task.timer), address, settle });
+      this.#inConfirmedTerm(address, done, () =>
+        turns.submitOwn({ ...callOfTimer(task.timer), address, settle }),
+      );
     }
+  }
+
+  /**
+   * Fires once a majority has confirmed that this node still leads the key. A primary that has been
+   * replaced may hold timers that were cancelled since. All that wait share one round trip.
+   */
+  #inConfirmedTerm(
+    address: EntityAddress,
+    fail: (error: LatticeError) => void,
+    fire: () => void,
+  ): void {
+    const { partitions, platform, settings, defects } = this.#runtime;
+    const replica = partitions.replica(address.partition);
+    if (replica === undefined || replica.confirmedAt >= platform.clock.now() - confirmedLatelyMs)
+      return fire();
+    partitions.confirmTerm(address.partition, majority(settings.replicas), {
+      confirmed: ({ type }) => {
+        if (type !== "ok" || !defects.run(fire))
+          fail(new LatticeError("unavailable", "no majority of the owners is reachable"));
+      },
+    });
+  }
+
+  #drop(task: TimerTask, address: EntityAddress, settle: (outcome: TurnOutcome) => void): void {
+    const { turns, background } = this.#runtime;
+    turns.runInternal(
+      address,
+      (draft) => this.#giveUp(draft, task, address),
+      (outcome) => {
+        if (outcome.type === "ok") background.end(address.name, callOfTimer(task.timer).trigger);
+        settle(outcome);
+      },
+    );
   }
 
   /**

@@ -7,12 +7,15 @@ import type { OwnCall, Trigger } from "../../runtime/turns/turn-request.ts";
 import { clusterMs, type TurnServices } from "../../runtime/turns/turn-services.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { EntityTimer } from "../../state/envelope/timers.ts";
+import { firstSetterOf, type Setter } from "./restored-timers.ts";
 
 class TimerTrigger implements Trigger {
   readonly timer: EntityTimer;
+  /** The commit that has set the timer. That of a restored one is known once its turn has begun. */
+  setter: Setter;
 
   constructor(timer: EntityTimer) {
-    this.timer = timer;
+    this.timer = this.setter = timer;
   }
 
   get caller(): Caller {
@@ -24,7 +27,7 @@ class TimerTrigger implements Trigger {
    * periodic timer is rescheduled by a new commit each time, so each firing has its own identity.
    */
   get identity(): Trigger["identity"] {
-    return ["timer", this.timer.id, this.timer.writer, this.timer.sequence];
+    return ["timer", this.timer.id, this.setter.writer, this.setter.sequence];
   }
 }
 
@@ -33,7 +36,7 @@ class TimerTrigger implements Trigger {
  * trace, because the call that set the timer may be long over, and a periodic timer would extend
  * that call's trace forever.
  */
-export function callOfTimer(timer: EntityTimer): OwnCall {
+export function callOfTimer(timer: EntityTimer): OwnCall & { readonly trigger: Trigger } {
   const { operation, input, principal } = timer;
   const metadata = principal === undefined ? plainMetadata : { ...plainMetadata, principal };
   return { operation, input, metadata, trigger: new TimerTrigger(timer) };
@@ -55,6 +58,7 @@ export function takeTimer(turn: Turn, services: TurnServices): void {
     throw operationNotFound(registered.name, name, { handlers, queries: [] });
   }
   const { timer } = trigger;
+  trigger.setter = firstSetterOf(timer, turn.draft!.entity, services.values);
   const now = clusterMs(services);
   if (timer.at <= now && turn.draft!.take(timer, now)) return;
   const why = "its timer has already fired, was cancelled or replaced, or is not due yet";

@@ -76,6 +76,11 @@ export class LockedKey implements Lock {
     return this.#steps[this.#current]?.user;
   }
 
+  /** Whether the current call is a query. */
+  get isBeingRead(): boolean {
+    return this.#steps[this.#current]?.mode === "shared";
+  }
+
   /** Whether further calls wait behind the current one. */
   get hasLine(): boolean {
     return this.#steps.length > this.#current + 1;

@@ -4,8 +4,13 @@ import { isCutShort, LatticeError, refusalCodes } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
-import type { Ask, TurnOutcome } from "../../runtime/turns/ports.ts";
-import type { CalledPart, LockMode } from "../../runtime/turns/transaction-part.ts";
+import { firstFinding } from "../../runtime/turns/circles.ts";
+import type { Ask, Finding, Probe, TurnOutcome } from "../../runtime/turns/ports.ts";
+import {
+  keysAwaitedBy,
+  type CalledPart,
+  type LockMode,
+} from "../../runtime/turns/transaction-part.ts";
 import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
 import { ownTurn } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
@@ -41,6 +46,8 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   #branch: Branch | undefined = undefined;
   /** The called key, and those that `ctx.transact` has added. */
   readonly #keys: LockedKey[] = [];
+  /** The lock of a query further up the chain, if this call is a query that leads back to its key. */
+  #borrowed: LockedKey | undefined = undefined;
   #step: ReturnType<LockedKey["enter"]> | undefined = undefined;
   #turn: Turn | undefined = undefined;
   #calls: TurnCalls | undefined = undefined;
@@ -70,7 +77,7 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
   }
 
   get lock(): LockedKey | undefined {
-    return this.#keys[0];
+    return this.#borrowed ?? this.#keys[0];
   }
 
   get isOfPage(): boolean {
@@ -99,6 +106,10 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     const branch = (this.#branch = this.#services.branches.of(this.ticket));
     branch.calls.add(this);
     const known = branch.keys.get(this.#address.name);
+    if (known?.isBeingRead === true && mode === "shared" && this.#isUsedByCaller(known)) {
+      this.#borrowed = known;
+      return true;
+    }
     const isRefused = known
       ? this.#isUsedByCaller(known)
       : branch.pageKeys.size >= limits.calledKeysMax;
@@ -264,6 +275,12 @@ export class Participant implements CalledPart, CallingPart, KeyUser, Ask {
     // A call that fails while it waits for a lock cannot pass the key on.
     if (this.#awaitedCount === 1) for (const key of this.#keys) key.leave();
     else betweenTurns(this.#services.runtime, () => this.#branch?.drop());
+  }
+
+  follow(probe: Probe): Promise<Finding> {
+    const { circles } = this.#services.runtime.turns;
+    const waits = keysAwaitedBy(this.#keys).map((name) => circles.followHolder(name, probe));
+    return firstFinding([...waits, this.#turn?.follow(probe) ?? null]);
   }
 
   refuse(error: LatticeError): void {

@@ -97,10 +97,12 @@ export function serveRemoteCalls(services: Services): InternalOperation {
         origin.done(id);
         origin.answer({ ...emptyReply(id, self), value });
       });
-      // A caller on this node must first fail with its own reason.
-      return isOver
-        ? undefined
-        : { cancel: () => scheduler.defer(() => served.cancel(locksLost())) };
+      if (isOver) return undefined;
+      return {
+        // A caller on this node must first fail with its own reason.
+        cancel: () => scheduler.defer(() => served.cancel(locksLost())),
+        follow: (probe) => served.follow?.(probe) ?? null,
+      };
     },
   };
 }

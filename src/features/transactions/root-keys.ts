@@ -45,6 +45,7 @@ export class RootKeys implements KeyUser {
     if (!this.keys.includes(key)) {
       if (key.isWritten || key.user !== undefined) throw usedBothWays(address.name);
       this.keys.push(key);
+      this.#turn.awaitedLocks = this.keys;
       this.#awaitedCount += 1;
       key.enter(this, mode, () => {
         if (mode === "shared") key.leave();

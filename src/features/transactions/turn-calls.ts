@@ -166,6 +166,7 @@ export class TurnCalls implements PartCalls {
         this.failure ??= error;
         call?.cancel(error);
       },
+      follow: (probe) => call?.follow?.(probe) ?? null,
     };
   }
 

@@ -68,7 +68,7 @@ function checkUnderLock(
   return ask(turn, runtime, { ...call, ...splitEntityName(rival.candidate) }) as Promise<Standing>;
 }
 
-/** Waits in the rival's queue like a call of `ctx.get`, so wait–die prevents deadlocks. */
+/** Waits in the rival's queue like a call of `ctx.get`, so a deadlock ends in the same way. */
 async function contest(
   turn: Turn,
   runtime: Runtime,
@@ -87,12 +87,12 @@ async function contest(
   }
   giveAge(turn, runtime);
   const { deadlineAt, ageTime, ageId } = turn;
-  const asking = { runtime, deadlineAt, metadata: { chain, ageTime, ageId } };
-  const waiting = turn.beginAsk();
+  const open = turn.beginAsk();
+  const asking = { runtime, deadlineAt, metadata: { chain, ageTime, ageId }, open };
   try {
     return await request(asking, rival.candidate, "(claim-contest)", id);
   } finally {
-    turn.endAsk(waiting);
+    turn.endAsk(open);
   }
 }
 

@@ -20,6 +20,7 @@ export function assembleNode(settings: NodeSettings, foundation: NodeFoundation)
     parts.features.set(feature, hooks);
     parts.hooks.add(hooks);
   }
+  parts.hooks.add(parts.background.hooks);
   parts.hooks.add(parts.outbox.hooks(runtime));
   answerUpgrades(parts, parts.hooks.operations);
   return parts;
@@ -43,6 +44,7 @@ function runtimeOf(parts: NodeParts): Runtime {
     turns,
     partitions,
     dormantKeys: parts.commits.dormantKeys,
+    background: parts.background,
     pendingSendBytes: () => parts.outbox.heapBytes,
     memory,
     caller,

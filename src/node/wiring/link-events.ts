@@ -55,7 +55,9 @@ export function linkEvents(parts: NodeParts): LinkEvents {
     },
     message: (peer, message) => {
       if (parts.isStopped) return;
-      parts.cluster.heardFrom(peer.id);
+      const now = parts.foundation.platform.clock.now();
+      parts.cluster.heardFrom(peer.id, now);
+      parts.peers.heard(peer.id, now);
       try {
         receive(parts, peer, message);
       } catch (error) {

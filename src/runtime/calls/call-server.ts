@@ -463,6 +463,7 @@ export class CallServer {
         origin.done(call.id);
       },
       hasNoEffect: () => attempts.inspect(id),
+      follow: (probe) => attempts.follow(id, probe),
     };
   }
 

@@ -10,7 +10,8 @@ import { callId, type NodeId, type PartitionId } from "../../model/ids.ts";
 import type { LogPosition } from "../../model/log-position.ts";
 import type { Value } from "../../model/value.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
-import type { TurnOutcome } from "../turns/ports.ts";
+import { isHeld } from "../context/call-chain.ts";
+import type { Finding, Probe, TurnOutcome } from "../turns/ports.ts";
 import type { PlainValues, SubmittedTurn, TurnRequest } from "../turns/turn-request.ts";
 import { notInWheel, type WheelEntry } from "../../platform/deadline-wheel.ts";
 import type { Timer, Timers } from "../../platform/platform.ts";
@@ -41,8 +42,8 @@ export interface NodeCallOwner {
   readonly timers: Timers;
   now(): number;
   /**
-   * Records the start time of a top-level call (one not made by a handler) as its age. Deadlock
-   * prevention (wait–die) favours older calls, and needs the same age on every attempt.
+   * Records the start time of a top-level call (one not made by a handler) as its age. The older
+   * call wins a conflict, so it needs the same age on every attempt.
    */
   giveAge(call: NodeCall): void;
   /**
@@ -77,6 +78,7 @@ export interface NodeCallOwner {
   send(node: NodeId, message: CallMessage, attempt: Attempt): number | undefined;
   cancelSent(id: number): void;
   inspectSent(id: number): boolean | Promise<boolean>;
+  followSent(id: number, probe: Probe): Promise<Finding>;
   settled(call: NodeCall): void;
 }
 
@@ -159,7 +161,8 @@ export class NodeCall
     // remembered only until their shared deadline.
     const mayHaveBegun = this.isProtected && path !== "";
     const isSole = chain.length > 0 || outbox;
-    return (this.attempts ??= { ...noProgress(this), isSole, mayHaveBegun });
+    const passesAborts = outbox || chain.some(isHeld);
+    return (this.attempts ??= { ...noProgress(this), isSole, passesAborts, mayHaveBegun });
   }
 
   get degradedAllowed(): boolean {
@@ -280,6 +283,11 @@ export class NodeCall
     if (this.isOver || this.attempts?.mayHaveRun === true) return false;
     if (this.#remoteId !== undefined) return this.#owner.inspectSent(this.#remoteId);
     return !this.#isLocal || (this.#localTurn?.hasNoEffect?.() ?? false);
+  }
+
+  follow(probe: Probe): Finding | Promise<Finding> {
+    if (this.#remoteId !== undefined) return this.#owner.followSent(this.#remoteId, probe);
+    return this.#localTurn?.follow?.(probe) ?? null;
   }
 
   // Fails the call with `deadline_exceeded`. The deadline wheel calls this.

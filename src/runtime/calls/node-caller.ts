@@ -17,7 +17,7 @@ import type { Reply } from "../../definition/calling/reply.ts";
 import type { AnyFunction } from "../../definition/function-definition.ts";
 import { isInternalName } from "../registry/internal-name.ts";
 import { plainCopy, resultOf } from "../turns/plain-result.ts";
-import type { Ask, AskEnd, AskRequest, Calls } from "../turns/ports.ts";
+import type { Ask, AskEnd, AskRequest, Calls, Finding, Probe } from "../turns/ports.ts";
 import { internalOperation } from "../registry/internal-operation.ts";
 import { needsKey, type Registry, type RegisteredOperation } from "../registry/registry.ts";
 import type { SubmittedTurn, TurnRequest } from "../turns/turn-request.ts";
@@ -287,6 +287,10 @@ export class NodeCaller implements Calls, NodeCallOwner {
 
   inspectSent(id: number): boolean | Promise<boolean> {
     return this.#options.attempts.inspect(id);
+  }
+
+  followSent(id: number, probe: Probe): Promise<Finding> {
+    return this.#options.attempts.follow(id, probe);
   }
 
   cancelSent(id: number): void {

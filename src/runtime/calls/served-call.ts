@@ -11,7 +11,7 @@ import { distinctReason, type LatticeError } from "../../model/error.ts";
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { Value } from "../../model/value.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
-import type { TurnOutcome } from "../turns/ports.ts";
+import type { Finding, Followed, Probe, TurnOutcome } from "../turns/ports.ts";
 import type { SubmittedTurn, TurnRequest } from "../turns/turn-request.ts";
 import {
   replyFlags,
@@ -34,7 +34,7 @@ export interface Origin {
 }
 
 /** A call that its sender may still cancel. */
-export interface CallUnderWay {
+export interface CallUnderWay extends Followed {
   cancel(): void;
   /** Whether the call is certain to have changed nothing so far. Absent if it cannot tell. */
   hasNoEffect?(): boolean | Promise<boolean>;
@@ -109,6 +109,10 @@ export class ServedCall implements TurnRequest {
 
   hasNoEffect(): boolean | Promise<boolean> {
     return !this.retry && (this.turn?.hasNoEffect?.() ?? false);
+  }
+
+  follow(probe: Probe): Finding | Promise<Finding> {
+    return this.turn?.follow?.(probe) ?? null;
   }
 
   noteFailure(): boolean {

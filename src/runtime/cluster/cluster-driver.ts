@@ -136,8 +136,8 @@ export class ClusterDriver {
     this.#perform(this.#membership.receive(from, message, this.#now()));
   }
 
-  heardFrom(node: NodeId): void {
-    this.#membership.heardFrom(node, this.#now());
+  heardFrom(node: NodeId, now: number): void {
+    this.#membership.heardFrom(node, now);
   }
 
   linkUp(peer: NodeIdentity): void {

@@ -111,6 +111,13 @@ export class ClusterFormat {
     return (this.#options.links.link(node)?.data?.protocol ?? 0) >= protocol;
   }
 
+  /** Whether all linked nodes speak a protocol version. */
+  allSpeak(protocol: number): boolean {
+    for (const { identity } of this.#options.links.upLinks())
+      if (!this.speaks(identity.id, protocol)) return false;
+    return true;
+  }
+
   /**
    * Merges a connecting node's progress in upgrading the cluster format into this node's own.
    * Returns a refusal if their formats are incompatible.

@@ -1,23 +1,29 @@
 /**
  * Implements `await ctx.get(…).operation(input)`, with which a running handler calls another entity
- * through the `Calls` interface. The call carries the timestamp of the outermost call and the chain
- * of entities locked so far, so that the receiver can detect possible deadlocks. Aborting the
- * handler ends the call.
+ * through the `Calls` interface. The call carries the age of the outermost call and the chain of
+ * entities locked so far, and a name that every run of the handler repeats. Aborting the handler
+ * ends the call.
  */
 import type { AskOptions } from "../../definition/calling/call-options.ts";
 import { noBytes } from "../../model/empty.ts";
-import { plainMetadata, metadataOfAsk, type CallName } from "../../model/call-metadata.ts";
+import { metadataOfAsk } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import { entityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
+import { callDigest } from "../../state/envelope/outcome.ts";
+import { holdForMajority, holdInOrder, needsMajority } from "./ask-gate.ts";
+import { hasName, nameBelow, type SettlingName } from "./ask-names.ts";
 import { chainFrom, entityOf, readable } from "./call-chain.ts";
+import { isTriggerCaller } from "../outbox/outbox-caller.ts";
 import { isInternalName } from "../registry/internal-name.ts";
 import { resultOf } from "../turns/plain-result.ts";
-import type { AskRequest, PageRead } from "../turns/ports.ts";
+import type { AskEnd, AskRequest, PageRead } from "../turns/ports.ts";
+import { isBackgroundAsk } from "../turns/retention.ts";
+import { isNumberReused } from "../turns/turn-failures.ts";
 import { isUnattended, isWatched } from "../turns/turn-request.ts";
-import type { Turn } from "../turns/turn.ts";
+import type { OpenAsk, Turn } from "../turns/turn.ts";
 import { TurnPromise } from "./turn-promise.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
 
@@ -43,7 +49,7 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
   checkOperation(turn, services, call);
   const what = `the call of ${call.functionName}/${call.key} ${call.operation}`;
   const { part } = turn;
-  const { operations } = services.registry.find(call.functionName);
+  const { operations, settings } = services.registry.find(call.functionName);
   const isHandler = operations.get(call.operation)?.isQuery === false;
   const promise = new TurnPromise<Value | undefined>(
     { turn, platform: services.platform, what },
@@ -54,10 +60,10 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
       // The calls of a transaction leave nothing behind if this turn fails.
       const mayChange = isHandler && part === undefined;
       if (mayChange) turn.countChangingAsk(1);
-      open.call = (part?.calls ?? services.calls).ask(request, (end) => {
+      const done = (end: AskEnd, hasLeft = true): void => {
         turn.endAsk(open);
         const hasNotRun = end.type === "failed" && end.error.retryable && !end.error.indeterminate;
-        if (mayChange && hasNotRun) turn.countChangingAsk(-1);
+        if (mayChange && (hasNotRun || !hasLeft)) turn.countChangingAsk(-1);
         if (end.type === "failed") {
           turn.countRead(-1);
           reject(passOnFailure(turn, end.error));
@@ -73,11 +79,67 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
             reject(error, { isHarmless: turn.isRevoked });
           }
         });
-      });
+      };
+      const made = { turn, services, open, done };
+      if (mayChange) noteRecord(turn, services, request);
+      if (mayChange && needsMajority(turn, services))
+        holdForMajority(turn, services, settings.acks === "durable", releaseOf(made, request));
+      else if (turn.heldAsks !== undefined) holdInOrder(turn, releaseOf(made, request));
+      else send(made, request);
     },
   );
   if (isHandler) part?.calls.expect(promise);
   return promise;
+}
+
+/** An ask of a turn, with what it needs to leave and to end. */
+interface MadeAsk {
+  readonly turn: Turn;
+  readonly services: TurnServices;
+  readonly open: OpenAsk;
+  readonly done: (end: AskEnd, hasLeft?: boolean) => void;
+}
+
+function send(made: MadeAsk, request: AskRequest): void {
+  const { turn, services, open, done } = made;
+  const { caller, number } = request.metadata;
+  if (turn.part !== undefined) open.call = turn.part.calls.ask(request, done);
+  else if (number === 0 || !isTriggerCaller(caller)) open.call = services.calls.ask(request, done);
+  else {
+    const first = services.calls.ask(request, (end) => {
+      if (end.type === "failed" && isNumberReused(end.error)) sendAsNew(made, request);
+      else done(end);
+    });
+    // The first call may have been answered, and replaced, at once.
+    open.call ??= first;
+  }
+}
+
+/**
+ * Makes an ask under a name of its own, because it differs from the one that an earlier run of a trigger
+ * has made in its place. No caller could be told, and failing would stop the work for good.
+ */
+function sendAsNew({ turn, services, open, done }: MadeAsk, request: AskRequest): void {
+  const { functionName, key, operation, input, metadata } = request;
+  services.background?.changed(turn, entityName(functionName, key), operation);
+  const path = `${metadata.path}~${callDigest(operation, input).toString(36).slice(-8)}`;
+  open.call = services.calls.ask({ ...request, metadata: { ...metadata, path } }, done);
+}
+
+/** Returns the function that makes or fails a call after it was held back. */
+function releaseOf(made: MadeAsk, request: AskRequest): (error?: LatticeError) => void {
+  const { clock } = made.services.platform;
+  const deadlineAt = clock.now() + request.timeoutMs;
+  return (error) => {
+    if (error !== undefined) made.done({ type: "failed", error }, false);
+    else send(made, { ...request, timeoutMs: Math.max(0, deadlineAt - clock.now()) });
+  };
+}
+
+/** Notes the key that a call will leave a lasting record with, if it will. */
+function noteRecord(turn: Turn, { background }: TurnServices, request: AskRequest): void {
+  if (isBackgroundAsk(request.metadata) && background?.keepsRecords === true)
+    turn.addRecordingKey(entityName(request.functionName, request.key));
 }
 
 /** Prepares a call. If that fails within a transaction, so does the transaction. */
@@ -120,7 +182,7 @@ function requestOf(turn: Turn, services: TurnServices, call: TurnAsk): AskReques
     operation,
     input: input === undefined ? noBytes : services.values.encode(input),
     metadata: metadataOfAsk(name, turn.request.metadata, below),
-    settled: turn.request.settled,
+    settled: name.settled,
     timeoutMs: Math.min(options.timeoutMs ?? remainingMs, remainingMs),
     signal: options.signal,
     noteSeen: turn.request.metadata.inSession ? noteSeenBy(turn) : undefined,
@@ -131,9 +193,8 @@ function requestOf(turn: Turn, services: TurnServices, call: TurnAsk): AskReques
 function chainOf(turn: Turn, { mayRead }: TurnAsk): readonly string[] {
   const links = chainFrom(turn);
   if (mayRead === "chain") return links.map(readable);
-  // A transaction that a query begins changes nothing, and shares its lock on the query's key.
-  const isReadingRoot = turn.part?.isRoot === true && turn.operation.isQuery;
-  return isReadingRoot ? links.with(-1, readable(links.at(-1)!)) : links;
+  // A query holds its key against no other query, and can call nothing else.
+  return turn.operation.isQuery ? links.with(-1, readable(links.at(-1)!)) : links;
 }
 
 function noteSeenBy(turn: Turn): AskRequest["noteSeen"] {
@@ -147,19 +208,21 @@ function noteSeenBy(turn: Turn): AskRequest["noteSeen"] {
  * call's second ask, and `2.1` is the first ask nested in that one. A handler that runs again after
  * a crash thus repeats its asks with the same identities, so they can be deduplicated.
  */
-function nameOfAsk(turn: Turn, { registry }: TurnServices, call: TurnAsk): CallName {
-  const { caller, number, path, endsAt } = turn.request.metadata;
-  const isRecorded =
-    turn.part !== undefined ||
-    !(turn.isStateless || registry.runsAnywhere(call.functionName, call.operation));
+function nameOfAsk(turn: Turn, services: TurnServices, call: TurnAsk): SettlingName {
+  const { functionName, operation } = call;
   const askNumber = String(turn.nextAskNumber());
   // Stateless runs are not recorded, so a retry cannot be matched with an earlier run. Internal
-  // asks differ from run to run.
-  if (caller === "" || !isRecorded || isInternalName(call.operation)) {
-    return plainMetadata;
-  }
-  return { caller, number, path: path === "" ? askNumber : `${path}.${askNumber}`, endsAt };
+  // asks differ from run to run. In a transaction, names serve only `ctx.callId`.
+  const isNamed =
+    turn.part === undefined
+      ? hasName(turn) &&
+        !turn.isStateless &&
+        !services.registry.runsAnywhere(functionName, operation)
+      : turn.request.metadata.caller !== "";
+  return isNamed && !isInternalName(operation) ? nameBelow(turn, services, askNumber) : unnamed;
 }
+
+const unnamed: SettlingName = { caller: "", number: 0, path: "", endsAt: 0, settled: 0 };
 
 /**
  * Throws if a query calls a handler. A query may run many times, on several owners, so it must have
@@ -199,10 +262,7 @@ export function tooDeep(label: string): LatticeError {
   );
 }
 
-/**
- * Gives an outermost call a timestamp, if it has none yet. Wait–die deadlock prevention uses it to
- * decide which of two calls is older.
- */
+/** Gives an outermost call its age (`turns/age.ts`), if it has none yet. */
 export function giveAge(turn: Turn, services: TurnServices): void {
   if (turn.ageTime !== 0) return;
   const { caller, number } = turn.request.metadata;

@@ -45,8 +45,8 @@ export function entityOf(link: string): EntityName {
 }
 
 /**
- * Marks an entry that queries may enter again: those that a search runs, and those of a transaction
- * that only reads. That is harmless, because they wait for no lock of the chain and can call only queries.
+ * Marks an entry that queries may enter again: that of a query, or any above a search. That is
+ * harmless, because they wait for no lock of the chain and can call only queries.
  */
 export function readable(link: string): string {
   return isMarked(link) ? link : mayBeRead + link;

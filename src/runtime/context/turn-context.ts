@@ -15,11 +15,11 @@ import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import { checkKey } from "../../model/names.ts";
-import { hybridTimeToMs } from "../../model/time.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 import { ask, orDoom } from "./ask.ts";
 import { entityOf } from "./call-chain.ts";
 import { stableCallId } from "./call-id.ts";
+import { drawRandom, drawTime } from "./draws.ts";
 import { outboxSender } from "../outbox/outbox-caller.ts";
 import {
   active,
@@ -124,19 +124,11 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
   }
 
   get now(): () => number {
-    return () => {
-      const { isQuery } = this.#notAborted().operation;
-      const { store, platform } = this.#services;
-      const now = platform.clock.now();
-      return hybridTimeToMs(isQuery ? store.timeAt(now) : store.hybridTime(now));
-    };
+    return () => drawTime(this.#notAborted(), this.#services);
   }
 
   get random(): () => number {
-    return () => {
-      this.#notAborted();
-      return this.#services.platform.random();
-    };
+    return () => drawRandom(this.#notAborted(), this.#services);
   }
 
   get get(): <F extends AnyFunction>(target: F, key: string) => AskHandle<F> {

@@ -1,12 +1,14 @@
 /**
  * Builds and parses the caller id of a call from an outbox, such as `@k3f…:cart/alice`. It combines
  * the id of the writer that numbered the call (usually one term of a primary) with the name of the
- * sending entity.
+ * sending entity. The asks of a trigger, such as a timer, have a caller id of the same form.
  */
 import type { EntityName, WriterId } from "../../model/ids.ts";
 import type { SendId } from "../../state/envelope/send.ts";
 
 const mark = "@";
+/** Begins the caller ids of triggers. No writer id has a sign. */
+const triggerMark = `${mark}-`;
 
 /**
  * Caches the caller-id prefix for each recent writer id. A writer id identifies a source of
@@ -33,6 +35,15 @@ export function outboxSender(caller: string): EntityName | undefined {
   if (!caller.startsWith(mark)) return undefined;
   const colon = caller.indexOf(":");
   return colon < 0 ? undefined : caller.slice(colon + 1);
+}
+
+/** @param series identifies a trigger, or a series of them, among those of its entity */
+export function triggerCaller(entity: EntityName, series: string): string {
+  return `${triggerMark}${series}:${entity}`;
+}
+
+export function isTriggerCaller(caller: string): boolean {
+  return caller.startsWith(triggerMark);
 }
 
 /** Formats the id of a sent call as users see it. */

@@ -153,10 +153,10 @@ export class OutboxDriver {
    * Returns the outbox's hooks. They must run after those of all features, because an immediate
    * delivery may change the entity again.
    */
-  hooks(services: TurnServices & Pick<Runtime, "isHeld">): Hooks {
+  hooks(services: Pick<Runtime, keyof TurnServices | "isHeld">): Hooks {
     return {
       operations: {
-        [endOperation]: endCalls(services),
+        [endOperation]: endCalls(services, (key, ended) => services.background.told(key, ended)),
         [batchOperation]: serveBatches(this.#options),
       },
       reports: {

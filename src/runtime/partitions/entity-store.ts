@@ -22,6 +22,7 @@ import { deltaBytesOf, transactionOf } from "../../wire/transaction.ts";
 import type { MinCopies } from "../cluster/min-copies.ts";
 import { wakeCost } from "./intake.ts";
 import type { Partitions } from "./partitions.ts";
+import type { PeerBook } from "./peer-book.ts";
 
 /** Placeholders for the fields that only writes need, used when an entity is opened for reading. */
 const readOnly = Object.freeze({
@@ -36,6 +37,7 @@ const alone: Confirmation = { type: "ok", copies: 1, synced: false, degraded: fa
 
 export interface EntityStoreOptions {
   readonly partitions: Partitions;
+  readonly peers: Pick<PeerBook, "isBackedBy">;
   readonly clock: Clock;
   readonly clusterClock: ClusterClock;
   readonly minCopies: Pick<MinCopies, "holds">;
@@ -44,13 +46,15 @@ export interface EntityStoreOptions {
 
 export class EntityStore implements Store {
   readonly #partitions: Partitions;
+  readonly #peers: EntityStoreOptions["peers"];
   readonly #clock: Clock;
   readonly #clusterClock: ClusterClock;
   readonly #minCopies: EntityStoreOptions["minCopies"];
   readonly #hasDisk: boolean;
 
-  constructor({ partitions, clock, clusterClock, minCopies, hasDisk }: EntityStoreOptions) {
+  constructor({ partitions, peers, clock, clusterClock, minCopies, hasDisk }: EntityStoreOptions) {
     this.#partitions = partitions;
+    this.#peers = peers;
     this.#clock = clock;
     this.#clusterClock = clusterClock;
     this.#minCopies = minCopies;
@@ -147,6 +151,12 @@ export class EntityStore implements Store {
 
   confirmTerm({ partition }: EntityAddress, acks: Acks, turn: Confirmed): void {
     this.#partitions.confirmTerm(partition, acks, turn);
+  }
+
+  leadsSurely({ partition }: EntityAddress, leadership: object): boolean {
+    const replica = this.#partitions.replica(partition);
+    if (replica?.leadership !== leadership) return false;
+    return this.#peers.isBackedBy(replica.owners!.processes, replica.confirmedAt);
   }
 
   get remembersMore(): boolean {

@@ -22,6 +22,12 @@ export const unansweredRedialMs = 250;
 export const silentSuspectMs = 2_000;
 
 /**
+ * A peer is in touch if it was heard within this time. That is a little more than the interval of probes,
+ * and about the least time after which silence makes an owner take over.
+ */
+const inTouchMs = 1_100;
+
+/**
  * A peer's disk state is remembered for this many of its most recent runs. Each restart begins a
  * new run.
  */
@@ -57,6 +63,8 @@ interface PeerRecord {
    * a refused dial.
    */
   evidence: LinkEvidence | undefined;
+  /** When the last message of the peer was read, on any channel. */
+  heardAt: number;
   status: MemberStatus;
   leaving: boolean;
   /**
@@ -80,6 +88,13 @@ export class PeerBook implements Peers {
   readonly #splits = new Map<ProcessId, SplitProcess>();
   readonly #now: () => number;
   readonly #dataHeardAt: (node: NodeId) => number | undefined;
+  /** When the last message of any peer was read. */
+  #heardAt = -Infinity;
+  /**
+   * When this process was last out of touch, or saw a link or a member fail or return. Another may have
+   * taken its place until then, without the news having arrived.
+   */
+  #troubledAt = -Infinity;
   /** Whether this process itself is leaving. */
   selfLeaving = false;
   /** The message that describes this process's disk to its peers. */
@@ -104,6 +119,7 @@ export class PeerBook implements Peers {
     record.process = process;
     record.newestBoot = Math.max(record.newestBoot, bootOf(process));
     record.evidence = undefined;
+    this.#troubledAt = this.#now();
     return isNew;
   }
 
@@ -111,7 +127,29 @@ export class PeerBook implements Peers {
     const record = this.#record(nodeOf(process));
     if (record.process !== process) return;
     record.process = undefined;
-    record.unlinkedAt = this.#now();
+    record.unlinkedAt = this.#troubledAt = this.#now();
+  }
+
+  heard(node: NodeId, now: number): void {
+    if (now - this.#heardAt > inTouchMs) this.#troubledAt = now;
+    this.#record(node).heardAt = this.#heardAt = now;
+  }
+
+  /**
+   * Whether a majority of the owners is in touch, and nothing has troubled that since they confirmed
+   * this process as their primary. It is only a hint, because it rests on timing.
+   */
+  isBackedBy(owners: readonly ProcessId[], confirmedAt: number): boolean {
+    const lately = this.#now() - inTouchMs;
+    if (confirmedAt < this.#troubledAt) return false;
+    if (confirmedAt >= lately) return true;
+    let count = 0;
+    for (const owner of owners) {
+      const record = this.#records.get(this.#split(owner).node);
+      if (owner === this.#self || (record?.process === owner && record.heardAt >= lately))
+        count += 1;
+    }
+    return 2 * count > owners.length;
   }
 
   /**
@@ -129,6 +167,7 @@ export class PeerBook implements Peers {
   memberChanged({ id, boot, status, leaving }: MemberNews): void {
     if (id === this.#selfNode) return;
     const record = this.#record(id);
+    if (record.status !== status) this.#troubledAt = this.#now();
     record.status = status;
     record.leaving = leaving;
     if (status === "gone") record.goneBoot = Math.max(record.goneBoot, boot);
@@ -282,6 +321,7 @@ export class PeerBook implements Peers {
         newestBoot: 0,
         unlinkedAt: this.#now(),
         evidence: undefined,
+        heardAt: -Infinity,
         status: "alive",
         leaving: false,
         lives: undefined,

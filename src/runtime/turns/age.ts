@@ -1,7 +1,7 @@
 /**
- * The age of a chain of calls, for wait–die (Rosenkrantz, Stearns, Lewis 1978): when its root call
- * was first made, and that call's id to break ties. Kept over retries, so that every chain
- * eventually becomes the oldest.
+ * The age of a chain of calls: when its root call was first made, and that call's id to break ties.
+ * In a conflict the younger chain gives way (Rosenkrantz, Stearns, Lewis 1978). The age is kept over
+ * retries, so that every chain eventually becomes the oldest.
  */
 import type { HybridTime } from "../../model/time.ts";
 

@@ -1,9 +1,6 @@
 /**
- * The turns that wait for one entity, in order of arrival, and the rule that prevents deadlocks.
- * Two turns that ask each other's entities would wait for ever, and no single chain of calls can
- * detect that. So a nested call may wait behind other waiting chains only if it is older (wait–die,
- * see `age.ts`). Then older chains wait for younger ones and never the reverse, so there is no
- * cycle.
+ * The turns that wait for one entity, in order of arrival. A nested call waits like any other, and
+ * `circles.ts` ends the waits that are deadlocks.
  */
 import type { EntityName } from "../../model/ids.ts";
 import { isYounger, type Age } from "./age.ts";
@@ -31,11 +28,13 @@ export class EntityQueue {
   shedding: KeyShedding | undefined = undefined;
   /** How many of the waiting turns run users' code. */
   callCount = 0;
-  readonly #all = new Line();
   /**
-   * The queued turns that were called from other handlers. To prevent deadlock, such a turn may
-   * wait only behind younger call chains, so the first in line is the youngest.
+   * Whether a holder was aborted to end a deadlock, and the nested calls that waited for it have yet
+   * to run. They go first, or every call that is ahead of them could close the same circle again.
    */
+  hasGivenWay = false;
+  readonly #all = new Line();
+  /** The queued turns whose callers hold other keys meanwhile. */
   readonly #nested = new Line();
 
   constructor(name: EntityName) {
@@ -70,11 +69,20 @@ export class EntityQueue {
   get first(): Turn | undefined {
     const turn = this.#all.first();
     if (this.#nested.count === 0) return turn;
-    return turn?.part !== undefined || this.hasKeptPlace ? this.#nested.first() : turn;
+    const isOvertaken = this.hasGivenWay || turn?.part !== undefined || this.hasKeptPlace;
+    return isOvertaken && turn?.operation.isUrgent !== true ? this.#nested.first() : turn;
   }
 
+  get hasNested(): boolean {
+    return this.#nested.count > 0;
+  }
+
+  /** The waiting nested call whose chain is the oldest. Finding it takes a pass over them. */
   get oldestNested(): Turn | undefined {
-    return this.#nested.last();
+    if (!this.hasNested) return undefined;
+    return this.#nested
+      .values()
+      .reduce((oldest, turn) => (isYounger(oldest, turn) ? turn : oldest));
   }
 
   push(turn: Turn): void {
@@ -107,32 +115,15 @@ export class EntityQueue {
     if (!turn.operation.isInternal) this.callCount -= 1;
     this.#all.left();
     if (turn.isNested) this.#nested.left();
+    if (!this.hasNested) this.hasGivenWay = false;
   }
 
-  /**
-   * Whether `turn` must be refused instead of queued, because waiting could cause a deadlock
-   * (wait–die).
-   */
-  mustNotWait(turn: Turn): boolean {
-    if (!turn.isNested) return false;
-    if (this.running?.isAsking === true && isYounger(turn, this.running)) return true;
-    const oldest = this.#nested.last();
-    return oldest !== undefined && isYounger(turn, oldest);
-  }
-
-  /**
-   * Removes and returns the queued nested calls whose call chains are younger than that of
-   * `asking`, which holds the entity. `asking` now waits for another entity, so they must be refused to
-   * prevent deadlock (wait–die).
-   */
-  takeYounger(asking: Age): readonly Turn[] {
-    let younger: Turn[] | undefined;
-    for (;;) {
-      const turn = this.#nested.first();
-      if (turn === undefined || !isYounger(turn, asking)) return younger ?? nobody;
-      this.drop(turn);
-      (younger ??= []).push(turn);
-    }
+  /** Removes and returns the waiting nested calls whose chains are younger than `age` (wait–die). */
+  takeYounger(age: Age): readonly Turn[] {
+    if (!this.hasNested) return nobody;
+    const younger = this.#nested.values().filter((turn) => isYounger(turn, age));
+    for (const turn of younger) this.drop(turn);
+    return younger;
   }
 }
 
@@ -163,12 +154,6 @@ export class Line {
   first(): Turn | undefined {
     while (this.#turns[this.#head]?.isQueued === false) this.#head += 1;
     return this.#turns[this.#head];
-  }
-
-  last(): Turn | undefined {
-    if (this.count === 0) return undefined;
-    while (this.#turns.at(-1)?.isQueued === false) this.#turns.pop();
-    return this.#turns.at(-1);
   }
 
   left(): void {

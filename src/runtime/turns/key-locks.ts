@@ -2,9 +2,10 @@
  * The locks that transactions hold on keys, beside the turns that wait in those keys' queues.
  *
  * Transactions follow wound–wait (Rosenkrantz, Stearns, Lewis 1978): they always wait, oldest first,
- * and a younger holder gives way. Plain handlers cannot be undone, so their calls keep to wait–die,
- * and so do the transactions that they call. The youngest chain in a cycle would wait for an older
- * one and have an older one waiting for it. One of the two rules ends it, so there is no deadlock.
+ * and a younger holder gives way. Plain handlers cannot be undone, so where their calls meet a
+ * transaction they follow wait–die, and so do the transactions that they call. No plain handler
+ * therefore waits long for a transaction, and in any deadlock the youngest chain waits for a plain
+ * handler, in that key's queue. `circles.ts` ends those.
  */
 import { assert } from "../../model/assert.ts";
 import type { EntityName } from "../../model/ids.ts";
@@ -88,24 +89,27 @@ export class KeyLocks {
       lock.granted();
     if (this.#queues.checksAll) check(queue);
     const { held, wanted } = queue.locks ?? noLocks;
-    if (wanted.length > 0 || queue.oldestNested !== undefined)
-      this.#endConflicts(queue, held, wanted);
+    if (wanted.length > 0 || queue.hasNested) this.#endConflicts(queue, held, wanted);
   }
 
   #endConflicts(queue: EntityQueue, held: readonly Lock[], wanted: readonly Lock[]): void {
     const holders = held.flatMap(({ owner }) => owner ?? []);
     const refused = holders.flatMap(({ rank }) => queue.takeYounger(rank));
     const dying = this.#dying(queue, holders, wanted);
-    if (queue.running?.part?.isRoot === true) holders.push(queue.running.part);
+    const { running } = queue;
+    if (running?.part?.isRoot === true) {
+      holders.push(running.part);
+      if (running.isAsking) refused.push(...queue.takeYounger(running));
+    }
     const oldest = wanted[0]?.owner!.rank;
     const wounded = holders.filter(
       ({ rank }) => (oldest !== undefined && precedes(oldest, rank)) || isOutranked(rank, queue),
     );
     // The contest of a claim needs a moment after its turn, so its victim must back off.
-    const how = queue.oldestNested?.operation.isInternal === true ? "die" : "wound";
+    const isContest = wounded.length > 0 && queue.oldestNested?.operation.isInternal === true;
     for (const turn of refused) this.#queues.refuse(turn);
     for (const { owner } of dying) owner!.giveWay("die");
-    for (const holder of wounded) holder.giveWay(how);
+    for (const holder of wounded) holder.giveWay(isContest ? "die" : "wound");
   }
 
   /** The waiting locks that keep to wait–die, and are younger than a holder. */

@@ -101,6 +101,7 @@ export class KeyWait {
       (address) => new WaitLock(this, address, address.name === turn.name && !turn.isNested),
     );
     this.locks.push(...added);
+    turn.awaitedLocks = this.locks;
     for (const lock of added) this.#waits.host.locks.want(lock);
   }
 

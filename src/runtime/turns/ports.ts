@@ -4,12 +4,13 @@
  */
 import type { Acks } from "../../model/acks.ts";
 import type { CallMetadata } from "../../model/call-metadata.ts";
-import type { PartitionId } from "../../model/ids.ts";
+import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { LogPosition, SeenPosition } from "../../model/log-position.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
 import type { StateCommit } from "../../state/commit.ts";
+import type { Age } from "./age.ts";
 import type { EntityAddress, OpenEntity } from "./entity-address.ts";
 
 /** The storage from which turns read entities and to which they commit changes. */
@@ -64,6 +65,11 @@ export interface Store {
    * still leads.
    */
   confirmTerm(address: EntityAddress, acks: Acks, turn: Confirmed): void;
+  /**
+   * Whether the term `leadership` lasts, and a majority has been in touch with this node without a
+   * break since it last confirmed that. Otherwise another node may have taken over. Absent if none can.
+   */
+  leadsSurely?(address: EntityAddress, leadership: object): boolean;
   /** Whether there is enough memory to record another call for deduplication. */
   readonly remembersMore: boolean;
   /** Issues the timestamp for a commit. `now` is in milliseconds of the monotonic clock. */
@@ -124,8 +130,32 @@ export interface Calls {
   ask(request: AskRequest, done: (end: AskEnd) => void): Ask;
 }
 
+/** A search for a deadlock, on its way along open calls (`circles.ts`). */
+export interface Probe {
+  /** The key that has sent the probe. */
+  readonly origin: EntityName;
+  /** Tells the probes of that key apart. */
+  readonly round: number;
+  /** How many keys the probe has passed. */
+  readonly depth: number;
+  /** The age of the youngest waiting call that the probe has passed, if any. */
+  readonly youngest: Age | null;
+}
+
+/**
+ * What a probe has found: a circle, whose call of this age has yet to be aborted; a node that cannot
+ * answer; or nothing.
+ */
+export type Finding = Age | "unknown" | null;
+
+/** A call that a probe can follow. */
+export interface Followed {
+  /** Passes a probe on to whatever the call waits for. Absent if it never waits for a key. */
+  follow?(probe: Probe): Finding | Promise<Finding>;
+}
+
 /** A handle for cancelling a nested call that a turn has made. */
-export interface Ask {
+export interface Ask extends Followed {
   /** Fails the call with this error, because its answer is no longer needed. */
   cancel(error: LatticeError): void;
   readonly isQuery?: boolean;

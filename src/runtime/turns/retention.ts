@@ -1,5 +1,5 @@
 /** How long an entity remembers that a call ran: as long as the call may be repeated. */
-import type { CallMetadata } from "../../model/call-metadata.ts";
+import type { CallMetadata, CallName } from "../../model/call-metadata.ts";
 import { outboxSender } from "../outbox/outbox-caller.ts";
 
 /** How long after its deadline a call with an idempotency key may still be repeated. */
@@ -9,13 +9,23 @@ export const idempotencyKeyMs = 10 * 60 * 1_000;
  * confirms that retries have ended, for example because the sender's node died.
  */
 export const untoldSendMs = 24 * 60 * 60 * 1_000;
+/**
+ * How long the ask of a send or trigger is remembered after its last attempt, unless its key is told
+ * that the handler will not run again. It outlasts an outage, and the week of a failed task.
+ */
+export const untoldAskMs = 30 * 24 * 60 * 60 * 1_000;
+/** A repeated ask renews its record if that would make it last this much longer. */
+export const renewalMs = idempotencyKeyMs / 2;
+
+/** Whether a call is an ask below a send or trigger, whose handler is repeated for as long as it takes. */
+export function isBackgroundAsk({ caller, number, path }: CallName): boolean {
+  return path !== "" && number !== 0 && outboxSender(caller) !== undefined;
+}
 
 /** Returns the cluster time, in milliseconds, until which retries of a call may arrive. */
-export function comesUntil({ caller, number, path, endsAt, outbox }: CallMetadata): number {
-  if (outbox) return endsAt + untoldSendMs;
-  // Calls made on behalf of an outbox call are repeated with it.
-  const isLasting = number === 0 || (path !== "" && outboxSender(caller) !== undefined);
-  return isLasting ? endsAt + idempotencyKeyMs : endsAt;
+export function comesUntil(call: CallName & Partial<Pick<CallMetadata, "outbox">>): number {
+  if (call.outbox === true) return call.endsAt + untoldSendMs;
+  return call.number === 0 || isBackgroundAsk(call) ? call.endsAt + idempotencyKeyMs : call.endsAt;
 }
 
 /**

@@ -1,5 +1,6 @@
 /** What turns need from `features/transactions`. A turn outside any transaction uses none of it. */
 import type { Acks } from "../../model/acks.ts";
+import type { EntityName } from "../../model/ids.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import type { Age } from "./age.ts";
@@ -118,4 +119,11 @@ export interface Lock {
   granted(): void;
   /** Is called instead of `granted` if the call could not end in time. */
   shed(): void;
+}
+
+/** The keys of those locks that have yet to be granted. */
+export function keysAwaitedBy(locks: readonly Lock[]): EntityName[] {
+  return locks
+    .filter(({ mode, wanted }) => mode !== wanted && mode !== "exclusive")
+    .map(({ address }) => address.name);
 }

@@ -112,17 +112,29 @@ export function leadershipEnded(turn: Turn): LatticeError {
   return turnError(turn, "unavailable", `${why}; ${nothing}, try again`);
 }
 
+export function termUnconfirmed(turn: Turn): LatticeError {
+  const why = "no majority of the owners has confirmed that this node still serves the key";
+  return turnError(turn, "unavailable", `${why}; ${nothing}, try again`);
+}
+
 export function unstableAnswer(turn: Turn, message: string): LatticeError {
   const why = `its answer depends on changes that may be lost (${message})`;
   return turnError(turn, "unavailable", `${why}; ${nothing}, try again`);
 }
 
+const reused =
+  "the same call number or idempotency key was used before with another operation or input";
+
 export function numberReused(turn: Turn): LatticeError {
-  return turnError(
-    turn,
-    "invalid_argument",
-    "the same call number or idempotency key was used before with another operation or input",
-  );
+  const advice =
+    ": the handler that makes this call has run again, and must repeat its calls in the same way; " +
+    "use ctx.now() and ctx.random() instead of Date.now() and Math.random(), or use ctx.send";
+  const isAsk = turn.request.metadata.chain.length > 0;
+  return turnError(turn, "invalid_argument", isAsk ? reused + advice : reused);
+}
+
+export function isNumberReused({ code, reason }: LatticeError): boolean {
+  return code === "invalid_argument" && reason?.startsWith(reused) === true;
 }
 
 export function answeredLongAgo(turn: Turn): LatticeError {
@@ -174,9 +186,14 @@ export function withoutStack(build: () => LatticeError): LatticeError {
   }
 }
 
-export function mustNotWait(turn: Turn): LatticeError {
-  const why = "it would have to wait behind an older chain of calls";
-  const what = `${why}; ${nothing}, try again with the same age`;
+const whyNotWait = {
+  older: "it would have to wait behind an older chain of calls",
+  circle: "it is the youngest of several calls that wait for each other",
+  unknown: "it may be part of a deadlock, and a node that could tell does not answer",
+};
+
+export function mustNotWait(turn: Turn, why: keyof typeof whyNotWait = "older"): LatticeError {
+  const what = `${whyNotWait[why]}; ${nothing}, try again with the same age`;
   return withoutStack(() => turnError(turn, "aborted", what));
 }
 

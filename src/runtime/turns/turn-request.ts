@@ -5,7 +5,7 @@ import type { LatticeError } from "../../model/error.ts";
 import type { LogPosition } from "../../model/log-position.ts";
 import type { Value } from "../../model/value.ts";
 import type { EntityAddress } from "./entity-address.ts";
-import type { TurnOutcome } from "./ports.ts";
+import type { Followed, TurnOutcome } from "./ports.ts";
 
 /**
  * A call to be run as a turn. Requests are on the hot path, so always build them with the same
@@ -109,12 +109,16 @@ export interface TurnBatch {
 export interface Trigger {
   /** What `ctx.caller` shows, apart from the principal. */
   readonly caller: Caller;
-  /** Values that identify this turn across all its retries. `ctx.callId` is derived from them. */
+  /**
+   * Values that identify this turn across all its retries. `ctx.callId` and the names of its asks are
+   * derived from them. If the last is a number, the turn is one of a series in which that number
+   * rises, and the earlier turns are over.
+   */
   readonly identity: readonly (string | number)[];
 }
 
 /** A handle for cancelling a submitted call. */
-export interface SubmittedTurn {
+export interface SubmittedTurn extends Followed {
   /**
    * Fails the call with `cancelled`: drops it if it is queued, aborts it if it is running. Does
    * nothing once it has run.

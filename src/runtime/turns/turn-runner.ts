@@ -6,7 +6,7 @@
  * before `begin` returns, without a promise or a timer.
  */
 import { applySchema } from "../../definition/handler.ts";
-import { noBytes } from "../../model/empty.ts";
+import { noBytes, noop } from "../../model/empty.ts";
 import { majority, stricterAcks, type Acks } from "../../model/acks.ts";
 import { acksOf } from "./turn-maker.ts";
 import { isThenable } from "../../model/any-realm.ts";
@@ -21,6 +21,7 @@ import type { Logger } from "../../platform/platform.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
+import type { EndedCall } from "../../state/envelope/call-record.ts";
 import { callDigest, okOutcome, type Outcome } from "../../state/envelope/outcome.ts";
 import type { HookLists, Prelude } from "../hooks.ts";
 import { isFinal } from "../outbox/redelivery.ts";
@@ -28,7 +29,7 @@ import { isLocalRefusal, markIfDeliberate } from "./deliberate-refusal.ts";
 import type { EntityAddress, OpenEntity } from "./entity-address.ts";
 import { plainBytes } from "./plain-result.ts";
 import type { Confirmation, TurnOutcome } from "./ports.ts";
-import { acksRecordOf, dedupeName, recordedAcks, recordOf } from "./call-records.ts";
+import { acksRecordOf, findRecord, recordedAcks, recordOf, renewalOf } from "./call-records.ts";
 import { failsUntil } from "./retention.ts";
 import { isHeld, type Change, type Transactions } from "./transaction.ts";
 import { admissionOf, draftOf, openFor, refusalTo } from "./turn-opening.ts";
@@ -119,9 +120,9 @@ export class TurnRunner {
       turn.draft = draftOf(turn, open, { hybridTime, isEmpty });
       const result = this.#runCode(turn, open.entity);
       // The handler may have caused its own cancellation.
-      if (!isInPhase(turn, "running")) return undefined;
-      if (isThenable(result)) return this.#promiseOf(turn, result);
-      this.#finish(turn, result);
+      if (!isInPhase(turn, "running")) Promise.resolve(result).catch(noop);
+      else if (isThenable(result)) return this.#promiseOf(turn, result);
+      else this.#finish(turn, result);
     } catch (error) {
       this.fail(turn, error);
     }
@@ -223,7 +224,7 @@ export class TurnRunner {
   #hasAnswer(turn: Turn, open: OpenEntity, now: HybridTime): boolean {
     const { request } = turn;
     const { operation, input, metadata } = request;
-    const known = open.entity.dedupe.lookup(dedupeName(turn), metadata, request);
+    const known = findRecord(turn, open.entity);
     if (known.type === "forgotten") {
       // An outbox sends in order, so below its highest number everything has taken effect.
       if (metadata.outbox) this.#answer(turn, open, okOutcome(noBytes));
@@ -232,7 +233,7 @@ export class TurnRunner {
     }
     if (known.type === "hit") {
       if (known.digest === callDigest(operation, input, metadata.principal))
-        this.#answer(turn, open, known.outcome);
+        this.#answer(turn, open, known.outcome, this.#renewal(turn, open, known, now));
       else this.#ends.settle(turn, failed(failures.numberReused(turn)));
       return true;
     }
@@ -248,17 +249,31 @@ export class TurnRunner {
     return false;
   }
 
+  /** Returns the commit that makes the record of a repeated ask last as long as its caller may repeat it. */
+  #renewal(
+    turn: Turn,
+    open: OpenEntity,
+    known: Pick<EndedCall, "outcome" | "until">,
+    hybridTime: HybridTime,
+  ): StateCommit | undefined {
+    const record = open.degraded ? undefined : renewalOf(turn, open.entity, known, this.#services);
+    if (record === undefined) return undefined;
+    const draft = draftOf(turn, open, { hybridTime, isEmpty: false });
+    draft.recordNote(record);
+    return draft.finish(this.#services.settings);
+  }
+
   /**
    * Answers a retried call with its stored outcome, once enough copies hold the effect of its first
    * run.
    */
-  #answer(turn: Turn, open: OpenEntity, outcome: Outcome): void {
-    open.keepFirstRun?.({ ...turn.request.metadata, caller: dedupeName(turn) });
+  #answer(turn: Turn, open: OpenEntity, outcome: Outcome, renewal?: StateCommit): void {
+    open.keepFirstRun?.(recordOf(turn, outcome, this.#services));
     if (outcome.type === "ok") {
       if (outcome.seen !== undefined) turn.noteSeen(outcome.seen);
-      const acks = recordedAcks(turn, open.entity, this.#services.values);
+      const acks = recordedAcks(turn, open.entity, this.#services);
       if (acks !== undefined) turn.acks = stricterAcks(turn.acks, acks);
-      this.#answerWhenConfirmed(turn, outcome.value, undefined, true);
+      this.#answerWhenConfirmed(turn, outcome.value, renewal, true);
       return;
     }
     const data = outcome.data.length === 0 ? undefined : this.#services.values.decode(outcome.data);
@@ -341,17 +356,19 @@ export class TurnRunner {
   #record(turn: Turn, draft: Draft, value: Uint8Array): void {
     // The answer to an outbox carries no value, so none is kept for its retries.
     const { outbox } = turn.request.metadata;
-    draft.recordResult(recordOf(turn, okOutcome(outbox ? noBytes : value, turn.seenByAsks)));
+    const outcome = okOutcome(outbox ? noBytes : value, turn.seenByAsks);
+    draft.recordResult(recordOf(turn, outcome, this.#services));
     if (turn.hasOtherKeys && !outbox) this.#recordAcks(turn, draft);
   }
 
   /** Records a turn's `acks` if other keys have made them stricter than a retry would wait for. */
   #recordAcks(turn: Turn, draft: Draft): void {
-    const { settings, values } = this.#services;
+    const { settings } = this.#services;
     const { part, acks, request, operation } = turn;
     // The retry of a transaction always waits for a majority, and for its disks.
     if (part !== undefined && (acks === "durable" || acks === majority(settings.replicas))) return;
-    if (acks !== acksOf(request, operation, settings)) draft.recordNote(acksRecordOf(turn, values));
+    if (acks !== acksOf(request, operation, settings))
+      draft.recordNote(acksRecordOf(turn, this.#services));
   }
 
   /** Adds the decision of a transaction to the draft of its root. */
@@ -450,7 +467,8 @@ export class TurnRunner {
       const data =
         error.data === undefined ? noBytes : this.#services.values.encode(error.data as Value);
       const until = failsUntil(request.metadata, hybridTimeToMs(now));
-      draft.recordResult({ ...recordOf(turn, { type: "failed", code, message, data }), until });
+      const record = recordOf(turn, { type: "failed", code, message, data }, this.#services);
+      draft.recordResult({ ...record, until });
       commit = draft.finish(this.#services.settings);
     }
     this.#failWhenConfirmed(turn, error, commit);

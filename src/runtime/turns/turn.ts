@@ -21,11 +21,13 @@ import type { Draft } from "../../state/draft.ts";
 import type { Age } from "./age.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import { isHeld } from "../context/call-chain.ts";
-import type { Ask, Confirmed, CopyStanding, Confirmation } from "./ports.ts";
+import type { HeldAsk } from "../context/ask-gate.ts";
+import type { Draws } from "../context/draws.ts";
+import type { Ask, Confirmed, CopyStanding, Confirmation, Finding, Probe } from "./ports.ts";
 import type { RegisteredOperation } from "../registry/registry.ts";
 import type { SubmittedTurn, TurnRequest } from "./turn-request.ts";
 import type { RecordedSpan } from "./turn-span.ts";
-import type { TransactionPart } from "./transaction-part.ts";
+import { keysAwaitedBy, type Lock, type TransactionPart } from "./transaction-part.ts";
 
 export type TurnPhase = "waiting" | "running" | "confirming" | "settled";
 
@@ -58,6 +60,8 @@ export interface TurnWatcher {
   expired(turn: Turn): void;
   /** Called when a running turn starts to wait for a call to another entity. */
   beganAsking(turn: Turn): void;
+  follow(turn: Turn, probe: Probe): Promise<Finding>;
+  abort(turn: Turn, error: LatticeError): void;
   resume(turn: Turn, goOn: () => void): void;
   /**
    * Creates the tracing span of a turn.
@@ -260,6 +264,57 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     this.#open().heldKey = address;
   }
 
+  /** Notes the locks that the turn has asked for itself, rather than through a call. */
+  set awaitedLocks(locks: readonly Lock[]) {
+    this.#open().awaitedLocks = locks;
+  }
+
+  /** The keys whose locks the turn has asked for itself, and has not got. */
+  get awaitedKeys(): EntityName[] {
+    return keysAwaitedBy(this.#extras?.awaitedLocks ?? []);
+  }
+
+  /** The unanswered calls of the turn. */
+  get openCalls(): Ask[] {
+    return this.#extras?.asks.flatMap(({ call }) => call ?? []) ?? [];
+  }
+
+  follow(probe: Probe): Promise<Finding> {
+    return this.#watcher.follow(this, probe);
+  }
+
+  /** Ends the turn with an error, unless it has committed or ended already. */
+  abort(error: LatticeError): void {
+    this.#watcher.abort(this, error);
+  }
+
+  /** What `ctx.now` and `ctx.random` have returned, if another run of the call may need it. */
+  get draws(): Draws | undefined {
+    return this.#extras?.draws;
+  }
+
+  set draws(draws: Draws | undefined) {
+    this.#open().draws = draws;
+  }
+
+  /** The calls that the turn holds back, in their order (`context/ask-gate.ts`). */
+  get heldAsks(): HeldAsk[] | undefined {
+    return this.#extras?.heldAsks;
+  }
+
+  set heldAsks(asks: HeldAsk[] | undefined) {
+    this.#open().heldAsks = asks;
+  }
+
+  /** The keys that keep lasting records of this turn's calls, until they are told to end them. */
+  get recordingKeys(): ReadonlySet<EntityName> | undefined {
+    return this.#extras?.recordingKeys;
+  }
+
+  addRecordingKey(name: EntityName): void {
+    (this.#open().recordingKeys ??= new Set()).add(name);
+  }
+
   get signal(): AbortSignal {
     const extras = this.#open();
     extras.abort ??= new AbortController();
@@ -379,6 +434,12 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return this.#extras?.endedBecause !== undefined;
   }
 
+  /** The error for work that the turn has left behind. Its context must have been revoked. */
+  get endedBecause(): LatticeError {
+    const reason = this.#extras?.endedBecause;
+    return reason ?? new LatticeError("cancelled", `${this.label}: its run is over`);
+  }
+
   /**
    * Checks that the turn's context may still be used.
    * @param isWork whether a transaction is incomplete without this use. A late timeout is not
@@ -432,7 +493,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     if (extras.onRevoke === undefined) return;
     const listeners = extras.onRevoke;
     extras.onRevoke = undefined;
-    const ended = () => reason ?? new LatticeError("cancelled", `${this.label}: its run is over`);
+    const ended = (): LatticeError => this.endedBecause;
     for (const listener of listeners) listener(ended);
   }
 
@@ -667,6 +728,10 @@ export class TurnExtras {
   part: TransactionPart | undefined = undefined;
   successor: Turn | undefined = undefined;
   heldKey: EntityAddress | undefined = undefined;
+  awaitedLocks: readonly Lock[] | undefined = undefined;
+  draws: Draws | undefined = undefined;
+  heldAsks: HeldAsk[] | undefined = undefined;
+  recordingKeys: Set<EntityName> | undefined = undefined;
   relayed: Relayed | undefined = undefined;
   seen: readonly SeenPosition[] | undefined = undefined;
   trace: Trace | undefined = undefined;

@@ -12,6 +12,7 @@
  * A call that is sent twice waits behind its first attempt and is then answered from the dedupe
  * table.
  */
+import { majority } from "../../model/acks.ts";
 import { callId, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { LatticeError, ofCall } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
@@ -24,12 +25,13 @@ import type { HookLists, Prelude } from "../hooks.ts";
 import { TimeSlice } from "../scheduler/time-slice.ts";
 import { AsyncCost } from "./async-cost.ts";
 import { Backlog, heapBytesOf, type OwnShare } from "./backlog.ts";
+import { Circles } from "./circles.ts";
 import { EntityQueue } from "./entity-queue.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import { FetchWaits } from "./fetch-waits.ts";
 import { OpenTurns } from "./open-turns.ts";
 import { OutcomeCounts } from "./outcome-counts.ts";
-import type { Confirmation, Store, TurnOutcome } from "./ports.ts";
+import type { Confirmation, Finding, Probe, Store, TurnOutcome } from "./ports.ts";
 import { needsKey, type RegisteredOperation } from "../registry/registry.ts";
 import { mayHaveRun, mayShed, Shedding } from "./shedding.ts";
 import { StatelessStore } from "./stateless-store.ts";
@@ -64,6 +66,7 @@ const fullSliceMsMax = 250;
 export class Turns implements TurnWatcher, TurnEnds {
   readonly meter: TurnMeter;
   readonly locks: KeyLocks;
+  readonly circles: Circles;
   readonly outcomes: OutcomeCounts;
   /** Whether calls are refused as on a stopped node, unless they are part of work that has begun. */
   refusesCalls = false;
@@ -125,6 +128,11 @@ export class Turns implements TurnWatcher, TurnEnds {
         this.#release(queue, functionName);
         this.#takeUpIfFree();
       },
+    });
+    this.circles = new Circles({
+      timers,
+      queueOf: (name) => this.#queues.get(name),
+      refuse: (turn, why) => this.abort(turn, this.#letGo(turn, why)),
     });
     this.#keyWaits = new KeyWaits({
       locks: this.locks,
@@ -412,10 +420,17 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   beganAsking(turn: Turn): void {
     const queue = this.#queues.get(turn.queueName);
-    if (queue?.running !== turn) return;
-    for (const waiting of queue.takeYounger(turn)) {
-      this.#cutOff(waiting, this.#letGo(waiting));
-    }
+    if (queue?.running === turn && queue.hasNested) this.#reviewWaits(queue);
+  }
+
+  /** Ends the waits for a key that are deadlocks, now or once that is known. */
+  #reviewWaits(queue: EntityQueue): void {
+    this.locks.review(queue);
+    this.circles.watch(queue);
+  }
+
+  follow(turn: Turn, probe: Probe): Promise<Finding> {
+    return this.circles.follow(turn, probe);
   }
 
   resume(turn: Turn, goOn: () => void): void {
@@ -455,8 +470,25 @@ export class Turns implements TurnWatcher, TurnEnds {
       turn.operation.function.operations.get(call.operation)!,
     );
     this.#enlist(first);
-    this.#begin(first, queue, now);
-    this.#release(queue, turn.request.address.functionName);
+    this.#beginInConfirmedTerm(first, queue);
+  }
+
+  /** Holds a key for a turn, and begins that once a majority has confirmed that this node leads it. */
+  #beginInConfirmedTerm(turn: Turn, queue: EntityQueue): void {
+    const { store, settings } = this.#services;
+    const { address } = turn.request;
+    queue.running = turn;
+    this.#open.watch(turn, this.#now());
+    const goOn = ({ type }: Confirmation): void => {
+      if (turn.phase !== "waiting") return;
+      if (type !== "ok") return this.#cutOff(turn, failures.termUnconfirmed(turn));
+      queue.running = undefined;
+      this.#begin(turn, queue, this.#now());
+      this.#release(queue, address.functionName);
+    };
+    store.confirmTerm(address, majority(settings.replicas), {
+      confirmed: (end) => this.#soon(turn, () => goOn(end)),
+    });
   }
 
   #admission(turn: Turn): LatticeError | undefined {
@@ -605,7 +637,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     }
     queue.push(turn);
     this.#open.watch(turn, this.#now());
-    if (turn.isNested) this.locks.review(queue);
+    if (turn.isNested) this.#reviewWaits(queue);
   }
 
   /** Runs the queries that follow `first` in one pass. Only those that cannot run now are scheduled. */
@@ -636,12 +668,12 @@ export class Turns implements TurnWatcher, TurnEnds {
       if ((queue.shedding ??= new KeyShedding()).isHopeless(allowedMs, queue.callCount))
         return this.#shed(turn, this.#now());
     }
-    return queue.mustNotWait(turn) ? this.#letGo(turn) : undefined;
+    return undefined;
   }
 
-  #letGo(turn: Turn): LatticeError {
+  #letGo(turn: Turn, why?: "circle" | "unknown"): LatticeError {
     this.outcomes.abortedCount += 1;
-    return failures.mustNotWait(turn);
+    return failures.mustNotWait(turn, why);
   }
 
   /**
@@ -716,8 +748,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     const queue = existing ?? new EntityQueue(turn.queueName);
     queue.running = turn;
     if (existing === undefined) this.#queues.set(queue.name, queue);
-    if (turn.isAsking) this.beganAsking(turn);
-    this.locks.review(queue);
+    this.#reviewWaits(queue);
   }
 
   /** Continues a turn whose promise settled, and then runs those that waited for its entity. */
@@ -759,6 +790,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     const queue = this.#queues.get(turn.queueName);
     if (queue?.running !== turn) return;
     queue.running = undefined;
+    if (queue.hasNested && turn.rollback?.isRetried === true) queue.hasGivenWay = true;
     queue.shedding?.noteReleased(
       turn.deadlineAt,
       turn.deadlineAt - turn.request.arrivedAt,

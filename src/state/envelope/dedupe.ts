@@ -30,7 +30,7 @@ import { bytesOfShort, shortBytesMax, shortHead, shortTail } from "../encoding/s
 
 export type DedupeLookup =
   /** The call has already run. A retry with the same `digest` gets this outcome. */
-  | { readonly type: "hit"; readonly outcome: Outcome; readonly digest: number }
+  | ({ readonly type: "hit" } & Pick<CallRecord, "outcome" | "digest" | "until">)
   /** A late duplicate of a call that its caller already has the answer to: it must not run. */
   | { readonly type: "forgotten" }
   | { readonly type: "new" };
@@ -115,6 +115,11 @@ export class DedupeTable {
     if (call.path === "" && call.number < this.#received) return isForgotten;
     const isSame = call.number === this.#number && call.path === this.#path;
     return isSame ? resultOf(this.#lone()) : isNew;
+  }
+
+  /** Whether the table has any record of a caller. */
+  knows(caller: string): boolean {
+    return this.#caller === caller || this.#callers?.get(caller) !== undefined;
   }
 
   /**
@@ -371,7 +376,7 @@ export class DedupeTable {
 
 function resultOf(record: CallRecord | undefined): DedupeLookup {
   if (record === undefined) return isNew;
-  return { type: "hit", outcome: record.outcome, digest: record.digest };
+  return { type: "hit", outcome: record.outcome, digest: record.digest, until: record.until };
 }
 
 function compareRecords(a: CallRecord, b: CallRecord): number {

@@ -113,8 +113,9 @@ export function writeCall(to: Outgoing, call: CallMessage): void {
   names.write(bytes, call.operation);
   milliseconds.write(to, call.timeoutMs);
   if ((present & parts.protection) !== 0) {
-    // There can be as many outboxes as entities, so their names are not interned.
-    if (metadata.outbox) names.writeInline(bytes, metadata.caller);
+    // There can be as many outboxes and timers as entities, so their names are not interned.
+    if (metadata.outbox || (metadata.path !== "" && metadata.caller.startsWith("@")))
+      names.writeInline(bytes, metadata.caller);
     else names.write(bytes, metadata.caller);
     bytes.varint(metadata.number);
     bytes.varint(call.received);

@@ -1,0 +1,35 @@
+/** Carries a probe for deadlocks (`turns/circles.ts`) to the node that has an open call. */
+import type { NodeId } from "../../model/ids.ts";
+import type { ClusterFormat } from "../cluster/cluster-format.ts";
+import { answering, type InternalOperation, type RequestName } from "../operations.ts";
+import type { Finding, Probe } from "../turns/ports.ts";
+import type { NodeRequests } from "./node-requests.ts";
+
+/** Has a node follow one of the sender's calls, which the id of its attempt names. */
+const followRequest: RequestName<readonly [sender: NodeId, id: number, Probe], Finding> =
+  "(follow-call)";
+
+/** A node that has not answered after this time counts as unable to. */
+const timeoutMs = 2_000;
+
+export interface ProbeSender {
+  readonly self: NodeId;
+  readonly requests: Pick<NodeRequests, "ask">;
+  readonly format: Pick<ClusterFormat, "speaks">;
+}
+
+export async function sendProbe(
+  { self, requests, format }: ProbeSender,
+  { node, id }: { readonly node: NodeId; readonly id: number },
+  probe: Probe,
+): Promise<Finding> {
+  if (!format.speaks(node, 14)) return "unknown";
+  const asked = requests.ask(node, followRequest, [self, id, probe], { timeoutMs });
+  return asked.catch(() => "unknown");
+}
+
+export function serveProbes(
+  follow: (sender: NodeId, id: number, probe: Probe) => Finding | Promise<Finding>,
+): Record<string, InternalOperation> {
+  return answering(followRequest, ({ input }) => follow(...input));
+}
