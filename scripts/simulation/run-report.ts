@@ -40,6 +40,7 @@ export function reportOf(run: {
   readonly cluster: SimulatedCluster;
   readonly violations: Violations;
   readonly transfers: readonly Transfer[];
+  readonly renewals: RunReport["mechanisms"];
   readonly lostBatches: number;
   readonly hash: string;
   readonly faults?: Faults;
@@ -64,6 +65,7 @@ export function reportOf(run: {
     calls: callTotals(workload),
     mechanisms: {
       ...mechanismTotals(cluster, run.observer),
+      ...run.renewals,
       "transfers committed": run.transfers.filter(
         ({ answer, writes }) => answer === "ok" && writes.length > 1,
       ).length,

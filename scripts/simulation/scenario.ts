@@ -117,6 +117,8 @@ export interface Scenario {
   readonly napCount: number;
   /** Calls that ask each other, once everybody is well again. */
   readonly crossingAskCount: number;
+  /** Bursts of subscriptions whose timers, expiries, tasks and sends await calls of other keys. */
+  readonly renewalBurstCount: number;
   /** If set, the cluster begins in an older format, and finishes its upgrade after this time. */
   readonly upgradeAfterMs: number | undefined;
   readonly durationMs: number;
@@ -202,6 +204,7 @@ const diskShare = 0.35;
 const bucketShare = 0.2;
 const transferShare = 0.4;
 const claimShare = 0.2;
+const renewalShare = 0.35;
 const watchedShare = 0.15;
 const deployShare = 0.15;
 const onePartitionShare = 0.045;
@@ -338,6 +341,7 @@ function drawScenario(seed: number): Scenario {
     deployCount: seededRandom(seed, "deploy count")() < deployShare ? 10 : 0,
     napCount: drawNaps(seededRandom(seed, "naps")),
     crossingAskCount: drawCrossingAsks(seededRandom(seed, "crossing ask calls")),
+    renewalBurstCount: seededRandom(seed, "renewal bursts")() < renewalShare ? 4 : 0,
     upgradeAfterMs: drawUpgrade(seededRandom(seed, "upgrade")),
     durationMs: 48_000 + randomBelow(random, 12_000),
     callTimeoutMs: 2_000 + randomBelow(random, 12_000),

@@ -44,6 +44,7 @@ import { judge } from "./judges/judge.ts";
 import { LeaseCalls } from "./workload/lease-calls.ts";
 import { Observer } from "./judges/observer.ts";
 import { RelayCalls } from "./workload/relay-calls.ts";
+import { RenewalCalls } from "./workload/renewal-calls.ts";
 import { reportOf, virtualMsMin, type RunReport } from "./run-report.ts";
 import { scenarioOf, type FaultKind, type Scenario } from "./scenario.ts";
 import { simulatedFunctions, type Look } from "./workload/simulated-functions.ts";
@@ -114,6 +115,7 @@ interface Setting {
   readonly lost: LostBatches;
   readonly tasks: TaskCalls;
   readonly unique: UniqueCalls;
+  readonly renewals: RenewalCalls;
 }
 
 class Simulation {
@@ -126,6 +128,7 @@ class Simulation {
   readonly #lost: LostBatches;
   readonly #tasks: TaskCalls;
   readonly #unique: UniqueCalls;
+  readonly #renewals: RenewalCalls;
   #relays: RelayCalls | undefined;
   #leases: LeaseCalls | undefined;
   #motion: MotionCalls | undefined;
@@ -151,6 +154,7 @@ class Simulation {
     this.#backups = new Backups(cluster, scenario, [this.#flow, this.#transfers]);
     this.#tasks = tasks;
     this.#unique = setting.unique;
+    this.#renewals = setting.renewals;
     this.#transactions = new TransactionCalls(cluster, scenario, this.#violations);
     this.#tables = new TableCalls(cluster, scenario, this.#violations);
     if (scenario.deployCount > 0)
@@ -173,6 +177,7 @@ class Simulation {
     const records: LoggedRecords = { defects: [], verdicts: [] };
     const tasks = new TaskCalls(scenario);
     const unique = new UniqueCalls(scenario);
+    const renewals = new RenewalCalls(scenario);
     const functions = {
       ...simulatedFunctions(),
       ...(scenario.motionCallCount > 0 && motionFunctions),
@@ -186,6 +191,7 @@ class Simulation {
       ...(scenario.bucket && { series }),
       ...tasks.functions,
       ...unique.functions,
+      ...renewals.functions,
     };
     const cluster = await SimulatedCluster.create({
       functions,
@@ -206,7 +212,7 @@ class Simulation {
       link: jitteryLink(latencyMs, 0.3),
     });
     return new Simulation(
-      { scenario, cluster, functions, records, lost, tasks, unique },
+      { scenario, cluster, functions, records, lost, tasks, unique, renewals },
       isReadable,
     );
   }
@@ -276,6 +282,7 @@ class Simulation {
       this.#transfers.start(workload.protectedClient, faults);
       this.#tables.start();
       this.#unique.start(this.#cluster);
+      this.#renewals.start({ cluster: this.#cluster, who: workload.protectedClient, faults });
       this.#deploys?.start();
       this.#bucket?.start();
       armUpgrade(this.#cluster, this.#scenario);
@@ -302,6 +309,7 @@ class Simulation {
         cluster: this.#cluster,
         violations: this.#violations,
         transfers: this.#transfers.records,
+        renewals: this.#renewals.counts,
         lostBatches: this.#lost.count,
         hash: this.#transcript.hash,
         ...(parts ?? {}),
@@ -356,6 +364,7 @@ class Simulation {
         this.#leases?.unansweredCount === 0,
     });
     await askAcross(this.#cluster, this.#scenario, workload, this.#violations);
+    await this.#renewals.finish();
     await this.#transfers.finish(workload.protectedClient, this.#violations);
     this.#judgeAnswers(workload, healedAt);
     await time.sleep(Math.max(echoMs, virtualMsMin - time.now));
@@ -380,7 +389,7 @@ class Simulation {
       (name) => this.#committed(name),
       (name) =>
         deleted.has(name) ||
-        [MotionCalls, Backups, UniqueCalls, WatchedCalls, TransferCalls].some((one) =>
+        [MotionCalls, Backups, UniqueCalls, WatchedCalls, TransferCalls, RenewalCalls].some((one) =>
           one.mayGo(name),
         ),
     );
@@ -395,6 +404,7 @@ class Simulation {
     this.#editors?.judge(history, this.#violations);
     this.#judgeFlow(history);
     this.#unique.judge(this.#cluster, history, this.#violations);
+    this.#renewals.judge(this.#violations);
     await this.#judgeWatchers(workload, final);
     await this.#judgeBackups(history);
     observer.stop();

@@ -123,6 +123,13 @@ export class Ambush {
     network.shun(cast.primary, successionMs.to);
   }
 
+  /** Pauses the primary right now. It may be replaced meanwhile, and wakes without knowing. */
+  stall(durationMs: number): void {
+    const cast = this.#cast();
+    if (cast !== undefined)
+      this.#options.pause(this.#ledger.cluster.life(cast.primary), durationMs);
+  }
+
   #goOn(): void {
     if (this.#ledger.isOver || this.#stepsLeft-- === 0) return;
     const { random } = this.#ledger;

@@ -108,6 +108,12 @@ export class Faults {
     new Ambush(this.#ambush, partition).depose();
   }
 
+  /** Pauses a partition's primary right now, if the scenario has ambushes. */
+  stall(partition: PartitionId, durationMs: number): void {
+    if (this.#ledger.isOver || !this.#scenario.faults.includes("ambush")) return;
+    new Ambush(this.#ambush, partition).stall(durationMs);
+  }
+
   /** Ends all faults: the network is whole, everybody goes on, the dead are started again. */
   stop(): void {
     this.#ledger.endAll();
