@@ -38,7 +38,8 @@ const needs: readonly Need[] = [
   [(s) => s.chainCount > 0, /^stages-/],
   [(s) => s.timerCallCount > 0, /^timer-/],
   [(s) => s.relayCallCount > 0, /^stateless-/],
-  [(s) => s.crossingAskCount > 0, /^wait-die/],
+  [(s) => s.renewalBurstCount > 0, /circle|^asks-of-triggers|^draws-|^unconfirmed-primary/],
+  [(s) => s.faults[0] === "ambush", /^draws-|^unconfirmed-primary/],
   [(s) => s.slateCallCount > 0, /^reap|^delete-/],
   [(s) => (s.buggify.tombstoneMs ?? Infinity) < 3_000, /^reap/],
   [

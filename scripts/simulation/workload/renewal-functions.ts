@@ -52,10 +52,8 @@ const till = defineFunction({
   deadlineMs: renewalDeadlineMs,
   handlers: {
     async book(ctx, { entry, path: [next, ...path], holdMs }: Booking): Promise<void> {
-      if (next !== undefined) {
-        await ctx.sleep(holdMs);
-        await ctx.get(till, next).book({ entry, path, holdMs });
-      }
+      if (holdMs > 0) await ctx.sleep(holdMs);
+      if (next !== undefined) await ctx.get(till, next).book({ entry, path, holdMs });
       ctx.state.entries.at(entry).add(1);
     },
   },
@@ -104,12 +102,12 @@ async function charge(
   const [first, ...path] = plan.path;
   const entry = `${id} ${ctx.state.runs.value} ${stamp === "none" ? "-" : ctx[stamp]()}`;
   try {
-    await ctx.get(till, account).book({ entry, path: [], holdMs });
+    await ctx.get(till, account).book({ entry, path: [], holdMs: 0 });
     witness.charged(plan);
     await ctx.get(till, first!).book({ entry, path, holdMs });
   } catch (error) {
     if (error instanceof LatticeError) witness.failed(plan, error);
     throw error;
   }
-  ctx.send(till, receiptsKey).book({ entry, path: [], holdMs });
+  ctx.send(till, receiptsKey).book({ entry, path: [], holdMs: 0 });
 }
