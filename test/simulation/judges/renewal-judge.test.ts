@@ -8,11 +8,11 @@ const plan = { id: "r1", trigger: "timer", runCount: 1, account: "ann", path: ["
 const once = { "r1 0 5": 1 };
 const right = { receipts: once, ann: { ...once, "r10 0 7": 1 }, front: once };
 
-function broken(changes: object, entries: object): string[] {
+function broken(changes: object, entries: Record<string, Record<string, number>>): string[] {
   const usual = { plan, dueAt: 8_000, isCalm: true, mayCircle: false, errors: [], answer: "ok" };
   const renewal = { ...usual, ...changes } as never;
   const violations = new Violations();
-  judgeEntries(renewal, (key) => Reflect.get(entries, key) ?? {}, violations);
+  judgeEntries(renewal, (key) => entries[key] ?? {}, violations);
   judgeWaits(renewal, violations);
   return violations.found.map(({ invariant }) => invariant);
 }
