@@ -67,6 +67,7 @@ const namesByFolder = {
   "runtime/calls": ["call-id", "exposed-errors", "slow-handlers"],
   "runtime/clients": ["client-sessions", "identity", "slow-readers"],
   "runtime/cluster": ["cluster", "finish-upgrade", "flap-damping", "forgotten-members"],
+  "runtime/composing": ["every-reason", "replaced-primary"],
   "runtime/disk": ["cold-places", "full-disks", "image-parts", "paged-images"],
   "runtime/links": ["links"],
   "runtime/metering": ["turn-metering"],
