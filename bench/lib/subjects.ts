@@ -54,6 +54,9 @@ const scaleOut = Object.fromEntries(
   ),
 ) as Record<`${Side}-${LayoutName}`, Row>;
 
+const composing = async (nodeCount: 1 | 3) =>
+  (await import("../cluster/composing.ts")).composing(nodeCount);
+
 export const isScaleOut = (name: string): boolean => name in scaleOut;
 
 /** How many server processes each has: none where all runs inside the load generator. */
@@ -141,6 +144,10 @@ const subjects = {
   "baseline-stepping": [1, async () => (await tasks()).stepping(1), "baseline"],
   "tree-replicated-stepping": [3, async () => (await tasks()).stepping(3), "tree"],
   "baseline-replicated-stepping": [3, async () => (await tasks()).stepping(3), "baseline"],
+  "tree-composing": [1, () => composing(1), "tree"],
+  "baseline-composing": [1, () => composing(1), "baseline"],
+  "tree-replicated-composing": [3, () => composing(3), "tree"],
+  "baseline-replicated-composing": [3, () => composing(3), "baseline"],
   "own-functions": [
     1,
     async (file: string) => (await import("../cluster/own-functions.ts")).ownFunctions(file),

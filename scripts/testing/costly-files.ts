@@ -83,7 +83,7 @@ const namesByFolder = {
     "reaping",
   ],
   "runtime/scheduler": ["hanging-work"],
-  "runtime/turns": ["overload"],
+  "runtime/turns": ["circles", "confirmed-terms", "overload", "second-runs"],
   simulation: ["seeds"],
   "simulation/judges": ["verdict-watch"],
   state: [

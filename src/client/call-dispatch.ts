@@ -191,7 +191,7 @@ export class CallDispatch {
     const name = { caller, number, path: "", endsAt };
     const metadata = metadataOfCall(name, this.#behalf, call.request.options, call.isQuery);
     if (call.attempts?.keepsAge === true && call.ageTime === 0) {
-      // Wait–die needs the same age for all attempts of a call: that of its start.
+      // The older call wins a conflict, so all attempts have the age of the call's start.
       call.ageTime = nextHybridTime(0, this.#clock.wallNow() - (now - call.startedAt));
     }
     if (call.ageTime === 0) return metadata;

@@ -81,8 +81,8 @@ export class PendingCall implements Call<PendingCall, number>, WheelEntry {
   wasSent = false;
   attempts: CallProgress | undefined = undefined;
   /**
-   * The call's start as a hybrid logical time. Older calls have priority in wait–die deadlock
-   * prevention. It is 0 until the call is first refused.
+   * The call's start as a hybrid logical time. The older call wins a
+   * conflict. It is 0 until the call is first refused.
    */
   ageTime = 0;
   /** Removes the call's listener from the user's abort signal. */

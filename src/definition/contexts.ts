@@ -31,15 +31,21 @@ export interface QueryContext<S> extends FunctionSearcher, ContextHolders {
   readonly log: Log;
   /** The trace context of this run: pass it on to services that you call. */
   readonly trace: Trace;
-  /** Returns the cluster's time in milliseconds since the epoch. It never goes backwards. */
+  /**
+   * Returns the cluster's time in milliseconds since the epoch. It never goes backwards within a run.
+   * A handler that runs again gets the times that it had read before it last called another handler.
+   */
   readonly now: () => number;
-  /** Returns a uniform random number in [0, 1). In a test cluster it is determined by the seed. */
+  /**
+   * Returns a uniform random number in [0, 1). A handler that runs again gets the same numbers, if it
+   * had called another handler with them. In a test cluster they are determined by the seed.
+   */
   readonly random: () => number;
   /**
    * Returns a handle for calling another entity and awaiting the result inside this run. The other
    * entity's changes stay, even if this run fails. Meanwhile a handler keeps its own entity locked;
    * a query can only call queries. A call fails with the target's error, or with `invalid_argument`
-   * if it re-enters an entity that this chain of calls holds, or nests more than 16 deep.
+   * if it re-enters an entity whose handler waits for it, or nests more than 16 deep.
    * @example
    * ```ts
    * import { crdt, defineFunction } from "latticework";

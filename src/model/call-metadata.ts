@@ -49,7 +49,7 @@ export interface CallMetadata {
    */
   readonly inSession: boolean;
   /**
-   * When the root call began, which gives it priority in wait–die deadlock prevention; 0 (and
+   * When the root call began, which gives it priority in a conflict; 0 (and
    * `ageId` "") until assigned.
    */
   readonly ageTime: HybridTime;
@@ -57,7 +57,7 @@ export interface CallMetadata {
   readonly ageId: string;
   /**
    * The entities whose handlers led to this nested call, outermost first; at most 16. They are
-   * locked, except those of stateless functions, which are marked with `~`.
+   * locked, except those that are marked (`runtime/context/call-chain.ts`).
    */
   readonly chain: readonly EntityName[];
   /** The caller's span as a W3C traceparent; "" for a call without a trace. */

@@ -645,6 +645,7 @@ export class NodeParts {
       clusterNow,
       timers: this.scheduler,
       moves: this.running,
+      background: this.background,
       countServed: (count) => (this.calls.servedCount += count),
       buggify: this.settings.buggify,
     });

@@ -319,13 +319,12 @@ export class Entity implements EntityParts {
   }
 
   /**
-   * Keeps the call records of some callers at least until a time, and returns whether there were
+   * Keeps some call records at least until a time, and returns whether there were
    * any to extend. All copies must start from the result.
    */
-  extendCalls(callers: ReadonlySet<string>, until: number): boolean {
+  extendCalls(isNeeded: (record: CallRecord) => boolean, until: number): boolean {
     const records = this.dedupe.records();
-    const isDue = (record: CallRecord): boolean =>
-      callers.has(record.caller) && record.until < until;
+    const isDue = (record: CallRecord): boolean => isNeeded(record) && record.until < until;
     if (!records.some(isDue)) return false;
     (this as EntityParts).dedupeIfAny = DedupeTable.of(
       records.map((record) => (isDue(record) ? { ...record, until } : record)),

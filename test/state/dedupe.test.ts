@@ -45,7 +45,12 @@ test("a call that was recorded is answered with its outcome, also on another own
   record(entity, { number: 3, outcome });
   const other = Entity.decode("f/k", entity.encode());
   const call = { number: 3, path: "", received: 1, settled: 1 };
-  assert.deepEqual(other.dedupe.lookup("c", call, call), { type: "hit", outcome, digest: 21 });
+  assert.deepEqual(other.dedupe.lookup("c", call, call), {
+    type: "hit",
+    outcome,
+    digest: 21,
+    until: 100,
+  });
   assert.deepEqual(
     [known(other, 4), known(other, 3, "1"), known(other, 3, "", "d")],
     ["new", "new", "new"],
@@ -207,6 +212,7 @@ test("a call that ran on both sides of a fork is answered the same everywhere", 
         type: "hit",
         outcome: numbered(2),
         digest: 7,
+        until: 100,
       });
     }
   }

@@ -123,7 +123,7 @@ test("a lone result of any length comes back as it was, also after a clone and f
     const copies = [entity, entity.clone(), Entity.decode("f/k", entity.encode())];
     for (const copy of copies) {
       const outcome = { type: "ok", value };
-      const hit = { type: "hit", outcome, digest: 2 ** 52 + 2 };
+      const hit = { type: "hit", outcome, digest: 2 ** 52 + 2, until: 2 ** 41 + 2 };
       assert.deepEqual(copy.dedupe.lookup("c", callOf(2, 2), callOf(2, 2)), hit);
       assert.equal(copy.dedupe.bytes, entity.dedupe.bytes);
     }

@@ -32,6 +32,7 @@ export function bareRuntime(
     defects: new Defects(clock, logger),
     partitions: {
       held: () => [],
+      replica: () => undefined,
       partitionOf: () => 0,
       isPrimary: () => false,
       budget: { total: () => 0, lendTo: () => undefined },

@@ -52,6 +52,7 @@ export class TurnStage {
   onAsk: (request: AskRequest) => Promise<Value | undefined>;
   /** In the order in which calls ended. */
   readonly ended: string[] = [];
+  readonly #asked = new WeakMap<AskRequest, SubmittedTurn>();
 
   constructor(
     functions: Functions,
@@ -74,7 +75,10 @@ export class TurnStage {
               done({ type: "failed", error: error as LatticeError });
             },
           );
-          return { cancel: (error) => this.cancelledAsks.push(error) };
+          return {
+            cancel: (error) => this.cancelledAsks.push(error),
+            follow: (probe) => this.#asked.get(request)?.follow?.(probe) ?? null,
+          };
         },
       },
       values: { encode: encodeValue, decode: decodeValue },
@@ -134,7 +138,7 @@ export class TurnStage {
   /** Answers an ask as a node would that leads every key. */
   askHere(request: AskRequest): Promise<Value | undefined> {
     return new Promise((resolve, reject) => {
-      this.turns.submit({
+      const turn = this.turns.submit({
         ...ownTurn({
           address: new EntityAddress(request.functionName, request.key, 0),
           operation: request.operation,
@@ -148,6 +152,7 @@ export class TurnStage {
         }),
         metadata: { ...request.metadata, caller: "", number: 0, path: "", endsAt: 0 },
       });
+      this.#asked.set(request, turn);
     });
   }
 }

@@ -32,13 +32,16 @@ export class RestorePlan {
 
   /**
    * Returns a backup line without the receipts (deduplication records) of sends that have finished.
-   * After the restore, no sender would ever clear those receipts.
+   * After the restore, no sender would ever clear those receipts. Those of the calls that background
+   * handlers make begin with a tab, and are listed only while they are needed.
    */
   trimmed(text: string): string {
     if (!text.includes('"receipts":')) return text;
     const line = notesOf(text);
     if (!Array.isArray(line?.receipts)) return text;
-    const receipts = line.receipts.filter((caller) => this.#sends.has(caller));
+    const receipts = line.receipts.filter(
+      (caller) => this.#sends.has(caller) || String(caller).startsWith("\t"),
+    );
     return JSON.stringify({ ...line, receipts });
   }
 }

@@ -407,7 +407,7 @@ export class HttpCall implements FailedCall {
       if (idempotencyKey === undefined) this.#lane ??= this.#cluster.takeLane();
       this.#endsAt ||= time.at(this.#startedAt + this.totalMs);
     }
-    // Wait–die needs the same age for all attempts of a call: that of its start.
+    // The older call wins a conflict, so all attempts have the age of the call's start.
     if (this.#progress.keepsAge && this.#age.ageTime === 0)
       this.#age = { ageTime: nextHybridTime(0, time.at(this.#startedAt)), ageId: randomId() };
     const attempt: HttpAttempt = {

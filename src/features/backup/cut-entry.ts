@@ -5,7 +5,7 @@
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import { outboxCaller, outboxSender } from "../../runtime/outbox/outbox-caller.ts";
-import { isLastingName } from "../../runtime/turns/call-records.ts";
+import { isUnended } from "../../runtime/turns/call-records.ts";
 import { timersField } from "../../state/crdt/field-tag.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { CallName } from "../../state/envelope/call-record.ts";
@@ -16,14 +16,21 @@ import type { ImageEntry } from "./state-entry.ts";
 /**
  * Returns the backup entry of an entity, or `undefined` if it has nothing worth restoring.
  * @param watermark records of calls that expired before this time are ignored
+ * @param now the cluster's time
  * @throws LatticeError `failed_precondition` for a key that a restore has not filled yet
  */
-export function cutEntryOf(entity: Entity, watermark: number): ImageEntry | undefined {
+export function cutEntryOf(
+  entity: Entity,
+  watermark: number,
+  now = watermark,
+): ImageEntry | undefined {
   const { name, outbox } = entity;
   checkWhole(entity);
   const records = entity.dedupe.records(watermark);
-  const receipts = [...new Set(records.map(({ caller }) => caller))].filter(isSend);
-  const mayComeAgain = receipts.length > 0 || records.some(outlastsRestore);
+  const awaited = records.filter((record) => isSend(record.caller) || isUnended(record, now));
+  const receipts = [...new Set(awaited.map(({ caller }) => caller))];
+  // Only background work and calls with an idempotency key are still retried after a restore.
+  const mayComeAgain = receipts.length > 0 || records.some(hasIdempotencyKey);
   if (!holdsSomething(entity) && !mayComeAgain) return undefined;
   const sends = [...new Set(outbox.entries.map(({ writer }) => outboxCaller(name, writer)))];
   const { functionName, key } = splitEntityName(name);
@@ -38,9 +45,8 @@ export function cutEntryOf(entity: Entity, watermark: number): ImageEntry | unde
   };
 }
 
-/** Besides sends, a restored cluster repeats the asks of its background work, and calls with an idempotency key. */
-function outlastsRestore({ caller, number }: CallName): boolean {
-  return number === 0 || isLastingName(caller);
+function hasIdempotencyKey({ number }: CallName): boolean {
+  return number === 0;
 }
 
 /** Whether the entity holds anything besides deduplication records. */

@@ -132,14 +132,14 @@ async function present(
   };
 }
 
-function frozen({ cuts }: Reading, partition: PartitionId, cut: string): Source {
+function frozen({ cuts, expiryNow }: Reading, partition: PartitionId, cut: string): Source {
   const { copy, watermark } = cuts.partOf(cut, partition);
   return {
     names: copy.names(),
     needsYjs: false,
     // The copy is looked up each time, because a released copy would show the current state.
     glance: (name) => cuts.partOf(cut, partition).copy.glance(name),
-    entryOf: (entity) => cutEntryOf(entity, watermark),
+    entryOf: (entity) => cutEntryOf(entity, watermark, expiryNow()),
   };
 }
 

@@ -195,9 +195,10 @@ function write(draft: Draft, saved: Entity, restoring: Restoring): Adoption {
 
 function writeEnvelope(draft: Draft, saved: Entity, restoring: Restoring): void {
   const envelope = wholeEnvelopeOf(saved);
-  const records = envelope.records.flatMap((record) => keptOf(record, restoring));
-  if (restoring.step === "begin") records.push(noteOf(restoring));
   const { now, values, hasOnExpire } = restoring;
+  const receipts = new Set(restoring.receipts);
+  const records = envelope.records.flatMap((record) => keptOf(record, receipts, now));
+  if (restoring.step === "begin") records.push(noteOf(restoring));
   const expiry = hasOnExpire ? saved.expiryTimer(expireOperation) : undefined;
   const due = saved.timers.concat(expiry ?? []).filter(({ at }) => at <= now);
   if (due.length > 0)
@@ -206,12 +207,12 @@ function writeEnvelope(draft: Draft, saved: Entity, restoring: Restoring): void 
 }
 
 /**
- * Returns the deduplication record if it is still needed after a restore. A pending send is
- * redelivered however old the backup is, so its record gets a new expiry.
+ * Returns the deduplication record if it is still needed after a restore. Pending background
+ * work runs again however old the backup is, so its records get a new expiry.
  */
-function keptOf(record: EndedCall, { receipts, now }: Restoring): EndedCall[] {
-  if (!isSend(record.caller)) return record.until >= now ? [record] : [];
-  return receipts.includes(record.caller) ? [{ ...record, until: untilOf(now) }] : [];
+function keptOf(record: EndedCall, receipts: ReadonlySet<string>, now: number): EndedCall[] {
+  if (receipts.has(record.caller)) return [{ ...record, until: untilOf(now) }];
+  return !isSend(record.caller) && record.until >= now ? [record] : [];
 }
 
 /**

@@ -68,8 +68,8 @@ export interface ImageEntry {
   /** The caller ids under which the key's pending sends are delivered. Added in backup format 2. */
   readonly sends?: readonly string[];
   /**
-   * The caller ids of received sends that the key has deduplication records for. Added in backup
-   * format 2.
+   * The caller ids of received sends that the key has deduplication records for, and the names of
+   * its lasting records that have not ended. Added in backup format 2.
    */
   readonly receipts?: readonly string[];
   /**

@@ -2,7 +2,7 @@
  * Holds back a turn's call of another handler, whose effect cannot be undone, until a majority of the
  * turn's owners has confirmed what the call rests on:
  *
- * - the values that the handler has drawn (`draws.ts`), so that another run makes the same call;
+ * - the values that the handler has drawn (`drawing.ts`), so that another run makes the same call;
  * - that this node is still the primary, if that is in doubt and the turn must not run on an old state.
  *
  * Most calls need neither, and leave at once. Later calls of the turn stay behind one that is held.
@@ -16,14 +16,8 @@ import type { OpenEntity } from "../turns/entity-address.ts";
 import type { Confirmed } from "../turns/ports.ts";
 import { leadershipEnded, termUnconfirmed } from "../turns/turn-failures.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
-import type { Turn } from "../turns/turn.ts";
-
-/** A call that has not left yet. */
-export interface HeldAsk {
-  isReady: boolean;
-  /** Makes the call, or fails it with an error. */
-  readonly release: (error?: LatticeError) => void;
-}
+import type { HeldAsk, Turn } from "../turns/turn.ts";
+import { takeDrawRecords } from "./drawing.ts";
 
 /** Whether a turn's call of a handler must first wait for a majority. */
 export function needsMajority(turn: Turn, { store }: TurnServices): boolean {
@@ -88,7 +82,7 @@ function storeDraws(turn: Turn, services: TurnServices, acks: Acks, waiter: Conf
   const { entity, writer, hybridTime } = own;
   const { shape } = turn.operation.function;
   const draft = new Draft({ entity, shape, writer, usedUp: own.sequence - 1, hybridTime });
-  for (const note of turn.draws!.takeNews(turn, services)) {
+  for (const note of takeDrawRecords(turn, services)) {
     draft.recordNote(note);
     if (isLastingName(note.caller)) turn.addRecordingKey(turn.name);
   }

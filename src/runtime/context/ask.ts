@@ -22,6 +22,7 @@ import { resultOf } from "../turns/plain-result.ts";
 import type { AskEnd, AskRequest, PageRead } from "../turns/ports.ts";
 import { isBackgroundAsk } from "../turns/retention.ts";
 import { isNumberReused } from "../turns/turn-failures.ts";
+import { turnLogger } from "../turns/turn-log.ts";
 import { isUnattended, isWatched } from "../turns/turn-request.ts";
 import type { OpenAsk, Turn } from "../turns/turn.ts";
 import { TurnPromise } from "./turn-promise.ts";
@@ -121,7 +122,8 @@ function send(made: MadeAsk, request: AskRequest): void {
  */
 function sendAsNew({ turn, services, open, done }: MadeAsk, request: AskRequest): void {
   const { functionName, key, operation, input, metadata } = request;
-  services.background?.changed(turn, entityName(functionName, key), operation);
+  const logger = turnLogger(turn, services.platform.logger);
+  services.background?.changed(logger, `${entityName(functionName, key)} ${operation}`);
   const path = `${metadata.path}~${callDigest(operation, input).toString(36).slice(-8)}`;
   open.call = services.calls.ask({ ...request, metadata: { ...metadata, path } }, done);
 }

@@ -19,7 +19,7 @@ import { checkOptionalValue } from "../../model/value-check.ts";
 import { ask, orDoom } from "./ask.ts";
 import { entityOf } from "./call-chain.ts";
 import { stableCallId } from "./call-id.ts";
-import { drawRandom, drawTime } from "./draws.ts";
+import { drawRandom, drawTime } from "./drawing.ts";
 import { outboxSender } from "../outbox/outbox-caller.ts";
 import {
   active,

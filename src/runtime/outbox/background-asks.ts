@@ -16,7 +16,6 @@ import type { Registry } from "../registry/registry.ts";
 import { lastingName, rootOf } from "../turns/call-records.ts";
 import type { TurnOutcome } from "../turns/ports.ts";
 import { idempotencyKeyMs } from "../turns/retention.ts";
-import { turnLogger } from "../turns/turn-log.ts";
 import type { Trigger } from "../turns/turn-request.ts";
 import type { Background } from "../turns/turn-services.ts";
 import type { Turn } from "../turns/turn.ts";
@@ -44,7 +43,6 @@ export class BackgroundAsks implements Background {
   readonly #options: BackgroundAsksOptions;
   readonly #notices: SettledSends;
   readonly #throttle: LogThrottle;
-  readonly #logger: Logger;
   /** The calls of the current period and of the one before, by `idOf`. */
   #called = new Map<string, Called>();
   #calledBefore = new Map<string, Called>();
@@ -55,7 +53,6 @@ export class BackgroundAsks implements Background {
   constructor(options: BackgroundAsksOptions) {
     this.#options = options;
     this.#notices = new SettledSends({ ...options, isSure: true });
-    this.#logger = options.logger;
     this.#throttle = new LogThrottle(options.timers, options.logger);
   }
 
@@ -92,13 +89,12 @@ export class BackgroundAsks implements Background {
     };
   }
 
-  changed(turn: Turn, target: EntityName, operation: string): void {
+  changed(logger: Logger, called: string): void {
     this.#changedCount += 1;
-    if (!this.#throttle.admits(`${turn.operation.function.name}.${turn.operation.name} changed`))
-      return;
+    if (!this.#throttle.admits("changed calls")) return;
     const what = "a handler has run again, and one of its calls differs, so both take effect";
     const advice = "use ctx.now() and ctx.random() instead of Date.now() and Math.random()";
-    turnLogger(turn, this.#logger).warn(`${what}: ${advice}`, { target, called: operation });
+    logger.warn(`${what}: ${advice}`, { called });
   }
 
   /** Reports that a trigger of a key will not run again. */

@@ -6,6 +6,7 @@ import type { Runtime } from "../feature.ts";
 import type { Hooks } from "../hooks.ts";
 import { isInternalName } from "../registry/internal-name.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
+import type { BackgroundAsks } from "./background-asks.ts";
 import { batchOperation, type BatchAnswer } from "./batch-messages.ts";
 import { sendBatch, serveBatches, type BatchOptions } from "./batches.ts";
 import { ConfirmationPace } from "./confirmation-pace.ts";
@@ -65,6 +66,7 @@ export interface OutboxDriverOptions extends BatchOptions {
   /** The cluster's time, in milliseconds since the epoch. */
   readonly clusterNow: () => number;
   readonly events: Announcer;
+  readonly background?: Pick<BackgroundAsks, "told">;
   readonly buggify?:
     Pick<Buggify, "settledMin" | "promptConfirmations" | "deliveryWindowMs"> | undefined;
 }
@@ -153,10 +155,12 @@ export class OutboxDriver {
    * Returns the outbox's hooks. They must run after those of all features, because an immediate
    * delivery may change the entity again.
    */
-  hooks(services: Pick<Runtime, keyof TurnServices | "isHeld">): Hooks {
+  hooks(services: TurnServices & Pick<Runtime, "isHeld">): Hooks {
     return {
       operations: {
-        [endOperation]: endCalls(services, (key, ended) => services.background.told(key, ended)),
+        [endOperation]: endCalls(services, (key, ended) =>
+          this.#options.background?.told(key, ended),
+        ),
         [batchOperation]: serveBatches(this.#options),
       },
       reports: {

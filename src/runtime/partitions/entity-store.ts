@@ -177,8 +177,7 @@ export class EntityStore implements Store {
     if (replica === undefined || replica.isHandingOver) return undefined;
     const { leadership } = replica;
     if (leadership === undefined || this.#minCopies.holds(address.partition)) return undefined;
-    if (replica.isFull)
-      throw replica.serving === "degraded" ? forksAreFull(address) : tooManyUnconfirmed(address);
+    if (replica.isFull) throw noRoom(address, replica);
     this.#partitions.intake.charge(wakeCost(replica, address.name));
     address.opened = replica.servedSlot(address.name);
     if (address.opened !== undefined) return address.opened;
@@ -208,6 +207,10 @@ export class EntityStore implements Store {
     if (replica !== undefined) return replica;
     throw new LatticeError("internal", `${name}: no replica of partition ${partition} here`);
   }
+}
+
+function noRoom(address: EntityAddress, { serving }: Replica<Entity>): LatticeError {
+  return serving === "degraded" ? forksAreFull(address) : tooManyUnconfirmed(address);
 }
 
 function tooManyUnconfirmed({ name }: EntityAddress): LatticeError {

@@ -6,7 +6,13 @@ import type { Entity } from "../../state/entity.ts";
 import type { EndedCall } from "../../state/envelope/call-record.ts";
 import type { DedupeLookup } from "../../state/envelope/dedupe.ts";
 import { callDigest, okOutcome, type Outcome } from "../../state/envelope/outcome.ts";
-import { comesUntil, isBackgroundAsk, renewalMs, untoldAskMs } from "./retention.ts";
+import {
+  comesUntil,
+  endsAheadMsMax,
+  isBackgroundAsk,
+  renewalMs,
+  untoldAskMs,
+} from "./retention.ts";
 import type { TurnServices } from "./turn-services.ts";
 import type { Turn } from "./turn.ts";
 
@@ -72,6 +78,12 @@ export function lastingName(caller: string, root: EntityName): string {
 
 export function isLastingName(name: string): boolean {
   return name.startsWith(lastingMark);
+}
+
+/** Whether a record is a lasting one that nothing had ended at the cluster time `now`. */
+export function isUnended({ caller, until }: EndedCall, now: number): boolean {
+  // A notice leaves a record a few minutes.
+  return isLastingName(caller) && until > now + endsAheadMsMax;
 }
 
 /** The key whose handler has begun a turn's chain of calls. */

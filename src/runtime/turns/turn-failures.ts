@@ -133,6 +133,7 @@ export function numberReused(turn: Turn): LatticeError {
   return turnError(turn, "invalid_argument", isAsk ? reused + advice : reused);
 }
 
+/** Whether an error is that of `numberReused`. Nodes of 0.6.0 mark it by nothing but these words. */
 export function isNumberReused({ code, reason }: LatticeError): boolean {
   return code === "invalid_argument" && reason?.startsWith(reused) === true;
 }

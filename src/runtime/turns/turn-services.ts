@@ -1,12 +1,10 @@
 /** What turns need from the node. */
 import type { Acks } from "../../model/acks.ts";
-import type { EntityName } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
-import type { NodePlatform } from "../../platform/platform.ts";
+import type { Logger, NodePlatform } from "../../platform/platform.ts";
 import { upkeepDefault, type Upkeep } from "../../state/draft.ts";
 import type { Calls, Moves, Store } from "./ports.ts";
-import type { Turn } from "./turn.ts";
 import type { Registry } from "../registry/registry.ts";
 
 export interface TurnServices {
@@ -27,7 +25,7 @@ export interface Background {
   /** Whether the records of such asks last until they are ended, which all nodes must support. */
   readonly keepsRecords: boolean;
   /** Reports an ask that differs from the one that an earlier run has made, and so runs as a new call. */
-  changed(turn: Turn, target: EntityName, operation: string): void;
+  changed(logger: Logger, called: string): void;
 }
 
 /** Encodes values as bytes and decodes them. */

@@ -21,7 +21,6 @@ import type { Draft } from "../../state/draft.ts";
 import type { Age } from "./age.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import { isHeld } from "../context/call-chain.ts";
-import type { HeldAsk } from "../context/ask-gate.ts";
 import type { Draws } from "../context/draws.ts";
 import type { Ask, Confirmed, CopyStanding, Confirmation, Finding, Probe } from "./ports.ts";
 import type { RegisteredOperation } from "../registry/registry.ts";
@@ -96,6 +95,13 @@ export interface OpenAsk {
   call: Ask | undefined;
   /** The index of this nested call in its turn's list of unanswered nested calls. */
   place: number;
+}
+
+/** A call to another entity that has not left yet. */
+export interface HeldAsk {
+  isReady: boolean;
+  /** Makes the call, or fails it with an error. */
+  readonly release: (error?: LatticeError) => void;
 }
 
 export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {

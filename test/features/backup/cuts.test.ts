@@ -44,6 +44,7 @@ const account = defineFunction({
     },
     order: (ctx, { by, from }: { by: string; from: string }): void =>
       ctx.send(account, by).collect(from),
+    collectSoon: (ctx, from: string): void => void ctx.schedule("collect", { inMs: 0 }, from),
     async collect(ctx, from: string): Promise<void> {
       collectIds.push(ctx.callId!);
       // Two, because a key drops its only record no sooner than it is changed.
@@ -381,6 +382,21 @@ test("a send whose handler was running runs again under its name, and its asks d
   const anew = await Bank.restored(await bank.read(cut));
   assert.deepEqual(await anew.balances(["clerk", "debtor"]), [1, -1]);
   assert.deepEqual(collectIds, [collectIds[0], collectIds[0]]);
+});
+
+test("so does a timer whose handler was running, also after a second restore", async () => {
+  collectIds.length = 0;
+  const bank = await Bank.start(["a"]);
+  await bank.done(bank.account("clerk").collectSoon("debtor"));
+  await bank.sleep(500);
+  const lines = await bank.backUp();
+  const first = await Bank.start(["a"], 400 * dayMs);
+  await first.restore("reserve", lines);
+  await first.restore("fill", lines);
+  while (collectIds.length < 2) await first.sleep(100);
+  const second = await Bank.restored(await first.backUp(), 800 * dayMs);
+  assert.deepEqual(await second.balances(["clerk", "debtor"]), [1, -1]);
+  assert.deepEqual(collectIds, [collectIds[0], collectIds[0], collectIds[0]]);
 });
 
 test("a busy node's sends take effect once after a restore, whether they had arrived or not", async () => {

@@ -178,6 +178,7 @@ function ownerOf(time: VirtualTime, sent: CallMessage[]): NodeCallOwner {
     serve: () => assert.fail("it is a turn and no more"),
     send: (_node, message) => sent.push(message),
     inspectSent: () => false,
+    followSent: () => Promise.resolve(null),
     cancelSent: () => undefined,
     settled: () => undefined,
   };

@@ -133,60 +133,15 @@ test("a chain that reaches an entity that it holds is refused at once, here and 
   assert.equal(s.asks.length, 0);
 });
 
-test("a younger nested call does not wait behind a turn that asks, an older one does", async () => {
+test("nested calls wait behind a turn that asks, in order of arrival, whatever their age", async () => {
   const s = new TurnStage(functions);
-  s.onAsk = () => new Promise(() => undefined);
-  s.call("shop/a ask", "b", nested(10, [], "root"));
-  assert.equal(s.call("shop/a ask", "c", nested(11, ["shop/z"])).end, "aborted");
-  assert.equal(s.call("shop/a ask", "c", nested(9, ["shop/z"])).end, "open");
-  // A root call holds nothing that anybody could wait for.
-  assert.equal(s.call("shop/a ask", "c", nested(12, [])).end, "open");
-  await s.pass();
-});
-
-test("a younger nested call does not wait behind an older queued nested call", () => {
-  const s = new TurnStage(functions);
-  s.call("store/a hold", 100);
-  const first = s.call("store/a sell", 1, nested(10, ["shop/x"]));
-  assert.equal(s.call("store/a sell", 1, nested(11, ["shop/y"])).end, "aborted");
-  assert.equal(s.call("store/a sell", 1, nested(9, ["shop/y"])).end, "open");
-  assert.equal(s.call("store/a sell", 1, nested(10, ["shop/y"])).end, "aborted");
-  first.turn.cancel();
-  assert.equal(s.call("store/a sell", 1, nested(9, ["shop/w"])).end, "open");
-});
-
-test("the rule is applied again when the turn ahead begins to wait", async () => {
-  const s = new TurnStage(functions);
-  const ahead = s.call("shop/a sleepThenAsk", "b", nested(10, [], "root"));
-  const older = s.call("shop/a ask", "c", nested(9, ["shop/z"]));
-  const root = s.call("shop/a ask", "c", nested(99, []));
-  const t = new TurnStage(functions);
-  t.call("shop/a sleepThenAsk", "b", nested(10, [], "root"));
-  const younger = t.call("shop/a ask", "c", nested(11, ["shop/z"]));
-  assert.deepEqual([older.end, younger.end], ["open", "open"]);
-  await s.pass(55);
-  await t.pass(55);
+  s.call("shop/a sleepThenAsk", "b", nested(10, [], "root"));
+  const calls = [11, 9, 12].map((age) => s.call("shop/a ask", "c", nested(age, [`shop/${age}`])));
+  await s.pass(200);
   assert.deepEqual(
-    [ahead.end, older.end, younger.end, root.end],
-    ["open", "open", "aborted", "open"],
+    calls.map(({ end }) => end),
+    ["1", "2", "3"],
   );
-});
-
-test("the rule is applied to who waits behind a turn that asks as soon as it starts", async () => {
-  const quick = defineFunction({
-    state: {},
-    handlers: {
-      wait: (ctx, ms: number) => ctx.sleep(ms),
-      ask: (ctx) => ctx.get(store, "b").sell(1),
-    },
-  });
-  const s = new TurnStage({ quick, store });
-  s.call("quick/a wait", 50);
-  s.call("quick/a ask", undefined, nested(10, [], "root"));
-  const younger = s.call("quick/a wait", 1, nested(11, ["store/z"]));
-  assert.equal(younger.end, "open");
-  await s.pass(52);
-  assert.equal(younger.end, "aborted");
 });
 
 test("two turns that ask each other do not wait for ever: the younger one gives way", async () => {

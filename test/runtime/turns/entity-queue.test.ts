@@ -24,10 +24,6 @@ test("a queue lets wait and sends away whom a plain list of all who wait would",
       for (const one of steps) {
         if (one.do === "come") {
           const turn = turnOf(one.age, one.isNested);
-          const isRefused =
-            turn.isNested && waiting.some((ahead) => ahead.isNested && isYounger(turn, ahead));
-          assert.equal(queue.mustNotWait(turn), isRefused);
-          if (isRefused) continue;
           queue.push(turn);
           waiting.push(turn);
         } else if (one.do === "shift") {
@@ -42,6 +38,8 @@ test("a queue lets wait and sends away whom a plain list of all who wait would",
           waiting = waiting.filter((turn) => !isSentAway(turn));
         }
         assert.equal(queue.waitingCount, waiting.length);
+        const ages = waiting.filter(({ isNested }) => isNested).map(({ ageTime }) => ageTime);
+        assert.equal(queue.oldestNested?.ageTime ?? Infinity, Math.min(...ages));
       }
     }),
   );

@@ -9,6 +9,9 @@ import { sliceKeys } from "../../../runtime/scheduler/walk-keys.ts";
 import type { Runtime } from "../../../runtime/feature.ts";
 import type { Founding } from "../../../runtime/keeper.ts";
 import { outboxCaller } from "../../../runtime/outbox/outbox-caller.ts";
+import { isUnended } from "../../../runtime/turns/call-records.ts";
+import { untoldAskMs } from "../../../runtime/turns/retention.ts";
+import type { EndedCall } from "../../../state/envelope/call-record.ts";
 import type { Commit, ImageEntity } from "../../../wire/replication-messages.ts";
 import { DamagedObject, type Archive } from "../archive.ts";
 import type { SavedRecord } from "../format/data-object.ts";
@@ -71,10 +74,12 @@ export async function loadInstant(load: Load): Promise<void> {
     logger.info(`loading the cluster's state: ${percent} %, about ${leftS} s left`);
   }
   await patches.install(founding, pause);
-  await extendReceipts(
-    founding,
-    Math.ceil(Math.max(clock.wallNow(), clusterTimeOf(instant))) + receiptMs,
-  );
+  const savedAt = clusterTimeOf(instant);
+  const now = Math.ceil(Math.max(clock.wallNow(), savedAt));
+  await extendReceipts(founding, now + receiptMs);
+  // A handler that was running runs again, so the records of its asks must outlast the break.
+  if (now - savedAt > untoldAskMs / 2)
+    await extendRecords(founding, (record) => isUnended(record, savedAt), savedAt, now + receiptMs);
   const keys = founding.replicas.reduce((sum, { entityCount }) => sum + entityCount, 0);
   logger.info("loaded the cluster's state", { keys, ms: Math.round(clock.now() - startedAt) });
 }
@@ -144,12 +149,21 @@ async function extendReceipts(founding: Founding, until: number): Promise<void> 
       sentAt = Math.min(sentAt, hybridTimeToMs(hybridTime));
     }
   });
-  if (callers.size === 0) return;
+  if (callers.size > 0)
+    await extendRecords(founding, ({ caller }) => callers.has(caller), sentAt, until);
+}
+
+/** Keeps the call records that are needed, and that had not ended by `since`, at least until a time. */
+async function extendRecords(
+  founding: Founding,
+  isNeeded: (record: EndedCall) => boolean,
+  since: number,
+  until: number,
+): Promise<void> {
   await visitKeys(founding, (replica, name, partition) => {
-    // The records of such a key had all ended before the oldest send was made.
-    if ((replica.summary(name)?.hashFrom ?? Infinity) < sentAt) return;
+    if ((replica.summary(name)?.hashFrom ?? Infinity) < since) return;
     const entity = replica.glance(name)!.clone();
-    if (entity.extendCalls(callers, until))
+    if (entity.extendCalls(isNeeded, until))
       founding.load(partition, { entities: [{ name, image: entity.encodeChunked() }] });
   });
 }
