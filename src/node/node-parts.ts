@@ -681,6 +681,7 @@ export class NodeParts {
       clusterTime: () => clusterClock.read(platform.clock.now()),
       retryBytesMax: platform.heapBytesMax * sharesWithinKeys.retries,
       isBusy: (entity) => this.turns.queuedCount(entity) > 0,
+      holdsMerge: (entity) => this.hooks.holdsMerge.some((holds) => holds(entity)),
       expectsCommits: () => this.turns.hasRootsInLine,
       isTight: (partition) => this.memory.isTight(partition),
       // A partition is saved whole if it forgets a deletion that the bucket has not seen.

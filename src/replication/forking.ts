@@ -3,7 +3,7 @@
  * 18).
  */
 import { nodeOf, type ProcessId } from "../model/ids.ts";
-import type { PartitionMessage } from "../wire/replication-messages.ts";
+import type { Commit, PartitionMessage } from "../wire/replication-messages.ts";
 import { commitId, type CommitId } from "./copy/fork.ts";
 import { presentProcesses } from "./primary/owner-changes.ts";
 import type { PartitionState } from "./partition-state.ts";
@@ -56,7 +56,7 @@ export function askPrimary(s: PartitionState, now: number): void {
 
 /**
  * Merges commits that the sender made in degraded service into this primary's stream. If the log is
- * full they are ignored, and the sender retries.
+ * full, or a key has to wait, they are ignored, and the sender retries.
  */
 export function onForked(
   s: PartitionState,
@@ -70,6 +70,13 @@ export function onForked(
     return;
   }
   if (copy.logLength >= limits.logEntries || leadership.isMerging(from)) return;
+  const holdsMerge = ({ entity }: Commit): boolean => {
+    const newest = copy.keys.load(entity)?.newest;
+    return newest !== undefined && s.options.holdsMerge?.(newest) === true;
+  };
+  leadership.mergesHeldSince = Math.min(leadership.mergesHeldSince, now);
+  if (now < leadership.mergesHeldSince + timing.mergeHoldMs && commits.some(holdsMerge)) return;
+  leadership.mergesHeldSince = Infinity;
   leadership.merge(from, commits, commits.map(commitId), now);
 }
 

@@ -16,6 +16,8 @@ export interface ReplicaOptions<E extends ReplicatedEntity<E>> {
   readonly random: Random;
   readonly entities: EntityFactory<E>;
   readonly forks: ForkRules<E>;
+  /** Whether something is due on an entity that another process's fork should not overwrite first. */
+  readonly holdsMerge?: ((entity: E) => boolean) | undefined;
   /** The budget that the forks of all replicas of this process share. Without it, a fork has no limit. */
   readonly forkBudget?: ForkBudget;
   /**

@@ -72,6 +72,8 @@ export const timing = {
    * has not confirmed merging them.
    */
   forkRetryMs: 1000,
+  /** How long a key may hold back the merge of a fork. A due timer is tried at least once in this time. */
+  mergeHoldMs: 12_000,
   /**
    * How long the primary waits for a delta to carry the committed position, before announcing it
    * separately.

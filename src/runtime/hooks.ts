@@ -140,6 +140,11 @@ interface Callbacks {
    * This runs inside replication, so it must not use the replica. It may follow the node's stop.
    */
   readonly onPacked: (partition: PartitionId, entity: Entity) => void;
+  /**
+   * Whether a key has due work that degraded changes from another node would overwrite, so that their merge
+   * should wait a moment. This runs inside replication too.
+   */
+  readonly holdsMerge: (entity: Entity) => boolean;
   /** The cluster time by which `onCommit` must announce a packed key, or `Infinity`. */
   readonly wakeAt: (name: EntityName, summary: EntitySummary) => number;
   /** Like `wakeAt`, for housekeeping, for which a sleeping node need not be woken. */
@@ -295,6 +300,7 @@ const callbackNames: readonly Exclude<keyof Callbacks, keyof FunctionHooks>[] = 
   "onPartition",
   "onDormant",
   "onPacked",
+  "holdsMerge",
   "wakeAt",
   "upkeepAt",
   "onNode",
@@ -323,6 +329,7 @@ export class HookLists {
   readonly onPartition: Callbacks["onPartition"][] = [];
   readonly onDormant: Callbacks["onDormant"][] = [];
   readonly onPacked: Callbacks["onPacked"][] = [];
+  readonly holdsMerge: Callbacks["holdsMerge"][] = [];
   readonly wakeAt: Callbacks["wakeAt"][] = [];
   readonly upkeepAt: Callbacks["upkeepAt"][] = [];
   readonly onNode: Callbacks["onNode"][] = [];

@@ -37,6 +37,11 @@ export function expiryInTurns(services: Runtime): Hooks {
       // Without a majority `onExpire` waits, like all timers, and calls do not.
       return isFork ? empty : (onExpireBefore(turn, entity) ?? empty);
     },
+    // `onExpire` waits for a majority to confirm the term, and would then find its state replaced.
+    holdsMerge: (entity) =>
+      entity.lapsedAt === 0 &&
+      entity.hasExpired(services.expiryNow()) &&
+      hasOnExpire(entity.name, services),
     ifUsed: {
       by: ({ settings }) => settings.ttlMs !== undefined,
       beforeCommit: ({ operation, draft }) => {

@@ -126,6 +126,8 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   /** The owners for which `#ownerLinks` and `#followersKnow` were worked out. */
   #linkedOwners: Owners | undefined;
   #merges: Merge[] = [];
+  /** Since when a fork has waited to be merged because of one of its keys; `Infinity` if none does. */
+  mergesHeldSince = Infinity;
   /**
    * Since when uncommitted positions have waited without progress; `Infinity` while all are
    * committed.

@@ -64,6 +64,7 @@ export interface PartitionsOptions {
   readonly clusterTime: () => number;
   /** The memory limit for the results that are kept to answer retried calls. */
   readonly retryBytesMax: number;
+  readonly holdsMerge?: (entity: Entity) => boolean;
   /** Whether calls of this entity are running or waiting here. */
   readonly isBusy: (entity: EntityName) => boolean;
   /**
@@ -695,6 +696,7 @@ export class Partitions implements Serving {
       entities: Entity,
       forks: forkRules,
       forkBudget: this.#forkBudget,
+      holdsMerge: this.#options.holdsMerge,
       table: this.#placement?.ownersOf(partition) ?? noNodes,
       replicas: this.#options.replicas,
       sliceKeys: this.#options.buggify?.sliceKeys,
