@@ -50,7 +50,8 @@ export function entityName(functionName: string, key: string): EntityName {
  */
 export function callId(caller: string, number: number, path = ""): string {
   const root = `${caller}:${number}`;
-  return path === "" ? root : `${root}/${path}`;
+  // What follows a slash in the path is of no use to a reader.
+  return path === "" ? root : `${root}/${path.split("/", 1)[0]}`;
 }
 
 /** Splits `function/key` at its first slash. */

@@ -222,7 +222,7 @@ export class NodeParts {
     this.fence = this.#makeFence();
     this.memory = this.#watchMemory();
     this.attempts = new Attempts(this.links, (call, probe) =>
-      sendProbe({ self: identity.id, requests: this.requests, format: this.format }, call, probe),
+      sendProbe({ self: identity.id, requests: this.requests }, call, probe),
     );
     const { clusterClock, scheduler: timers, links, attempts, partitions, hooks } = this;
     const { defects } = foundation;
@@ -593,6 +593,7 @@ export class NodeParts {
       calls: this.caller,
       moves: this.running,
       background: this.background,
+      isUpgraded: () => this.format.allSpeak(14),
       values: { encode: encodeValue, decode: decodeValue },
       platform,
       settings: {

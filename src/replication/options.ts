@@ -17,7 +17,7 @@ export interface ReplicaOptions<E extends ReplicatedEntity<E>> {
   readonly entities: EntityFactory<E>;
   readonly forks: ForkRules<E>;
   /** Whether something is due on an entity that another process's fork should not overwrite first. */
-  readonly holdsMerge?: ((entity: E) => boolean) | undefined;
+  holdsMerge?(entity: E): boolean;
   /** The budget that the forks of all replicas of this process share. Without it, a fork has no limit. */
   readonly forkBudget?: ForkBudget;
   /**

@@ -527,7 +527,10 @@ export class Entity implements EntityParts {
   }
 
   /** A read-only view of the entity's call records, which only commits add to. */
-  get dedupe(): Pick<DedupeTable, "bytes" | "isOver" | "knows" | "lookup" | "records"> {
+  get dedupe(): Pick<
+    DedupeTable,
+    "bytes" | "countBelow" | "isOver" | "knows" | "lookup" | "pathsBelow" | "records"
+  > {
     return this.dedupeIfAny ?? noDedupe;
   }
 

@@ -1,6 +1,5 @@
 /** Carries a probe for deadlocks (`turns/circles.ts`) to the node that has an open call. */
 import type { NodeId } from "../../model/ids.ts";
-import type { ClusterFormat } from "../cluster/cluster-format.ts";
 import { answering, type InternalOperation, type RequestName } from "../operations.ts";
 import type { Finding, Probe } from "../turns/ports.ts";
 import type { NodeRequests } from "./node-requests.ts";
@@ -15,15 +14,13 @@ const timeoutMs = 2_000;
 export interface ProbeSender {
   readonly self: NodeId;
   readonly requests: Pick<NodeRequests, "ask">;
-  readonly format: Pick<ClusterFormat, "speaks">;
 }
 
 export async function sendProbe(
-  { self, requests, format }: ProbeSender,
+  { self, requests }: ProbeSender,
   { node, id }: { readonly node: NodeId; readonly id: number },
   probe: Probe,
 ): Promise<Finding> {
-  if (!format.speaks(node, 14)) return "unknown";
   const asked = requests.ask(node, followRequest, [self, id, probe], { timeoutMs });
   return asked.catch(() => "unknown");
 }

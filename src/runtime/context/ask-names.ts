@@ -4,11 +4,14 @@
  */
 import type { CallName } from "../../model/call-metadata.ts";
 import type { EntityName } from "../../model/ids.ts";
+import { callDigest } from "../../state/envelope/outcome.ts";
 import { triggerCaller } from "../outbox/outbox-caller.ts";
+import { AskCounts } from "../turns/ask-counts.ts";
+import { pathOf } from "../turns/ask-path.ts";
 import type { Trigger } from "../turns/turn-request.ts";
 import { clusterMs, type TurnServices } from "../turns/turn-services.ts";
 import type { Turn } from "../turns/turn.ts";
-import { idOf } from "./call-id.ts";
+import { idOf, pathInId, shortIdOf } from "./call-id.ts";
 
 /** The name of a call, and the number below which all calls of its caller are over. */
 export type SettlingName = CallName & { readonly settled: number };
@@ -17,21 +20,61 @@ export type SettlingName = CallName & { readonly settled: number };
 const seriesDigits = 16;
 
 /** Whether another run of a turn's call would have the same name. */
-export function hasName({ request }: Turn): boolean {
-  return request.metadata.caller !== "" || request.trigger !== undefined;
+export function hasName({ request }: Turn, services: TurnServices): boolean {
+  if (request.trigger === undefined) return request.metadata.caller !== "";
+  // A node of 0.6.0 would fail an ask that has changed, and so stop the trigger for good.
+  return services.isUpgraded?.() !== false;
 }
 
-/** Returns the name of a turn's call with a step added to its path. The turn must have a name. */
-export function nameBelow(turn: Turn, services: TurnServices, step: string): SettlingName {
+/** An ask of a handler that is not part of a transaction, which its key will record. */
+interface RecordedAsk {
+  readonly key: EntityName;
+  readonly operation: string;
+  readonly input: Uint8Array;
+}
+
+/** Returns the name of a turn's ask number `step`. The turn must have a name. */
+export function nameOfAsk(
+  turn: Turn,
+  services: TurnServices,
+  step: number,
+  recorded: RecordedAsk | undefined,
+): SettlingName {
+  const { path, principal } = turn.request.metadata;
+  const own = turn.part === undefined ? (turn.askPath?.position ?? path) : pathInId(turn);
+  const position = below(own, String(step));
+  const isFull = recorded !== undefined && services.isUpgraded?.() === true && isPosition(own);
+  if (!isFull) return nameWith(turn, services, position);
+  const counts = (turn.askCounts ??= new AskCounts(path === "" ? "" : shortIdOf(turn)));
+  const digest = callDigest(recorded.operation, recorded.input, principal).toString(36);
+  return nameWith(turn, services, pathOf(counts.add(recorded.key, digest, position)));
+}
+
+/** A node of 0.6.0 that gets a full path takes it for a position, and adds to it. */
+function isPosition(path: string): boolean {
+  return !path.includes("/");
+}
+
+/** Returns the name of a note about a turn's call, which is stored among its key's records. */
+export function nameOfNote(turn: Turn, services: TurnServices, note: string): SettlingName {
+  const { identity } = turn;
+  return nameWith(turn, services, turn.askPath ? note + identity : below(identity, note));
+}
+
+function below(path: string, step: string): string {
+  return path === "" ? step : `${path}.${step}`;
+}
+
+function nameWith(turn: Turn, services: TurnServices, path: string): SettlingName {
   const { metadata, trigger, settled } = turn.request;
   if (trigger === undefined) {
-    const { caller, number, path, endsAt } = metadata;
-    return { caller, number, path: path === "" ? step : `${path}.${step}`, endsAt, settled };
+    const { caller, number, endsAt } = metadata;
+    return { caller, number, path, endsAt, settled };
   }
   const { caller, number } = nameOfTrigger(turn.name, trigger);
   const remainingMs = Math.max(0, turn.deadlineAt - services.platform.clock.now());
   const endsAt = Math.ceil(clusterMs(services) + remainingMs);
-  return { caller, number, path: step, endsAt, settled: number };
+  return { caller, number, path, endsAt, settled: number };
 }
 
 const namesOfTriggers = new WeakMap<object, Pick<CallName, "caller" | "number">>();

@@ -12,18 +12,17 @@ import { entityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
-import { callDigest } from "../../state/envelope/outcome.ts";
 import { holdForMajority, holdInOrder, needsMajority } from "./ask-gate.ts";
-import { hasName, nameBelow, type SettlingName } from "./ask-names.ts";
+import { hasName, nameOfAsk, type SettlingName } from "./ask-names.ts";
 import { chainFrom, entityOf, readable } from "./call-chain.ts";
-import { isTriggerCaller } from "../outbox/outbox-caller.ts";
+import { runsAsNew } from "./changed-ask.ts";
 import { isInternalName } from "../registry/internal-name.ts";
+import { parseAskPath, pathOf } from "../turns/ask-path.ts";
 import { resultOf } from "../turns/plain-result.ts";
 import type { AskEnd, AskRequest, PageRead } from "../turns/ports.ts";
 import { isBackgroundAsk } from "../turns/retention.ts";
-import { isNumberReused } from "../turns/turn-failures.ts";
-import { turnLogger } from "../turns/turn-log.ts";
-import { isUnattended, isWatched } from "../turns/turn-request.ts";
+import { earlierAskOf } from "../turns/turn-failures.ts";
+import { isBackgroundWork, isWatched } from "../turns/turn-request.ts";
 import type { OpenAsk, Turn } from "../turns/turn.ts";
 import { TurnPromise } from "./turn-promise.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
@@ -55,7 +54,7 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
   const promise = new TurnPromise<Value | undefined>(
     { turn, platform: services.platform, what },
     (resolve, reject) => {
-      const request = orDoom(turn, () => requestOf(turn, services, call));
+      const request = orDoom(turn, () => requestOf(turn, services, call, isHandler));
       const open = turn.beginAsk();
       turn.countRead(1);
       // The calls of a transaction leave nothing behind if this turn fails.
@@ -103,29 +102,30 @@ interface MadeAsk {
 
 function send(made: MadeAsk, request: AskRequest): void {
   const { turn, services, open, done } = made;
-  const { caller, number } = request.metadata;
   if (turn.part !== undefined) open.call = turn.part.calls.ask(request, done);
-  else if (number === 0 || !isTriggerCaller(caller)) open.call = services.calls.ask(request, done);
   else {
-    const first = services.calls.ask(request, (end) => {
-      if (end.type === "failed" && isNumberReused(end.error)) sendAsNew(made, request);
-      else done(end);
+    open.call = services.calls.ask(request, (end) => {
+      if (end.type === "ok") done(end);
+      else void fail(made, request, end.error);
     });
-    // The first call may have been answered, and replaced, at once.
-    open.call ??= first;
   }
 }
 
-/**
- * Makes an ask under a name of its own, because it differs from the one that an earlier run of a trigger
- * has made in its place. No caller could be told, and failing would stop the work for good.
- */
-function sendAsNew({ turn, services, open, done }: MadeAsk, request: AskRequest): void {
-  const { functionName, key, operation, input, metadata } = request;
-  const logger = turnLogger(turn, services.platform.logger);
-  services.background?.changed(logger, `${entityName(functionName, key)} ${operation}`);
-  const path = `${metadata.path}~${callDigest(operation, input).toString(36).slice(-8)}`;
-  open.call = services.calls.ask({ ...request, metadata: { ...metadata, path } }, done);
+/** Ends an ask that has failed, unless it only differs from an earlier one and is to run as a new call. */
+async function fail(made: MadeAsk, request: AskRequest, error: LatticeError): Promise<void> {
+  const { turn, services, done } = made;
+  const { functionName, key, metadata } = request;
+  const path = parseAskPath(metadata);
+  if (path !== undefined) {
+    const hasChanged = path.rank > 0 && earlierAskOf(error) !== undefined;
+    if (hasChanged && (await runsAsNew(turn, services, request, error))) {
+      const asNew = { ...metadata, path: pathOf({ ...path, rank: 0 }) };
+      send(made, { ...request, metadata: asNew });
+      return;
+    }
+    turn.askCounts!.addFailure(entityName(functionName, key));
+  }
+  done({ type: "failed", error });
 }
 
 /** Returns the function that makes or fails a call after it was held back. */
@@ -163,18 +163,30 @@ export function passOnFailure(turn: Turn, error: LatticeError): LatticeError {
   const canCommit = !turn.isStateless && !turn.operation.isQuery;
   if (error.code === "aborted" && canCommit) turn.rollBack(error);
   // A timeout is no bug of the handler, so a send or timer is retried rather than set aside.
-  if (error.code === "deadline_exceeded" && isUnattended(turn.request)) return turn.letPass(error);
+  if (error.code === "deadline_exceeded" && isBackgroundWork(turn.request))
+    return turn.letPass(error);
   return turn.passOn(error);
 }
 
-function requestOf(turn: Turn, services: TurnServices, call: TurnAsk): AskRequest {
+function requestOf(
+  turn: Turn,
+  services: TurnServices,
+  call: TurnAsk,
+  isHandler: boolean,
+): AskRequest {
   turn.checkActive();
   const { functionName, key, operation, options } = call;
-  const input = checkOptionalValue(call.input, "input");
+  const value = checkOptionalValue(call.input, "input");
   const chain = chainOf(turn, call);
   checkChain(turn, call, chain);
   giveAge(turn, services);
-  const name = nameOfAsk(turn, services, call);
+  const input = value === undefined ? noBytes : services.values.encode(value);
+  const step = turn.nextAskNumber();
+  const isRecorded = isHandler && turn.part === undefined;
+  const recorded = isRecorded
+    ? { key: entityName(functionName, key), operation, input }
+    : undefined;
+  const name = isNamed(turn, services, call) ? nameOfAsk(turn, services, step, recorded) : unnamed;
   const { acks, ageTime, ageId, trace } = turn;
   const below = { acks, ageTime, ageId, chain, trace: trace.traceparent };
   const remainingMs = Math.max(0, turn.deadlineAt - services.platform.clock.now());
@@ -182,7 +194,7 @@ function requestOf(turn: Turn, services: TurnServices, call: TurnAsk): AskReques
     functionName,
     key,
     operation,
-    input: input === undefined ? noBytes : services.values.encode(input),
+    input,
     metadata: metadataOfAsk(name, turn.request.metadata, below),
     settled: name.settled,
     timeoutMs: Math.min(options.timeoutMs ?? remainingMs, remainingMs),
@@ -206,22 +218,17 @@ function noteSeenBy(turn: Turn): AskRequest["noteSeen"] {
 }
 
 /**
- * Derives the identity of an ask (a nested call) from the call that makes it. The path `2` is that
- * call's second ask, and `2.1` is the first ask nested in that one. A handler that runs again after
- * a crash thus repeats its asks with the same identities, so they can be deduplicated.
+ * Whether an ask gets a name. Stateless runs are not recorded, so a retry cannot be matched with an
+ * earlier run. Internal asks differ from run to run. In a transaction, names serve only `ctx.callId`.
  */
-function nameOfAsk(turn: Turn, services: TurnServices, call: TurnAsk): SettlingName {
+function isNamed(turn: Turn, services: TurnServices, call: TurnAsk): boolean {
   const { functionName, operation } = call;
-  const askNumber = String(turn.nextAskNumber());
-  // Stateless runs are not recorded, so a retry cannot be matched with an earlier run. Internal
-  // asks differ from run to run. In a transaction, names serve only `ctx.callId`.
-  const isNamed =
-    turn.part === undefined
-      ? hasName(turn) &&
-        !turn.isStateless &&
-        !services.registry.runsAnywhere(functionName, operation)
-      : turn.request.metadata.caller !== "";
-  return isNamed && !isInternalName(operation) ? nameBelow(turn, services, askNumber) : unnamed;
+  if (isInternalName(operation)) return false;
+  if (turn.part !== undefined) return turn.request.metadata.caller !== "";
+  const { registry } = services;
+  return (
+    hasName(turn, services) && !turn.isStateless && !registry.runsAnywhere(functionName, operation)
+  );
 }
 
 const unnamed: SettlingName = { caller: "", number: 0, path: "", endsAt: 0, settled: 0 };
@@ -260,7 +267,7 @@ export function reentry(name: string, chain: readonly string[]): LatticeError {
 export function tooDeep(label: string): LatticeError {
   return new LatticeError(
     "invalid_argument",
-    `${label}: calls may ask calls ${limits.callDepthMax} deep; use ctx.send instead`,
+    `${label}: calls may ask calls ${limits.callDepthMax} deep; end the recursion, or let a handler go on with ctx.send`,
   );
 }
 

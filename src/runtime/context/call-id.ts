@@ -5,6 +5,8 @@
  * choose part of its input and must not be able to find collisions.
  */
 import { sha256 } from "../../platform/node/sha256.ts";
+import { isTriggerCaller } from "../outbox/outbox-caller.ts";
+import { recordsAt } from "../turns/call-records.ts";
 import type { Turn } from "../turns/turn.ts";
 
 const idBytes = 16;
@@ -13,12 +15,33 @@ const idBytes = 16;
  * Computes `ctx.callId`, which is the same in every run of a call. Queries and calls without a
  * caller id have none.
  */
-export function stableCallId({ name, operation, request }: Turn): string | undefined {
+export function stableCallId(turn: Turn): string | undefined {
+  const { name, operation, request } = turn;
   const { trigger, metadata } = request;
   if (operation.isQuery || (trigger === undefined && metadata.caller === "")) return undefined;
-  const { principal, caller, number, path } = metadata;
-  const origin = trigger?.identity ?? ["call", principal, caller, number, path];
+  const { principal, caller, number } = metadata;
+  const origin = trigger?.identity ?? ["call", principal, caller, number, pathInId(turn)];
   return idOf([name, operation.name, ...origin]);
+}
+
+/**
+ * Returns the path that the ids of a call, and of the calls in its transaction, are made from. An ask
+ * has its position there, as in 0.6.0, unless another ask of this key had that in an earlier run. Below
+ * a trigger, where 0.6.0 gave no ids, it always has its identity.
+ */
+export function pathInId(turn: Turn): string {
+  const { askPath, draft, request } = turn;
+  const { caller, number, path } = request.metadata;
+  if (askPath === undefined) return path;
+  if (number !== 0 && isTriggerCaller(caller)) return shortIdOf(turn);
+  const records = draft === undefined ? [] : recordsAt(turn, draft.entity, askPath.position);
+  const isTaken = records.some((record) => !record.startsWith(turn.identity));
+  return isTaken ? shortIdOf(turn) : askPath.position;
+}
+
+/** Tells a call apart from the others below its root call, in 14 hexadecimal digits. */
+export function shortIdOf({ name, identity }: Turn): string {
+  return idOf([name, identity]).slice(0, 14);
 }
 
 /** Hashes the parts into an id of 32 hexadecimal digits. */

@@ -12,10 +12,10 @@ import { okOutcome } from "../../state/envelope/outcome.ts";
 import { findRecord, recordOf } from "../turns/call-records.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
 import type { Turn } from "../turns/turn.ts";
-import { hasName, nameBelow } from "./ask-names.ts";
+import { hasName, nameOfNote } from "./ask-names.ts";
 import { Draws, type Note } from "./draws.ts";
 
-/** Begins the last step in the path of a note. The notes of a call are numbered from 1. */
+/** Marks the path of a note. The notes of a call are numbered from 1. */
 const noteMark = "?";
 
 export function drawTime(turn: Turn, services: TurnServices): number {
@@ -35,7 +35,7 @@ function drawsOf(turn: Turn, services: TurnServices): Draws | undefined {
   if (turn.isRevoked) return undefined;
   if (turn.draws !== undefined) return turn.draws;
   const isRecorded = !turn.operation.isQuery && !turn.isStateless && turn.part === undefined;
-  if (!isRecorded || !hasName(turn)) return undefined;
+  if (!isRecorded || !hasName(turn, services)) return undefined;
   const draws = (turn.draws = new Draws());
   // A note always counts among these bytes, and most keys have none.
   if (turn.draft!.entity.retryBytes > 0) inherit(turn, services, draws);
@@ -45,7 +45,7 @@ function drawsOf(turn: Turn, services: TurnServices): Draws | undefined {
 function inherit(turn: Turn, services: TurnServices, draws: Draws): void {
   const notes: Note[] = [];
   for (;;) {
-    const name = nameBelow(turn, services, noteMark + String(notes.length + 1));
+    const name = nameOfNote(turn, services, noteMark + String(notes.length + 1));
     const known = findRecord(turn, turn.draft!.entity, name);
     if (known.type !== "hit" || known.outcome.type !== "ok") break;
     notes.push(services.values.decode(known.outcome.value) as Note);
@@ -57,7 +57,7 @@ function inherit(turn: Turn, services: TurnServices, draws: Draws): void {
 export function takeDrawRecords(turn: Turn, services: TurnServices): EndedCall[] {
   const draws = turn.draws!;
   return draws.takeNews().map((note) => {
-    const name = nameBelow(turn, services, noteMark + String(++draws.noteCount));
+    const name = nameOfNote(turn, services, noteMark + String(++draws.noteCount));
     const { settled } = name;
     const record = recordOf(turn, okOutcome(services.values.encode(note)), services, name);
     return { ...record, received: settled, settled };

@@ -696,7 +696,7 @@ export class Partitions implements Serving {
       entities: Entity,
       forks: forkRules,
       forkBudget: this.#forkBudget,
-      holdsMerge: this.#options.holdsMerge,
+      holdsMerge: (entity) => this.#options.holdsMerge?.(entity) === true,
       table: this.#placement?.ownersOf(partition) ?? noNodes,
       replicas: this.#options.replicas,
       sliceKeys: this.#options.buggify?.sliceKeys,

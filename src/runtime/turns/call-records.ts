@@ -7,6 +7,14 @@ import type { EndedCall } from "../../state/envelope/call-record.ts";
 import type { DedupeLookup } from "../../state/envelope/dedupe.ts";
 import { callDigest, okOutcome, type Outcome } from "../../state/envelope/outcome.ts";
 import {
+  askPrefix,
+  identityOf,
+  parseRecordPath,
+  recordPathOf,
+  siblingPrefix,
+  type AskPath,
+} from "./ask-path.ts";
+import {
   comesUntil,
   endsAheadMsMax,
   isBackgroundAsk,
@@ -16,22 +24,89 @@ import {
 import type { TurnServices } from "./turn-services.ts";
 import type { Turn } from "./turn.ts";
 
-/** Ends the path of the record that holds a call's `acks`. No nested call has such a path. */
+/** Marks the path of the record that holds a call's `acks`. No nested call has such a path. */
 const acksMark = "!";
 /** Begins the names of lasting records. Clients may not use it. */
 const lastingMark = "\t";
 
 type Services = Pick<TurnServices, "background">;
 
+/** The record that a repeated call has found. */
+export interface FoundRecord extends Pick<EndedCall, "outcome" | "until"> {
+  readonly name: CallName;
+}
+
+/** The name under which a turn's call is recorded when it runs. */
+function newName({ request: { metadata }, askPath }: Turn): CallName {
+  return askPath === undefined ? metadata : withPath(metadata, recordPathOf(askPath));
+}
+
+function withPath({ caller, number, endsAt }: CallName, path: string): CallName {
+  return { caller, number, path, endsAt };
+}
+
+/**
+ * Returns the name under which a key would have recorded a turn's call. If an earlier run of the asking
+ * handler has made another ask in its place, this is the name of that one.
+ */
+export function recordedName(turn: Turn, entity: Entity): CallName {
+  const { metadata } = turn.request;
+  if (metadata.path === "") return metadata;
+  const { askPath } = turn;
+  const path =
+    askPath === undefined
+      ? recordsAt(turn, entity, metadata.path)[0]
+      : recordedPath(turn, entity, askPath);
+  // A node of 0.6.0 records any ask under its path as it is.
+  return path === undefined ? metadata : withPath(metadata, path);
+}
+
+function recordedPath(turn: Turn, entity: Entity, ask: AskPath): string | undefined {
+  const { metadata } = turn.request;
+  const names = namesOf(turn).filter((name) => entity.dedupe.knows(name));
+  if (names.length === 0) return undefined;
+  const [own] = pathsBelow(turn, entity, names, identityOf(ask));
+  if (own !== undefined || ask.rank === 0) return own;
+  // A node of 0.6.0 may have made the ask, under its position.
+  if (findRecord(turn, entity, withPath(metadata, ask.position)).type === "hit")
+    return ask.position;
+  const prefix = siblingPrefix(ask);
+  let count = 0;
+  for (const name of names) count += entity.dedupe.countBelow(name, metadata.number, prefix);
+  if (count < ask.rank) return undefined;
+  return pathsBelow(turn, entity, names, prefix).find((path) => {
+    const other = parseRecordPath(path)!;
+    return other.ordinal === ask.ordinal && other.digest !== ask.digest;
+  });
+}
+
+/** Returns the paths of a key's records of asks with a full path that were made at a position. */
+export function recordsAt(turn: Turn, entity: Entity, position: string): string[] {
+  const end = `/${position}`;
+  return pathsBelow(turn, entity, namesOf(turn), askPrefix).filter((path) => path.endsWith(end));
+}
+
+function pathsBelow(turn: Turn, { dedupe }: Entity, names: string[], prefix: string): string[] {
+  const { number } = turn.request.metadata;
+  return names.flatMap((name) => dedupe.pathsBelow(name, number, prefix));
+}
+
+/** The names in the dedupe table that the records of a turn's call may have. */
+function namesOf(turn: Turn): string[] {
+  const { metadata } = turn.request;
+  const name = dedupeName(turn);
+  return isBackgroundAsk(metadata) ? [lastingName(metadata.caller, rootOf(turn)), name] : [name];
+}
+
 /**
  * Returns the record of a turn's call.
- * @param call another name for it, to store a note about the call
+ * @param call the name of a record that it has already, or of a note about the call
  */
 export function recordOf(
   turn: Turn,
   outcome: Outcome,
   { background }: Services,
-  call: CallName = turn.request.metadata,
+  call: CallName = newName(turn),
 ): EndedCall {
   const { received, settled, operation, input, metadata } = turn.request;
   const { number, path } = call;
@@ -43,11 +118,7 @@ export function recordOf(
 }
 
 /** Looks up the record of a turn's call, or a note about it. */
-export function findRecord(
-  turn: Turn,
-  { dedupe }: Entity,
-  call: CallName = turn.request.metadata,
-): DedupeLookup {
+export function findRecord(turn: Turn, { dedupe }: Entity, call: CallName): DedupeLookup {
   if (isBackgroundAsk(call)) {
     const known = dedupe.lookup(lastingName(call.caller, rootOf(turn)), call, turn.request);
     if (known.type !== "new") return known;
@@ -95,11 +166,11 @@ export function rootOf({ name, request }: Turn): EntityName {
 export function renewalOf(
   turn: Turn,
   { dedupe }: Entity,
-  known: Pick<EndedCall, "outcome" | "until">,
+  known: FoundRecord,
   services: Services,
 ): EndedCall | undefined {
   if (turn.request.metadata.chain.length === 0 || known.outcome.type !== "ok") return undefined;
-  const record = recordOf(turn, known.outcome, services);
+  const record = recordOf(turn, known.outcome, services, known.name);
   return record.until > known.until + renewalMs || !dedupe.knows(record.caller)
     ? record
     : undefined;
@@ -111,17 +182,21 @@ export function renewalOf(
  */
 export function acksRecordOf(turn: Turn, services: TurnServices): EndedCall {
   const record = recordOf(turn, okOutcome(services.values.encode(turn.acks)), services);
-  return { ...record, path: record.path + acksMark };
+  return { ...record, path: acksPathOf(record.path) };
+}
+
+function acksPathOf(path: string): string {
+  return path.startsWith(askPrefix) ? acksMark + path : path + acksMark;
 }
 
 /** Returns the `acks` that the first run of a repeated call has recorded, if it has. */
 export function recordedAcks(
   turn: Turn,
   entity: Entity,
+  name: CallName,
   { values }: TurnServices,
 ): Acks | undefined {
-  const { caller, number, path, endsAt } = turn.request.metadata;
-  const known = findRecord(turn, entity, { caller, number, path: path + acksMark, endsAt });
+  const known = findRecord(turn, entity, withPath(name, acksPathOf(name.path)));
   if (known.type !== "hit" || known.outcome.type !== "ok") return undefined;
   return values.decode(known.outcome.value) as Acks;
 }

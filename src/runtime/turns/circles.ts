@@ -1,12 +1,13 @@
 /**
  * Finds and ends deadlocks among plain handlers, by chasing edges (Chandy, Misra, Haas 1983).
  *
- * While nested calls wait for a key whose holder awaits calls of its own, the key sends a *probe* along
- * those calls. Where one waits for another key, the probe goes on to that key's holder. If it comes
- * back, the calls form a circle, and the youngest is aborted as the probe returns. If a node cannot
- * answer, the key falls back to wait–die: it aborts the waiting calls that are younger than its holder.
+ * In a circle, the youngest chain holds a key that an older one waits for. Such a key sends a *probe*
+ * along its holder's open calls. Where one waits for another key, the probe goes on to that key's holder,
+ * unless the waiting call is younger still: so a long line of waits costs few steps. If the probe comes
+ * back, or meets a node that cannot answer, the youngest chain's waiting call is aborted.
  *
  * A probe stops at a key that only locks hold, because no wait for those lasts (`key-locks.ts`).
+ * Beside nodes of 0.6.0, a key keeps to wait–die: it aborts the waiting calls younger than its holder.
  */
 import type { EntityName } from "../../model/ids.ts";
 import type { Timer, Timers } from "../../platform/platform.ts";
@@ -17,12 +18,11 @@ import type { Turn } from "./turn.ts";
 
 /** The wait before a key's first probe. It doubles up to `max` for as long as nothing changes. */
 const waitMs = { first: 5, max: 320 } as const;
-/** A probe gives up after this many waits in a row, because each of their keys sends one too. */
-const depthMax = 256;
 
 /** What the probes need from `Turns`. */
 interface Host {
   readonly timers: Pick<Timers, "after">;
+  canProbe(): boolean;
   queueOf(name: EntityName): EntityQueue | undefined;
   /** Aborts a waiting nested call. */
   refuse(turn: Turn, why: "circle" | "unknown"): void;
@@ -79,10 +79,16 @@ export class Circles {
   }
 
   async #probe(queue: EntityQueue, holder: Turn): Promise<void> {
-    const probe = { origin: queue.name, round: ++this.#round, depth: 0, youngest: null };
+    if (!this.#host.canProbe()) {
+      for (const turn of queue.takeYounger(holder)) this.#host.refuse(turn, "unknown");
+      return;
+    }
+    const waiting = [queue.oldestNested, oldestNestedLock(queue)];
+    if (waiting.every((age) => age === undefined || isYounger(age, holder))) return;
+    const { ageTime, ageId } = holder;
+    const probe = { origin: queue.name, round: ++this.#round, age: { ageTime, ageId } };
     this.#passedBy(holder).set(probe.origin, probe.round);
-    if ((await this.follow(holder, probe)) !== "unknown" || queue.running !== holder) return;
-    for (const turn of queue.takeYounger(holder)) this.#host.refuse(turn, "unknown");
+    await this.follow(holder, probe);
   }
 
   /** Passes a probe on to all that a turn waits for. */
@@ -97,28 +103,27 @@ export class Circles {
   }
 
   async #followWait(turn: Turn, probe: Probe): Promise<Finding> {
-    const { ageTime, ageId } = turn;
-    const isOlder = probe.youngest !== null && isYounger(probe.youngest, turn);
-    const further = isOlder ? probe : { ...probe, youngest: { ageTime, ageId } };
-    const finding = await this.followHolder(turn.queueName, further);
-    if (!isCircle(finding) || isYounger(finding, turn)) return finding;
+    if (isYounger(turn, probe.age)) return null;
+    const finding = await this.followHolder(turn.queueName, probe);
+    if (finding === null || isYounger(probe.age, turn)) return finding;
     // If the call has got its key meanwhile, the circle is gone.
-    if (turn.isQueued) this.#host.refuse(turn, "circle");
+    if (turn.isQueued) this.#host.refuse(turn, finding);
     return null;
   }
 
   /** Passes a probe on to the turn that holds a key, unless it has been there. */
   async followHolder(name: EntityName, probe: Probe): Promise<Finding> {
+    // A long line on one node must not fill the stack.
+    await Promise.resolve();
     const holder = this.#host.queueOf(name)?.running;
     if (holder === undefined) return null;
-    const { origin, round, depth, youngest } = probe;
+    const { origin, round } = probe;
     const passed = this.#passedBy(holder);
     const hasPassed = passed.get(origin) === round;
-    if (name === origin) return hasPassed ? youngest : null;
+    if (name === origin) return hasPassed ? "circle" : null;
     if (hasPassed) return null;
-    if (depth === depthMax) return "unknown";
     passed.set(origin, round);
-    return this.follow(holder, { ...probe, depth: depth + 1 });
+    return this.follow(holder, probe);
   }
 
   #passedBy(holder: Turn): Map<EntityName, number> {
@@ -128,12 +133,14 @@ export class Circles {
   }
 }
 
-function mayDeadlock({ hasNested, running }: EntityQueue): boolean {
-  return hasNested && running?.isAsking === true;
+function mayDeadlock(queue: EntityQueue): boolean {
+  if (queue.running?.isAsking !== true) return false;
+  return queue.hasNested || oldestNestedLock(queue) !== undefined;
 }
 
-function isCircle(finding: Finding): finding is Age {
-  return finding !== null && finding !== "unknown";
+/** The oldest chain that holds other keys while it waits for a lock on this one. */
+function oldestNestedLock({ locks }: EntityQueue): Age | undefined {
+  return locks?.wanted.find(({ owner }) => owner!.rank.isNested)?.owner!.rank;
 }
 
 /** Combines what a probe has found on several ways. The next probe finds any further circle. */
@@ -141,5 +148,5 @@ export async function firstFinding(
   ways: readonly (Finding | Promise<Finding>)[],
 ): Promise<Finding> {
   const findings = await Promise.all(ways.map(async (way) => way));
-  return findings.find(isCircle) ?? (findings.includes("unknown") ? "unknown" : null);
+  return findings.includes("circle") ? "circle" : (findings.find((one) => one !== null) ?? null);
 }

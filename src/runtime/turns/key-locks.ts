@@ -26,6 +26,8 @@ interface Queues {
   readonly checksAll: boolean;
   /** Fails a nested call that must not wait. */
   refuse(turn: Turn): void;
+  /** Looks out for a deadlock at a key that a lock has begun to wait for. */
+  watch(queue: EntityQueue): void;
   /** Reviews a queue that has lost a lock, and runs its next turn if it is free. */
   release(queue: EntityQueue, functionName: string): void;
 }
@@ -50,7 +52,9 @@ export class KeyLocks {
       return lock.shed();
     wanted.splice(aheadCount, 0, lock);
     this.review(queue);
-    if (queue.locks?.wanted[0] !== undefined) queue.locks.shedding ??= new KeyShedding();
+    if (queue.locks?.wanted[0] === undefined) return;
+    queue.locks.shedding ??= new KeyShedding();
+    if (rank.isNested) this.#queues.watch(queue);
   }
 
   /** Adds the lock of an intent that an earlier primary has stored. */

@@ -136,17 +136,12 @@ export interface Probe {
   readonly origin: EntityName;
   /** Tells the probes of that key apart. */
   readonly round: number;
-  /** How many keys the probe has passed. */
-  readonly depth: number;
-  /** The age of the youngest waiting call that the probe has passed, if any. */
-  readonly youngest: Age | null;
+  /** The age of that key's holder. */
+  readonly age: Age;
 }
 
-/**
- * What a probe has found: a circle, whose call of this age has yet to be aborted; a node that cannot
- * answer; or nothing.
- */
-export type Finding = Age | "unknown" | null;
+/** What a probe has found, until a call has been aborted for it: a circle, or a node that cannot answer. */
+export type Finding = "circle" | "unknown" | null;
 
 /** A call that a probe can follow. */
 export interface Followed {

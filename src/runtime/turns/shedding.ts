@@ -7,7 +7,7 @@ import { LatticeError } from "../../model/error.ts";
 import type { RegisteredOperation } from "../registry/registry.ts";
 import type { Store } from "./ports.ts";
 import { isPartOfCall, isUnattended } from "./turn-request.ts";
-import { dedupeName } from "./call-records.ts";
+import { dedupeName, findRecord, recordedName } from "./call-records.ts";
 import type { Turn } from "./turn.ts";
 
 /** The bounds of the time that is kept for a call's answer or refusal to reach its caller. */
@@ -91,8 +91,9 @@ export function mayHaveRun(turn: Turn, holder: Turn | undefined, store: Store): 
   const name = dedupeName(turn);
   if (holder !== undefined && dedupeName(holder) === name) return true;
   try {
-    const dedupe = store.open(request.address)?.entity.dedupe;
-    return dedupe?.lookup(name, request.metadata, request).type !== "new";
+    const entity = store.open(request.address)?.entity;
+    if (entity === undefined) return true;
+    return findRecord(turn, entity, recordedName(turn, entity)).type !== "new";
   } catch (error) {
     if (error instanceof LatticeError) return true;
     throw error;

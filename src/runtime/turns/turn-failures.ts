@@ -16,6 +16,7 @@ import { limits } from "../../model/limits.ts";
 import { shortened } from "../../model/shown.ts";
 import type { Logger } from "../../platform/platform.ts";
 import type { TurnOutcome } from "./ports.ts";
+import { askPrefix, parseRecordPath, type AskPath } from "./ask-path.ts";
 import type { Turn } from "./turn.ts";
 
 /**
@@ -122,20 +123,26 @@ export function unstableAnswer(turn: Turn, message: string): LatticeError {
   return turnError(turn, "unavailable", `${why}; ${nothing}, try again`);
 }
 
-const reused =
-  "the same call number or idempotency key was used before with another operation or input";
+/** Begins the `data` of the error for an ask in whose place an earlier run has made another. */
+const earlierMark = "(earlier ask) ";
 
-export function numberReused(turn: Turn): LatticeError {
+/** @param recordPath the path of the record that the call differs from */
+export function numberReused(turn: Turn, recordPath: string): LatticeError {
+  const reused =
+    "the same call number or idempotency key was used before with another operation or input";
+  if (turn.request.metadata.chain.length === 0) return turnError(turn, "invalid_argument", reused);
   const advice =
-    ": the handler that makes this call has run again, and must repeat its calls in the same way; " +
-    "use ctx.now() and ctx.random() instead of Date.now() and Math.random(), or use ctx.send";
-  const isAsk = turn.request.metadata.chain.length > 0;
-  return turnError(turn, "invalid_argument", isAsk ? reused + advice : reused);
+    "the handler that makes this call has run again, and must repeat its calls; " +
+    "use ctx.now() and ctx.random() instead of Date.now() and Math.random(), and use ctx.send " +
+    "or a transaction if the input comes from state or queries that may have changed since";
+  const details = recordPath.startsWith(askPrefix) ? { data: earlierMark + recordPath } : {};
+  return turnError(turn, "invalid_argument", `${reused}: ${advice}`, details);
 }
 
-/** Whether an error is that of `numberReused`. Nodes of 0.6.0 mark it by nothing but these words. */
-export function isNumberReused({ code, reason }: LatticeError): boolean {
-  return code === "invalid_argument" && reason?.startsWith(reused) === true;
+/** Returns the ask that an earlier run has made in the place of the one that has failed, if that is why. */
+export function earlierAskOf({ data }: LatticeError): Omit<AskPath, "rank"> | undefined {
+  const isMarked = typeof data === "string" && data.startsWith(earlierMark);
+  return isMarked ? parseRecordPath(data.slice(earlierMark.length)) : undefined;
 }
 
 export function answeredLongAgo(turn: Turn): LatticeError {
@@ -194,7 +201,7 @@ const whyNotWait = {
 };
 
 export function mustNotWait(turn: Turn, why: keyof typeof whyNotWait = "older"): LatticeError {
-  const what = `${whyNotWait[why]}; ${nothing}, try again with the same age`;
+  const what = `${whyNotWait[why]}; ${nothing}, try again`;
   return withoutStack(() => turnError(turn, "aborted", what));
 }
 

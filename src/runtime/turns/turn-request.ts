@@ -6,6 +6,7 @@ import type { LogPosition } from "../../model/log-position.ts";
 import type { Value } from "../../model/value.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import type { Followed, TurnOutcome } from "./ports.ts";
+import { isBackgroundAsk } from "./retention.ts";
 
 /**
  * A call to be run as a turn. Requests are on the hot path, so always build them with the same
@@ -189,4 +190,9 @@ export function isWatched({ metadata }: Pick<TurnRequest, "metadata">): boolean 
  */
 export function isUnattended({ metadata, trigger }: TurnRequest): boolean {
   return metadata.outbox || trigger !== undefined;
+}
+
+/** Whether a call is unattended, or is nested in one that is. */
+export function isBackgroundWork(request: TurnRequest): boolean {
+  return isUnattended(request) || isBackgroundAsk(request.metadata);
 }

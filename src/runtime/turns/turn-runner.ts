@@ -21,19 +21,26 @@ import type { Logger } from "../../platform/platform.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
-import type { EndedCall } from "../../state/envelope/call-record.ts";
-import { callDigest, okOutcome, type Outcome } from "../../state/envelope/outcome.ts";
+import { callDigest, okOutcome } from "../../state/envelope/outcome.ts";
 import type { HookLists, Prelude } from "../hooks.ts";
 import { isFinal } from "../outbox/redelivery.ts";
 import { isLocalRefusal, markIfDeliberate } from "./deliberate-refusal.ts";
 import type { EntityAddress, OpenEntity } from "./entity-address.ts";
 import { plainBytes } from "./plain-result.ts";
 import type { Confirmation, TurnOutcome } from "./ports.ts";
-import { acksRecordOf, findRecord, recordedAcks, recordOf, renewalOf } from "./call-records.ts";
+import {
+  acksRecordOf,
+  findRecord,
+  recordedAcks,
+  recordedName,
+  recordOf,
+  renewalOf,
+  type FoundRecord,
+} from "./call-records.ts";
 import { failsUntil } from "./retention.ts";
 import { isHeld, type Change, type Transactions } from "./transaction.ts";
 import { admissionOf, draftOf, openFor, refusalTo } from "./turn-opening.ts";
-import { isUnattended, isWatched } from "./turn-request.ts";
+import { isBackgroundWork, isWatched } from "./turn-request.ts";
 import type { Turn, TurnPhase } from "./turn.ts";
 import type { TurnContext } from "../context/turn-context.ts";
 import * as failures from "./turn-failures.ts";
@@ -224,17 +231,19 @@ export class TurnRunner {
   #hasAnswer(turn: Turn, open: OpenEntity, now: HybridTime): boolean {
     const { request } = turn;
     const { operation, input, metadata } = request;
-    const known = findRecord(turn, open.entity);
+    const name = recordedName(turn, open.entity);
+    const known = findRecord(turn, open.entity, name);
     if (known.type === "forgotten") {
       // An outbox sends in order, so below its highest number everything has taken effect.
-      if (metadata.outbox) this.#answer(turn, open, okOutcome(noBytes));
+      if (metadata.outbox) this.#answer(turn, open, { name, outcome: okOutcome(noBytes) });
       else this.#ends.settle(turn, failed(failures.answeredLongAgo(turn)));
       return true;
     }
     if (known.type === "hit") {
+      const found = { name, outcome: known.outcome, until: known.until };
       if (known.digest === callDigest(operation, input, metadata.principal))
-        this.#answer(turn, open, known.outcome, this.#renewal(turn, open, known, now));
-      else this.#ends.settle(turn, failed(failures.numberReused(turn)));
+        this.#answer(turn, open, found, this.#renewal(turn, open, found, now));
+      else this.#ends.settle(turn, failed(failures.numberReused(turn, name.path)));
       return true;
     }
     if (metadata.endsAt < open.watermark) {
@@ -253,10 +262,10 @@ export class TurnRunner {
   #renewal(
     turn: Turn,
     open: OpenEntity,
-    known: Pick<EndedCall, "outcome" | "until">,
+    found: FoundRecord,
     hybridTime: HybridTime,
   ): StateCommit | undefined {
-    const record = open.degraded ? undefined : renewalOf(turn, open.entity, known, this.#services);
+    const record = open.degraded ? undefined : renewalOf(turn, open.entity, found, this.#services);
     if (record === undefined) return undefined;
     const draft = draftOf(turn, open, { hybridTime, isEmpty: false });
     draft.recordNote(record);
@@ -267,11 +276,16 @@ export class TurnRunner {
    * Answers a retried call with its stored outcome, once enough copies hold the effect of its first
    * run.
    */
-  #answer(turn: Turn, open: OpenEntity, outcome: Outcome, renewal?: StateCommit): void {
-    open.keepFirstRun?.(recordOf(turn, outcome, this.#services));
+  #answer(
+    turn: Turn,
+    open: OpenEntity,
+    { name, outcome }: Omit<FoundRecord, "until">,
+    renewal?: StateCommit,
+  ): void {
+    open.keepFirstRun?.(recordOf(turn, outcome, this.#services, name));
     if (outcome.type === "ok") {
       if (outcome.seen !== undefined) turn.noteSeen(outcome.seen);
-      const acks = recordedAcks(turn, open.entity, this.#services);
+      const acks = recordedAcks(turn, open.entity, name, this.#services);
       if (acks !== undefined) turn.acks = stricterAcks(turn.acks, acks);
       this.#answerWhenConfirmed(turn, outcome.value, renewal, true);
       return;
@@ -653,7 +667,7 @@ function runOperation({ operation, span }: Turn, context: TurnContext, input: un
 function passedCode({ request }: Turn, error: LatticeError): LatticeError["code"] {
   const { code } = error;
   const isTimeout = code === "deadline_exceeded" && !error.indeterminate;
-  const isTemporary = code === "not_owner" || (isTimeout && isUnattended(request));
+  const isTemporary = code === "not_owner" || (isTimeout && isBackgroundWork(request));
   return isTemporary ? "unavailable" : code;
 }
 

@@ -18,6 +18,11 @@ export interface TurnServices {
   readonly moves?: Moves;
   /** It is absent where there is no outbox. */
   readonly background?: Background;
+  /**
+   * Whether no node of 0.6.0 is in the cluster. Those know neither probes (`circles.ts`) nor the full
+   * paths of asks (`ask-path.ts`). It is absent where there is no cluster.
+   */
+  readonly isUpgraded?: () => boolean;
 }
 
 /** What the asks of sends and triggers need from the node (`outbox/background-asks.ts`). */

@@ -19,6 +19,8 @@ import { traceIdOf } from "../../model/traceparent.ts";
 import { notInWheel, type WheelEntry } from "../../platform/deadline-wheel.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Age } from "./age.ts";
+import type { AskCounts } from "./ask-counts.ts";
+import { identityOf, parseAskPath, type AskPath } from "./ask-path.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import { isHeld } from "../context/call-chain.ts";
 import type { Draws } from "../context/draws.ts";
@@ -236,7 +238,31 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
 
   /** A transaction without state excludes only repetitions of its own call, so that is its queue. */
   get queueName(): string {
-    return this.isStateless && this.isProtected ? `${this.name}\n${this.callId}` : this.name;
+    if (!this.isStateless || !this.isProtected) return this.name;
+    const { caller, number } = this.request.metadata;
+    return `${this.name}\n${callId(caller, number)}\n${this.identity}`;
+  }
+
+  /** The parts of the call's path, if it is an ask that has more than a position. */
+  get askPath(): AskPath | undefined {
+    const { metadata } = this.request;
+    if (metadata.path === "") return undefined;
+    return (this.#open().askPath ??= parseAskPath(metadata));
+  }
+
+  /** Tells the call apart from the others below its root call, in every run of that. */
+  get identity(): string {
+    const { askPath } = this;
+    return askPath === undefined ? this.request.metadata.path : identityOf(askPath);
+  }
+
+  /** Is present once the turn has asked a handler under a full path. */
+  get askCounts(): AskCounts | undefined {
+    return this.#extras?.askCounts;
+  }
+
+  set askCounts(counts: AskCounts | undefined) {
+    this.#open().askCounts = counts;
   }
 
   /** The turn's part in a `transaction`, if it has one. */
@@ -577,10 +603,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return (this.#extras?.askNumber ?? 0) + (this.joined?.length ?? 0);
   }
 
-  /**
-   * Returns the sequence number of the turn's next nested call. Numbering starts at 1 and is the
-   * same in every retry.
-   */
+  /** Returns the number of the turn's next nested call, from 1. */
   nextAskNumber(): number {
     const extras = this.#open();
     extras.askNumber += 1;
@@ -663,9 +686,13 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     if (!this.#isRevoked) this.#open().readCount += by;
   }
 
+  get readCount(): number {
+    return this.#extras?.readCount ?? 0;
+  }
+
   /** Whether the turn was aborted while it waited for something other than calls and searches. */
   get wasStuck(): boolean {
-    return this.hasRun && this.wasAborted && this.#extras!.readCount === 0;
+    return this.hasRun && this.wasAborted && this.readCount === 0;
   }
 
   noteFailedRead(error: unknown): void {
@@ -715,6 +742,8 @@ export class TurnExtras {
   /** The nested calls that have not been answered yet. */
   readonly asks: OpenAsk[] = [];
   askNumber = 0;
+  askPath: AskPath | undefined = undefined;
+  askCounts: AskCounts | undefined = undefined;
   changingAskCount = 0;
   /** What `ctx.fail` threw. */
   refusal: LatticeError | undefined = undefined;

@@ -122,6 +122,7 @@ export class Turns implements TurnWatcher, TurnEnds {
           ? turn
           : { ageTime: services.store.timeAt(turn.request.arrivedAt), ageId: "" },
       now: () => this.#now(),
+      watch: (queue) => this.circles.watch(queue),
       checksAll: services.settings.checksAll,
       refuse: (turn) => this.abort(turn, this.#letGo(turn)),
       release: (queue, functionName) => {
@@ -131,6 +132,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     });
     this.circles = new Circles({
       timers,
+      canProbe: () => services.isUpgraded?.() !== false,
       queueOf: (name) => this.#queues.get(name),
       refuse: (turn, why) => this.abort(turn, this.#letGo(turn, why)),
     });

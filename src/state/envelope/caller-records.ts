@@ -26,6 +26,8 @@ import { isBareSuccess } from "./outcome.ts";
  * whenever a record is added.
  */
 const fewMax = 8;
+/** Sorts after every character of a path. */
+const afterAll = "\x7f";
 
 type Mark = { -readonly [P in keyof CallRecord]: CallRecord[P] };
 
@@ -75,6 +77,22 @@ export class CallerRecords implements Settled {
   find(call: Omit<CallName, "caller">): CallRecord | undefined {
     const record = this.#records[this.#placeOf(call)];
     return record !== undefined && compareCalls(record, call) === 0 ? record : undefined;
+  }
+
+  /** Counts the records of the call `number` whose paths begin with `prefix`. */
+  countBelow(number: number, prefix: string): number {
+    const end = this.#placeOf({ number, path: prefix + afterAll });
+    return end - this.#placeOf({ number, path: prefix });
+  }
+
+  /** Returns the paths of those records. */
+  pathsBelow(number: number, prefix: string): string[] {
+    const paths = [];
+    for (let at = this.#placeOf({ number, path: prefix }); ; at++) {
+      const record = this.#records[at];
+      if (record?.number !== number || !record.path.startsWith(prefix)) return paths;
+      paths.push(record.path);
+    }
   }
 
   /** Records a call if it only moves the caller's mark forward, and returns whether it did. */

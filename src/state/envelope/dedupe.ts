@@ -117,6 +117,20 @@ export class DedupeTable {
     return isSame ? resultOf(this.#lone()) : isNew;
   }
 
+  /** Counts the records of a call whose paths begin with `prefix`. */
+  countBelow(caller: string, number: number, prefix: string): number {
+    if (this.#callers === undefined) return this.pathsBelow(caller, number, prefix).length;
+    return this.#callers.get(caller)?.countBelow(number, prefix) ?? 0;
+  }
+
+  /** Returns the paths of those records. */
+  pathsBelow(caller: string, number: number, prefix: string): string[] {
+    if (this.#callers !== undefined)
+      return this.#callers.get(caller)?.pathsBelow(number, prefix) ?? [];
+    const isOfCall = number === this.#number && caller === this.#caller;
+    return isOfCall && this.#path.startsWith(prefix) ? [this.#path] : [];
+  }
+
   /** Whether the table has any record of a caller. */
   knows(caller: string): boolean {
     return this.#caller === caller || this.#callers?.get(caller) !== undefined;

@@ -149,17 +149,46 @@ test("two hot keys that call each other abort about one call for each that succe
   assert.ok(abortedCount() <= 2 * calls.length, `${abortedCount()} were aborted`);
 });
 
-test("a younger call is aborted if the node that its key's holder awaits cannot answer", async (t) => {
+test("the youngest call is aborted if a node on the way of its probe cannot answer", async (t) => {
+  const { client, time, done, keyOn, leaderOf, abortedCount } = await openStage(t, functions);
+  const keys: string[] = [];
+  for (const id of ["a", "a", "a", "c"]) keys.push(keyOn(id, "room", keys));
+  const [old, young, shop, slow] = keys as [string, string, string, string];
+  t.mock.method(leaderOf(`room/${shop}`).parts.requests, "ask", () => Promise.reject(new Error()));
+  const calls = [client.get("room", shop).ask([slow, 200])];
+  calls.push(client.get("room", old).visit({ hops: [visit("first"), visit(young)] }));
+  await time.sleep(30);
+  calls.push(client.get("room", young).visit({ hops: [visit(shop)], restMs: 0 }));
+  await done(Promise.all(calls));
+  assert.ok(abortedCount() > 0, "nothing was aborted");
+  assert.equal(await done(client.get("room", shop).visits()), 1);
+});
+
+for (const order of ["older", "younger"]) {
+  test(`a line of 400 keys that each wait for one that is ${order} aborts nothing, with few probes`, async (t) => {
+    const { cluster, client, time, done, abortedCount } = await openStage(t, functions, {
+      ids: ["a"],
+    });
+    const steps = t.mock.method(cluster.running()[0]!.parts.turns.circles, "followHolder");
+    const places = Array.from({ length: 400 }, (_, at) => at);
+    const calls = [client.get("room", "-1").rest(3_000)];
+    for (const at of order === "older" ? places : places.toReversed()) {
+      const tour = { hops: [visit(`${at - 1}`)], restMs: order === "older" ? 0 : 500 };
+      calls.push(client.get("room", `${at}`).with({ timeoutMs: 30_000 }).visit(tour));
+      await time.sleep(1);
+    }
+    await time.sleep(2_000);
+    assert.ok(steps.mock.callCount() < 20 * places.length, `${steps.mock.callCount()} steps`);
+    await done(Promise.all(calls));
+    assert.equal(abortedCount(), 0);
+  });
+}
+
+test("beside a node of the last release, a younger call is aborted if its key's holder awaits a call", async (t) => {
   const { cluster, client, time, done, keyOn, leaderOf } = await openStage(t, functions);
   const [shop, slow] = [keyOn("a", "room"), keyOn("c", "room")];
   const buyer = keyOn("a", "room", [shop]);
-  // As in a cluster with a node of the last release.
-  const { format } = leaderOf(`room/${shop}`).parts;
-  t.mock.method(
-    format,
-    "speaks",
-    (node: string, protocol: number) => node !== "c" || protocol < 14,
-  );
+  t.mock.method(leaderOf(`room/${shop}`).parts.format, "allSpeak", () => false);
   const holding = client.get("room", shop).ask([slow, 1_000]);
   await time.sleep(10);
   await done(Promise.all([holding, client.get("room", buyer).visit({ hops: [visit(shop)] })]));

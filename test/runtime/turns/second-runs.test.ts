@@ -22,11 +22,19 @@ let script: (ctx: Context) => Promise<number[]> = () => Promise.resolve([]);
 let hangs = false;
 let runCount = 0;
 
+const hasty = define({
+  deadlineMs: 500,
+  state,
+  handlers: { work: (ctx): Promise<void> => ctx.sleep(hangs ? minuteMs : 0) },
+});
 const book = define({
   state,
   queries,
   handlers: {
     note: (ctx, value: number) => ctx.state.values.push(value),
+    id: (ctx, value: number) => (ctx.state.values.push(value), ctx.callId!),
+    relay: (ctx, to: string): Promise<unknown> => ctx.get(book, to).note(1),
+    hurry: (ctx): Promise<void> => ctx.get(hasty, "h").work(),
     async pass(ctx, to: string): Promise<void> {
       await ctx.get(book, to).note(1);
       if (hangs) await ctx.sleep(minuteMs);
@@ -59,7 +67,7 @@ async function open(
   options: Parameters<typeof openStage>[2] = { ids: ["a"] },
 ) {
   [script, hangs, runCount] = [work, false, 0];
-  const stage = await openStage(t, { book, job }, options);
+  const stage = await openStage(t, { book, hasty, job }, options);
   const { client, done, time } = stage;
   return {
     ...stage,
@@ -180,6 +188,92 @@ test("a timer's call that changes its input is a new one, which is logged and co
   assert.equal(warnings.filter((line) => line.includes("one of its calls differs")).length, 1);
   const metrics = cluster.running()[0]!.parts.hooks.metrics.flatMap((some) => some());
   assert.equal(metrics.find(({ name }) => name === "changed_calls_total")?.value, 1);
+});
+
+/** Makes the second run do its parallel or sequential work in another order than the first. */
+const ordered = <T>(items: T[]): T[] => (runCount === 1 ? items : items.toReversed());
+const ways = {
+  client: (handle: Handle): Promise<unknown> => handle.with({ idempotencyKey: "once" }).work(),
+  send: (handle: Handle) => handle.bySend(),
+  timer: (handle: Handle) => handle.byTimer(),
+};
+type Handle = Awaited<ReturnType<typeof open>>["handle"];
+
+for (const [way, begin] of Object.entries(ways)) {
+  const runTwice = async (t: TestContext, work: typeof script) => {
+    const stage = await open(t, work);
+    const { handle, time, done, warnings } = stage;
+    hangs = true;
+    const first = begin(handle).catch(() => undefined);
+    await time.sleep(3_000);
+    hangs = false;
+    await done(first);
+    if (way === "client") await done(begin(handle));
+    await time.sleep(20_000);
+    assert.deepEqual([await done(handle.values()), runCount, warnings], [[1], 2, []]);
+    return stage;
+  };
+
+  test(`calls below a ${way} take effect once if they come in another order`, async (t) => {
+    const { valuesOf } = await runTwice(t, async (ctx) => {
+      if (runCount === 1) await ctx.get(book, "skipped").note(1);
+      for (const key of ordered(["x", "y", "y", "z"])) await ctx.get(book, key).relay("all");
+      for (const value of ordered([1, 2, 2, 3])) await ctx.get(book, "log").note(value);
+      return [1];
+    });
+    assert.deepEqual(await valuesOf("all"), [1, 1, 1, 1]);
+    assert.deepEqual(await valuesOf("log"), [1, 2, 2, 3]);
+  });
+
+  test(`parallel work below a ${way} goes on from the middle, in another order`, async (t) => {
+    const ids = new Set<string>();
+    const { valuesOf } = await runTwice(t, async (ctx) => {
+      const pipeline = async (value: number, at: number) => {
+        for (let step = 0; step <= 20 * at; step++) await ctx.get(book, "other").values();
+        if (runCount > 1 || value === 1) ids.add(await ctx.get(book, "log").id(value));
+      };
+      await Promise.all(ordered([1, 2, 3]).map(pipeline));
+      return [1];
+    });
+    assert.deepEqual([(await valuesOf("log")).toSorted(), ids.size], [[1, 2, 3], 3]);
+  });
+}
+
+for (const way of ["byTimer", "bySend", "byTask"] as const) {
+  test(`a handler ${way} is retried after a timeout two calls below it`, async (t) => {
+    const { handle, hang, done, valuesOf } = await open(t, async (ctx) => {
+      await ctx.get(book, "first").note(1);
+      await ctx.get(book, "middle").hurry();
+      return [1];
+    });
+    await hang(() => handle[way]());
+    assert.deepEqual([await done(handle.values()), await valuesOf("first")], [[1], [1]]);
+  });
+}
+
+for (const older of [1, 2]) {
+  test(`calls take effect once if only run ${older} has a node of the last release beside it`, async (t) => {
+    const { cluster, handle, hang, valuesOf } = await open(t, async (ctx) => {
+      for (const value of [1, 2]) await ctx.get(book, "log").note(value);
+      await ctx.get(book, "middle").pass("deep");
+      return [];
+    });
+    t.mock.method(cluster.running()[0]!.parts.format, "allSpeak", () => runCount !== older);
+    await hang(() => handle.bySend(), 3_000);
+    assert.deepEqual([await valuesOf("log"), await valuesOf("deep")], [[1, 2], [1]]);
+  });
+}
+
+test("an ask that takes the position of an earlier run's ask has another id", async (t) => {
+  const ids = new Set<string>();
+  const { handle, hang } = await open(t, async (ctx) => {
+    const values = runCount === 1 ? [1] : [2, 1];
+    for (const id of await Promise.all(values.map((one) => ctx.get(book, "log").id(one))))
+      ids.add(id);
+    return [];
+  });
+  await hang(() => handle.bySend(), 3_000);
+  assert.equal(ids.size, 2);
 });
 
 /** Two calls of one key, because a key drops its only record no sooner than it is changed. */
