@@ -50,8 +50,8 @@ export function entityName(functionName: string, key: string): EntityName {
  */
 export function callId(caller: string, number: number, path = ""): string {
   const root = `${caller}:${number}`;
-  // What follows a slash in the path is of no use to a reader.
-  return path === "" ? root : `${root}/${path.split("/", 1)[0]}`;
+  // Of a path with several parts, only the position is of use to a reader.
+  return path === "" ? root : `${root}/${path.split("/").at(-2) ?? path}`;
 }
 
 /** Splits `function/key` at its first slash. */

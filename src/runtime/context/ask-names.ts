@@ -7,7 +7,7 @@ import type { EntityName } from "../../model/ids.ts";
 import { callDigest } from "../../state/envelope/outcome.ts";
 import { triggerCaller } from "../outbox/outbox-caller.ts";
 import { AskCounts } from "../turns/ask-counts.ts";
-import { pathOf } from "../turns/ask-path.ts";
+import { askPrefix, digestText, pathOf } from "../turns/ask-path.ts";
 import type { Trigger } from "../turns/turn-request.ts";
 import { clusterMs, type TurnServices } from "../turns/turn-services.ts";
 import type { Turn } from "../turns/turn.ts";
@@ -43,16 +43,13 @@ export function nameOfAsk(
   const { path, principal } = turn.request.metadata;
   const own = turn.part === undefined ? (turn.askPath?.position ?? path) : pathInId(turn);
   const position = below(own, String(step));
-  const isFull = recorded !== undefined && services.isUpgraded?.() === true && isPosition(own);
+  // Below a node of 0.6.0 that has added to a full path, the asks go on in its way.
+  const isFull =
+    recorded !== undefined && services.isUpgraded?.() === true && !own.startsWith(askPrefix);
   if (!isFull) return nameWith(turn, services, position);
   const counts = (turn.askCounts ??= new AskCounts(path === "" ? "" : shortIdOf(turn)));
-  const digest = callDigest(recorded.operation, recorded.input, principal).toString(36);
+  const digest = digestText(callDigest(recorded.operation, recorded.input, principal));
   return nameWith(turn, services, pathOf(counts.add(recorded.key, digest, position)));
-}
-
-/** A node of 0.6.0 that gets a full path takes it for a position, and adds to it. */
-function isPosition(path: string): boolean {
-  return !path.includes("/");
 }
 
 /** Returns the name of a note about a turn's call, which is stored among its key's records. */

@@ -17,7 +17,7 @@ import { hasName, nameOfAsk, type SettlingName } from "./ask-names.ts";
 import { chainFrom, entityOf, readable } from "./call-chain.ts";
 import { runsAsNew } from "./changed-ask.ts";
 import { isInternalName } from "../registry/internal-name.ts";
-import { parseAskPath, pathOf } from "../turns/ask-path.ts";
+import { hasFullPath, parseAskPath, pathOf } from "../turns/ask-path.ts";
 import { resultOf } from "../turns/plain-result.ts";
 import type { AskEnd, AskRequest, PageRead } from "../turns/ports.ts";
 import { isBackgroundAsk } from "../turns/retention.ts";
@@ -115,8 +115,8 @@ function send(made: MadeAsk, request: AskRequest): void {
 async function fail(made: MadeAsk, request: AskRequest, error: LatticeError): Promise<void> {
   const { turn, services, done } = made;
   const { functionName, key, metadata } = request;
-  const path = parseAskPath(metadata);
-  if (path !== undefined) {
+  if (hasFullPath(metadata)) {
+    const path = parseAskPath(metadata.path);
     const hasChanged = path.rank > 0 && earlierAskOf(error) !== undefined;
     if (hasChanged && (await runsAsNew(turn, services, request, error))) {
       const asNew = { ...metadata, path: pathOf({ ...path, rank: 0 }) };

@@ -5,10 +5,9 @@
  * enough, because another run may make the same asks in another order: parallel work goes on as answers
  * arrive. So the path also says what is asked, and that is what a record is found by.
  *
- *     an ask       position/parent/digest/repeat/ordinal/rank
- *     its record   /parent/digest/repeat/ordinal/position
+ *     /parent/digest/repeat/ordinal/position/rank
  *
- * Nodes of 0.6.0 and the calls within a transaction use the position alone.
+ * The path of its record lacks the rank. Nodes of 0.6.0 and the calls within a transaction use the position alone.
  */
 import type { CallMetadata } from "../../model/call-metadata.ts";
 
@@ -16,7 +15,7 @@ export interface AskPath {
   readonly position: string;
   /** Identifies the asking call, unless that is the root call. */
   readonly parent: string;
-  /** The `callDigest` of the ask, in base 36. */
+  /** The `callDigest` of the ask, as text. */
   readonly digest: string;
   /** Counts the run's asks of this key that have this digest, from 1. */
   readonly repeat: number;
@@ -29,28 +28,37 @@ export interface AskPath {
   readonly rank: number;
 }
 
-const askPattern = /^([\d.]+)\/(\w*)\/(\w+)\/(\d+)\/(\d+)\/(\d+)$/;
+/** Begins every full path, of an ask or of its record. */
+export const askPrefix = "/";
 
 export function pathOf({ position, parent, digest, repeat, ordinal, rank }: AskPath): string {
-  return `${position}/${parent}/${digest}/${repeat}/${ordinal}/${rank}`;
+  return `/${parent}/${digest}/${repeat}/${ordinal}/${position}/${rank}`;
 }
 
-/** Returns `undefined` for a root call, and for an ask that has a position alone. */
-export function parseAskPath({ path, chain }: CallMetadata): AskPath | undefined {
-  const match = chain.length === 0 ? null : askPattern.exec(path);
-  if (match === null) return undefined;
+/** A node of 0.6.0 takes a full path for a position, and adds its own steps after a dot. */
+export function hasFullPath({ path, chain }: CallMetadata): boolean {
+  return (
+    path.startsWith(askPrefix) && chain.length > 0 && !path.includes(".", path.lastIndexOf("/"))
+  );
+}
+
+/** Reads a full path. That of a record gives the rank 0. */
+export function parseAskPath(path: string): AskPath {
+  const [, parent = "", digest = "", repeat, ordinal, position = "", rank = 0] = path.split("/");
   return {
-    position: match[1]!,
-    parent: match[2]!,
-    digest: match[3]!,
-    repeat: Number(match[4]),
-    ordinal: Number(match[5]),
-    rank: Number(match[6]),
+    position,
+    parent,
+    digest,
+    repeat: Number(repeat),
+    ordinal: Number(ordinal),
+    rank: Number(rank),
   };
 }
 
-/** Begins the paths of the records of all asks that have more than a position. */
-export const askPrefix = "/";
+/** Writes a digest in two halves, because turning a large number into text is slow. */
+export function digestText(digest: number): string {
+  return `${Math.floor(digest / 2 ** 27).toString(32)}_${(digest % 2 ** 27).toString(32)}`;
+}
 
 /** Begins the paths of the records of all asks that one call has made. */
 export function siblingPrefix({ parent }: AskPath): string {
@@ -62,13 +70,6 @@ export function identityOf({ parent, digest, repeat }: AskPath): string {
   return `/${parent}/${digest}/${repeat}/`;
 }
 
-export function recordPathOf(ask: AskPath): string {
-  return `${identityOf(ask)}${ask.ordinal}/${ask.position}`;
-}
-
-/** Returns `undefined` for the record of a call that has a position alone. */
-export function parseRecordPath(path: string): Omit<AskPath, "rank"> | undefined {
-  if (!path.startsWith(askPrefix)) return undefined;
-  const [, parent = "", digest = "", repeat, ordinal, position = ""] = path.split("/");
-  return { position, parent, digest, repeat: Number(repeat), ordinal: Number(ordinal) };
+export function recordPathOf(fullPath: string): string {
+  return fullPath.slice(0, fullPath.lastIndexOf("/"));
 }

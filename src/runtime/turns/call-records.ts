@@ -8,8 +8,9 @@ import type { DedupeLookup } from "../../state/envelope/dedupe.ts";
 import { callDigest, okOutcome, type Outcome } from "../../state/envelope/outcome.ts";
 import {
   askPrefix,
+  hasFullPath,
   identityOf,
-  parseRecordPath,
+  parseAskPath,
   recordPathOf,
   siblingPrefix,
   type AskPath,
@@ -37,8 +38,8 @@ export interface FoundRecord extends Pick<EndedCall, "outcome" | "until"> {
 }
 
 /** The name under which a turn's call is recorded when it runs. */
-function newName({ request: { metadata }, askPath }: Turn): CallName {
-  return askPath === undefined ? metadata : withPath(metadata, recordPathOf(askPath));
+function newName({ request: { metadata } }: Turn): CallName {
+  return hasFullPath(metadata) ? withPath(metadata, recordPathOf(metadata.path)) : metadata;
 }
 
 function withPath({ caller, number, endsAt }: CallName, path: string): CallName {
@@ -52,6 +53,8 @@ function withPath({ caller, number, endsAt }: CallName, path: string): CallName 
 export function recordedName(turn: Turn, entity: Entity): CallName {
   const { metadata } = turn.request;
   if (metadata.path === "") return metadata;
+  // Most asks are the first of their root call to reach their key.
+  if (countBelow(turn, entity, "") === 0) return metadata;
   const { askPath } = turn;
   const path =
     askPath === undefined
@@ -63,19 +66,15 @@ export function recordedName(turn: Turn, entity: Entity): CallName {
 
 function recordedPath(turn: Turn, entity: Entity, ask: AskPath): string | undefined {
   const { metadata } = turn.request;
-  const names = namesOf(turn).filter((name) => entity.dedupe.knows(name));
-  if (names.length === 0) return undefined;
-  const [own] = pathsBelow(turn, entity, names, identityOf(ask));
+  const [own] = pathsBelow(turn, entity, identityOf(ask));
   if (own !== undefined || ask.rank === 0) return own;
   // A node of 0.6.0 may have made the ask, under its position.
   if (findRecord(turn, entity, withPath(metadata, ask.position)).type === "hit")
     return ask.position;
   const prefix = siblingPrefix(ask);
-  let count = 0;
-  for (const name of names) count += entity.dedupe.countBelow(name, metadata.number, prefix);
-  if (count < ask.rank) return undefined;
-  return pathsBelow(turn, entity, names, prefix).find((path) => {
-    const other = parseRecordPath(path)!;
+  if (countBelow(turn, entity, prefix) < ask.rank) return undefined;
+  return pathsBelow(turn, entity, prefix).find((path) => {
+    const other = parseAskPath(path);
     return other.ordinal === ask.ordinal && other.digest !== ask.digest;
   });
 }
@@ -83,12 +82,17 @@ function recordedPath(turn: Turn, entity: Entity, ask: AskPath): string | undefi
 /** Returns the paths of a key's records of asks with a full path that were made at a position. */
 export function recordsAt(turn: Turn, entity: Entity, position: string): string[] {
   const end = `/${position}`;
-  return pathsBelow(turn, entity, namesOf(turn), askPrefix).filter((path) => path.endsWith(end));
+  return pathsBelow(turn, entity, askPrefix).filter((path) => path.endsWith(end));
 }
 
-function pathsBelow(turn: Turn, { dedupe }: Entity, names: string[], prefix: string): string[] {
+function pathsBelow(turn: Turn, { dedupe }: Entity, prefix: string): string[] {
   const { number } = turn.request.metadata;
-  return names.flatMap((name) => dedupe.pathsBelow(name, number, prefix));
+  return namesOf(turn).flatMap((name) => dedupe.pathsBelow(name, number, prefix));
+}
+
+function countBelow(turn: Turn, { dedupe }: Entity, prefix: string): number {
+  const { number } = turn.request.metadata;
+  return namesOf(turn).reduce((sum, name) => sum + dedupe.countBelow(name, number, prefix), 0);
 }
 
 /** The names in the dedupe table that the records of a turn's call may have. */

@@ -16,7 +16,7 @@ import { limits } from "../../model/limits.ts";
 import { shortened } from "../../model/shown.ts";
 import type { Logger } from "../../platform/platform.ts";
 import type { TurnOutcome } from "./ports.ts";
-import { askPrefix, parseRecordPath, type AskPath } from "./ask-path.ts";
+import { askPrefix, parseAskPath, type AskPath } from "./ask-path.ts";
 import type { Turn } from "./turn.ts";
 
 /**
@@ -140,9 +140,9 @@ export function numberReused(turn: Turn, recordPath: string): LatticeError {
 }
 
 /** Returns the ask that an earlier run has made in the place of the one that has failed, if that is why. */
-export function earlierAskOf({ data }: LatticeError): Omit<AskPath, "rank"> | undefined {
+export function earlierAskOf({ data }: LatticeError): AskPath | undefined {
   const isMarked = typeof data === "string" && data.startsWith(earlierMark);
-  return isMarked ? parseRecordPath(data.slice(earlierMark.length)) : undefined;
+  return isMarked ? parseAskPath(data.slice(earlierMark.length)) : undefined;
 }
 
 export function answeredLongAgo(turn: Turn): LatticeError {

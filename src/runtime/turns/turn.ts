@@ -20,7 +20,7 @@ import { notInWheel, type WheelEntry } from "../../platform/deadline-wheel.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Age } from "./age.ts";
 import type { AskCounts } from "./ask-counts.ts";
-import { identityOf, parseAskPath, type AskPath } from "./ask-path.ts";
+import { hasFullPath, identityOf, parseAskPath, type AskPath } from "./ask-path.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import { isHeld } from "../context/call-chain.ts";
 import type { Draws } from "../context/draws.ts";
@@ -243,11 +243,11 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return `${this.name}\n${callId(caller, number)}\n${this.identity}`;
   }
 
-  /** The parts of the call's path, if it is an ask that has more than a position. */
+  /** The parts of the call's path, if it has a full one. */
   get askPath(): AskPath | undefined {
     const { metadata } = this.request;
-    if (metadata.path === "") return undefined;
-    return (this.#open().askPath ??= parseAskPath(metadata));
+    if (!hasFullPath(metadata)) return undefined;
+    return (this.#open().askPath ??= parseAskPath(metadata.path));
   }
 
   /** Tells the call apart from the others below its root call, in every run of that. */
