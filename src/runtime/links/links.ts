@@ -354,19 +354,7 @@ export class Links {
       return;
     }
     if (outcome.type === "refused-hello") {
-      const { code, message, rememberedBoot } = outcome.refused;
-      if (code === "same_node") {
-        // The previous process is gone, because this node now has its address.
-        this.#tellAbout(address, "replaced");
-      } else {
-        this.#judgedUntil = this.#options.platform.clock.now() + judgedMs;
-        // The previous process is gone, because a node of another cluster has its address.
-        if (code === "cluster_mismatch") this.#tellAbout(address, "replaced");
-      }
-      if (code === "settings_mismatch") this.misfits.note({ address, message });
-      if (code === "boot_too_low" && rememberedBoot !== undefined)
-        events.bootTooLow(rememberedBoot);
-      else events.refused(address, code, message);
+      this.#refused(address, outcome);
     } else {
       if (outcome.type === "unproven") events.unproven(address, outcome.message);
       this.#tellAbout(address, outcome.type === "nobody" ? "refused" : "unreachable");
@@ -374,6 +362,22 @@ export class Links {
     // One channel alone is no link, and would stay open forever.
     if (kind === "data") this.#linkTo(address)?.terminate();
     if (this.#isSought(address)) this.#dialler.dialLater(address, outcome.type === "hung-up");
+  }
+
+  #refused(address: string, outcome: DialOutcome & { readonly type: "refused-hello" }): void {
+    const { events } = this.#options;
+    const { code, message, rememberedBoot } = outcome.refused;
+    if (code === "same_node") {
+      // The previous process is gone, because this node now has its address.
+      this.#tellAbout(address, "replaced");
+    } else {
+      this.#judgedUntil = this.#options.platform.clock.now() + judgedMs;
+      // The previous process is gone, because a node of another cluster has its address.
+      if (code === "cluster_mismatch") this.#tellAbout(address, "replaced");
+    }
+    if (code === "settings_mismatch") this.misfits.note({ address, message });
+    if (code === "boot_too_low" && rememberedBoot !== undefined) events.bootTooLow(rememberedBoot);
+    else events.refused(address, code, message);
   }
 
   #welcomed(

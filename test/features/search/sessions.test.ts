@@ -53,7 +53,8 @@ const page = define({
   queries: { count: (ctx, way: string) => ctx.get(user, ctx.key).count(way) },
 });
 const functions = { todo, user, page };
-const outcomeOf = (count: Promise<unknown>) => count.catch(({ code }: LatticeError) => code);
+const outcomeOf = (count: Promise<unknown>) =>
+  count.catch((error: unknown) => (error as LatticeError).code);
 type Owners = [string, string, string];
 const soon = { timeoutMs: 1_000 };
 

@@ -33,13 +33,13 @@ async function cutOff(nodes: number, partitions: number) {
   return {
     split,
     /** Saves every key once, and returns the first error. */
-    async saveAll(text: string): Promise<LatticeError | undefined> {
+    saveAll: async (text: string): Promise<LatticeError | undefined> => {
       const ends = await Promise.allSettled(keys.map((key) => alone.get("note", key).save(text)));
       savedCount += ends.filter(({ status }) => status === "fulfilled").length;
       return ends.find((end) => end.status === "rejected")?.reason as LatticeError | undefined;
     },
     /** Heals the split, and checks that another node holds every save. */
-    async merge(): Promise<void> {
+    merge: async (): Promise<void> => {
       cluster.heal();
       await cluster.advance(30_000);
       assert.equal(alone.status().forkedCommits, 0);
