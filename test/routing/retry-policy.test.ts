@@ -110,9 +110,15 @@ const cases: readonly Case[] = [
   { name: "aborted: waits", end: end("aborted"), expect: "wait" },
   {
     name: "aborted, nested: over, so that its turn lets go of what others wait for",
-    call: { isSole: true },
+    call: { isSole: true, passesAborts: true },
     end: end("aborted"),
     expect: "settle",
+  },
+  {
+    name: "aborted, below a function without state: waits",
+    call: { isSole: true },
+    end: end("aborted"),
+    expect: "wait",
   },
   {
     name: "overloaded: waits",

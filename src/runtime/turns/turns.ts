@@ -422,7 +422,9 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   beganAsking(turn: Turn): void {
     const queue = this.#queues.get(turn.queueName);
-    if (queue?.running === turn && queue.hasNested) this.#reviewWaits(queue);
+    if (queue?.running !== turn) return;
+    if (queue.hasNested) this.locks.review(queue);
+    this.circles.watch(queue);
   }
 
   /** Ends the waits for a key that are deadlocks, now or once that is known. */

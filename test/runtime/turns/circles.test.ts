@@ -121,6 +121,17 @@ for (const [name, callsOf] of Object.entries(circles)) {
   });
 }
 
+test("a circle ends whose older side has waited for a lock before the holder made its call", async (t) => {
+  const { client, time, done } = await openStage(t, functions, { ids: ["a"] });
+  const startedAt = time.now;
+  const older = client.get("room", "x").visit({ hops: [["atomically", "z"], visit("y")] });
+  await time.sleep(3);
+  await done(
+    Promise.all([older, client.get("room", "y").visit({ hops: [visit("x")], restMs: 100 })]),
+  );
+  assert.ok(time.now - startedAt < 1_000, `it took ${time.now - startedAt} ms`);
+});
+
 test("a circle within one chain of parallel calls ends, and each call takes effect once", async (t) => {
   const { client, done, keyOn } = await openStage(t, functions);
   const [x, y] = [keyOn("a", "room"), keyOn("b", "room")];
