@@ -550,12 +550,12 @@ export class Draft<S extends Shape = Shape> {
     this.parkSent({ writer, number }, error);
   }
 
-  /** The sequence number of this draft's commit, given that of its writer's last one. */
   /** The sequence number that the turn's commit will have. */
   get sequence(): number {
     return this.#sequenceAfter(this.entity.sequenceOf(this.writer));
   }
 
+  /** The sequence number of this draft's commit, given that of its writer's last one. */
   #sequenceAfter(last: number): number {
     return (last === 0 ? this.#usedUp : last) + 1;
   }

@@ -33,7 +33,7 @@ import { OpenTurns } from "./open-turns.ts";
 import { OutcomeCounts } from "./outcome-counts.ts";
 import type { Confirmation, Finding, Probe, Store, TurnOutcome } from "./ports.ts";
 import { needsKey, type RegisteredOperation } from "../registry/registry.ts";
-import { mayHaveRun, mayShed, Shedding } from "./shedding.ts";
+import { allowedMsOf, mayHaveRun, mayShed, Shedding } from "./shedding.ts";
 import { StatelessStore } from "./stateless-store.ts";
 import { Transactions } from "./transaction.ts";
 import { Turn, type TurnWatcher } from "./turn.ts";
@@ -614,7 +614,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   #overdue(turn: Turn, now: number): LatticeError {
     if (!mayShed(turn)) return failures.expired(turn);
     this.#backlog.noteOverdue(turn);
-    this.#queues.get(turn.queueName)?.shedding?.noteLate(turn.deadlineAt - turn.request.arrivedAt);
+    this.#queues.get(turn.queueName)?.shedding?.noteLate(allowedMsOf(turn));
     return this.#shed(turn, now);
   }
 
@@ -668,7 +668,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     if (turn.operation.isInternal && !turn.isNested) return undefined;
     if (queue.waitingCount >= limits.entityQueueMax) return failures.entityOverloaded(turn);
     if (isWaitingRoot(turn)) {
-      const allowedMs = turn.deadlineAt - turn.request.arrivedAt;
+      const allowedMs = allowedMsOf(turn);
       if ((queue.shedding ??= new KeyShedding()).isHopeless(allowedMs, queue.callCount))
         return this.#shed(turn, this.#now());
     }
@@ -795,11 +795,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     if (queue?.running !== turn) return;
     queue.running = undefined;
     if (queue.hasNested && turn.rollback?.isRetried === true) queue.hasGivenWay = true;
-    queue.shedding?.noteReleased(
-      turn.deadlineAt,
-      turn.deadlineAt - turn.request.arrivedAt,
-      this.#now(),
-    );
+    queue.shedding?.noteReleased(turn.deadlineAt, allowedMsOf(turn), this.#now());
     this.#release(queue, turn.request.address.functionName);
   }
 
