@@ -2,6 +2,8 @@
  * The turns that wait for one entity, in order of arrival. A nested call waits like any other, and
  * `circles.ts` ends the waits that are deadlocks.
  */
+import { assert } from "../../model/assert.ts";
+import { bisect } from "../../model/bisect.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { isYounger, type Age } from "./age.ts";
 import type { Turn } from "./turn.ts";
@@ -36,6 +38,8 @@ export class EntityQueue {
   readonly #all = new Line();
   /** The queued turns whose callers hold other keys meanwhile. */
   readonly #nested = new Line();
+  /** The same turns, the oldest chain first. */
+  readonly #byAge: Turn[] = [];
 
   constructor(name: EntityName) {
     this.name = name;
@@ -77,12 +81,9 @@ export class EntityQueue {
     return this.#nested.count > 0;
   }
 
-  /** The waiting nested call whose chain is the oldest. Finding it takes a pass over them. */
+  /** The waiting nested call whose chain is the oldest. */
   get oldestNested(): Turn | undefined {
-    if (!this.hasNested) return undefined;
-    return this.#nested
-      .values()
-      .reduce((oldest, turn) => (isYounger(oldest, turn) ? turn : oldest));
+    return this.#byAge[0];
   }
 
   push(turn: Turn): void {
@@ -90,7 +91,9 @@ export class EntityQueue {
     if (!turn.operation.isInternal) this.callCount += 1;
     if (turn.operation.isUrgent === true) this.#all.pushFirst(turn);
     else this.#all.push(turn);
-    if (turn.isNested) this.#nested.push(turn);
+    if (!turn.isNested) return;
+    this.#nested.push(turn);
+    this.#byAge.splice(this.#countUpTo(turn), 0, turn);
   }
 
   /** Puts a turn that was about to run back at the front of the queue. */
@@ -98,7 +101,9 @@ export class EntityQueue {
     turn.isQueued = true;
     if (!turn.operation.isInternal) this.callCount += 1;
     this.#all.pushFirst(turn);
-    if (turn.isNested) this.#nested.pushFirst(turn);
+    if (!turn.isNested) return;
+    this.#nested.pushFirst(turn);
+    this.#byAge.splice(this.#countUpTo(turn), 0, turn);
   }
 
   /** Removes and returns the first waiting turn. */
@@ -114,16 +119,26 @@ export class EntityQueue {
     turn.isQueued = false;
     if (!turn.operation.isInternal) this.callCount -= 1;
     this.#all.left();
-    if (turn.isNested) this.#nested.left();
+    if (!turn.isNested) return;
+    this.#nested.left();
+    const olderCount = bisect(this.#byAge, (other) => !isYounger(turn, other));
+    const at = this.#byAge.indexOf(turn, olderCount);
+    assert(at >= 0, "a waiting call keeps its age");
+    this.#byAge.splice(at, 1);
     if (!this.hasNested) this.hasGivenWay = false;
   }
 
   /** Removes and returns the waiting nested calls whose chains are younger than `age` (wait–die). */
   takeYounger(age: Age): readonly Turn[] {
     if (!this.hasNested) return nobody;
-    const younger = this.#nested.values().filter((turn) => isYounger(turn, age));
+    const younger = this.#byAge.slice(this.#countUpTo(age));
     for (const turn of younger) this.drop(turn);
     return younger;
+  }
+
+  /** Counts the waiting nested calls that are not younger than `age`. */
+  #countUpTo(age: Age): number {
+    return bisect(this.#byAge, (turn) => isYounger(turn, age));
   }
 }
 
