@@ -8,12 +8,12 @@ const sides = {
   "3 nodes": ["tree-replicated-composing", "baseline-replicated-composing"],
 } as const;
 
-const loadOf = (operation: Operation): ClosedLoad => closed(64, { operation, callCount: 5_000 });
+const loadOf = (operation: Operation): ClosedLoad => closed(64, { operation, callCount: 15_000 });
 
 export function composingAgainst(commit: string): ClusterBench {
   const loads = (["plain", "nested", "nestedWithTime", "timer", "transfer"] as const).map(loadOf);
   const targets = loads.flatMap((load) => [costOf("1 node", load), costOf("3 nodes", load)]);
-  return { ...benchOf("composing", "Handlers and timers", commit, targets), warmUpCount: 5_000 };
+  return { ...benchOf("composing", "Handlers and timers", commit, targets), warmUpCount: 15_000 };
 }
 
 /** These wait for the notices that end the timers' records, so they are a bench of their own. */
