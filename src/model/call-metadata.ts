@@ -230,3 +230,10 @@ export function whenSplitFor(metadata: CallMetadata, own: WhenSplit): WhenSplit 
   if (whenSplit === undefined) return own;
   return metadata.principal !== "" && own === "refuse" ? own : whenSplit;
 }
+
+/** Begins the names of the records that last until their send or trigger has ended. Clients may not use it. */
+export const lastingMark = "\t";
+
+export function isLastingName(name: string): boolean {
+  return name.startsWith(lastingMark);
+}

@@ -569,7 +569,6 @@ export class NodeParts {
       logger: this.foundation.platform.logger,
       atOnce: this.settings.buggify?.settledMin,
       clusterNow: this.clusterNow,
-      keepsRecords: () => this.format.allSpeak(14),
     });
   }
 

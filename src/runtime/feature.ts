@@ -89,7 +89,7 @@ export interface Runtime extends TurnServices {
     | "retryBytes"
   >;
   readonly dormantKeys: Pick<DormantKeys, "announceAgain">;
-  readonly background: Pick<BackgroundAsks, "keepsRecords" | "hasRecords" | "changed" | "end">;
+  readonly background: Pick<BackgroundAsks, "hasRecords" | "changed" | "end">;
   /** The estimated memory of the sends that this node has yet to deliver. */
   readonly pendingSendBytes: () => number;
   readonly memory: Pick<MemoryWatch, "fullOwner" | "isTight" | "level">;

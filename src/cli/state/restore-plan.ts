@@ -1,4 +1,5 @@
 /** Gathers what a restore must know about the whole backup before it writes any key. */
+import { isLastingName } from "../../model/call-metadata.ts";
 
 /**
  * The fields of a backup line that list caller ids: `sends` for the key's pending outgoing calls,
@@ -40,7 +41,7 @@ export class RestorePlan {
     const line = notesOf(text);
     if (!Array.isArray(line?.receipts)) return text;
     const receipts = line.receipts.filter(
-      (caller) => this.#sends.has(caller) || String(caller).startsWith("\t"),
+      (caller) => this.#sends.has(caller) || isLastingName(String(caller)),
     );
     return JSON.stringify({ ...line, receipts });
   }

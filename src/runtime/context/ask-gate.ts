@@ -8,10 +8,9 @@
  * Most calls need neither, and leave at once. Later calls of the turn stay behind one that is held.
  */
 import { majority, type Acks } from "../../model/acks.ts";
-import { whenSplitFor } from "../../model/call-metadata.ts";
+import { isLastingName, whenSplitFor } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import { Draft } from "../../state/draft.ts";
-import { isLastingName } from "../turns/call-records.ts";
 import type { OpenEntity } from "../turns/entity-address.ts";
 import type { Confirmed } from "../turns/ports.ts";
 import { leadershipEnded, termUnconfirmed } from "../turns/turn-failures.ts";

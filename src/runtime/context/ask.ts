@@ -139,8 +139,8 @@ function releaseOf(made: MadeAsk, request: AskRequest): (error?: LatticeError) =
 }
 
 /** Notes the key that a call will leave a lasting record with, if it will. */
-function noteRecord(turn: Turn, { background }: TurnServices, request: AskRequest): void {
-  if (isBackgroundAsk(request.metadata) && background?.keepsRecords === true)
+function noteRecord(turn: Turn, { isUpgraded }: TurnServices, request: AskRequest): void {
+  if (isBackgroundAsk(request.metadata) && isUpgraded?.() === true)
     turn.addRecordingKey(entityName(request.functionName, request.key));
 }
 

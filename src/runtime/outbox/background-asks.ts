@@ -30,8 +30,6 @@ const triggerMarginMs = 30_000;
 
 export interface BackgroundAsksOptions extends Omit<SettledSendsOptions, "isSure"> {
   readonly registry: Pick<Registry, "deadlineMsOf">;
-  /** Whether all nodes know lasting records. */
-  readonly keepsRecords: () => boolean;
   /** The cluster's time, in milliseconds since the epoch. */
   readonly clusterNow: () => number;
 }
@@ -54,10 +52,6 @@ export class BackgroundAsks implements Background {
     this.#options = options;
     this.#notices = new SettledSends({ ...options, isSure: true });
     this.#throttle = new LogThrottle(options.timers, options.logger);
-  }
-
-  get keepsRecords(): boolean {
-    return this.#options.keepsRecords();
   }
 
   /** Whether any key of this node has left records that are not ended yet. */

@@ -1,6 +1,6 @@
 /** What a key remembers of a protected call, so that a retry is answered as the first run was. */
 import type { Acks } from "../../model/acks.ts";
-import type { CallName } from "../../model/call-metadata.ts";
+import { isLastingName, lastingMark, type CallName } from "../../model/call-metadata.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { EndedCall } from "../../state/envelope/call-record.ts";
@@ -27,10 +27,8 @@ import type { Turn } from "./turn.ts";
 
 /** Marks the path of the record that holds a call's `acks`. No nested call has such a path. */
 const acksMark = "!";
-/** Begins the names of lasting records. Clients may not use it. */
-const lastingMark = "\t";
 
-type Services = Pick<TurnServices, "background">;
+type Services = Pick<TurnServices, "isUpgraded">;
 
 /** The record that a repeated call has found. */
 export interface FoundRecord extends Pick<EndedCall, "outcome" | "until"> {
@@ -109,12 +107,12 @@ function namesOf(turn: Turn): string[] {
 export function recordOf(
   turn: Turn,
   outcome: Outcome,
-  { background }: Services,
+  { isUpgraded }: Services,
   call: CallName = newName(turn),
 ): EndedCall {
   const { received, settled, operation, input, metadata } = turn.request;
   const { number, path } = call;
-  const isLasting = isBackgroundAsk(call) && background?.keepsRecords === true;
+  const isLasting = isBackgroundAsk(call) && isUpgraded?.() === true;
   const caller = isLasting ? lastingName(call.caller, rootOf(turn)) : dedupeName(turn, call);
   const digest = callDigest(operation, input, metadata.principal);
   const until = isLasting ? call.endsAt + untoldAskMs : comesUntil(call);
@@ -149,10 +147,6 @@ export function dedupeName(
  */
 export function lastingName(caller: string, root: EntityName): string {
   return `${lastingMark}${caller}\n${root}`;
-}
-
-export function isLastingName(name: string): boolean {
-  return name.startsWith(lastingMark);
 }
 
 /** Whether a record is a lasting one that nothing had ended at the cluster time `now`. */

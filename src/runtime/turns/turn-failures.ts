@@ -197,7 +197,8 @@ export function withoutStack(build: () => LatticeError): LatticeError {
 const whyNotWait = {
   older: "it would have to wait behind an older chain of calls",
   circle: "it is the youngest of several calls that wait for each other",
-  unknown: "it may be part of a deadlock, and a node that could tell does not answer",
+  unknown:
+    "it may be part of a deadlock, and a node that could tell does not answer or is not upgraded yet",
 };
 
 export function mustNotWait(turn: Turn, why: keyof typeof whyNotWait = "older"): LatticeError {

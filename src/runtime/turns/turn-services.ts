@@ -19,16 +19,14 @@ export interface TurnServices {
   /** It is absent where there is no outbox. */
   readonly background?: Background;
   /**
-   * Whether no node of 0.6.0 is in the cluster. Those know neither probes (`circles.ts`) nor the full
-   * paths of asks (`ask-path.ts`). It is absent where there is no cluster.
+   * Whether no node of 0.6.0 is in the cluster. Those know no probes (`circles.ts`), full paths of
+   * asks (`ask-path.ts`) or lasting records (`call-records.ts`). It is absent where there is no cluster.
    */
   readonly isUpgraded?: () => boolean;
 }
 
 /** What the asks of sends and triggers need from the node (`outbox/background-asks.ts`). */
 export interface Background {
-  /** Whether the records of such asks last until they are ended, which all nodes must support. */
-  readonly keepsRecords: boolean;
   /** Reports an ask that differs from the one that an earlier run has made, and so runs as a new call. */
   changed(logger: Logger, called: string): void;
 }

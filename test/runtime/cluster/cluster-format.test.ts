@@ -138,6 +138,23 @@ test("a linked node that does not know the step holds the upgrade up, and is cut
   await cluster.end();
 });
 
+test("a node of the last release counts while it is linked, and for five minutes after", async () => {
+  const cluster = new VirtualCluster();
+  const { format, cluster: driver } = (await cluster.start("a")).node.parts;
+  assert.equal(format.allSpeak(14), true);
+  const links = [await greet(cluster), await greet(cluster, { channel: "data" })];
+  await cluster.until("it is a member", () => driver.members.has("old"));
+  assert.deepEqual([format.allSpeak(13), format.allSpeak(14)], [true, false]);
+  for (const { channel } of links) channel.terminate();
+  await cluster.sleep(1_000);
+  assert.equal(format.allSpeak(14), false);
+  await cluster.sleep(290_000);
+  assert.equal(format.allSpeak(14), false);
+  await cluster.sleep(20_000);
+  assert.equal(format.allSpeak(14), true);
+  await cluster.end();
+});
+
 /** `a` and `b` are upgrading; then `c` founds a cluster at an address that they dial now and then. */
 async function withFounder(): Promise<VirtualCluster> {
   const cluster = new VirtualCluster();
