@@ -8,12 +8,27 @@ const sides = {
   "3 nodes": ["tree-replicated-composing", "baseline-replicated-composing"],
 } as const;
 
-const loadOf = (operation: Operation): ClosedLoad => closed(64, { operation, callCount: 15_000 });
+const loadOf = (operation: Operation): ClosedLoad => closed(64, { operation, callCount: 8_000 });
 
 export function composingAgainst(commit: string): ClusterBench {
-  const loads = (["plain", "nested", "nestedWithTime", "timer", "transfer"] as const).map(loadOf);
+  const operations = ["plain", "nested", "timer", "transfer"] as const;
+  return costsOf("composing", "Handlers and timers", commit, operations);
+}
+
+/** The keys keep what these calls have drawn, so other calls of the same keys would pay for that too. */
+export function passingTimeAgainst(commit: string): ClusterBench {
+  return costsOf("passing-time", "Handlers that pass the time on", commit, ["nestedWithTime"]);
+}
+
+function costsOf(
+  name: string,
+  what: string,
+  commit: string,
+  operations: readonly Operation[],
+): ClusterBench {
+  const loads = operations.map(loadOf);
   const targets = loads.flatMap((load) => [costOf("1 node", load), costOf("3 nodes", load)]);
-  return { ...benchOf("composing", "Handlers and timers", commit, targets), warmUpCount: 15_000 };
+  return { ...benchOf(name, what, commit, targets), warmUpCount: 15_000 };
 }
 
 /** These wait for the notices that end the timers' records, so they are a bench of their own. */
