@@ -27,10 +27,11 @@ import { callOfTimer } from "./timer-turn.ts";
  */
 const missingHandlerMs = 24 * 3_600_000;
 /**
- * A timer fires without asking a majority if one has confirmed this primary within this time. No
- * takeover is that quick, and the timers of a busy partition then cost no extra message.
+ * A timer fires without asking a majority if one has confirmed this primary, and has been heard, within
+ * these times. Owners that are heard take over only after a second of silence, and no takeover is as
+ * quick as the shorter time. So the timers of a busy node cost no extra message.
  */
-const confirmedLatelyMs = 100;
+const latelyMs = { confirmed: 500, heard: 100 };
 
 /** A rule by which a feature changes which timers an entity runs. */
 export interface TimerRule {
@@ -174,10 +175,11 @@ export class TimerDriver {
     fail: (error: LatticeError) => void,
     fire: () => void,
   ): void {
-    const { partitions, platform, settings, defects } = this.#runtime;
+    const { partitions, store, platform, settings, defects } = this.#runtime;
     const replica = partitions.replica(address.partition);
-    if (replica === undefined || replica.confirmedAt >= platform.clock.now() - confirmedLatelyMs)
-      return fire();
+    if (replica === undefined) return fire();
+    const isRecent = replica.confirmedAt >= platform.clock.now() - latelyMs.confirmed;
+    if (isRecent && store.leadsSurely!(address, replica.leadership!, latelyMs.heard)) return fire();
     partitions.confirmTerm(address.partition, majority(settings.replicas), {
       confirmed: ({ type }) => {
         if (type !== "ok" || !defects.run(fire))

@@ -153,10 +153,10 @@ export class EntityStore implements Store {
     this.#partitions.confirmTerm(partition, acks, turn);
   }
 
-  leadsSurely({ partition }: EntityAddress, leadership: object): boolean {
+  leadsSurely({ partition }: EntityAddress, leadership: object, heardMs?: number): boolean {
     const replica = this.#partitions.replica(partition);
     if (replica?.leadership !== leadership) return false;
-    return this.#peers.isBackedBy(replica.owners!.processes, replica.confirmedAt);
+    return this.#peers.isBackedBy(replica.owners!.processes, replica.confirmedAt, heardMs);
   }
 
   get remembersMore(): boolean {

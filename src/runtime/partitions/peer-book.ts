@@ -138,9 +138,10 @@ export class PeerBook implements Peers {
   /**
    * Whether a majority of the owners is in touch, and nothing has troubled that since they confirmed
    * this process as their primary. It is only a hint, because it rests on timing.
+   * @param heardMs how lately they must have been heard
    */
-  isBackedBy(owners: readonly ProcessId[], confirmedAt: number): boolean {
-    const lately = this.#now() - inTouchMs;
+  isBackedBy(owners: readonly ProcessId[], confirmedAt: number, heardMs = inTouchMs): boolean {
+    const lately = this.#now() - heardMs;
     if (confirmedAt < this.#troubledAt) return false;
     if (confirmedAt >= lately) return true;
     let count = 0;

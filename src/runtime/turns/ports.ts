@@ -68,8 +68,9 @@ export interface Store {
   /**
    * Whether the term `leadership` lasts, and a majority has been in touch with this node without a
    * break since it last confirmed that. Otherwise another node may have taken over. Absent if none can.
+   * @param heardMs how lately the majority must have been heard; about a second by default
    */
-  leadsSurely?(address: EntityAddress, leadership: object): boolean;
+  leadsSurely?(address: EntityAddress, leadership: object, heardMs?: number): boolean;
   /** Whether there is enough memory to record another call for deduplication. */
   readonly remembersMore: boolean;
   /** Issues the timestamp for a commit. `now` is in milliseconds of the monotonic clock. */
