@@ -15,7 +15,7 @@ export function composingAgainst(commit: string): ClusterBench {
   return costsOf("composing", "Handlers and timers", commit, operations);
 }
 
-/** The keys keep what these calls have drawn, so other calls of the same keys would pay for that too. */
+/** These calls leave what they have drawn in their keys, so they share no servers with other loads. */
 export function passingTimeAgainst(commit: string): ClusterBench {
   return costsOf("passing-time", "Handlers that pass the time on", commit, ["nestedWithTime"]);
 }

@@ -87,23 +87,24 @@ export class EntityQueue {
   }
 
   push(turn: Turn): void {
-    turn.isQueued = true;
-    if (!turn.operation.isInternal) this.callCount += 1;
+    this.#enter(turn);
     if (turn.operation.isUrgent === true) this.#all.pushFirst(turn);
     else this.#all.push(turn);
-    if (!turn.isNested) return;
-    this.#nested.push(turn);
-    this.#byAge.splice(this.#countUpTo(turn), 0, turn);
+    if (turn.isNested) this.#nested.push(turn);
   }
 
   /** Puts a turn that was about to run back at the front of the queue. */
   pushFirst(turn: Turn): void {
+    this.#enter(turn);
+    this.#all.pushFirst(turn);
+    if (turn.isNested) this.#nested.pushFirst(turn);
+  }
+
+  /** Notes that a turn waits, wherever its place in the queue is. */
+  #enter(turn: Turn): void {
     turn.isQueued = true;
     if (!turn.operation.isInternal) this.callCount += 1;
-    this.#all.pushFirst(turn);
-    if (!turn.isNested) return;
-    this.#nested.pushFirst(turn);
-    this.#byAge.splice(this.#countUpTo(turn), 0, turn);
+    if (turn.isNested) this.#byAge.splice(this.#countUpTo(turn), 0, turn);
   }
 
   /** Removes and returns the first waiting turn. */
