@@ -52,6 +52,17 @@ test("commits that a takeover did inherit are not sent again, and stay", () => {
   }
 });
 
+test("a partial image that arrives twice does not make a copy ask for a full one", () => {
+  const [returned, primary] = followers([1, 1]) as [Copy<CommitSet>, Copy<CommitSet>];
+  primary.inherit({ number: 2, process: "b#1" }, owners);
+  // The new term is longer than the one in which the other copy ends.
+  for (let sequence = 2; sequence <= 5; sequence++) primary.append(commit(sequence));
+  primary.advance(primary.position + 1, []);
+  const image = primary.image(returned.at);
+  returned.install(image);
+  assert.deepEqual([canInstall(returned, image), basisFor(returned, image)], [false, primary.at]);
+});
+
 for (const isNewerTerm of [false, true]) {
   const source = isNewerTerm ? "a newer term" : "its own term";
   test(`a copy that learns from an image of ${source} what is committed passes that on`, () => {

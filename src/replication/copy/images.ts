@@ -77,7 +77,10 @@ function fitsMissed(copy: Copy, log: readonly LogEntry[]): boolean {
  */
 export function basisFor(copy: Copy, { from, log }: CopyImage): StreamPosition | undefined {
   if (!fitsMissed(copy, log)) return undefined;
-  return from !== undefined && isPast(copy, from) ? undefined : copy.at;
+  // Positions of different terms say nothing of each other. An image may arrive again after it has
+  // taken the copy into the next term.
+  const isOfSameTerm = from !== undefined && sameTerm(copy.synced, from.synced);
+  return isOfSameTerm && isPast(copy, from) ? undefined : copy.at;
 }
 
 /**
