@@ -68,7 +68,7 @@ const namesByFolder = {
   "runtime/clients": ["client-sessions", "identity", "slow-readers"],
   "runtime/cluster": ["cluster", "finish-upgrade", "flap-damping", "forgotten-members"],
   "runtime/composing": ["every-reason", "replaced-primary"],
-  "runtime/disk": ["cold-places", "full-disks", "image-parts", "paged-images"],
+  "runtime/disk": ["checkpoints", "cold-places", "full-disks", "image-parts", "paged-images"],
   "runtime/links": ["links"],
   "runtime/metering": ["turn-metering"],
   "runtime/outbox": ["batches", "crowds", "remembered-calls"],

@@ -65,6 +65,8 @@ export interface ReplicatedEntity<Self> {
   readonly hasEnded: boolean;
   /** Whether the entity may be packed, and holds nothing that ever needs background work. */
   readonly isPlain: boolean;
+  /** Whether the entity is the result of a single commit. */
+  readonly hasOneCommit: boolean;
   /** Describes the entity for the time that it is kept as bytes. */
   summary(): EntitySummary;
   /** The results of `encodeChunked` and `summary`, which are cheaper to get together. */

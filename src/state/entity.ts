@@ -400,6 +400,12 @@ export class Entity implements EntityParts {
     return this.contents.get(timersField) === undefined && this.mayBePacked;
   }
 
+  /** Whether the entity is the result of a single commit. */
+  get hasOneCommit(): boolean {
+    const { pairs, past } = this.context;
+    return pairs.length === 2 && pairs[1] === 1 && past === undefined;
+  }
+
   /** Describes the entity for the time that it is kept as bytes. */
   summary(): EntitySummary {
     return this.#summaryWith(this.stateHash(Infinity));

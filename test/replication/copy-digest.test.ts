@@ -19,6 +19,7 @@ class Named implements ReplicatedEntity<Named> {
   readonly stateBytes = 0;
   readonly tableBytes = 0;
   readonly isPlain = false;
+  readonly hasOneCommit = false;
   readonly byteSize = 0;
   summary(): EntitySummary {
     return { ...blankSummary, digest: this.digest, hash: this.digest };

@@ -226,7 +226,7 @@ test("a replay leaves all to the first who asks about all, and then misses nothi
 });
 
 test("a replay summarizes a small image only if its entity needs background work", () => {
-  const { copy, again, replay } = replayed();
+  const { again, replay } = replayed();
   const other = copyOf(names);
   const draft = new Draft({
     entity: other.loadEntity("counter/b")!,
@@ -236,7 +236,8 @@ test("a replay summarizes a small image only if its entity needs background work
   });
   draft.delete();
   other.appendCommitted(draft.finish()!);
-  copy.install(other.image(undefined));
+  // The log holds such small images without their summaries.
+  replay.take({ type: "image", image: other.image(undefined), promised: undefined });
   replay.end();
   assert.deepEqual(
     [...again.keys.loadCatalog().summaries()].map(([name]) => name),

@@ -75,7 +75,7 @@ export interface StoredEntity extends ImageEntity {
    * Tells the copy where the image lies, once it is synced. This replaces any earlier place, and
    * has no effect if the entity has changed in the meantime.
    */
-  readonly placed?: (place: Place) => void;
+  readonly placed?: ((place: Place) => void) | undefined;
 }
 
 /** The committed state of entities that leave memory, each with its summary. */

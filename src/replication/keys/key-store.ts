@@ -81,6 +81,11 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
   readonly writeBack: WriteBack<E>;
   /** The latest checksum, which must learn of changes while it is summing. */
   checksum: Checksum | undefined = undefined;
+  /**
+   * About how many of the stored entities a start would have to rebuild, because they were packed
+   * after the journal's last full image. An entity counts each time that it is encoded.
+   */
+  rebuildCount = 0;
   #tall: Set<EntityName> | undefined = undefined;
   /** The stored entities that will be reaped some day, each with its `reapableAfter`. */
   #deleted: Map<EntityName, HybridTime> | undefined = undefined;
@@ -373,9 +378,7 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     if (top === undefined || !records.hasSummary(top)) {
       this.#ports.onPackedChange?.(entity);
       top =
-        top === undefined
-          ? records.putImage({ version: ++this.#lastVersion, ...entity.pack() }, slot)
-          : records.summarize(top, entity.summary());
+        top === undefined ? this.#encode(entity, slot) : records.summarize(top, entity.summary());
     }
     const summary = records.summary(top)!;
     this.#close(name, slot);
@@ -383,6 +386,14 @@ export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog
     if (this.#ports.cold !== undefined) this.#entries.listEvictable();
     this.#add(name, records.touch(top, slot), summary);
     if (!this.#isUnread) this.#ports.onPacking?.(name, summary, true);
+  }
+
+  /** Stores a new image of an entity, and returns its record. */
+  #encode(entity: E, touched: Touched): number {
+    const top = this.#records.putImage({ version: ++this.#lastVersion, ...entity.pack() }, touched);
+    const isSmall = this.#records.byteCount(top) <= plainBytesMax;
+    if (!(isSmall && entity.hasOneCommit && entity.isPlain)) this.rebuildCount += 1;
+    return top;
   }
 
   /**

@@ -111,11 +111,12 @@ export class RecordReader<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * Returns the callback that gives one version of an entity its place.
+   * Returns the callback that gives one version of an entity its place, if the copy can read the log.
    * @param folded the summary of an image into which commits were folded
    * @param bytes that image, which stays in memory if the one that it replaces is there
    */
   #placer(name: EntityName, version: number, folded?: EntitySummary, bytes?: Chunked) {
+    if (this.#ports.cold === undefined) return undefined;
     return (place: Place): void => {
       this.#entries.update(name, (records, top) => {
         const base = records.base(top);

@@ -2,6 +2,8 @@
  * Splits a partition image, an eviction or a `whole` commit into several records of the disk log.
  */
 import type { Chunked } from "../../model/chunked.ts";
+import { byteCountOf } from "../../model/cold-image.ts";
+import { summaryBytes } from "../../model/entity-summary.ts";
 import type { Eviction } from "../../replication/keys/cold.ts";
 import type { RecordKind } from "../../storage/records.ts";
 import {
@@ -13,7 +15,7 @@ import {
   type ImageEntity,
 } from "../partitions/image-contents.ts";
 import { encodePart, type LongEntry } from "./entry-codec.ts";
-import { encodeStored, type Placement, type StoredHead } from "./stored-codec.ts";
+import { encodeStored, type Placement } from "./stored-codec.ts";
 
 /**
  * The target size of the parts in which a partition image (snapshot) is written to disk. A part
@@ -22,6 +24,11 @@ import { encodeStored, type Placement, type StoredHead } from "./stored-codec.ts
 export const partBytes = 256 * 1024;
 /** The least that an entity counts as in a part, because many small ones take long to encode. */
 const entityBytesMin = 512;
+/**
+ * Without cold keys, only entities of these sizes, with their names, are written with summaries. One would
+ * add over half to a smaller one, and a larger one may be a table whose pages must stay apart.
+ */
+const summarizedBytes = { min: 2 * summaryBytes, max: 60 * 1024 };
 
 export interface LogRecord {
   readonly bytes: Chunked;
@@ -32,38 +39,42 @@ export interface LogRecord {
 /**
  * Cuts an entry into two or more log records, each encoded on demand.
  * @param entities the entities of the image, in place of those in `entry`
- * @param mayGoCold whether entities with a summary are written so that they can be read singly
+ * @param hasColdKeys whether all entities with a summary must be readable singly
  */
 export function* cutIntoParts(
   entry: LongEntry,
   entities: Iterable<ImageEntity> = contentsOf(entry).entities,
-  mayGoCold = false,
+  hasColdKeys = false,
 ): Generator<LogRecord, void> {
   // Only a full image replaces earlier records.
   const isWhole = entry.type === "image" && entry.image.from === undefined;
   const head = withContents(entry, { entities: [], log: [] });
   yield { bytes: encodePart({ type: "first", head }), kind: isWhole ? "image-begin" : "plain" };
-  for (const run of runsOf(entities))
-    yield* mayGoCold ? storedParts({ type: "stored" }, run) : middleParts(run, []);
+  for (const run of runsOf(entities)) {
+    const stored = run.filter((entity) => keepsSummary(entity, hasColdKeys));
+    const others = run.filter((entity) => !keepsSummary(entity, hasColdKeys));
+    if (stored.length > 0) yield { ...encodeStored({ type: "stored" }, stored), kind: "plain" };
+    yield* middleParts(others, []);
+  }
   yield* middleParts([], contentsOf(entry).log);
   yield { bytes: encodePart({ type: "last" }), kind: isWhole ? "image-end" : "plain" };
 }
 
 /** Cuts an eviction into records, each of which is valid without the others. */
 export function* cutEviction({ committed, entities }: Eviction): Generator<LogRecord, void> {
-  for (const run of runsOf(entities)) yield* storedParts({ type: "evicted", committed }, run);
+  for (const run of runsOf(entities))
+    yield { ...encodeStored({ type: "evicted", committed }, run), kind: "plain" };
+}
+
+/** Whether an entity of an image is written in one piece with its summary, so that a start need not decode it. */
+export function keepsSummary({ name, summary, image }: ImageEntity, hasColdKeys: boolean): boolean {
+  if (summary === undefined) return false;
+  const bytes = name.length + byteCountOf(image);
+  return hasColdKeys || (bytes >= summarizedBytes.min && bytes <= summarizedBytes.max);
 }
 
 function runsOf(entities: Iterable<ImageEntity>): Iterable<ImageEntity[]> {
   return cutList(entities, (entity) => Math.max(entityBytesMin, bytesOfEntity(entity)), partBytes);
-}
-
-/** Entities with a summary are never split. The others become ordinary parts. */
-function* storedParts(head: StoredHead, run: readonly ImageEntity[]): Generator<LogRecord, void> {
-  const stored = run.filter(({ summary }) => summary !== undefined);
-  const others = run.filter(({ summary }) => summary === undefined);
-  if (stored.length > 0) yield { ...encodeStored(head, stored), kind: "plain" };
-  yield* middleParts(others, []);
 }
 
 function* middleParts(

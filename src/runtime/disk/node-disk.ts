@@ -211,15 +211,23 @@ export class NodeDisk {
     return this.#host.hasColdKeys ? this.#reader : undefined;
   }
 
+  get isWritable(): boolean {
+    return this.failure === undefined && !this.#isClosed && this.#events !== undefined;
+  }
+
   /** Whether keys can be evicted now, which needs `coldKeys` and a disk that works. */
   get mayEvict(): boolean {
-    const isWritable = this.failure === undefined && !this.#isClosed;
-    return this.#host.hasColdKeys && isWritable && this.#events !== undefined;
+    return this.#host.hasColdKeys && this.isWritable;
   }
 
   /** The bytes in memory that wait to be synced. */
   get backlogBytes(): number {
     return this.#log.figures.waitingBytes + this.#pacer.waitingBytes;
+  }
+
+  /** Whether the disk is ready for one more partition image. */
+  get isReadyForImage(): boolean {
+    return !this.#log.isBehind && this.#pacer.isIdle;
   }
 
   /** The durations of all reads of cold keys since the start. */
@@ -252,7 +260,7 @@ export class NodeDisk {
    */
   async begin(owner: DiskIdentity, events: DiskEvents): Promise<void> {
     this.#events = events;
-    this.#owner = owner;
+    this.#owner = { ...owner, hasAllInMemory: !this.#host.hasColdKeys };
     this.#firstMark = this.#writeOwner();
     await this.ownerSynced(() => true);
     const { failure } = this;
@@ -379,7 +387,7 @@ export class NodeDisk {
     this.#imageTimer = undefined;
     if (this.#isClosed) return;
     for (let count = 0; count < imagesAtOnce; count += 1) {
-      if (this.#log.isBehind || !this.#pacer.isIdle) break;
+      if (!this.isReadyForImage) break;
       const partition = this.#log.nextImage();
       if (partition === undefined) return;
       if (partition === ofNode) this.#writeOwner();

@@ -11,8 +11,8 @@
  * - One from another node holds new data, on which later entries depend. They queue behind it. The
  *   same holds for a large `whole` commit.
  *
- * With cold keys, an image that has packed or cold entities is always written in parts, and gives
- * them new places. It copies cold entities from their old places, so it pins the log meanwhile.
+ * An image that holds summaries of entities is always written in parts. With cold keys, it gives
+ * those entities new places. It copies cold ones from their old places, so it pins the log meanwhile.
  */
 import { assert } from "../../model/assert.ts";
 import { lengthOf } from "../../model/chunked.ts";
@@ -28,13 +28,17 @@ import {
   type ImageEntity,
 } from "../partitions/image-contents.ts";
 import { encodeEntry, type LongEntry } from "./entry-codec.ts";
-import { contentsOf, cutEviction, cutIntoParts, partBytes, type LogRecord } from "./image-parts.ts";
+import {
+  contentsOf,
+  cutEviction,
+  cutIntoParts,
+  keepsSummary,
+  partBytes,
+  type LogRecord,
+} from "./image-parts.ts";
 import type { Appended, PendingPlaces } from "./pending-places.ts";
 
-/**
- * Partition images of up to this many bytes are written as a single log record, which every release
- * can read.
- */
+/** Partition images without summaries are written as a single log record up to this many bytes. */
 const singleRecordBytesMax = 8 * 1024 * 1024;
 
 /** The disk log and the services shared by all partition journals of a node. */
@@ -139,7 +143,7 @@ export class PartitionJournal implements Journal {
       encoded.push(next.value);
       bytes += bytesOfEntity(next.value);
       const isLong = encoded.length > limits.sliceKeys;
-      if (!isLong && !this.#needsParts(bytes) && !this.#mayGoCold(next.value)) continue;
+      if (!isLong && !this.#needsParts(bytes) && !this.#keepsSummary(next.value)) continue;
       this.#supersede();
       const records = cutIntoParts(head, chain(encoded, entities), this.#host.hasColdKeys);
       const unpin = this.#host.pin();
@@ -197,12 +201,12 @@ export class PartitionJournal implements Journal {
   #isLong(contents: ImageContents): boolean {
     return (
       this.#needsParts(imageBytes(contents)) ||
-      contents.entities.some((entity) => this.#mayGoCold(entity))
+      contents.entities.some((entity) => this.#keepsSummary(entity))
     );
   }
 
-  #mayGoCold({ summary }: ImageEntity): boolean {
-    return summary !== undefined && this.#host.hasColdKeys;
+  #keepsSummary(entity: ImageEntity): boolean {
+    return keepsSummary(entity, this.#host.hasColdKeys);
   }
 
   /**
@@ -220,9 +224,9 @@ export class PartitionJournal implements Journal {
     this.#waitingBytes += queued.bytes;
     this.#queue.push(queued);
     if (this.#queue.length > 1) return;
-    // The first part fixes the image's place among the partition's entries. With cold keys, even
-    // small images have parts, and need not wait for their turn.
-    const bytesMin = this.#host.hasColdKeys && !this.#host.log.isBehind ? partBytes : 1;
+    // The first part fixes the image's place among the partition's entries. Even small images
+    // may have parts, and need not wait for their turn.
+    const bytesMin = this.#host.log.isBehind ? 1 : partBytes;
     this.writeQueued((bytes) => bytes >= bytesMin);
     if (!this.isIdle) this.#host.queued(this);
   }

@@ -37,7 +37,7 @@ const unreadBytesMin = 1024;
 
 export class PartitionRecords {
   readonly replay: Replay<Entity>;
-  /** The bytes of cold entities that had to be loaded, because there is no port to read them. */
+  /** The bytes of the images that were loaded, but would have stayed in the log with cold keys. */
   loadedBytes = 0;
   /** About how much memory the added records have taken, in all. */
   addedBytes = 0;

@@ -33,6 +33,8 @@ export interface DiskIdentity extends Partial<FormatStages> {
   readonly stamps?: readonly Stamp[];
   /** Set while the log holds only a part of the state with which a new cluster begins. */
   readonly isLoading?: boolean;
+  /** Whether the last process ran without cold keys. Versions before 0.7.0 neither write nor read this. */
+  readonly hasAllInMemory?: boolean;
 }
 
 export interface ReadOptions extends RestoreOptions {
@@ -63,7 +65,10 @@ export async function readDisk(log: DiskLog, options: ReadOptions): Promise<Disk
   if (outcome.type === "damaged")
     return { owner: owner && { ...owner, lives: [] }, hasEarlierLife: false, replays: new Map() };
   if (owner?.isLoading === true) return { owner, hasEarlierLife: false, replays: new Map() };
-  const copies = new RestoredCopies(images, first, options);
+  const copies = new RestoredCopies(images, first, {
+    ...options,
+    mayHaveColdKeys: owner?.hasAllInMemory !== true,
+  });
   await log.reread({
     from: first.end,
     visit(partition, bytes, _kind, address) {

@@ -25,20 +25,21 @@ export interface RestoreOptions {
   readonly cold?: ColdReader | undefined;
 }
 
+interface CopiesOptions extends RestoreOptions {
+  /** Whether the log may hold more keys than its last process had in memory. */
+  readonly mayHaveColdKeys: boolean;
+}
+
 export class RestoredCopies {
   readonly #images: ReadonlyMap<PartitionId, number>;
-  readonly #options: RestoreOptions;
+  readonly #options: CopiesOptions;
   readonly #partitions: Map<PartitionId, PartitionRecords>;
   #batchBytes: number;
   #awakeBytes = 0;
   #packedBytes = 0;
 
   /** @param images the address at which each partition's last complete, full image begins */
-  constructor(
-    images: ReadonlyMap<PartitionId, number>,
-    first: FirstBatch,
-    options: RestoreOptions,
-  ) {
+  constructor(images: ReadonlyMap<PartitionId, number>, first: FirstBatch, options: CopiesOptions) {
     first.settle(images);
     this.#partitions = first.partitions;
     this.#batchBytes = first.bytes;
@@ -68,7 +69,7 @@ export class RestoredCopies {
       await this.#apply(partition, records);
       loadedBytes += records.loadedBytes;
     }
-    if (loadedBytes > 0) this.#checkRoom();
+    if (loadedBytes > 0 && this.#options.mayHaveColdKeys) this.#checkRoom();
   }
 
   /** Applies the remaining records, and returns the partitions of the node `node`. */

@@ -1,6 +1,6 @@
 /**
- * The log records from which cold entities are read. They hold each image in one piece, with its
- * summary and CRC, so that a starting node need not look at the image.
+ * The log records that hold each entity's image in one piece, with its summary and CRC. A starting
+ * node need not look at such an image, and a cold entity can be read from it.
  *
  *   record = 3 entity*              a middle part of a partition image
  *          | 4 committed entity*    an eviction

@@ -71,6 +71,7 @@ export class CommitSet implements ReplicatedEntity<CommitSet> {
 
   readonly mayBePacked = true;
   readonly isPlain = false;
+  readonly hasOneCommit = false;
   readonly byteSize = 0;
   readonly stateBytes = 0;
   readonly tableBytes = 0;
