@@ -208,6 +208,7 @@ async function fullSizeTargets(bench: ClusterBench) {
       return [
         ...(await (await import("./cluster/cold-keys/idle-carts.ts")).weighIdleCarts()),
         ...(await (await import("./cluster/cold-keys/full-node.ts")).measureFullNode()),
+        ...(await (await import("./cluster/cold-keys/restarts.ts")).measureRestarts()),
       ];
     case bucketBench.name:
       return (await import("./cluster/bucket/pause-and-load.ts")).measurePauseAndLoad();
