@@ -10,8 +10,8 @@ import type { HttpAnswer } from "../transport/http.ts";
 const questions: Readonly<Record<string, (node: LatticeNode | undefined) => boolean>> = {
   /** A node is live if it answers. Trouble in the cluster is no reason to restart it. */
   live: (node) => node?.isStopped !== true,
-  /** The node has joined or created a cluster, sees enough nodes, and is not leaving. */
-  ready: (node) => node?.isReady === true,
+  /** The node has joined or created a cluster, sees enough nodes, is not leaving, and could take over from another. */
+  ready: (node) => node?.isReady === true && !node.isWarmingUp,
   /** The node has finished starting. */
   startup: (node) => node !== undefined,
 };

@@ -93,6 +93,8 @@ const lastDrainMs = 1_000;
  * handlers were still running.
  */
 const lastHandoverMs = 2_000;
+/** The share of its time that a leaving node may wait for others to build their indexes. */
+const targetsShare = 2 / 3;
 /**
  * The range of the random increment used when a node must raise its boot id (the id of its current
  * start) above the one that other nodes remember.
@@ -239,6 +241,11 @@ export class LatticeNode {
     const areEnough = aliveNodes(parts.cluster.members).length >= parts.settings.minNodes;
     const knowsCode = this.deploys?.running.phase !== "starting";
     return areEnough && knowsCode && parts.isOpen && parts.minCopies.hasShare;
+  }
+
+  /** Whether the node has just started, and is still building the indexes that a takeover would need. */
+  get isWarmingUp(): boolean {
+    return this.#parts.feature(searchFeature)?.indexes.report.isWarmingUp === true;
   }
 
   /** The fatal error that stopped the node, if any. */
@@ -482,10 +489,11 @@ export class LatticeNode {
     this.#announceLeaving();
     const until = clock.now() + settings.leaveBudgetMs;
     this.#parts.running.leaveBy(until - lastHandoverMs);
+    partitions.waitsForTargetsUntil = clock.now() + targetsShare * settings.leaveBudgetMs;
     let end: Awaited<ReturnType<Keeper["close"]>> | undefined;
     do {
       await this.#handOver(until);
-      if (!this.#isShutDown) await this.#drain(until);
+      if (!this.#isShutDown) await this.#finishWork(until);
       end = this.#isLast ? await hooks.keeper?.close(until) : undefined;
     } while (end === "stay");
     if (end instanceof LatticeError) {
@@ -498,6 +506,20 @@ export class LatticeNode {
     const hasTime = (): boolean => clock.now() < until && !this.#parts.isStopped;
     await Promise.all([this.#pause(farewellMs), partitions.checkpoints.leave(hasTime)]);
     await this.stop();
+  }
+
+  /** Leaves gracefully, but first waits for as long as other nodes build the indexes of its partitions. */
+  async drain(): Promise<void> {
+    const { partitions, foundation } = this.#parts;
+    const isCut = (): boolean => this.#isLeaving || this.#isStopped;
+    if (!isCut()) this.#announceLeaving();
+    while (!isCut()) {
+      const lookedAt = foundation.platform.clock.now();
+      partitions.handOver();
+      if (partitions.targetAwaitedAt < lookedAt) break;
+      await this.#pause(leavePollMs);
+    }
+    return this.leave();
   }
 
   /** Whether no other member stays, so that nothing can be handed over. */
@@ -590,7 +612,7 @@ export class LatticeNode {
    * Only calls that stay open across two polls prolong the wait. Otherwise a host program that
    * keeps making quick calls would keep the node from leaving.
    */
-  async #drain(until: number): Promise<void> {
+  async #finishWork(until: number): Promise<void> {
     const { clients, turns, attempts, hooks, foundation } = this.#parts;
     const { clock } = foundation.platform;
     const clientsUntil = clock.now() + this.#clientsDrainMs;

@@ -11,6 +11,7 @@ import { decodeValue, encodeValue } from "../codec/value-bytes.ts";
 import type { Functions } from "../definition/function-definition.ts";
 import type { Feature } from "../runtime/feature.ts";
 import { CommitNotifier } from "../runtime/partitions/commit-notifier.ts";
+import type { CodeSwitch } from "../runtime/registry/next-code.ts";
 import { Registry } from "../runtime/registry/registry.ts";
 import { turnSettingsDefault, type TurnServices } from "../runtime/turns/turn-services.ts";
 import { Turns } from "../runtime/turns/turns.ts";
@@ -368,9 +369,9 @@ export class NodeParts {
    * Replaces the function definitions from the next turn on.
    * @throws LatticeError as `Registry.replace` does
    */
-  replaceFunctions(functions: Functions, releasedAt?: number): void {
+  replaceFunctions(functions: Functions, change?: CodeSwitch): void {
     this.registry.replace(functions);
-    this.hooks.tellNode({ type: "reloaded", releasedAt });
+    this.hooks.tellNode({ type: "reloaded", change });
     this.catalogueChanged();
     for (const link of this.links.upLinks()) link.send("data", this.ownFunctions());
     this.#announceAll();

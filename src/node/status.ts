@@ -2,6 +2,7 @@
  * The status of a node: plain data that can be printed, sent and compared. Part of the public
  * types, so it mentions no internal type.
  */
+import type { IndexBuild, MissingStandby } from "../features/search/index-stats.ts";
 import type { BucketStatus } from "../features/bucket/bucket-status.ts";
 import type { MemberStatus } from "../wire/membership-messages.ts";
 
@@ -53,6 +54,10 @@ export interface NodeStatus {
   readonly disk?: DiskStatus;
   /** The deployed code that the node runs. It is absent unless the node accepts deploys. */
   readonly code?: CodeStatus;
+  /** The indexes that the node is building. It is absent if there are none. */
+  readonly indexBuilds?: readonly IndexBuild[];
+  /** The searched indexes that the node keeps no standby of, for lack of memory. It is absent if there are none. */
+  readonly missingStandbys?: readonly MissingStandby[];
   /** The state of the delivery of usage events. It is absent unless the node reports usage. */
   readonly usage?: UsageStatus;
   /** How far the bucket is behind the cluster. It is absent unless the node has a bucket. */
@@ -160,6 +165,11 @@ export interface CodeStatus {
   readonly release: number;
   /** Why the node does not run the newest release. */
   readonly problem?: string;
+  /**
+   * The deploys and rollbacks under way that this node knows of, by the ids of their requests. `share`
+   * says how much of the new indexes all nodes have built, from 0 to 1, once they have begun.
+   */
+  readonly underWay?: readonly { readonly id: string; readonly share?: number }[];
 }
 
 export interface UsageStatus {

@@ -49,6 +49,8 @@ export interface ReplicaOptions<E extends ReplicatedEntity<E>> {
   readonly onPacking?: (name: EntityName, summary: EntitySummary, isPacked: boolean) => void;
   /** Called just before an entity that has changed is packed. It must not use the replica. */
   onPackedChange?(this: void, entity: E): void;
+  /** Called when the committed state of an entity has changed. It must not use the replica. */
+  readonly onChange?: (name: EntityName) => void;
   /**
    * Disables the steady-state fast path, so that tests can check that both paths behave the same.
    * @default false
@@ -78,6 +80,6 @@ export interface Flow {
    * `peersChanged` later.
    */
   mayStand(): boolean;
-  /** Whether a due handover may begin now. If not, the driver calls `peersChanged` later. */
-  mayHandOver(): boolean;
+  /** Whether a due handover to this process may begin now. If not, the driver calls `peersChanged` later. */
+  mayHandOver(to: ProcessId): boolean;
 }

@@ -19,6 +19,7 @@ import type { Routes } from "./cluster/routes.ts";
 import type { Announcer } from "./diagnostics/announcer.ts";
 import type { Defects } from "./diagnostics/defects.ts";
 import type { NodeDisk } from "./disk/node-disk.ts";
+import type { CodeSwitch } from "./registry/next-code.ts";
 import type { HookLists, Hooks } from "./hooks.ts";
 import type { BackgroundAsks } from "./outbox/background-asks.ts";
 import type { Operations } from "./operations.ts";
@@ -83,6 +84,7 @@ export interface Runtime extends TurnServices {
     | "visible"
     | "isPrimary"
     | "isServing"
+    | "look"
     | "partitionOf"
     | "confirmTerm"
     | "budget"
@@ -92,7 +94,7 @@ export interface Runtime extends TurnServices {
   readonly background: Pick<BackgroundAsks, "hasRecords" | "changed" | "end">;
   /** The estimated memory of the sends that this node has yet to deliver. */
   readonly pendingSendBytes: () => number;
-  readonly memory: Pick<MemoryWatch, "fullOwner" | "isTight" | "level">;
+  readonly memory: Pick<MemoryWatch, "fullOwner" | "isTight" | "level" | "keptShare">;
   /** Keeps the current images of cold keys readable until the returned function is called. */
   readonly pinLog: () => (() => void) | undefined;
   readonly compute: Compute;
@@ -109,8 +111,8 @@ export interface Runtime extends TurnServices {
    */
   readonly ownToken: string;
   readonly operations: Pick<Operations, "get" | "isForClients" | "authorize">;
-  readonly hooks: Pick<HookLists, "tellNode" | "workBefore">;
-  readonly routes: Pick<Routes, "primaryOf" | "partitionCount" | "epoch">;
+  readonly hooks: Pick<HookLists, "tellNode" | "workBefore" | "prepareCode">;
+  readonly routes: Pick<Routes, "primaryOf" | "ownersOf" | "partitionCount" | "epoch">;
   readonly cluster: Pick<ClusterDriver, "members" | "loopDelaysMs">;
   /** Whether this node has created or found its cluster. */
   readonly hasCluster: () => boolean;
@@ -127,11 +129,8 @@ export interface Runtime extends TurnServices {
     "isConnected" | "push" | "hasRoom" | "announceLeaving" | "close"
   >;
 
-  /**
-   * Replaces the function definitions from the next turn on. `releasedAt` is the cluster time of
-   * their deploy.
-   */
-  readonly replaceFunctions: (functions: Functions, releasedAt: number) => void;
+  /** Replaces the function definitions from the next turn on. */
+  readonly replaceFunctions: (functions: Functions, change: CodeSwitch) => void;
   /** Stops the node because of an unrecoverable error. */
   readonly fatal: (error: LatticeError) => void;
 

@@ -15,6 +15,7 @@ import { contextClass, type ContextMember } from "./context/turn-context.ts";
 import { HookChain } from "./hook-chain.ts";
 import type { Keeper } from "./keeper.ts";
 import { Operations, type InternalOperation } from "./operations.ts";
+import type { CodeSwitch, NextCode, Preparation } from "./registry/next-code.ts";
 import type { RegisteredFunction } from "./registry/registry.ts";
 import type { EntityAddress, OpenEntity } from "./turns/entity-address.ts";
 import type { Store, TurnOutcome } from "./turns/ports.ts";
@@ -140,6 +141,15 @@ interface Callbacks {
    * This runs inside replication, so it must not use the replica. It may follow the node's stop.
    */
   readonly onPacked: (partition: PartitionId, entity: Entity) => void;
+  /** Called on every owner when a key's committed state changes. This runs inside replication too. */
+  readonly onCopyChange: (partition: PartitionId, name: EntityName) => void;
+  /** Whether a node is ready to be handed a partition. If not, the feature calls `partitions.look` later. */
+  readonly mayHandOver: (partition: PartitionId, node: NodeId) => boolean;
+  /**
+   * Gets ready for code that is about to run, and says how far that is. A deploy repeats the call until
+   * the answer is complete, or is `undefined` because there is nothing to do.
+   */
+  readonly prepareCode: (code: NextCode) => Preparation | undefined;
   /**
    * Whether a key has due work that degraded changes from another node would overwrite, so that their merge
    * should wait a moment. This runs inside replication too.
@@ -264,11 +274,8 @@ type NodeChange =
    */
   | { readonly type: "linked"; readonly node: NodeId }
   | { readonly type: "unlinked"; readonly node: NodeId }
-  /**
-   * The function definitions were replaced. `releasedAt` is the cluster time of their deploy, if
-   * any.
-   */
-  | { readonly type: "reloaded"; readonly releasedAt?: number | undefined }
+  /** The function definitions were replaced. `change` is present if a deploy or rollback did that. */
+  | { readonly type: "reloaded"; readonly change?: CodeSwitch | undefined }
   /** Merging what `node` wrote in degraded service has overridden one write in each of `fields`. */
   | {
       readonly type: "conflict";
@@ -300,6 +307,9 @@ const callbackNames: readonly Exclude<keyof Callbacks, keyof FunctionHooks>[] = 
   "onPartition",
   "onDormant",
   "onPacked",
+  "onCopyChange",
+  "mayHandOver",
+  "prepareCode",
   "holdsMerge",
   "wakeAt",
   "upkeepAt",
@@ -329,6 +339,9 @@ export class HookLists {
   readonly onPartition: Callbacks["onPartition"][] = [];
   readonly onDormant: Callbacks["onDormant"][] = [];
   readonly onPacked: Callbacks["onPacked"][] = [];
+  readonly onCopyChange: Callbacks["onCopyChange"][] = [];
+  readonly mayHandOver: Callbacks["mayHandOver"][] = [];
+  readonly prepareCode: Callbacks["prepareCode"][] = [];
   readonly holdsMerge: Callbacks["holdsMerge"][] = [];
   readonly wakeAt: Callbacks["wakeAt"][] = [];
   readonly upkeepAt: Callbacks["upkeepAt"][] = [];

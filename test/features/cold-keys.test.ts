@@ -6,6 +6,7 @@ import { searcherOf } from "../../src/client/searcher.ts";
 import { crdt, defineFunction, internal, type Task } from "../../src/entry/main.ts";
 import type { ImageEntry } from "../../src/features/backup/state-entry.ts";
 import type { Cut } from "../../src/features/backup/take-cut.ts";
+import { allVouched } from "../../src/features/search/ahead/standby.ts";
 import { PartitionIndex } from "../../src/features/search/partition-index.ts";
 import { SortedList } from "../../src/features/search/query/sorted-list.ts";
 import { lineOf } from "../../src/gateway/admin/state-lines.ts";
@@ -181,11 +182,13 @@ describe("searches of cold keys", () => {
         },
         save: () => undefined,
       },
-      rowOf: () => undefined,
+      code: { registered: registry.find("order"), twins: [] },
+      standby: { round: 0, vouchedFor: () => allVouched },
+      stored: () => ({}),
       store: () => undefined,
     };
     const before = readCount();
-    new PartitionIndex(registry.find("order"), replica, target).update(0, 512);
+    new PartitionIndex(replica, target).update(0, 512);
     assert.equal(readCount(), before + 1);
   });
 });

@@ -2,20 +2,23 @@
  * Performs a deploy or rollback on whichever node is asked. Only the update of the history changes
  * what nodes run, so an interrupted deploy takes effect everywhere or nowhere.
  *
- *     store ─▶ this node tries it ─▶ all load it ─▶ try it on keys ─▶ update the history ─▶ all switch
+ *     store ─▶ this node tries it ─▶ all load it ─▶ try it on keys ─▶ all build its indexes ─▶ update the history ─▶ all switch
  */
 import { isFinal } from "../../membership/member.ts";
 import type { CheckProgress, Impact } from "../../model/deploy-impact.ts";
-import { LatticeError } from "../../model/error.ts";
+import type { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { CodeStore } from "./code-store.ts";
 import { definitionsIn, deployPlans, rollbackPlans, type Definitions } from "./impact/plan.ts";
 import { efforts, survey, warningsOf, type Effort } from "./impact/survey.ts";
+import { prepareAll, type Plan, type Unprepared } from "./preparation.ts";
 import {
   newerOf,
   numberOf,
+  refusal,
+  replaced,
   withDeploy,
   withRollback,
   type Bundle,
@@ -35,6 +38,18 @@ export interface Deployed {
   readonly behind: readonly { readonly node: NodeId; readonly problem: string }[];
   /** Warnings about the stored data. Absent if there are none. */
   readonly impact?: readonly Impact[];
+  /** The nodes that build indexes only now, while searches wait. Absent if there are none. */
+  readonly unprepared?: readonly Unprepared[];
+}
+
+type Warnings = Pick<Deployed, "impact" | "unprepared">;
+
+/** A deploy or rollback that this node performs. */
+interface Work {
+  /** The cluster time at which it began. */
+  readonly at: number;
+  /** How much of its indexes the nodes have built, once they have begun. */
+  share?: number;
 }
 
 export class Deploys {
@@ -44,6 +59,10 @@ export class Deploys {
   readonly #world: CodeWorld;
   /** The bundles that this node is trying, which are not releases yet. */
   readonly #onTrial = new Set<Bundle>();
+  /** The orders under way, by id. A repeated request, as after a proxy's timeout, joins the first. */
+  readonly #underWay = new Map<string, { readonly work: Work; readonly end: Promise<Deployed> }>();
+  /** What a repeated request must hear of an order that has just ended, by its id. */
+  readonly #ended = new Map<string, Warnings | Error>();
 
   constructor(runtime: Runtime, store: CodeStore, world: CodeWorld, running: RunningCode) {
     this.#runtime = runtime;
@@ -52,20 +71,33 @@ export class Deploys {
     this.running = running;
   }
 
+  /** The orders that this node performs or prepares for. */
+  get underWay(): { readonly id: string; readonly share?: number }[] {
+    const own = [...this.#underWay].map(([id, { work }]) => ({ id, share: work.share }));
+    const { preparing } = this.running;
+    const all =
+      preparing === undefined || this.#underWay.has(preparing.id) ? own : [...own, preparing];
+    return all.map(({ id, share }) => (share === undefined ? { id } : { id, share }));
+  }
+
   /**
    * Deploys a bundle to the cluster.
    * @param trialMs how long this node tries the code before the others load it
    * @throws LatticeError `failed_precondition` if the deploy is refused; others if the cluster is
    *   unhealthy
    */
-  async deploy(
+  deploy(order: Order, file: string, source: Uint8Array, trialMs?: number): Promise<Deployed> {
+    return this.#once(order, (work) => this.#deploy(order, work, { file, source, trialMs }));
+  }
+
+  async #deploy(
     order: Order,
-    file: string,
-    source: Uint8Array,
-    trialMs?: number,
+    work: Work,
+    { file, source, trialMs }: { file: string; source: Uint8Array; trialMs: number | undefined },
   ): Promise<Deployed> {
     const { platform, clusterNow } = this.#runtime;
     let impact: readonly Impact[] = [];
+    let unprepared: readonly Unprepared[] = [];
     const deployed = await this.#release(order, async (history, publish) => {
       const id = `${numberOf(history) + 1}-${platform.ids.unique()}`;
       const bundle = this.#bundleOf(id, file, source);
@@ -74,6 +106,7 @@ export class Deploys {
         await this.#store.put(bundle, source);
         impact = await warningsOf(await this.#try(bundle, source, trialMs, efforts.deploy));
         if (trialMs !== 0) refuseDanger(impact);
+        unprepared = await this.#prepare(order, work, history, { bundle, isUrgent: false });
       } catch (error) {
         // If this fails, the next deploy deletes the bundle.
         await this.#store.drop(bundle).catch(() => undefined);
@@ -83,7 +116,7 @@ export class Deploys {
       }
       return publish(withDeploy(history, order, bundle, clusterNow()));
     });
-    return withImpact(deployed, impact);
+    return withWarnings(deployed, impact, unprepared);
   }
 
   /**
@@ -104,8 +137,13 @@ export class Deploys {
    * Returns the cluster to the code of release `to`, or of the previous release.
    * @throws LatticeError as `deploy` and `withRollback` do
    */
-  async rollBack(order: Order, to: number | undefined): Promise<Deployed> {
+  rollBack(order: Order, to: number | undefined): Promise<Deployed> {
+    return this.#once(order, (work) => this.#rollBack(order, work, to));
+  }
+
+  async #rollBack(order: Order, work: Work, to: number | undefined): Promise<Deployed> {
     const before = this.#definitions();
+    let unprepared: readonly Unprepared[] = [];
     const deployed = await this.#release(order, async (history, publish) => {
       const [tried] = this.#onTrial;
       if (tried !== undefined && to === undefined) {
@@ -114,15 +152,17 @@ export class Deploys {
             "wait until the deploy ends, or name the release to go back to",
         );
       }
-      const next = withRollback(history, order, to, this.#runtime.clusterNow());
+      const next = (): History => withRollback(history, order, to, this.#runtime.clusterNow());
+      const { bundle } = next()[0]!;
       // The code has had its trial, and a rollback is urgent.
-      await this.#verify(next[0]!.bundle, 0);
-      return publish(next);
+      await this.#verify(bundle, 0);
+      unprepared = await this.#prepare(order, work, history, { bundle, isUrgent: true });
+      return publish(next());
     });
     // Hidden data stays stored, so it can be counted after the switch.
     const plans = rollbackPlans(before, this.#definitions());
     const steps = survey(this.#runtime, plans, deployed.nodes, efforts.rollback);
-    return withImpact(deployed, await warningsOf(steps));
+    return withWarnings(deployed, await warningsOf(steps), unprepared);
   }
 
   /**
@@ -146,6 +186,47 @@ export class Deploys {
     };
   }
 
+  #once({ id }: Order, perform: (work: Work) => Promise<Deployed>): Promise<Deployed> {
+    const known = this.#underWay.get(id);
+    if (known !== undefined) return known.end;
+    const ended = this.#ended.get(id);
+    if (ended instanceof Error) return Promise.reject(ended);
+    const remember = (outcome: Warnings | Error): void => {
+      this.#ended.set(id, outcome);
+      this.#runtime.scheduler.after(endedKeptMs, () => this.#ended.delete(id));
+    };
+    const work = { at: this.#runtime.clusterNow() };
+    const end = perform(work)
+      .then(
+        (deployed) => {
+          const { release: _, nodes: __, behind: ___, ...warnings } = deployed;
+          if (ended === undefined) remember(warnings);
+          return { ...ended, ...deployed };
+        },
+        (error: unknown) => {
+          // Begun anew, it would count as the later order, and replace the one that has replaced it.
+          if (error instanceof Error && error.message.endsWith(replaced)) remember(error);
+          throw error;
+        },
+      )
+      .finally(() => this.#underWay.delete(id));
+    this.#underWay.set(id, { work, end });
+    return end;
+  }
+
+  #prepare(
+    { id }: Order,
+    work: Work,
+    history: History,
+    code: Pick<Plan, "bundle" | "isUrgent">,
+  ): Promise<readonly Unprepared[]> {
+    const advanced = (share: number): void => {
+      work.share = share;
+      if (newerOf(history, this.running.history) !== history) throw cameFirst();
+    };
+    return prepareAll(this.#runtime, { id, at: work.at, ...code, advanced });
+  }
+
   /**
    * Creates a release and has all nodes switch to it. A repeated request reuses the release that it
    * created before.
@@ -154,13 +235,21 @@ export class Deploys {
     order: Order,
     make: (history: History, publish: (next: History) => Promise<Release>) => Promise<Release>,
   ): Promise<Deployed> {
+    // A load balancer may bring a repeated request to another node than the first.
+    const isElsewhere = (): boolean => this.running.preparing?.id === order.id;
+    const wasElsewhere = isElsewhere();
+    while (isElsewhere()) await pause(this.#runtime.scheduler, lookMs);
     const stored = await this.#store.history();
     const history = newerOf(stored, this.running.history);
     const publish = async (next: History): Promise<Release> => {
       if (await this.#store.move(stored, next)) return next[0]!;
-      throw refusal("another deploy came first; check latticework status, then try again");
+      throw cameFirst();
     };
-    const release = history.find(({ id }) => id === order.id) ?? (await make(history, publish));
+    const made = history.find(({ id }) => id === order.id);
+    // Its code may have ended that node, and must not end this one too.
+    if (made === undefined && wasElsewhere)
+      throw refusal("the same order has just failed or been replaced; check latticework status");
+    const release = made ?? (await make(history, publish));
     return { release, ...(await this.spread(release.number)) };
   }
 
@@ -222,6 +311,8 @@ export class Deploys {
 }
 
 const breakingMs = 1_000;
+const lookMs = 250;
+const endedKeptMs = 60_000;
 const notAccepting = "does not accept deploys: restart it with --accept-deploys";
 
 /** Refuses code that would block or end one node after the other. */
@@ -232,10 +323,18 @@ function refuseDanger(impact: readonly Impact[]): void {
   }
 }
 
-function withImpact(deployed: Deployed, impact: readonly Impact[]): Deployed {
-  return impact.length === 0 ? deployed : { ...deployed, impact };
+function withWarnings(
+  deployed: Deployed,
+  impact: readonly Impact[],
+  unprepared: readonly Unprepared[],
+): Deployed {
+  return {
+    ...deployed,
+    ...(impact.length > 0 && { impact }),
+    ...(unprepared.length > 0 && { unprepared }),
+  };
 }
 
-function refusal(why: string): LatticeError {
-  return new LatticeError("failed_precondition", `nothing was changed: ${why}`);
+function cameFirst(): LatticeError {
+  return refusal("another deploy came first; check latticework status, then try again");
 }

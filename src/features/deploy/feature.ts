@@ -28,8 +28,9 @@ export const deployFeature = (runtime: Runtime, { deploy: world }: FeatureOption
   const { self, requests, registry } = runtime;
   const store = new CodeStore(runtime);
   const running = world && new RunningCode(runtime, store, world);
+  const deploys = world && running && new Deploys(runtime, store, world, running);
   return {
-    deploys: world && running && new Deploys(runtime, store, world, running),
+    deploys,
     operations: {
       ...store.operations,
       ...answering(deployOperation, ({ input }) => answer(running?.answers, input)),
@@ -58,7 +59,14 @@ export const deployFeature = (runtime: Runtime, { deploy: world }: FeatureOption
     status: () => {
       if (running === undefined) return {};
       const { release, problem } = running;
-      return { code: { release, ...(problem !== "" && { problem: readableText(problem) }) } };
+      const { underWay } = deploys!;
+      return {
+        code: {
+          release,
+          ...(problem !== "" && { problem: readableText(problem) }),
+          ...(underWay.length > 0 && { underWay }),
+        },
+      };
     },
     metrics: () => [
       {

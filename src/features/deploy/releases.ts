@@ -107,3 +107,11 @@ function extended(history: History, next: Omit<Release, "number" | "at">, now: n
       return bundles.size <= bundlesKept;
     });
 }
+
+/** The error of a deploy or rollback that has not moved the history. */
+export function refusal(why: string): LatticeError {
+  return new LatticeError("failed_precondition", `nothing was changed: ${why}`);
+}
+
+/** Why a deploy or rollback ends if a later one begins while it builds its indexes. */
+export const replaced = "another deploy or rollback has begun since, and takes its place";

@@ -6,10 +6,22 @@
 import type { NodeId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
+import type { Preparation } from "../../runtime/registry/next-code.ts";
 import type { Assignment, Examined } from "./impact/examine-keys.ts";
 import type { Bundle, History } from "./releases.ts";
 
 export const deployOperation: RequestName<string, string | Uint8Array> = "(deploy)";
+
+export interface PrepareRequest {
+  /** The id of the deploy or rollback, and the cluster time at which it began. */
+  readonly id: string;
+  readonly at: number;
+  /** It is "" for the code that a node was started with. */
+  readonly bundleId: string;
+  readonly isUrgent: boolean;
+  /** How far all nodes had got when they were last asked, for operators. */
+  readonly share: number;
+}
 
 /**
  * The input and the answer of each deploy request. Nodes that do not accept deploys answer `null`.
@@ -20,6 +32,11 @@ export interface Requests {
    * answer describes the problem, or is "" if there is none.
    */
   readonly verify: readonly [Bundle | null, string];
+  /**
+   * Asks a node to build the indexes of a verified bundle, and how far it has got. The answer is `null`
+   * if there is nothing to build.
+   */
+  readonly prepare: readonly [PrepareRequest, Preparation | "unloaded" | null];
   /** Asks a node to read the release history and switch to the newest release. */
   readonly look: readonly [null, { readonly release: number; readonly problem: string }];
   /**
@@ -37,7 +54,7 @@ export interface Requests {
 }
 
 /** The timeout of each request. Requests that load a bundle get longer than a load may take. */
-const timeoutsMs = { verify: 40_000, examine: 40_000, look: 40_000, history: 2_000, piece: 10_000 };
+const timeoutsMs = { verify: 40_000, examine: 40_000, look: 40_000, history: 2_000, piece: 10_000, prepare: 10_000 };
 
 /**
  * Sends a deploy request to a node.

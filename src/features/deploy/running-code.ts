@@ -2,14 +2,22 @@
 import type { Functions } from "../../definition/function-definition.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import type { CodeSwitch, Preparation } from "../../runtime/registry/next-code.ts";
 import { Registry } from "../../runtime/registry/registry.ts";
 import { pieceCountOf, pieceOf, type CodeStore } from "./code-store.ts";
 import type { CrashRecord } from "./crash-record.ts";
 import { examineKeys } from "./impact/examine-keys.ts";
 import { definitionsIn, type Definitions } from "./impact/plan.ts";
-import type { Probation } from "./probation.ts";
-import { newerOf, numberOf, type Bundle, type History, type Release } from "./releases.ts";
-import { ask, type Answers } from "./requests.ts";
+import { probationMs, type Probation } from "./probation.ts";
+import {
+  newerOf,
+  numberOf,
+  replaced,
+  type Bundle,
+  type History,
+  type Release,
+} from "./releases.ts";
+import { ask, type Answers, type PrepareRequest } from "./requests.ts";
 
 /** The services of the process that a node needs to run deployed code. */
 export interface CodeWorld {
@@ -54,6 +62,8 @@ const lookEveryMs = 10_000;
 const startRetryMs = 250;
 /** How many deploys and checks can be under way at once without displacing each other. */
 const verifiedMax = 4;
+/** A deploy that has not asked this node to prepare for this long counts as ended. */
+const preparingMs = 15_000;
 const noSource = new Uint8Array(0);
 
 export class RunningCode {
@@ -75,6 +85,8 @@ export class RunningCode {
    * and so that the switch need not run their top level again.
    */
   readonly #verified = new Map<string, Loaded>();
+  /** The last request to prepare, and when it came. */
+  #preparing: (PrepareRequest & { readonly askedAt: number }) | undefined;
   #look: Promise<void> = Promise.resolve();
   #nextLook: Promise<void> | undefined;
 
@@ -84,6 +96,7 @@ export class RunningCode {
     this.#world = world;
     this.#running = world.remembered;
     this.history = world.remembered?.history ?? [];
+    runtime.registry.isProvisional = true;
   }
 
   /** The number of the release that this node runs. */
@@ -99,8 +112,17 @@ export class RunningCode {
     return `release ${this.release} would have ended the process: ${fault}`;
   }
 
+  /** The deploy or rollback for which this node is building indexes. */
+  get preparing(): PrepareRequest | undefined {
+    const now = this.#runtime.platform.clock.now();
+    return now < (this.#preparing?.askedAt ?? -Infinity) + preparingMs
+      ? this.#preparing
+      : undefined;
+  }
+
   readonly answers: Answers = {
     verify: (bundle) => this.verify(bundle ?? undefined),
+    prepare: (request) => this.#prepare(request),
     look: async () => {
       await this.look();
       return { release: this.release, problem: this.problem };
@@ -127,6 +149,22 @@ export class RunningCode {
   definitionsOf(bundleId: string): Definitions | undefined {
     const verified = this.#verified.get(bundleId);
     return verified && definitionsIn(new Registry(verified.functions));
+  }
+
+  #prepare(request: PrepareRequest): Preparation | "unloaded" | null {
+    const { id, at, bundleId, isUrgent } = request;
+    const { hooks, platform } = this.#runtime;
+    if (this.phase !== "running") return null;
+    const functions = bundleId === "" ? this.#world.own : this.#verified.get(bundleId)?.functions;
+    if (functions === undefined) return "unloaded";
+    const other = this.preparing;
+    if (other !== undefined && (other.at > at || (other.at === at && other.id > id))) {
+      return { share: 0, stepCount: 0, withoutRoom: [], problem: replaced };
+    }
+    const code = { id: bundleId, functions, isUrgent };
+    const preparation = hooks.prepareCode.map((prepare) => prepare(code)).find(Boolean);
+    if (preparation !== undefined) this.#preparing = { ...request, askedAt: platform.clock.now() };
+    return preparation ?? null;
   }
 
   /** Checks for a new release now, and then periodically. */
@@ -162,6 +200,7 @@ export class RunningCode {
       if (this.history !== this.#running?.history) await this.#switchTo(this.history);
       if (this.phase === "starting") this.#mentionOverride();
       this.phase = "running";
+      this.#runtime.registry.isProvisional = false;
       this.#loadProblem = "";
     } catch (error) {
       await this.#failed(error);
@@ -211,11 +250,23 @@ export class RunningCode {
     this.#verified.delete(id);
     await this.#world.remember({ history, source });
     // Kinds were checked against the release before, which this node may never have run.
-    if (release !== undefined) this.#runtime.replaceFunctions(functions, release.at);
+    if (release !== undefined) this.#runtime.replaceFunctions(functions, this.#switchOf(release));
+    this.#preparing = undefined;
     this.#running = { history, source };
     if (release === undefined) return;
     const fields = { release: release.number, by: release.by, sha256: release.bundle?.sha256 };
     this.#runtime.platform.logger.info("runs another release", fields);
+  }
+
+  /** The code that a deploy replaces is kept ready for a rollback while the new code is on probation. */
+  #switchOf({ at, bundle, rollbackTo }: Release): CodeSwitch {
+    const isKept = this.phase === "running" && rollbackTo === undefined;
+    return {
+      at,
+      code: bundle?.id ?? "",
+      previousCode: this.#running?.history[0]?.bundle?.id ?? "",
+      previousKeptMs: isKept ? at + probationMs - this.#runtime.clusterNow() : 0,
+    };
   }
 
   /**

@@ -64,7 +64,7 @@ export const quarantineFeature = (runtime: Runtime, { watchdog }: FeatureOptions
     onNode: (event) => {
       if (event.type === "linked") quarantine.linkedTo(event.node);
       else if (event.type === "started") quarantine.pardon();
-      else if (event.type === "reloaded") quarantine.reloaded(event.releasedAt);
+      else if (event.type === "reloaded") quarantine.reloaded(event.change?.at);
       watching?.onNode(event);
     },
     status: () => ({

@@ -32,10 +32,6 @@ export class AwaitedBuilds {
     if (this.#dueSinceAt === Infinity) this.#schedule();
   }
 
-  clear(): void {
-    this.#waiting.clear();
-  }
-
   #schedule(): void {
     const { platform, scheduler, defects } = this.#runtime;
     this.#dueSinceAt = platform.clock.now();

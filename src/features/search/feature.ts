@@ -8,6 +8,7 @@ import { watchFeature } from "../watch/feature.ts";
 import { searchContext, stepSearcher, type SearchingStep } from "./context.ts";
 import { KeyRing } from "./cursor-keys/key-ring.ts";
 import { Indexes } from "./indexes.ts";
+import { KeyLists } from "./key-lists.ts";
 import { bindWatcher, LiveSearches } from "./live-searches.ts";
 import { OwnSearches } from "./own-searches.ts";
 import { checkMayList } from "../../model/principal.ts";
@@ -25,18 +26,19 @@ declare module "../../runtime/hooks.ts" {
 export const searchFeature = (runtime: Runtime) => {
   const { server: watches, interests } = runtime.use(watchFeature);
   const indexes = new Indexes(runtime);
-  const searches = new Searches(runtime, indexes);
+  const lists = new KeyLists(runtime);
+  const searches = new Searches(runtime, indexes, lists);
   const keyRing = new KeyRing(runtime);
   const pages = new Pages(runtime, searches, keyRing);
   const own = new OwnSearches(runtime);
   const live = new LiveSearches(runtime, pages);
   watches.addRunner(searchOperation, (selection, tag) => live.run(selection, tag), bindWatcher);
   interests.beforeCatchUp(async () => {
-    for (const tracked of indexes.tracked) await tracked.catchUp();
+    for (const { tracked } of indexes.running) await tracked.catchUp();
   });
   return {
     own,
-    excerpts: indexes.excerpts,
+    indexes,
     forStep: (step: SearchingStep) => stepSearcher(runtime, own, step),
     context: searchContext(runtime, own),
     operations: {
@@ -58,35 +60,48 @@ export const searchFeature = (runtime: Runtime) => {
       ...answering(scanOperation, (request) => searches.scan(request)),
       ...answering(batchOperation, (request) => answerBatch(runtime, request)),
       ...keyRing.operations,
+      ...indexes.otherNodes.operations,
     },
     // This runs for every function, because a deploy may remove an index while a page waits.
     beforeHandler: (turn, entity) => skipUnlessMatching(turn, entity, runtime, indexes),
     pendingWork: (goal) => {
       if (goal === "sleep") return own.takeUse() ? "is searching" : undefined;
-      const isBehind = goal !== "leave" && indexes.tracked.some(({ isBusy }) => isBusy);
+      const isBehind = goal !== "leave" && indexes.running.some(({ tracked }) => tracked.isBusy);
       return isBehind ? "updates watched searches" : undefined;
     },
     onCommit: (partition, { name }, cause) => {
       pages.noteChange();
-      if (cause === "commit") indexes.changed(partition, name);
+      if (cause === "commit") lists.changed(partition, name);
     },
+    onCopyChange: (partition, name) => indexes.changed(partition, name),
+    mayHandOver: (partition, node) => indexes.otherNodes.isReady(partition, node),
+    prepareCode: (code) => indexes.prepareCode(code),
     onPacked: (partition, entity) => indexes.packed(partition, entity),
     onPartition: (partition) => {
       pages.noteChange();
-      indexes.reset(partition);
+      lists.reset(partition);
+      indexes.partitionChanged(partition);
     },
-    onNode: ({ type }) => {
-      if (type === "reloaded" || type === "clock-set") indexes.rebuild();
-      else if (type === "stopped") {
+    onNode: (event) => {
+      const { type } = event;
+      if (type === "reloaded") indexes.switchCode(event.change);
+      else if (type === "linked") indexes.otherNodes.tell([event.node]);
+      else if (type === "started" || type === "memory-short") indexes.review();
+      else if (type === "clock-set") {
+        lists.clear();
+        indexes.clockSet();
+      } else if (type === "stopped") {
         own.stop();
         indexes.close();
       }
     },
+    status: () => indexes.report.status(),
+    metrics: () => indexes.report.metrics(),
     reports: { indexGaps: () => indexes.gaps() },
     stats: (names) =>
       names.map((name) => {
-        const index = indexes.statsOf(name);
+        const index = indexes.of(name)?.stats();
         return index ? { index } : {};
       }),
-  } satisfies Hooks & Record<"own" | "excerpts" | "forStep", unknown>;
+  } satisfies Hooks & Record<"own" | "indexes" | "forStep", unknown>;
 };

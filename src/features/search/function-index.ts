@@ -1,31 +1,33 @@
 /** Keeps the index of one function on this node exact while partitions come and go, and reads it. */
-import type { LeftOut, LeftOutKey } from "../../definition/search.ts";
+import type { LeftOut } from "../../definition/search.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
+import { sliceMs } from "../../runtime/scheduler/time-slice.ts";
 import { logThrown } from "../../runtime/turns/turn-failures.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { ReadTag } from "../watch/tracking/requests.ts";
+import type { Standby } from "./ahead/standby.ts";
+import type { Twin } from "./ahead/twin.ts";
 import type { Excerpts } from "./excerpts.ts";
+import { IndexRows, type Extent } from "./index-rows.ts";
 import type { IndexStats } from "./index-stats.ts";
+import { IndexWork } from "./index-work.ts";
 import { indexNamesOf, type Computed } from "./indexed-values.ts";
-import { PartitionIndex } from "./partition-index.ts";
+import { PartitionIndex, type IndexCode } from "./partition-index.ts";
 import { answerTo, type Found } from "./query/answer.ts";
-import { only } from "./query/conditions.ts";
-import { IndexTable } from "./query/index-table.ts";
-import { addLeftOut, examplesMax } from "./query/left-out.ts";
+import { addLeftOut } from "./query/left-out.ts";
 import type { Page } from "./query/page.ts";
-import { parseQuery, type FindQuery, type TotalQuery } from "./query/query.ts";
+import type { FindQuery, TotalQuery } from "./query/query.ts";
 import type { Row } from "./query/row.ts";
 import { SortedList } from "./query/sorted-list.ts";
-import { spanOf, type Span } from "./query/spans.ts";
-import { searchTable, type Scope } from "./query/table-search.ts";
+import type { Place, Side } from "./query/split-table.ts";
+import type { Scope } from "./query/table-search.ts";
 import { digestOf, hasTag } from "./shares.ts";
 import { TrackedSearches } from "./tracked-searches.ts";
 
 /** The minimum time between logged failures of an index, which usually fails for many keys at once. */
 const failureLogMs = 10_000;
-const reasons = ["migrate", "index", "quarantine", "import"] as const;
 
 /** A node's answer for some of the partitions that it was asked about. */
 export interface Reading extends Found {
@@ -42,46 +44,59 @@ interface Coverage extends Scope {
   readonly left: readonly PartitionId[];
 }
 
-export class FunctionIndex {
-  readonly registered: RegisteredFunction;
-  readonly table: IndexTable;
+/** What all indexes of a node share. */
+export interface IndexHost {
+  readonly excerpts: Excerpts;
+  readonly standby: Standby;
+  /** Is called when `work` has something to do. */
+  onWork(index: FunctionIndex): void;
+  /** Is called when some work waits for the answer of a primary. It may run inside replication. */
+  onHeld(): void;
+}
+
+export class FunctionIndex implements IndexCode {
+  registered: RegisteredFunction;
+  twins: readonly Twin[] = [];
+  /** Whether rows are kept for the partitions that this node may take over. A change needs a `review`. */
+  hasStandby = false;
+  /** Is false for the index of a replaced release, which may well fail on what the new one writes. */
+  logsFailures = true;
+  readonly rows: IndexRows;
   readonly tracked: TrackedSearches;
+  readonly queue: IndexWork;
+  /** How many steps the passes through whole partitions have taken, and how long. */
+  readonly passed = { count: 0, ms: 0 };
   readonly #runtime: Runtime;
-  readonly #excerpts: Excerpts;
-  readonly #onWork: (index: FunctionIndex) => void;
-  /** The keys that have no row in `table`, with the reason as their only value. */
-  readonly #failed = new IndexTable(["reason"]);
-  /** The keys in `#failed` that a restore has yet to write, with their partitions. */
-  readonly #restoring = new Map<string, PartitionId>();
-  readonly #led = new Map<PartitionId, PartitionIndex>();
-  /** The partitions whose outdated rows are still to be removed. None of them is in `#led`. */
+  readonly #host: IndexHost;
+  /** The partitions that should have rows here. */
+  readonly #wanted = new Map<PartitionId, Side>();
+  readonly #kept = new Map<PartitionId, PartitionIndex>();
+  /** The partitions whose outdated rows are still to be removed. None of them is in `#kept`. */
   readonly #lost = new Set<PartitionId>();
-  /** The partitions that this node leads, and that are not built yet. */
+  /** The partitions in `#wanted` that are not built yet. */
+  readonly #unbuilt = new Set<PartitionId>();
+  /** Those among them that this node leads. */
   readonly #building = new Set<PartitionId>();
   /** The partitions in `#building` that a search has asked for. They are built first. */
   readonly #awaited = new Set<PartitionId>();
-  /** The partitions that have keys to index. */
-  readonly #behind = new Set<PartitionIndex>();
   /** The partitions that have expiring keys, by the time of the first. */
   readonly #expiring = new SortedList<PartitionIndex>();
   readonly #coverages = new WeakMap<readonly PartitionId[], Coverage>();
   /** The scopes of the running searches, whose rows must stay even if a partition is lost. */
   readonly #reading: Scope[] = [];
-  #resetCount = 0;
+  /** Rises whenever a partition ceases to be searchable. */
+  #lossCount = 0;
+  #reviewed: { readonly epoch: number; readonly hasStandby: boolean } | undefined;
+  #isTidy = true;
+  #isClosed = false;
   #failureLoggedAt = -Infinity;
 
-  /** @param onWork is called when `work` has something to do */
-  constructor(
-    runtime: Runtime,
-    registered: RegisteredFunction,
-    excerpts: Excerpts,
-    onWork: (index: FunctionIndex) => void,
-  ) {
+  constructor(runtime: Runtime, registered: RegisteredFunction, host: IndexHost) {
     this.registered = registered;
-    this.table = new IndexTable(indexNamesOf(registered));
+    this.rows = new IndexRows(registered.name, indexNamesOf(registered));
     this.#runtime = runtime;
-    this.#excerpts = excerpts;
-    this.#onWork = onWork;
+    this.#host = host;
+    this.queue = new IndexWork({ onWork: () => host.onWork(this), onHeld: () => host.onHeld() });
     this.tracked = new TrackedSearches(runtime, this);
   }
 
@@ -94,43 +109,76 @@ export class FunctionIndex {
     return this.#awaited.size > 0 && (this.#lost.size === 0 || this.#reading.length === 0);
   }
 
-  /** A number that rises whenever a partition may have ceased to be searchable. */
-  get #epoch(): number {
-    return this.#resetCount + this.#runtime.partitions.epoch;
+  /** Whether all partitions that should have rows are built. */
+  get isComplete(): boolean {
+    return this.#unbuilt.size === 0;
   }
 
-  /** Discards a partition's rows, and then indexes it anew if this node leads it. */
-  reset(partition: PartitionId): void {
-    const { partitions } = this.#runtime;
-    this.#resetCount += 1;
-    this.#led.get(partition)?.close();
-    this.#led.delete(partition);
-    this.#lost.delete(partition);
-    if (partitions.isPrimary(partition)) this.#building.add(partition);
-    else this.#endBuild(partition);
-    if (this.#hasRowsOf(partition)) {
-      this.#lost.add(partition);
-      this.#onWork(this);
-    } else if (partitions.isPrimary(partition)) {
-      const index = new PartitionIndex(this.registered, partitions.replica(partition)!, {
-        partition,
-        expiring: this.#expiring,
-        excerpts: this.#excerpts,
-        rowOf: (key) => this.table.byKey.get(key, key),
-        store: (key, computed) => this.#store(partition, key, computed),
-      });
-      this.#led.set(partition, index);
-      this.#noteBehind(index);
-    }
+  /** A number that rises whenever a partition may have ceased to be searchable. */
+  get #epoch(): number {
+    return this.#lossCount + this.#runtime.partitions.epoch;
+  }
+
+  /** Reviews all partitions, unless neither `epoch` nor `hasStandby` has changed since the last time. */
+  reviewAll(epoch: number): void {
+    if (this.#reviewed?.epoch === epoch && this.#reviewed.hasStandby === this.hasStandby) return;
+    this.#reviewed = { epoch, hasStandby: this.hasStandby };
+    const { partitionCount } = this.#runtime.routes;
+    for (let partition = 0; partition < partitionCount; partition++) this.review(partition);
+  }
+
+  /** Adapts a partition's rows to this node's role in it. They stay if they are wanted and still true. */
+  review(partition: PartitionId): void {
+    if (this.#isClosed) return;
+    const { partitions, expiryNow } = this.#runtime;
+    const index = this.#kept.get(partition);
+    const isTrue = index?.follows(partitions.replica(partition), expiryNow()) === true;
+    const side = this.#sideOf(partition, isTrue);
+    if (side === this.#wanted.get(partition) && (isTrue || index === undefined)) return;
+    if (this.#wanted.get(partition) === "led") this.#lossCount += 1;
+    if (side === undefined) this.#wanted.delete(partition);
+    else this.#wanted.set(partition, side);
+    if (side === undefined || !isTrue) return this.#reset(partition);
+    index.side = side;
+    this.#noteBuilding(partition);
+    this.#isTidy = false;
+    this.queue.file(index);
+    this.#host.onWork(this);
   }
 
   /** Ends all work on an index that is replaced. Searches that are reading it may finish. */
   close(): void {
-    this.#resetCount += 1;
-    for (const index of this.#led.values()) index.close();
-    this.#led.clear();
-    this.#building.clear();
-    this.#awaited.clear();
+    this.#isClosed = true;
+    this.#lossCount += 1;
+    for (const index of this.#kept.values()) index.close();
+    for (const all of [
+      this.#wanted,
+      this.#kept,
+      this.#lost,
+      this.#unbuilt,
+      this.#building,
+      this.#awaited,
+    ])
+      all.clear();
+    this.queue.clear();
+  }
+
+  /** Sets the code of other releases that is compared with the rows. */
+  setTwins(twins: readonly Twin[]): void {
+    this.twins = twins;
+    for (const index of this.#kept.values()) {
+      index.twinsChanged();
+      this.queue.file(index);
+    }
+  }
+
+  /** Exchanges the running code with that of the only twin. */
+  swapWith(twin: Twin): void {
+    [this.registered, twin.registered] = [twin.registered, this.registered];
+    for (const [partition, index] of [...this.#kept])
+      if (index.progress(twin) < 1) this.#reset(partition);
+    for (const name of twin.differing)
+      this.changed(this.#runtime.partitions.partitionOf(name), name);
   }
 
   /** Whether one of these partitions could be searched, once its build has ended. Hurries them. */
@@ -138,52 +186,71 @@ export class FunctionIndex {
     if (this.#building.size === 0) return false;
     for (const partition of asked) if (this.#building.has(partition)) this.#awaited.add(partition);
     // A build that a failed read has interrupted goes on.
-    this.#onWork(this);
+    this.#host.onWork(this);
     return asked.some((partition) => this.#building.has(partition) && this.#showsAll(partition));
   }
 
-  /** Marks an entity for reindexing. */
-  changed(partition: PartitionId, name: EntityName): void {
-    const index = this.#led.get(partition);
-    if (index === undefined) return;
-    index.changed(name);
-    this.tracked.changed();
-    this.#noteBehind(index);
+  /** Whether this node could search a partition at once if it led it. */
+  isBuilt(partition: PartitionId): boolean {
+    return this.#kept.get(partition)?.isBuilt === true;
   }
 
-  /** Saves the excerpt of a key that is being packed, and indexes the key if it is marked. */
+  /** The partitions that should have rows on one side. */
+  partitionsOn(side: Side): PartitionId[] {
+    return [...this.#wanted.keys()].filter((partition) => this.#wanted.get(partition) === side);
+  }
+
+  /** Returns `PartitionIndex.progress` for each partition of a side that has keys. */
+  progress(side: Side, twin?: Twin): number[] {
+    return this.partitionsOn(side)
+      .filter((partition) => (this.#runtime.partitions.replica(partition)?.entityCount ?? 0) > 0)
+      .map((partition) => this.#kept.get(partition)?.progress(twin) ?? 0);
+  }
+
+  /** Marks an entity for reindexing. This runs inside replication. */
+  changed(partition: PartitionId, name: EntityName): void {
+    const index = this.#kept.get(partition);
+    if (index === undefined) return;
+    index.changed(name);
+    if (index.side === "led") this.tracked.changed();
+    this.queue.changed(index);
+  }
+
+  /** Indexes a key that is being packed, if it is marked. */
   packed(partition: PartitionId, entity: Entity): void {
-    this.#excerpts.save(partition, entity);
-    this.#led.get(partition)?.packed(entity, this.#runtime.expiryNow());
+    this.#kept.get(partition)?.packed(entity, this.#runtime.expiryNow());
   }
 
   /** Marks the keys that could not be indexed for another try. */
   retryFailed(): void {
-    for (let at = 0; at < this.#failed.size; at++) {
-      const { partition, key } = this.#failed.byKey.itemAt(at);
+    for (const { partition, key } of this.rows.failedKeys())
       this.changed(partition, `${this.registered.name}/${key}`);
-    }
   }
 
   /** Does the background work for about `most` keys, and returns for how many it did. */
   work(most: number): number {
+    if (this.#isClosed) return 0;
     const now = this.#runtime.expiryNow();
     const hasExpired = this.#noteExpired(now);
-    const index = this.#next();
-    const count = index?.update(now, most) ?? 0;
-    if (index?.isBuilt) this.#noteBuilt(index);
-    if (this.#lost.size > 0) this.#sweep();
-    if (hasExpired || this.#behind.size + this.#lost.size > 0) this.#onWork(this);
-    return count + Math.sign(this.#lost.size);
+    const [awaited] = this.#awaited;
+    const urgent = awaited === undefined ? undefined : this.#kept.get(awaited);
+    let count = 0;
+    for (const index of urgent === undefined ? this.queue.next() : [urgent])
+      count += this.#update(index, now, most);
+    // Moving rows can wait while searches wait for others.
+    const tidies = !this.#isTidy && urgent === undefined;
+    if (tidies) this.#tidy();
+    if (hasExpired || !this.queue.isIdle || !this.#isTidy) this.#host.onWork(this);
+    return count + Number(tidies);
   }
 
   /** Indexes what has been committed or has expired so far. Yields wherever the caller may pause. */
   *catchUp(): Generator<void, void> {
     const now = this.#runtime.expiryNow();
     while (this.#noteExpired(now)) yield;
-    for (const index of [...this.#behind]) {
+    for (const index of [...this.queue.led]) {
       yield* index.catchUp(now);
-      if (index.isCurrent) this.#behind.delete(index);
+      if (index.isCurrent) this.queue.delete(index);
     }
   }
 
@@ -193,99 +260,75 @@ export class FunctionIndex {
     asked: readonly PartitionId[],
     tag: ReadTag,
   ): Generator<void, Reading> {
-    yield* this.catchUp();
-    const coverage = this.#coverageOf(asked);
-    const { left, partitions } = coverage;
+    let scope: Coverage;
+    // A partition that gets ready during a pause may bring changes that are yet to be indexed.
+    do {
+      scope = this.#coverageOf(asked);
+      yield* this.catchUp();
+    } while (scope.epoch !== this.#epoch);
+    const { left, partitions } = scope;
     const isBuilding = this.isBuilding(left);
-    if (partitions.size === 0) return { part: answerTo(query).result(), left, isBuilding };
-    const resetCount = this.#resetCount;
-    const isAll = partitions.size === this.#led.size + this.#lost.size;
+    const nothing = (): Reading => ({ part: answerTo(query).result(), left: asked, isBuilding });
+    if (partitions.size === 0) return nothing();
     const isTagged = hasTag(query.prefix) && partitions.has(this.#partitionOf(query.prefix));
-    const scopeNow = (): Scope | undefined =>
-      isTagged || (isAll && resetCount === this.#resetCount) ? undefined : coverage;
-    this.#reading.push(coverage);
+    const extent = { scope, isTagged };
+    this.#reading.push(scope);
     try {
       const found = yield* tag === ""
-        ? searchTable(this.table, query, scopeNow)
-        : this.#searchTracked(query, scopeNow, tag);
-      const leftOut = addLeftOut(found.leftOut, yield* this.#failures(query.prefix, scopeNow));
+        ? this.rows.search(query, extent)
+        : this.#searchTracked(query, extent, tag);
+      if (found === undefined) return nothing();
+      const leftOut = addLeftOut(found.leftOut, yield* this.rows.failures(query.prefix, extent));
       if (leftOut === undefined) return { left, isBuilding, ...found };
-      const isRestoring = this.#isRestoring(query.prefix, partitions);
+      const isRestoring = this.rows.isRestoring(query.prefix, scope);
       return { left, isBuilding, ...found, leftOut, isRestoring };
     } finally {
-      this.#reading.splice(this.#reading.indexOf(coverage), 1);
+      this.#reading.splice(this.#reading.indexOf(scope), 1);
     }
   }
 
   /** Counts the keys that the index lacks, wholly or in part, once for each cause. */
   gaps(): readonly LeftOut[] {
     // A key may have expired, which no commit announces.
-    this.#onWork(this);
-    const { list } = this.#failed.columns.get("reason")!;
-    const failed = reasons.map((reason) => gapOf(spanOf(list, only(reason)), { reason }));
-    const flawed = [...this.table.columns].map(([name, { unindexed }]) =>
-      gapOf(spanOf(unindexed), { reason: "value", name }),
-    );
-    return [...failed, ...flawed].filter(({ count }) => count > 0);
+    this.#host.onWork(this);
+    return this.rows.gaps();
   }
 
   stats(): IndexStats {
-    const { size: keys, rowBytes, views } = this.table;
-    const building = this.#building.size;
-    return { keys, bytes: rowBytes + views.bytes, failures: this.#failed.size, building };
+    const { table, failed } = this.rows;
+    const led = this.partitionsOn("led");
+    const [keys, failures] = [table, failed].map((rows) =>
+      led.reduce((sum, partition) => sum + rows.countOf(partition), 0),
+    );
+    return { keys: keys!, bytes: table.bytes, failures: failures!, building: this.#building.size };
   }
 
   *#searchTracked(
     query: FindQuery | TotalQuery,
-    scopeNow: () => Scope | undefined,
+    extent: Extent,
     tag: ReadTag,
-  ): Generator<void, Found> {
-    const resetCount = this.#resetCount;
+  ): Generator<void, Found | undefined> {
+    const lossCount = this.#lossCount;
     let until: Row | undefined;
     try {
-      if (query.type === "total") return yield* searchTable(this.table, query, scopeNow);
+      if (query.type === "total") return yield* this.rows.search(query, extent);
       // One more match tells how far writes matter. Merging drops it again.
-      const found = yield* searchTable(this.table, { ...query, limit: query.limit + 1 }, scopeNow);
-      until = (found.part as Page<Row>).items[query.limit];
+      const found = yield* this.rows.search({ ...query, limit: query.limit + 1 }, extent);
+      until = (found?.part as Page<Row> | undefined)?.items[query.limit];
       return found;
     } finally {
       // A refusal depends on the rows too, and a query may catch it.
       this.tracked.add(tag, { query, until });
       // Partitions may have moved, and keys changed, while the search paused.
-      if (resetCount !== this.#resetCount) this.tracked.repeat(tag);
-      else if (this.#behind.size > 0) this.tracked.changed();
+      if (lossCount !== this.#lossCount) this.tracked.repeat(tag);
+      else if (this.queue.led.size > 0) this.tracked.changed();
     }
-  }
-
-  *#failures(
-    prefix: string,
-    scopeNow: () => Scope | undefined,
-  ): Generator<void, LeftOut | undefined> {
-    if (this.#failed.size === 0) return undefined;
-    const search = {
-      type: "find",
-      where: {},
-      options: { prefix, limit: examplesMax, count: true },
-    };
-    const query = parseQuery(search, this.registered.name, ["reason"]) as FindQuery;
-    const { part, count = 0 } = yield* searchTable(this.#failed, query, scopeNow);
-    const examples = (part as Page<Row>).items.map(({ key, values }) => ({ key, ...values }));
-    return count === 0 ? undefined : { count, examples: examples as LeftOutKey[] };
-  }
-
-  #isRestoring(prefix: string, partitions: ReadonlySet<PartitionId>): boolean {
-    for (const [key, partition] of this.#restoring) {
-      // The key may have been written while another node led it.
-      if (this.#failed.byKey.get(key, key) === undefined) this.#restoring.delete(key);
-      else if (key.startsWith(prefix) && partitions.has(partition)) return true;
-    }
-    return false;
   }
 
   /** While nothing changes, searches pass the same array, and its partitions are checked once. */
   #coverageOf(asked: readonly PartitionId[]): Coverage {
     const isReady = (partition: PartitionId): boolean =>
-      this.#led.get(partition)?.isBuilt === true && this.#showsAll(partition);
+      this.#wanted.get(partition) === "led" && this.isBuilt(partition) && this.#showsAll(partition);
     const known = this.#coverages.get(asked);
     if (known?.epoch === this.#epoch && !known.left.some(isReady)) return known;
     const ready = asked.filter(isReady);
@@ -304,34 +347,66 @@ export class FunctionIndex {
     return this.#runtime.partitions.partitionOf(`${this.registered.name}/${key}`);
   }
 
-  #hasRowsOf(partition: PartitionId): boolean {
-    return this.table.hasRowsOf(partition) || this.#failed.hasRowsOf(partition);
+  #sideOf(partition: PartitionId, hasRows: boolean): Side | undefined {
+    if (this.#runtime.partitions.isPrimary(partition)) return "led";
+    return this.hasStandby && this.#host.standby.isWanted(partition, hasRows)
+      ? "standby"
+      : undefined;
   }
 
-  /** The partition to work on: the first awaited one, unless its former rows have yet to be swept. */
-  #next(): PartitionIndex | undefined {
-    const [awaited] = this.#awaited;
-    const [first] = this.#behind;
-    return (awaited === undefined ? undefined : this.#led.get(awaited)) ?? first;
+  /** Discards a partition's rows, and then indexes it anew if it is wanted. */
+  #reset(partition: PartitionId): void {
+    const former = this.#kept.get(partition);
+    if (former?.side === "led") this.#lossCount += 1;
+    former?.close();
+    if (former !== undefined) this.queue.delete(former);
+    this.#kept.delete(partition);
+    this.#lost.delete(partition);
+    this.#noteBuilding(partition);
+    const side = this.#wanted.get(partition);
+    if (this.rows.hasRowsOf(partition)) {
+      this.#lost.add(partition);
+      this.#isTidy = false;
+      this.#host.onWork(this);
+    } else if (side !== undefined) {
+      const { excerpts, standby } = this.#host;
+      const index: PartitionIndex = new PartitionIndex(
+        this.#runtime.partitions.replica(partition)!,
+        {
+          partition,
+          code: this,
+          standby,
+          expiring: this.#expiring,
+          excerpts,
+          stored: (key) => this.rows.get(key),
+          store: (key, computed) => this.#store(index, key, computed),
+        },
+      );
+      index.side = side;
+      this.#kept.set(partition, index);
+      this.queue.file(index);
+    }
   }
 
-  /**
-   * Partitions are built one at a time, which bounds their memory. A built one goes to the back of
-   * the queue, so that a busy one cannot starve the others.
-   */
-  #noteBuilt(index: PartitionIndex): void {
-    if (this.#led.get(index.partition) === index) this.#endBuild(index.partition);
-    if (this.#behind.delete(index) && !index.isCurrent) this.#behind.add(index);
+  #update(index: PartitionIndex, now: number, most: number): number {
+    const { clock } = this.#runtime.platform;
+    const [beganAt, { isPassing }] = [clock.now(), index];
+    const count = index.update(now, most, () => clock.now() < beganAt + sliceMs);
+    if (isPassing) {
+      this.passed.count += count;
+      this.passed.ms += clock.now() - beganAt;
+      this.#noteBuilding(index.partition);
+    }
+    this.queue.visited(index);
+    return count;
   }
 
-  #endBuild(partition: PartitionId): void {
-    this.#building.delete(partition);
-    this.#awaited.delete(partition);
-  }
-
-  #noteBehind(index: PartitionIndex): void {
-    this.#behind.add(index);
-    this.#onWork(this);
+  #noteBuilding(partition: PartitionId): void {
+    const side = this.isBuilt(partition) ? undefined : this.#wanted.get(partition);
+    if (side === undefined) this.#unbuilt.delete(partition);
+    else this.#unbuilt.add(partition);
+    if (side === "led") this.#building.add(partition);
+    else if (this.#building.delete(partition)) this.#awaited.delete(partition);
   }
 
   /** Marks some expired keys of one partition. Returns false if no partition has any. */
@@ -339,39 +414,34 @@ export class FunctionIndex {
     if (this.nextExpiryAt > now) return false;
     const index = this.#expiring.itemAt(0);
     index.noteExpired(now);
-    this.#noteBehind(index);
+    this.queue.changed(index);
     return true;
   }
 
-  #sweep(): void {
-    const swept = new Set<PartitionId>();
-    const mayGo = (partition: PartitionId): boolean => {
-      if (
-        this.#lost.has(partition) &&
-        !this.#reading.some(({ partitions }) => partitions.has(partition))
-      )
-        swept.add(partition);
-      return swept.has(partition);
+  /** Takes a step towards having the rows of each partition on its side, and none of lost ones. */
+  #tidy(): void {
+    const placeOf = (partition: PartitionId): Place => {
+      if (!this.#lost.has(partition)) return this.#kept.get(partition)!.side;
+      const isRead = this.#reading.some(({ partitions }) => partitions.has(partition));
+      return isRead ? "where they are" : "nowhere";
     };
-    this.table.sweep(mayGo);
-    this.#failed.sweep(mayGo);
-    for (const partition of swept) if (!this.#hasRowsOf(partition)) this.reset(partition);
+    const hasMoved = this.rows.tidy(placeOf);
+    for (const partition of [...this.#lost])
+      if (!this.rows.hasRowsOf(partition)) this.#reset(partition);
+    this.#isTidy = !hasMoved && this.#lost.size === 0;
   }
 
-  #store(
-    partition: PartitionId,
-    key: string,
-    { values, unindexed, reason, error, isRestoring }: Computed,
-  ): void {
-    if (isRestoring === true) this.#restoring.set(key, partition);
-    else if (this.#restoring.size > 0) this.#restoring.delete(key);
-    const rows = this.table.set(partition, key, values, unindexed);
+  #store({ side, partition }: PartitionIndex, key: string, computed: Computed): void {
+    const { rows, hasFailureChanged } = this.rows.set(side, partition, key, computed);
+    if (side !== "led") return;
     this.tracked.touch(rows);
-    if (this.#failed.set(partition, key, reason && { reason }).length === 0) return;
+    if (!hasFailureChanged) return;
     // None of the key's values is known, so it concerns every watched search of its prefix.
     this.tracked.touch([{ key, values: {}, unindexed: indexNamesOf(this.registered) }]);
     const { clock, logger } = this.#runtime.platform;
-    if (error === undefined || clock.now() < this.#failureLoggedAt + failureLogMs) return;
+    const { error } = computed;
+    if (error === undefined || !this.logsFailures) return;
+    if (clock.now() < this.#failureLoggedAt + failureLogMs) return;
     this.#failureLoggedAt = clock.now();
     const name = `${this.registered.name}/${key}`;
     logThrown(
@@ -380,13 +450,4 @@ export class FunctionIndex {
       error,
     );
   }
-}
-
-function gapOf({ list, from, to }: Span, cause: Omit<LeftOutKey, "key">): LeftOut {
-  const length = Math.min(to - from, examplesMax);
-  const examples = Array.from({ length }, (_, at) => ({
-    key: list.itemAt(from + at).key,
-    ...cause,
-  }));
-  return { count: to - from, examples };
 }

@@ -1,50 +1,61 @@
 /**
- * Maintains, for the partitions that this node leads, the index of each function that declares one,
- * and the sorted keys of recently listed functions. Indexes are built and updated in slices,
- * which take turns with waiting calls. A build that a search waits for gets more (`awaited-builds.ts`).
+ * Maintains the index of each function that declares one: for the partitions that this node leads,
+ * and ahead of need for those that it may take over, and for other releases (`ahead/`). Indexes are built
+ * and updated in slices, which take turns with waiting calls. A build that a search waits for gets more (`awaited-builds.ts`).
  */
-import type { Runtime } from "../../runtime/feature.ts";
-import { PacedScan, type Pace } from "../../runtime/scheduler/paced-scan.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { Timers } from "../../platform/platform.ts";
-import type { IndexStats } from "./index-stats.ts";
-import { indexNamesOf } from "./indexed-values.ts";
-import { answerTo, pageLimit } from "./query/answer.ts";
-import { KeyList } from "./query/key-list.ts";
-import type { IndexGap } from "./query/left-out.ts";
-import { shareOf } from "./query/page.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { CodeSwitch, NextCode, Preparation } from "../../runtime/registry/next-code.ts";
+import { PacedScan, type Pace } from "../../runtime/scheduler/paced-scan.ts";
 import { sliceMs } from "../../runtime/scheduler/time-slice.ts";
-import type { KeysQuery } from "./query/query.ts";
 import type { Entity } from "../../state/entity.ts";
+import { BuildReport } from "./ahead/build-report.ts";
+import { OtherNodes } from "./ahead/other-nodes.ts";
+import { meanOf, Releases } from "./ahead/releases.ts";
+import { hasRoom, mustGiveWay } from "./ahead/room.ts";
+import { Searched } from "./ahead/searched.ts";
+import { Standby } from "./ahead/standby.ts";
 import { AwaitedBuilds, keysPerVisit } from "./awaited-builds.ts";
 import { Excerpts } from "./excerpts.ts";
-import { FunctionIndex, type Reading } from "./function-index.ts";
-import { visibleUntil } from "./partition-index.ts";
-import { hasTag } from "./shares.ts";
-import type { TrackedSearches } from "./tracked-searches.ts";
+import { FunctionIndex, type IndexHost } from "./function-index.ts";
+import type { IndexBuild } from "./index-stats.ts";
+import type { IndexGap } from "./query/left-out.ts";
 
 /**
  * The pace of background indexing: how many keys are indexed at a time, and the pauses in between.
  * The initial pause lets changes accumulate into a batch, but does not delay searches.
  */
 const pace: Pace = { sliceSize: 512, pauseMs: 0, firstPauseMs: 50 };
-/**
- * How long a function's sorted key list is kept. Maintaining it costs a lookup per commit, so it is
- * dropped and rebuilt on demand.
- */
-const listKeptMs = 60_000;
+/** How often memory and the heirs of partitions are looked at, since no event reports them. */
+const lookMs = 1_000;
 
-export class Indexes {
+export class Indexes implements IndexHost {
+  readonly excerpts: Excerpts;
+  readonly standby: Standby;
+  readonly searched: Searched;
+  readonly otherNodes: OtherNodes;
+  readonly report: BuildReport;
   readonly #runtime: Runtime;
-  readonly #indexed = new Map<string, FunctionIndex>();
-  readonly #lists = new Map<string, Map<PartitionId, KeyList>>();
+  readonly #releases: Releases;
   readonly #due: PacedScan<FunctionIndex>;
   readonly #awaited: AwaitedBuilds;
-  readonly excerpts: Excerpts;
+  /** The size that each function's standby had when it last gave way. */
+  readonly #droppedBytes = new Map<string, number>();
+  #clockSetCount = 0;
+  #isLookDue = false;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
     this.excerpts = new Excerpts(runtime);
+    this.standby = new Standby(runtime);
+    this.searched = new Searched(runtime.clusterNow);
+    this.otherNodes = new OtherNodes(runtime, this);
+    this.report = new BuildReport(runtime, this);
+    this.#releases = new Releases(
+      runtime,
+      (registered) => new FunctionIndex(runtime, registered, this),
+    );
     const { scheduler } = runtime;
     const inShare = (run: () => void) => () => runtime.turns.runInShare("(indexes)", run);
     const timers: Pick<Timers, "after" | "defer"> = {
@@ -54,118 +65,177 @@ export class Indexes {
     this.#due = new PacedScan(timers, pace, this.#update);
     this.#awaited = new AwaitedBuilds(runtime);
     runtime.registry.userCode.onRelease.push(() => {
-      for (const index of this.#indexed.values()) index.retryFailed();
+      for (const index of this.all) index.retryFailed();
     });
-    this.rebuild();
+    this.#releases.switch();
   }
 
-  get tracked(): readonly TrackedSearches[] {
-    return Array.from(this.#indexed.values(), ({ tracked }) => tracked);
+  /** The indexes of the code that this node runs. */
+  get running(): FunctionIndex[] {
+    return [...this.#releases.running.values()];
   }
 
-  /** Rebuilds all indexes, after the definitions have changed or the cluster's clock was set. */
-  rebuild(): void {
-    const { registry, routes } = this.#runtime;
-    this.close();
-    this.#indexed.clear();
-    this.#due.clear();
-    this.#awaited.clear();
-    for (const registered of registry.names.map((name) => registry.find(name))) {
-      if (indexNamesOf(registered).length === 0) continue;
-      const index = new FunctionIndex(this.#runtime, registered, this.excerpts, this.#queue);
-      this.#indexed.set(registered.name, index);
-    }
-    for (let partition = 0; partition < routes.partitionCount; partition++) this.reset(partition);
+  /** The indexes of all releases. */
+  get all(): FunctionIndex[] {
+    return [...this.#releases.all.values()].flat();
   }
 
-  /**
-   * Discards a partition's indexes, and rebuilds them if this node leads it. Call it when
-   * leadership changes or the copy is replaced.
-   */
-  reset(partition: PartitionId): void {
-    for (const lists of this.#lists.values()) lists.delete(partition);
-    for (const index of this.#indexed.values()) index.reset(partition);
-    if (this.#indexed.size > 0) this.excerpts.dropIfEmpty(partition);
+  /** Whether any index is being searched. */
+  get isSearched(): boolean {
+    return [...this.#releases.running.keys()].some((name) => this.searched.has(name));
+  }
+
+  /** The followed partitions whose indexing waits for their primaries. */
+  get heldPartitions(): PartitionId[] {
+    return this.all.flatMap(({ queue }) => Array.from(queue.held, ({ partition }) => partition));
+  }
+
+  /** A number that changes for as long as any build advances. */
+  get stepCount(): number {
+    return this.all.reduce((sum, { passed }) => sum + passed.count, 0);
+  }
+
+  /** The unfinished builds. */
+  get builds(): IndexBuild[] {
+    const incomplete = [...this.#releases.running].filter(([, index]) => !index.isComplete);
+    const running = incomplete.flatMap(([name, index]): IndexBuild[] => [
+      { function: name, purpose: "searches", share: meanOf(index.progress("led")) },
+      { function: name, purpose: "takeover", share: meanOf(index.progress("standby")) },
+    ]);
+    const next = this.#releases.nextShares.map(([name, share]): IndexBuild => ({
+      function: name,
+      purpose: "deploy",
+      share,
+    }));
+    return [...running, ...next].filter(({ share }) => share < 1);
+  }
+
+  of(functionName: string): FunctionIndex | undefined {
+    return this.#releases.running.get(functionName);
+  }
+
+  /** Takes up the registry's new definitions. Indexes that were not prepared for them are built anew. */
+  switchCode(change: CodeSwitch | undefined): void {
+    this.#releases.switch(change);
+    this.review();
+  }
+
+  prepareCode(code: NextCode): Preparation | undefined {
+    // The first call creates the indexes, whose partitions the second one counts.
+    if (this.#releases.prepare(code) === undefined) return undefined;
+    this.review();
+    return { ...this.#releases.prepare(code)!, stepCount: this.stepCount };
+  }
+
+  noteSearch(functionName: string): void {
+    if (!this.searched.note(functionName)) return;
+    this.otherNodes.tell(this.#runtime.requests.peers);
+    this.review();
+  }
+
+  /** Decides anew which rows this node keeps. */
+  review(): void {
+    if (this.#releases.all.size === 0) return;
+    this.#releases.look();
+    this.#admitStandbys();
+    const epoch = this.standby.epochNow() + this.#clockSetCount;
+    for (const index of this.all) index.reviewAll(epoch);
+    this.#lookLater();
+  }
+
+  /** Follows a jump of the cluster's clock, which may bring expired keys back. */
+  clockSet(): void {
+    this.#clockSetCount += 1;
+    this.review();
+  }
+
+  /** Follows a change of this node's role in a partition, or of its copy. */
+  partitionChanged(partition: PartitionId): void {
+    if (this.#releases.all.size === 0) return;
+    for (const index of this.all) index.review(partition);
+    this.excerpts.dropIfEmpty(partition);
+    this.#lookLater();
+  }
+
+  /** Goes on with the work that has waited for a primary's answer. */
+  resume(): void {
+    for (const { queue } of this.all) queue.resume();
   }
 
   /** Ends all indexing. Excerpts are still saved. */
   close(): void {
-    for (const index of this.#indexed.values()) index.close();
+    this.#releases.close();
   }
 
   /** Takes what indexes need from a changed key now, because later that may take a read. */
   packed(partition: PartitionId, entity: Entity): void {
-    if (this.#indexed.size === 0) return;
-    this.#indexed.get(entity.name.slice(0, entity.name.indexOf("/")))?.packed(partition, entity);
+    const indexes = this.#indexesOf(entity.name);
+    if (indexes === undefined) return;
+    this.excerpts.save(partition, entity);
+    for (const index of indexes) index.packed(partition, entity);
   }
 
-  /** Marks an entity for reindexing after a commit. */
+  /** Marks an entity for reindexing after its committed state has changed. */
   changed(partition: PartitionId, name: EntityName): void {
-    if (this.#indexed.size === 0 && this.#lists.size === 0) return;
-    const functionName = name.slice(0, name.indexOf("/"));
-    this.#lists.get(functionName)?.get(partition)?.changed(name);
-    this.#indexed.get(functionName)?.changed(partition, name);
-  }
-
-  of(functionName: string): FunctionIndex | undefined {
-    return this.#indexed.get(functionName);
-  }
-
-  /** Lists the keys in those of the partitions that this node leads, and yields after each. */
-  *keys(
-    functionName: string,
-    query: KeysQuery,
-    asked: readonly PartitionId[],
-  ): Generator<void, Reading> {
-    const { routes, expiryNow } = this.#runtime;
-    const most = shareOf(pageLimit(query), hasTag(query.prefix) ? 1 : routes.partitionCount);
-    const answer = answerTo(query);
-    const left: PartitionId[] = [];
-    const now = expiryNow();
-    for (const partition of asked) {
-      let list = this.#listOf(functionName, partition);
-      // The partition may be lost or replaced during a pause.
-      for (; list?.advance() === false; list = this.#listOf(functionName, partition)) yield;
-      if (list === undefined) left.push(partition);
-      else answer.add(list.page(query, most, now));
-      yield;
-    }
-    return { part: answer.result(), left, isBuilding: false };
+    const indexes = this.#indexesOf(name);
+    if (indexes !== undefined) for (const index of indexes) index.changed(partition, name);
   }
 
   /** Counts the keys that this node's indexes lack, wholly or in part, by function and cause. */
   gaps(): readonly IndexGap[] {
-    return [...this.#indexed].flatMap(([functionName, index]) =>
+    return [...this.#releases.running].flatMap(([functionName, index]) =>
       index.gaps().map((gap) => ({ functionName, ...gap })),
     );
   }
 
-  statsOf(functionName: string): IndexStats | undefined {
-    return this.#indexed.get(functionName)?.stats();
-  }
-
-  #listOf(functionName: string, partition: PartitionId): KeyList | undefined {
-    const replica = this.#runtime.partitions.replica(partition);
-    if (replica?.showsAll !== true) return undefined;
-    let lists = this.#lists.get(functionName);
-    if (lists === undefined) {
-      this.#lists.set(functionName, (lists = new Map<PartitionId, KeyList>()));
-      this.#runtime.scheduler.after(listKeptMs, () => this.#lists.delete(functionName));
-    }
-    const list =
-      lists.get(partition) ??
-      new KeyList(functionName, replica.entityNames(), (name) => visibleUntil(replica, name));
-    lists.set(partition, list);
-    return list;
-  }
-
-  readonly #queue = (index: FunctionIndex): void =>
+  onWork(index: FunctionIndex): void {
     (index.isAwaited ? this.#awaited : this.#due).add(index);
+  }
+
+  onHeld(): void {
+    this.otherNodes.askSoon();
+  }
+
+  #indexesOf(name: EntityName): readonly FunctionIndex[] | undefined {
+    const { all } = this.#releases;
+    return all.size === 0 ? undefined : all.get(name.slice(0, name.indexOf("/")));
+  }
+
+  /** Gives the searched functions a standby if memory has room, and takes it away if not. */
+  #admitStandbys(): void {
+    const givesWay = mustGiveWay(this.#runtime);
+    let admittedBytes = 0;
+    for (const [name, indexes] of this.#releases.all) {
+      const { hasStandby, rows } = indexes[0]!;
+      const { led, standby } = rows.table;
+      let keeps = this.searched.has(name) && !givesWay;
+      if (hasStandby && givesWay) this.#droppedBytes.set(name, standby.rowBytes);
+      if (keeps && !hasStandby) {
+        // A node is the heir of about as many keys as it leads.
+        const bytes = indexes.length * Math.max(led.rowBytes, this.#droppedBytes.get(name) ?? 0);
+        keeps = hasRoom(this.#runtime, admittedBytes + bytes);
+        if (keeps) admittedBytes += bytes;
+      }
+      for (const index of indexes) index.hasStandby = keeps;
+    }
+  }
+
+  #lookLater(): void {
+    if (this.#isLookDue) return;
+    this.#isLookDue = true;
+    this.#runtime.scheduler.after(lookMs, () => {
+      this.#isLookDue = false;
+      for (const [name, { tracked }] of this.#releases.running)
+        if (!tracked.isEmpty) this.noteSearch(name);
+      this.review();
+      this.report.log();
+    });
+  }
 
   readonly #update = (index: FunctionIndex, most: number): number => {
     // What no search waits for gives up its slice.
     if (!this.#awaited.isIdle) {
-      this.#queue(index);
+      this.onWork(index);
       return most;
     }
     const { clock } = this.#runtime.platform;

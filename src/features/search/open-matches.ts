@@ -46,7 +46,7 @@ export class OpenMatches {
     const { functionName, key } = splitEntityName(change.name);
     if (query.type === "keys")
       return compareTexts(key, query.after) > 0 && this.#createsOrDeletes(change);
-    const before = this.#indexes.of(functionName)?.table.byKey.get(key, key);
+    const before = this.#indexes.of(functionName)?.rows.table.get(key);
     return this.#outcomesOf(change, functionName).some(({ values, unindexed, reason }) => {
       const after = values && { key, values, ...(unindexed && { unindexed }) };
       return reason !== undefined || differ(query, found, before, after);

@@ -1,4 +1,6 @@
 /** Feeds the index of a function with the committed state of its keys in one partition. */
+import { allVouched, type Standby, type Vouched } from "./ahead/standby.ts";
+import type { Twin } from "./ahead/twin.ts";
 import type { Excerpts, StoredExcerpt } from "./excerpts.ts";
 import { computeFromExcerpt, computeValues, type Computed } from "./indexed-values.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
@@ -6,6 +8,7 @@ import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { Replica } from "../../replication/replica.ts";
 import { sliceKeys } from "../../runtime/scheduler/walk-keys.ts";
 import type { Row } from "./query/row.ts";
+import type { Side } from "./query/split-table.ts";
 import { SortedList } from "./query/sorted-list.ts";
 import { readExcerpt } from "../../state/encoding/excerpt.ts";
 import type { Entity } from "../../state/entity.ts";
@@ -13,83 +16,145 @@ import type { Entity } from "../../state/entity.ts";
 /** Decoding this many bytes of a packed key takes about as long as indexing a key. */
 const bytesPerKey = 512;
 
+/** The code that computes the rows, and that of other releases which is compared with it. */
+export interface IndexCode {
+  readonly registered: RegisteredFunction;
+  readonly twins: readonly Twin[];
+}
+
 interface IndexTarget {
   readonly partition: PartitionId;
+  readonly code: IndexCode;
+  readonly standby: Pick<Standby, "round" | "vouchedFor">;
   /** The list in which the partition keeps itself under the time at which its next key expires. */
   readonly expiring: SortedList<PartitionIndex>;
   readonly excerpts: Pick<Excerpts, "of" | "save">;
-  rowOf(key: string): Row | undefined;
+  /** Returns what was last stored for a key. */
+  stored(key: string): Computed;
   store(key: string, computed: Computed): void;
 }
 
-/** The initial build lists the function's keys, reads their excerpts, and then the keys that had none. */
-interface Build {
-  readonly names: Iterator<EntityName>;
-  /** The listed keys that the build has yet to index. */
+/**
+ * A pass lists the function's keys, reads their excerpts, and then the keys that had none. The first
+ * one builds the rows. Later ones only compare them with new twins.
+ */
+interface Pass {
+  readonly round: number;
+  readonly twins: readonly Twin[];
+  names?: Iterator<EntityName>;
+  /** The listed keys that the pass has yet to visit. */
   readonly left: Set<EntityName>;
+  visitCount: number;
   readonly excerpts: Iterator<StoredExcerpt | undefined, void>;
   rest?: Iterator<EntityName, undefined>;
 }
 
+/** Runs one release's index on a key. It returns `undefined` if an excerpt is not enough for that. */
+type Compute = (code: RegisteredFunction, former: () => Row | undefined) => Computed | undefined;
+
 export class PartitionIndex {
   /** Tells partitions apart in `IndexTarget.expiring`. */
   readonly key: string;
-  readonly #function: RegisteredFunction;
+  side: Side = "led";
+  isBuilt = false;
   readonly #replica: Replica<Entity>;
+  readonly #contents: object | undefined;
   readonly #target: IndexTarget;
   /** The prefix of the function's entity names: `function/`. */
   readonly #start: string;
-  #build: Build | undefined;
-  readonly #stale = new Set<EntityName>();
+  #pass: Pass | undefined;
+  readonly #compared = new WeakSet<Twin>();
+  /** The keys to index again, each with the round of its last change, and in that order. */
+  readonly #stale = new Map<EntityName, number>();
   readonly #expiring = new Map<EntityName, number>();
   /** The names of `#expiring` by their time, except those that are marked as expired. */
   readonly #byExpiry = new SortedList<{ readonly key: EntityName }>();
   #nextExpiryAt = Infinity;
+  /** The latest expiry for which a key has been left without a row. */
+  #expiredUpTo = 0;
 
-  constructor(registered: RegisteredFunction, replica: Replica<Entity>, target: IndexTarget) {
+  constructor(replica: Replica<Entity>, target: IndexTarget) {
     this.key = String(target.partition);
-    this.#function = registered;
     this.#replica = replica;
+    this.#contents = replica.contents;
     this.#target = target;
-    this.#start = `${registered.name}/`;
-    this.#build = {
-      excerpts: target.excerpts.of(target.partition, this.#start),
-      left: new Set(),
-      names: replica.entityNames()[Symbol.iterator](),
-    };
+    this.#start = `${target.code.registered.name}/`;
+    this.#pass = this.#newPass();
   }
 
   get partition(): PartitionId {
     return this.#target.partition;
   }
 
-  get isBuilt(): boolean {
-    return this.#build === undefined;
+  /** Whether a pass through all keys is under way or due. */
+  get isPassing(): boolean {
+    return this.#pass !== undefined;
   }
 
   get isCurrent(): boolean {
-    return this.isBuilt && this.#stale.size === 0;
+    return !this.isPassing && this.#stale.size === 0;
+  }
+
+  /** Whether there is work that need not wait for the primary. */
+  get mayWork(): boolean {
+    const { changes, builds } = this.#vouched;
+    const [round = Infinity] = this.#stale.values();
+    return round < changes || (this.#pass?.round ?? Infinity) < builds;
+  }
+
+  get #vouched(): Vouched {
+    return this.side === "led" ? allVouched : this.#target.standby.vouchedFor(this.partition);
+  }
+
+  /** Whether the rows come from the copy that a replica has now, and no clock has gone back on an expiry. */
+  follows(replica: Replica<Entity> | undefined, now: number): boolean {
+    const isSame = replica === this.#replica && replica.contents === this.#contents;
+    return isSame && this.#expiredUpTo <= now;
+  }
+
+  /** How much of the build, or of the comparison with a twin, is done: from 0, and 1 only at the end. */
+  progress(twin?: Twin): number {
+    if (twin === undefined ? this.isBuilt : this.#compared.has(twin)) return 1;
+    const pass = this.#pass;
+    if (pass === undefined || (twin !== undefined && !pass.twins.includes(twin))) return 0;
+    return pass.visitCount / (pass.visitCount + pass.left.size + 1);
+  }
+
+  /** Begins a pass if the rows have yet to be compared with a twin, and ends one that nothing needs. */
+  twinsChanged(): void {
+    const due = this.#dueTwins;
+    if (this.isBuilt && this.#pass?.twins.some((twin) => due.includes(twin)) !== true)
+      this.#pass = due.length === 0 ? undefined : this.#newPass();
+  }
+
+  get #dueTwins(): Twin[] {
+    return this.#target.code.twins.filter((twin) => !twin.hasDiverged && !this.#compared.has(twin));
   }
 
   changed(name: EntityName): void {
-    this.#stale.add(name);
+    const { round } = this.#target.standby;
+    if (this.#stale.get(name) === round) return;
+    this.#stale.delete(name);
+    this.#stale.set(name, round);
   }
 
   /** Indexes a changed key that is being packed, without using the replica. */
   packed(entity: Entity, now: number): void {
-    if (this.#stale.has(entity.name)) this.#index(entity, now);
+    const round = this.#stale.get(entity.name);
+    if (round !== undefined && round < this.#vouched.changes) this.#index(entity, now);
   }
 
   /** Gives up all remaining work. */
   close(): void {
-    this.#build = undefined;
+    this.#pass = undefined;
     this.#stale.clear();
     this.#expireAt(Infinity);
   }
 
   /** Indexes the keys that have changed so far, and yields after each. */
   *catchUp(now: number): Generator<void> {
-    for (const name of [...this.#stale]) {
+    for (const name of [...this.#stale.keys()]) {
+      if (this.side !== "led") return;
       if (this.#stale.has(name)) this.#compute(name, now);
       yield;
     }
@@ -99,55 +164,76 @@ export class PartitionIndex {
    * Indexes up to `most` new or changed keys, and returns how many it visited. A packed key counts
    * as several, by its size, and stays packed or cold.
    * @param now the cluster's time
+   * @param hasTime says after each key whether to go on, since a user's index may be slow
    */
-  update(now: number, most: number): number {
+  update(now: number, most: number, hasTime = () => true): number {
+    const { changes, builds } = this.#vouched;
     let count = 0;
-    while (this.#build !== undefined && count < most)
-      count += 1 + this.#buildNext(this.#build, now);
-    for (const name of this.#stale) {
-      if (count >= most) break;
+    const goesOn = (): boolean => count === 0 || (count < most && hasTime());
+    while (this.#pass !== undefined && this.#pass.round < builds && goesOn())
+      count += 1 + this.#step(this.#pass, now);
+    for (const [name, round] of this.#stale) {
+      if (round >= changes || !goesOn()) break;
       count += 1 + this.#compute(name, now);
     }
     return count;
   }
 
-  /** Takes one step of the build, and returns its extra work like `#compute`. */
-  #buildNext(build: Build, now: number): number {
-    const { names, left, excerpts } = build;
-    const listed = names.next();
+  #newPass(): Pass {
+    const { excerpts, partition, standby } = this.#target;
+    return {
+      round: standby.round,
+      twins: this.#dueTwins,
+      left: new Set(),
+      visitCount: 0,
+      excerpts: excerpts.of(partition, this.#start),
+    };
+  }
+
+  /** Takes one step of a pass, and returns its extra work like `#compute`. */
+  #step(pass: Pass, now: number): number {
+    const { left, excerpts } = pass;
+    const listed = (pass.names ??= this.#replica.entityNames()[Symbol.iterator]()).next();
     if (listed.done !== true) {
       if (listed.value.startsWith(this.#start)) left.add(listed.value);
       return 0;
     }
     if (left.size === 0) {
-      this.#build = undefined;
+      this.#end(pass);
       return 0;
     }
     const { done, value: excerpt } = excerpts.next();
-    if (done !== true)
-      return excerpt && left.delete(excerpt.name) ? this.#computeFrom(excerpt, now) : 0;
-    const name = (build.rest ??= left.values()).next().value!;
-    left.delete(name);
-    return this.#compute(name, now, { savesExcerpt: true });
+    const name = done === true ? (pass.rest ??= left.values()).next().value : excerpt?.name;
+    if (name === undefined || !left.delete(name)) return 0;
+    pass.visitCount += 1;
+    // A key that has changed gets its turn with the other changes.
+    if (this.#stale.has(name)) return 0;
+    if (done === true) return this.#compute(name, now, { savesExcerpt: !this.isBuilt });
+    return this.#computeFrom(excerpt!, now);
+  }
+
+  #end({ twins }: Pass): void {
+    for (const twin of twins) this.#compared.add(twin);
+    this.isBuilt = true;
+    this.#pass = undefined;
+    this.twinsChanged();
   }
 
   #computeFrom({ name, bytes }: StoredExcerpt, now: number): number {
     const until = visibleUntil(this.#replica, name);
-    const computed = until > now && computeFromExcerpt(readExcerpt(name, bytes), this.#function);
-    if (!computed) return this.#compute(name, now);
-    this.#store(name, computed, until);
-    return 0;
+    const compute: Compute = (code) => computeFromExcerpt(readExcerpt(name, bytes), code);
+    return until > now && this.#run(name, compute, until) ? 0 : this.#compute(name, now);
   }
 
   /** Indexes one key, and returns the extra work of decoding it, in keys. */
   #compute(name: EntityName, now: number, { savesExcerpt = false } = {}): number {
     const replica = this.#replica;
     const mayBeGone = this.#expiring.has(name) || replica.isCold(name);
-    const isGone = mayBeGone && visibleUntil(replica, name) <= now;
+    const until = mayBeGone ? visibleUntil(replica, name) : Infinity;
     // A failed read must not pass for a failure of the user's index, so it is not caught.
-    const entity = isGone ? undefined : replica.glance(name);
+    const entity = until <= now ? undefined : replica.glance(name);
     if (entity === undefined) {
-      this.#store(name, {});
+      this.#remove(name, until <= now ? until : 0);
       return 0;
     }
     if (savesExcerpt) this.#target.excerpts.save(this.#target.partition, entity);
@@ -156,9 +242,33 @@ export class PartitionIndex {
   }
 
   #index(entity: Entity, now: number): void {
-    const former = () => this.#target.rowOf(entity.name.slice(this.#start.length));
-    if (entity.hasExpired(now)) this.#store(entity.name, {});
-    else this.#store(entity.name, computeValues(entity, this.#function, former), entity.expireAt);
+    const { name, expireAt } = entity;
+    if (entity.hasExpired(now)) this.#remove(name, expireAt!);
+    else this.#run(name, (code, former) => computeValues(entity, code, former), expireAt);
+  }
+
+  /** Computes a key's row, unless it is current, and has the twins compare it. Returns false if `compute` cannot. */
+  #run(name: EntityName, compute: Compute, expireAt: number | undefined): boolean {
+    const { registered, twins } = this.#target.code;
+    const key = name.slice(this.#start.length);
+    const rowOf = ({ values }: Computed): Row | undefined => values && { key, values };
+    const stored = (): Computed => this.#target.stored(key);
+    const isCurrent = this.isBuilt && !this.#stale.has(name);
+    const computed = isCurrent ? stored() : compute(registered, () => rowOf(stored()));
+    if (computed === undefined) return false;
+    for (const twin of twins) {
+      if (twin.hasDiverged) continue;
+      const other = compute(twin.registered, () => rowOf(computed));
+      if (other === undefined) return false;
+      twin.compare(name, computed, other);
+    }
+    if (!isCurrent) this.#store(name, computed, expireAt);
+    return true;
+  }
+
+  #remove(name: EntityName, expiredAt: number): void {
+    this.#expiredUpTo = Math.max(this.#expiredUpTo, expiredAt);
+    this.#store(name, {});
   }
 
   #store(name: EntityName, computed: Computed, expireAt = Infinity): void {
@@ -182,7 +292,7 @@ export class PartitionIndex {
     const list = this.#byExpiry;
     const firstAt = (): number => (list.size === 0 ? Infinity : (list.valueAt(0) as number));
     for (let left = sliceKeys; left > 0 && firstAt() <= now; left--) {
-      this.#stale.add(list.itemAt(0).key);
+      this.changed(list.itemAt(0).key);
       list.delete(firstAt(), list.itemAt(0));
     }
     this.#expireAt(firstAt());

@@ -16,6 +16,7 @@ import type { ReadTag } from "../watch/tracking/requests.ts";
 import { stepsOfWatches } from "../watch/tracking/steps.ts";
 import type { FunctionIndex, Reading } from "./function-index.ts";
 import type { Indexes } from "./indexes.ts";
+import type { KeyLists } from "./key-lists.ts";
 import { OpenMatches } from "./open-matches.ts";
 import { answerTo, pageLimit } from "./query/answer.ts";
 import { heldType, type ValueType } from "./query/expected-types.ts";
@@ -42,12 +43,14 @@ export interface Scanned extends Reading {
 export class Scanner {
   readonly #runtime: Runtime;
   readonly #indexes: Indexes;
+  readonly #lists: KeyLists;
   readonly #changes: OpenChanges;
   readonly #open: OpenMatches;
 
-  constructor(runtime: Runtime, indexes: Indexes) {
+  constructor(runtime: Runtime, indexes: Indexes, lists: KeyLists) {
     this.#runtime = runtime;
     this.#indexes = indexes;
+    this.#lists = lists;
     this.#changes = runtime.use(openChangesFeature).changes;
     this.#open = new OpenMatches(runtime, indexes, this.#changes);
   }
@@ -77,6 +80,9 @@ export class Scanner {
   ): Promise<Scanned> {
     const { registry } = this.#runtime;
     const { functionName } = request;
+    if (query.type !== "keys") this.#indexes.noteSearch(functionName);
+    if (query.type !== "keys" && registry.isProvisional)
+      throw new LatticeError("unavailable", "a node has yet to load the deployed code");
     if (
       this.#mustWait(functionName, query, partitions) &&
       !(await this.#built(request, query, partitions))
@@ -171,11 +177,11 @@ export class Scanner {
       return {
         version,
         types: [],
-        ...(yield* this.#indexes.keys(functionName, query, partitions)),
+        ...(yield* this.#lists.read(functionName, query, partitions)),
       };
     const index = this.#indexFor(functionName, query);
-    const { columns } = index.table;
     const reading = yield* index.read(this.#limited(query, partitions.length), partitions, tag);
+    const { columns } = index.rows.table.led;
     const types = expectedTypesOf(query).map((expected) =>
       heldType(expected, (name, type) => columns.get(name)!.holds(type)),
     );
@@ -189,7 +195,7 @@ export class Scanner {
       query.type === "find" && query.order !== undefined ? [query.order, ...needs] : needs;
     const index = this.#indexes.of(functionName);
     const fits = (name: string): boolean =>
-      index?.table.columns.has(name) === true &&
+      index?.rows.table.led.columns.has(name) === true &&
       holdsWords(index.registered.definition.index?.[name]) ===
         conditions.some((each) => each.name === name && each.term);
     if (index && names.every(fits)) return index;

@@ -19,6 +19,7 @@ import { expectedTypesOf, type FindQuery, type Query, type TotalQuery } from "./
 import type { Row } from "./query/row.ts";
 import type { Subtotal } from "./query/sums.ts";
 import type { Indexes } from "./indexes.ts";
+import type { KeyLists } from "./key-lists.ts";
 import { queryOf } from "./query-of.ts";
 import { Scanner, type Scanned } from "./scan.ts";
 import { searchedPositionsMax } from "./sessions.ts";
@@ -68,9 +69,9 @@ export class Searches {
   /** What has been logged about types. There are only a few warnings for each indexed value. */
   readonly #warnings = new Set<string>();
 
-  constructor(runtime: Runtime, indexes: Indexes) {
+  constructor(runtime: Runtime, indexes: Indexes, lists: KeyLists) {
     this.#runtime = runtime;
-    this.#scanner = new Scanner(runtime, indexes);
+    this.#scanner = new Scanner(runtime, indexes, lists);
     this.#shares = new Shares(runtime.routes);
   }
 

@@ -42,6 +42,10 @@ export class TrackedSearches {
     return this.#isBusy;
   }
 
+  get isEmpty(): boolean {
+    return this.#searches.size === 0;
+  }
+
   /** Records a search, before the index can change again. */
   add(tag: ReadTag, interest: SearchInterest): void {
     const search = { tag, ...interest };

@@ -26,7 +26,7 @@ import { taskCountsOf, taskPageOf, type TaskQuery } from "./task-list.ts";
 /** The methods of the node that reports need in addition to its parts. */
 interface Life {
   status(): NodeStatus;
-  leave(): Promise<void>;
+  drain(): Promise<void>;
 }
 
 type Question = readonly [Topic, ...string[]];
@@ -144,13 +144,13 @@ function reportersOf(parts: NodeParts, life: Life) {
       taskDetailOf(parts, JSON.parse(wanted) as WantedTask),
     demand: async () => ({
       demand: demand.report(),
-      isWhole: (await lackingCountOf(parts)) === 0,
+      isWhole: life.status().indexBuilds === undefined && (await lackingCountOf(parts)) === 0,
     }),
     ping: () => true,
     roundTrips: (nodes: readonly NodeId[]) =>
       Promise.all(nodes.map((to) => roundTripMs(parts, to))),
     drain: () => {
-      void life.leave();
+      void life.drain();
       return true;
     },
     retiring: ([node = ""]: readonly NodeId[]) => {

@@ -24,6 +24,10 @@ export function partitionEvents(parts: NodeParts): PartitionEvents {
     packedChange: (partition, entity) => {
       for (const onPacked of parts.hooks.onPacked) onPacked(partition, entity);
     },
+    copyChanged: (partition, name) => {
+      for (const onCopyChange of parts.hooks.onCopyChange) onCopyChange(partition, name);
+    },
+    isReady: (partition, to) => parts.hooks.mayHandOver.every((may) => may(partition, nodeOf(to))),
     replaced: (partition) => {
       parts.commits.reset(partition);
     },

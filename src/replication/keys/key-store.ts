@@ -68,6 +68,7 @@ export interface StorePorts<E> {
   packedDigest?: PackedDigest | undefined;
   onPacking?: ((name: EntityName, summary: EntitySummary, isPacked: boolean) => void) | undefined;
   onPackedChange?(this: void, entity: E): void;
+  onChange?: ((name: EntityName) => void) | undefined;
 }
 
 export class KeyStore<E extends ReplicatedEntity<E>> implements Keys<E>, Catalog<E> {

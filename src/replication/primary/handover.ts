@@ -114,7 +114,7 @@ export class Handover {
       this.#nextTickAt = dueAt;
       return;
     }
-    if (around.flow?.mayHandOver() === false) return;
+    if (around.flow?.mayHandOver(target) === false) return;
     this.#phase = "draining";
     this.#target = target;
     this.#nextTickAt = now + timing.handoverWaitMs;
@@ -147,9 +147,11 @@ export class Handover {
         peers.reachable(process) &&
         !peers.isLeaving(nodeOf(process)),
     );
-    const caughtUp = (process: ProcessId): boolean =>
-      this.#leadership.ackedBy(process) >= this.#copy.committed - 1;
-    return able.find(caughtUp) ?? able[0];
+    // The first is the one that has prepared for this, so being a moment behind does not rule it out.
+    const isClose = (process: ProcessId): boolean =>
+      this.#leadership.ackedBy(process) >= this.#copy.committed - 1 ||
+      this.#leadership.link(process)?.keepsPace === true;
+    return able.find(isClose) ?? able[0];
   }
 
   #giveUp(now: number): void {

@@ -29,6 +29,10 @@ export interface PartitionEvents {
   ): void;
   /** Called from inside a replica just before an entity that has changed is packed. */
   packedChange(partition: PartitionId, entity: Entity): void;
+  /** Called from inside a replica, on every owner, when an entity's committed state has changed. */
+  copyChanged(partition: PartitionId, name: EntityName): void;
+  /** Whether a process is ready to be handed a partition. If not, `Partitions.look` is called later. */
+  isReady(partition: PartitionId, to: ProcessId): boolean;
   ownersChanged(partition: PartitionId): void;
   /** Called with news of the changes that were made in degraded service. */
   fork(partition: PartitionId, news: ForkNews): void;

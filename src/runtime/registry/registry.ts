@@ -39,6 +39,8 @@ const elsewhereRetryMs = 100;
 
 export class Registry {
   readonly userCode = new UserCode();
+  /** Whether the node has yet to load the deployed code, which may differ from these functions. */
+  isProvisional = false;
   #functions: ReadonlyMap<string, RegisteredFunction>;
   /**
    * The names of all operations that any function hides from clients. For most calls, one lookup in

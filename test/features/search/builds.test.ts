@@ -38,32 +38,24 @@ async function building() {
     await time.settled(Promise.all(keys.map((key) => client.get(name, key).touch())));
   await time.sleep(1_000);
   isSlow = true;
-  parts.hooks.tellNode({ type: "clock-set" });
+  parts.replaceFunctions(functions);
   return { time, client, parts, indexedCounts };
 }
 
-for (const isReturning of [false, true]) {
-  const what = isReturning ? "the return of partitions" : "a build";
-  test(`a search that waits for ${what} gets half the time of a busy node`, async () => {
-    const { time, client, parts } = await building();
-    if (isReturning) {
-      await time.sleep(5_000);
-      for (let partition = 0; partition < partitionCount; partition++)
-        parts.commits.reset(partition);
-    }
-    const { timers } = parts.foundation.platform;
-    let isOver = false;
-    const hog = (): void => {
-      time.jump(100);
-      if (!isOver) timers.afterPoll(hog);
-    };
-    timers.afterPoll(hog);
-    const begunAt = time.now;
-    const search = client.total("order").then(({ count }) => count);
-    assert.equal(await time.settled(search).finally(() => (isOver = true)), keyCount);
-    assert.ok(time.now - begunAt < 4 * buildMs, `it took ${time.now - begunAt} ms`);
-  });
-}
+test("a search that waits for a build gets half the time of a busy node", async () => {
+  const { time, client, parts } = await building();
+  const { timers } = parts.foundation.platform;
+  let isOver = false;
+  const hog = (): void => {
+    time.jump(100);
+    if (!isOver) timers.afterPoll(hog);
+  };
+  timers.afterPoll(hog);
+  const begunAt = time.now;
+  const search = client.total("order").then(({ count }) => count);
+  assert.equal(await time.settled(search).finally(() => (isOver = true)), keyCount);
+  assert.ok(time.now - begunAt < 4 * buildMs, `it took ${time.now - begunAt} ms`);
+});
 
 test("a search does not wait for the builds of other functions", async () => {
   const { time, client, indexedCounts } = await building();

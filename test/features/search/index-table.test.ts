@@ -8,7 +8,7 @@ import { parseQuery, type FindQuery } from "../../../src/features/search/query/q
 import { plainCell, type Row } from "../../../src/features/search/query/row.ts";
 import { SortedList } from "../../../src/features/search/query/sorted-list.ts";
 import type { Subtotal } from "../../../src/features/search/query/sums.ts";
-import { searchTable, type Scope } from "../../../src/features/search/query/table-search.ts";
+import { searchTables, type Scope } from "../../../src/features/search/query/table-search.ts";
 import { randomBelow } from "../../../src/model/random.ts";
 import { seededRandom } from "../../../src/platform/seeded-random.ts";
 import { caseCount } from "../../support/is-thorough.ts";
@@ -37,7 +37,9 @@ const conditions: (readonly [unknown, IndexValue[]])[] = [
 ];
 
 function start(table: IndexTable, search: object, scope?: Scope) {
-  return searchTable(table, parseQuery(search, "f", names) as FindQuery, () => scope);
+  return searchTables(parseQuery(search, "f", names) as FindQuery, () => [
+    { table, scope },
+  ]) as Generator<void, Found>;
 }
 
 function finish(steps: Generator<void, Found>, inPause?: () => void): Found {
@@ -192,6 +194,6 @@ test("long work pauses, a repeated search reads little, and views stay within th
   }
   assert.ok(table.views.bytes <= table.rowBytes);
   let stepCount = 0;
-  for (; table.hasRowsOf(1); stepCount++) table.sweep((partition) => partition === 1);
+  for (; table.countOf(1) > 0; stepCount++) table.sweep((partition) => partition === 1);
   assert.deepEqual([stepCount > 100, table.size], [true, 15_000]);
 });

@@ -9,7 +9,7 @@ import { TotalMerger } from "../../../src/features/search/query/answer.ts";
 import { IndexTable } from "../../../src/features/search/query/index-table.ts";
 import { compareTexts } from "../../../src/features/search/query/order.ts";
 import { parseQuery } from "../../../src/features/search/query/query.ts";
-import { searchTable } from "../../../src/features/search/query/table-search.ts";
+import { searchTables } from "../../../src/features/search/query/table-search.ts";
 import { Sums } from "../../../src/features/search/query/sums.ts";
 
 const names = ["a", "b"];
@@ -74,7 +74,7 @@ describe("search", () => {
       const input = { type, where: anything(2), options: anything(2) };
       try {
         const query = parseQuery(input, "f", names);
-        if (query.type !== "keys") Array.from(searchTable(table, query, () => undefined));
+        if (query.type !== "keys") Array.from(searchTables(query, () => [{ table }]));
         answeredCount += 1;
       } catch (error) {
         const isRefusal = error instanceof LatticeError && error.code === "invalid_argument";

@@ -12,7 +12,7 @@ import type { Page } from "../../../src/features/search/query/page.ts";
 import { matches, parseQuery, type FindQuery } from "../../../src/features/search/query/query.ts";
 import type { Row } from "../../../src/features/search/query/row.ts";
 import { SortedList } from "../../../src/features/search/query/sorted-list.ts";
-import { searchTable } from "../../../src/features/search/query/table-search.ts";
+import { searchTables } from "../../../src/features/search/query/table-search.ts";
 import { termsOf, wordLimits, wordsOf } from "../../../src/features/search/query/words.ts";
 import { randomBelow } from "../../../src/model/random.ts";
 import { seededRandom } from "../../../src/platform/seeded-random.ts";
@@ -41,11 +41,11 @@ function tableOf(texts: readonly string[]): IndexTable {
 }
 
 function search(table: IndexTable, query: FindQuery, inPause?: () => void) {
-  for (const steps = searchTable(table, query, () => undefined); ; inPause?.()) {
+  for (const steps = searchTables(query, () => [{ table }]); ; inPause?.()) {
     const { done, value } = steps.next();
     if (done !== true) continue;
-    const found = (value.part as Page<Row>).items.map(({ key }) => Number(key));
-    return { found, count: value.count };
+    const found = (value!.part as Page<Row>).items.map(({ key }) => Number(key));
+    return { found, count: value!.count };
   }
 }
 

@@ -69,7 +69,7 @@ test("a run is suspended after waiting for a minute", async () => {
 
 test("a waiting run is suspended by new code", async () => {
   const { seen, time, node, notify } = await start((task) => task.waitFor("go"));
-  node.parts.hooks.tellNode({ type: "reloaded", releasedAt: 0 });
+  node.parts.hooks.tellNode({ type: "reloaded" });
   await time.sleep(50);
   await notify();
   assert.deepEqual(seen, { runCount: 2, ends: ["gone"] });

@@ -249,7 +249,7 @@ function isMatching(
   if (search.needs.length === 0) return true;
   const { opened, key } = request.address;
   if (opened?.isServed === true && opened.pending === 0 && isCurrent()) return true;
-  const former = () => indexes.of(operation.function.name)?.table.byKey.get(key, key);
+  const former = () => indexes.of(operation.function.name)?.rows.table.get(key);
   try {
     return matches(search, { key, ...valuesOf(draft!, operation.function, former, search.needs) });
   } catch {

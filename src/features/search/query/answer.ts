@@ -2,9 +2,10 @@
 import type { LeftOut } from "../../../definition/search.ts";
 import { LatticeError } from "../../../model/error.ts";
 import { limits } from "../../../model/limits.ts";
+import { addLeftOut } from "./left-out.ts";
 import { compareTexts, sortTexts } from "./order.ts";
 import { PageMerger, type Page } from "./page.ts";
-import type { FindQuery, KeysQuery, Query } from "./query.ts";
+import type { FindQuery, KeysQuery, Query, TotalQuery } from "./query.ts";
 import { rowBytes, type Row } from "./row.ts";
 import { Sums, type Subtotal } from "./sums.ts";
 
@@ -45,6 +46,19 @@ export function answerTo(query: Query): Answer {
   }
   const { compare } = query;
   return new PageMerger({ limit, compare, sort: (rows) => rows.sort(compare), bytesOf: rowBytes });
+}
+
+/** Joins what a search has found among different keys. */
+export function joined(query: FindQuery | TotalQuery, all: readonly Found[]): Found {
+  const answer = answerTo(query);
+  for (const { part } of all) answer.add(part);
+  const leftOut = all.map((found) => found.leftOut).reduce(addLeftOut, undefined);
+  const found = { part: answer.result(), ...(leftOut && { leftOut }) };
+  if (query.type === "find")
+    return query.count ? { ...found, count: all.reduce((sum, { count }) => sum + count!, 0) } : found;
+  const once = new TotalMerger();
+  for (const { part, overall } of all) once.add(overall ?? (part as Subtotal[]));
+  return { ...found, overall: once.sums.subtotals() };
 }
 
 export class TotalMerger implements Answer {

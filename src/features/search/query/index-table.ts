@@ -1,6 +1,6 @@
 /**
- * The index of one function on one node: the rows of all its partitions, sorted by key and again by
- * each indexed value. `table-search.ts` reads it.
+ * The rows of one function in some partitions, sorted by key and again by each indexed value.
+ * `table-search.ts` reads them.
  */
 import type { PartitionId } from "../../../model/ids.ts";
 import { Column, type Difference } from "./column.ts";
@@ -17,6 +17,8 @@ export class IndexTable {
   readonly columns: ReadonlyMap<string, Column>;
   readonly views: Views = new Views(this);
   readonly #rowCounts = new Map<PartitionId, number>();
+  /** A number that rises whenever `partitions` changes. */
+  epoch = 0;
   #rowBytes = 0;
   #sweptTo = 0;
 
@@ -38,8 +40,13 @@ export class IndexTable {
     return false;
   }
 
-  hasRowsOf(partition: PartitionId): boolean {
-    return (this.#rowCounts.get(partition) ?? 0) > 0;
+  /** The partitions that have rows here. */
+  get partitions(): PartitionId[] {
+    return [...this.#rowCounts.keys()];
+  }
+
+  countOf(partition: PartitionId): number {
+    return this.#rowCounts.get(partition) ?? 0;
   }
 
   /**
@@ -64,14 +71,18 @@ export class IndexTable {
     return [...rows, rowOf(entry)];
   }
 
-  /** Takes one step on an endless round through the rows, and removes those of lost partitions. */
-  sweep(isLost: (partition: PartitionId) => boolean): void {
+  /** Takes one step on an endless round through the rows, and removes and returns those of some partitions. */
+  sweep(leaves: (partition: PartitionId) => boolean): Entry[] {
+    const removed: Entry[] = [];
     if (this.#sweptTo >= this.size) this.#sweptTo = 0;
     for (let work = 0; work < stepRows && this.#sweptTo < this.size; work++) {
       const entry = this.byKey.itemAt(this.#sweptTo);
-      if (isLost(entry.partition)) work += removalCost * sizeOf(this.#remove(entry));
-      else this.#sweptTo += 1;
+      if (leaves(entry.partition)) {
+        removed.push({ ...entry });
+        work += removalCost * sizeOf(this.#remove(entry));
+      } else this.#sweptTo += 1;
     }
+    return removed;
   }
 
   #remove(entry: Entry): Row {
@@ -102,7 +113,10 @@ export class IndexTable {
   }
 
   #count(entry: Entry, sign: number): void {
-    this.#rowCounts.set(entry.partition, (this.#rowCounts.get(entry.partition) ?? 0) + sign);
+    const before = this.countOf(entry.partition);
+    if (before + sign === 0) this.#rowCounts.delete(entry.partition);
+    else this.#rowCounts.set(entry.partition, before + sign);
+    if (before === 0 || before + sign === 0) this.epoch += 1;
     this.#rowBytes += sign * rowBytes(entry);
     this.views.count(entry, sign, undefined);
     this.views.trim();

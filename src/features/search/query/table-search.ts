@@ -1,11 +1,11 @@
 /**
- * Answers a search from a table. An answer is read in one go and with bounded work, so it shows the
- * table at one moment. A search that needs more work builds views in steps, and then tries again.
+ * Answers a search from tables. An answer is read in one go and with bounded work, so it shows them
+ * at one moment. A search that needs more work builds views in steps, and then tries again.
  */
 import type { LeftOut } from "../../../definition/search.ts";
 import { assert } from "../../../model/assert.ts";
 import type { PartitionId } from "../../../model/ids.ts";
-import { checkGroupCount, type Found } from "./answer.ts";
+import { checkGroupCount, joined, type Found } from "./answer.ts";
 import { everything } from "./conditions.ts";
 import type { IndexTable } from "./index-table.ts";
 import { examplesMax, unusableValue } from "./left-out.ts";
@@ -29,6 +29,12 @@ export interface Scope {
   readonly partitions: ReadonlySet<PartitionId>;
 }
 
+export interface ScopedTable {
+  readonly table: IndexTable;
+  /** Is absent if the table has no rows to hide. */
+  readonly scope?: Scope | undefined;
+}
+
 /** Spans in the order of a search that contain all its matches. */
 interface Path {
   readonly spans: readonly Span[];
@@ -38,29 +44,38 @@ interface Path {
 }
 
 /**
- * Yields wherever the caller may pause and let the table change.
- * @param scopeNow returns `undefined` for as long as the table has no rows to hide
+ * Yields wherever the caller may pause and let the tables change.
+ * @param tablesNow returns the tables to read. No key may have a row in two of them
+ * @returns `undefined` for an offset, which several tables cannot skip between them
  */
-export function* searchTable(
-  table: IndexTable,
+export function* searchTables(
   query: FindQuery | TotalQuery,
-  scopeNow: () => Scope | undefined,
-): Generator<void, Found> {
-  const used = new Set<View>();
+  tablesNow: () => readonly ScopedTable[],
+): Generator<void, Found | undefined> {
+  const used = new Map<IndexTable, Set<View>>();
+  const attempt = ({ table, scope }: ScopedTable): Found | undefined => {
+    if (!used.has(table)) used.set(table, new Set());
+    return new Attempt(table, query, scope, used.get(table)!).answer();
+  };
   try {
-    for (let scope = scopeNow(); ; scope ??= scopeNow()) {
-      const found = new Attempt(table, query, scope, used).answer();
-      if (found !== undefined) return found;
-      for (const view of used) {
-        while (!view.isBuilt) {
-          table.views.advance(view);
-          if (view.content instanceof Totals) checkGroupCount(view.content.groups);
-          yield;
-        }
-      }
+    for (;;) {
+      const tables = tablesNow();
+      if (tables.length > 1 && query.type === "find" && query.offset > 0) return undefined;
+      const answers = tables.map(attempt);
+      if (answers.every((found) => found !== undefined))
+        return answers.length === 1 ? answers[0] : joined(query, answers);
+      for (const [table, views] of used) for (const view of views) yield* build(table, view);
     }
   } finally {
-    table.views.release(used);
+    for (const [table, views] of used) table.views.release(views);
+  }
+}
+
+function* build(table: IndexTable, view: View): Generator<void, void> {
+  while (!view.isBuilt) {
+    table.views.advance(view);
+    if (view.content instanceof Totals) checkGroupCount(view.content.groups);
+    yield;
   }
 }
 

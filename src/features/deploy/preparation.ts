@@ -1,0 +1,83 @@
+/**
+ * Has all nodes build the indexes of new code before the history moves, so that no search waits after
+ * the switch. A node prepares for one release at a time, and a later order replaces an earlier one.
+ */
+import type { NodeId } from "../../model/ids.ts";
+import { pause } from "../../platform/pause.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { Preparation } from "../../runtime/registry/next-code.ts";
+import { refusal, type Bundle } from "./releases.ts";
+import { ask, type PrepareRequest } from "./requests.ts";
+
+/** The first protocol whose nodes prepare. */
+const protocol = 14;
+/** The pause between two rounds of questions. It doubles, so a small cluster is not kept waiting. */
+const pauseMs = { first: 30, max: 500 };
+/** The switch waits no longer if no node's build has advanced for this long. */
+const stalledMs = 30_000;
+
+/** A node on which searches will wait after the switch, and why. */
+export interface Unprepared {
+  readonly node: NodeId;
+  readonly problem: string;
+}
+
+export interface Plan extends Omit<PrepareRequest, "bundleId" | "share"> {
+  readonly bundle: Bundle | undefined;
+  /** Is told the progress after each round. It throws to end the preparation. */
+  readonly advanced: (share: number) => void;
+}
+
+/**
+ * Resolves when every node that can prepare has done so.
+ * @throws LatticeError `failed_precondition` if a later order has come, or the code blocks a node
+ */
+export async function prepareAll(runtime: Runtime, plan: Plan): Promise<readonly Unprepared[]> {
+  const { self, requests, format, scheduler, platform } = runtime;
+  const { bundle, advanced, ...order } = plan;
+  const reloaded = new Set<string>();
+  let [share, steps, advancedAt] = [0, "", platform.clock.now()];
+  const askNode = async (node: NodeId): Promise<Preparation | "nothing" | undefined> => {
+    const request = { ...order, bundleId: bundle?.id ?? "", share };
+    const answer = await ask(runtime, node, "prepare", request).catch(() => undefined);
+    if (answer !== "unloaded") return answer === null ? "nothing" : answer;
+    // The node has started since the others loaded the code.
+    const life = `${node} ${runtime.cluster.members.get(node)?.boot}`;
+    if (reloaded.has(life)) return "nothing";
+    reloaded.add(life);
+    await ask(runtime, node, "verify", bundle ?? null).catch(() => undefined);
+    return undefined;
+  };
+  if ((await askNode(self)) === "nothing") return [];
+  for (let waitMs = pauseMs.first; ; waitMs = Math.min(2 * waitMs, pauseMs.max)) {
+    const peers = requests.peers.filter((one) => runtime.cluster.members.get(one)?.status !== "dead");
+    const nodes = [self, ...peers.filter((node) => format.speaks(node, protocol))];
+    const answers = (await Promise.all(nodes.map(askNode))).map((answer) =>
+      answer === "nothing" ? ready : answer,
+    );
+    const problem = answers.find((answer) => answer !== undefined && answer.problem !== "")?.problem;
+    if (problem !== undefined) throw refusal(problem);
+    share = answers.reduce((sum, answer) => sum + (answer?.share ?? 0), 0) / answers.length;
+    advanced(share);
+    const [before, now] = [steps, platform.clock.now()];
+    steps = answers.map((answer) => answer?.stepCount).join();
+    if (steps !== before) advancedAt = now;
+    if (answers.every((answer) => answer?.share === 1) || now >= advancedAt + stalledMs) {
+      const older = peers.filter((node) => !nodes.includes(node));
+      return [
+        ...nodes.map((node, at) => ({ node, problem: shortfallOf(answers[at]) })),
+        ...older.map((node) => ({ node, problem: "cannot build indexes ahead until it is upgraded" })),
+      ].filter((one) => one.problem !== "");
+    }
+    await pause(scheduler, waitMs);
+  }
+}
+
+const ready: Preparation = { share: 1, stepCount: 0, withoutRoom: [], problem: "" };
+
+function shortfallOf(answer: Preparation | undefined): string {
+  if (answer === undefined) return "does not answer";
+  if (answer.withoutRoom.length > 0)
+    return `has too little memory for a second index of ${answer.withoutRoom.join(", ")}`;
+  return answer.share < 1 ? "has stopped making progress with its indexes" : "";
+}
