@@ -19,6 +19,8 @@ const needs: readonly Need[] = [
   ],
   [(s) => s.claimBurstCount > 0, /^claims-/],
   [(s) => s.deployCount > 0, /old-code/],
+  [(s) => s.searchCount > 0, /^stale-index/],
+  [(s) => s.faults.includes("crash") || s.faults.includes("leave"), /^stale-index-of-a-follower/],
   [(s) => s.tableBurstCount > 0, /-rows$|-page$/],
   [(s) => s.editCount > 0, /edit/],
   [(s) => s.hasText, /^texts-/],
@@ -99,6 +101,7 @@ function costOf(s: Scenario): number {
   const light = [
     s.tableBurstCount,
     s.watchedCallCount,
+    s.searchCount,
     s.editCount,
     s.taskCount,
     s.motionCallCount,

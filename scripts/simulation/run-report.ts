@@ -40,7 +40,8 @@ export function reportOf(run: {
   readonly cluster: SimulatedCluster;
   readonly violations: Violations;
   readonly transfers: readonly Transfer[];
-  readonly renewals: RunReport["mechanisms"];
+  /** What the workloads have counted themselves. */
+  readonly counted: RunReport["mechanisms"];
   readonly lostBatches: number;
   readonly hash: string;
   readonly faults?: Faults;
@@ -65,7 +66,7 @@ export function reportOf(run: {
     calls: callTotals(workload),
     mechanisms: {
       ...mechanismTotals(cluster, run.observer),
-      ...run.renewals,
+      ...run.counted,
       "transfers committed": run.transfers.filter(
         ({ answer, writes }) => answer === "ok" && writes.length > 1,
       ).length,
@@ -139,6 +140,6 @@ function mechanismTotals(
 function sparedReadsOf({ parts }: LatticeNode): [string, number][] {
   return [
     ["cold keys fetched ahead", parts.foundation.disk?.cold?.ahead.takenCount ?? 0],
-    ["excerpts used", parts.feature(searchFeature)?.excerpts.foundCount ?? 0],
+    ["excerpts used", parts.feature(searchFeature)?.indexes.excerpts.foundCount ?? 0],
   ];
 }

@@ -113,6 +113,8 @@ export interface Scenario {
   readonly watchedDeadlineMs: number;
   /** How often the nodes change to another version of a function with a migration. */
   readonly deployCount: number;
+  /** Searches that are compared with the keys' state. If there are any, the nodes accept deploys. */
+  readonly searchCount: number;
   /** How often a client falls asleep with calls under way. */
   readonly napCount: number;
   /** Calls that ask each other, once everybody is well again. */
@@ -207,6 +209,8 @@ const claimShare = 0.2;
 const renewalShare = 0.35;
 const watchedShare = 0.15;
 const deployShare = 0.15;
+/** The share of the runs that could accept deploys. */
+const searchShare = 0.45;
 const onePartitionShare = 0.045;
 /** The share of the runs with disks in which keys go cold. */
 const coldShare = 0.6;
@@ -244,7 +248,16 @@ const onlyWedges: Partial<Scenario> = {
 export function scenarioOf(seed: number): Scenario {
   const random = seededRandom(seed, "bucket scenario");
   const scenario = withStalledWatches(drawCluster(seed));
-  return random() < bucketShare ? withBucket(scenario, random) : scenario;
+  return random() < bucketShare ? withBucket(scenario, random) : withSearches(scenario);
+}
+
+/** Nodes that accept deploys refuse `reload`, with which two other workloads change their code. */
+function withSearches(scenario: Scenario): Scenario {
+  const { seed, watchedCallCount, deployCount } = scenario;
+  const isDrawn = seededRandom(seed, "search count")() < searchShare;
+  return isDrawn && watchedCallCount + deployCount === 0
+    ? { ...scenario, searchCount: 60 }
+    : scenario;
 }
 
 function withStalledWatches(scenario: Scenario): Scenario {
@@ -339,6 +352,7 @@ function drawScenario(seed: number): Scenario {
       randomBelow(seededRandom(seed, "watched deadline"), 3)
     ]!,
     deployCount: seededRandom(seed, "deploy count")() < deployShare ? 10 : 0,
+    searchCount: 0,
     napCount: drawNaps(seededRandom(seed, "naps")),
     crossingAskCount: drawCrossingAsks(seededRandom(seed, "crossing ask calls")),
     renewalBurstCount: seededRandom(seed, "renewal bursts")() < renewalShare ? 4 : 0,

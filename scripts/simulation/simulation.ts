@@ -9,6 +9,7 @@
 import type { Functions } from "../../src/definition/function-definition.ts";
 import { chainLimits } from "../../src/features/bucket/saving/next-instant.ts";
 import { rewriteLimits } from "../../src/features/bucket/sweeping/retention.ts";
+import { twinLimits } from "../../src/features/search/ahead/twin.ts";
 import { entityName, type EntityName } from "../../src/model/ids.ts";
 import { recentLimits } from "../../src/replication/copy/recent-commits.ts";
 import { changeLimits } from "../../src/replication/keys/changed-image.ts";
@@ -37,6 +38,9 @@ import { judgeFlow } from "./judges/flow-judge.ts";
 import { MotionCalls } from "./workload/motion-calls.ts";
 import { motionFunctions } from "./workload/motion-functions.ts";
 import { judgeMotion } from "./judges/motion-judge.ts";
+import { SearchCalls } from "./workload/search-calls.ts";
+import { stockFunctions } from "./workload/stock-functions.ts";
+import { StockReleases } from "./workload/stock-releases.ts";
 import { SessionCalls } from "./workload/session-calls.ts";
 import type { History } from "./history.ts";
 import { Violations, type Violation } from "./judges/invariants.ts";
@@ -103,6 +107,8 @@ export async function simulate(
   // A bucket gets checkpoints and new bases within a few instants.
   Object.assign(chainLimits, { checkpointEvery: 4, checkpointsMax: 6, changeBytesMin: 2_000 });
   Object.assign(rewriteLimits, { ageMsMin: 0 });
+  // A release that changes the values of a few keys of a node needs an index of its own.
+  Object.assign(twinLimits, { differingMax: 3 });
   const run = await Simulation.create(scenario, options.isReadable ?? false);
   return run.perform();
 }
@@ -116,6 +122,7 @@ interface Setting {
   readonly tasks: TaskCalls;
   readonly unique: UniqueCalls;
   readonly renewals: RenewalCalls;
+  readonly releases: StockReleases;
 }
 
 class Simulation {
@@ -129,6 +136,8 @@ class Simulation {
   readonly #tasks: TaskCalls;
   readonly #unique: UniqueCalls;
   readonly #renewals: RenewalCalls;
+  readonly #releases: StockReleases;
+  #searches: SearchCalls | undefined;
   #relays: RelayCalls | undefined;
   #leases: LeaseCalls | undefined;
   #motion: MotionCalls | undefined;
@@ -155,6 +164,7 @@ class Simulation {
     this.#tasks = tasks;
     this.#unique = setting.unique;
     this.#renewals = setting.renewals;
+    this.#releases = setting.releases;
     this.#transactions = new TransactionCalls(cluster, scenario, this.#violations);
     this.#tables = new TableCalls(cluster, scenario, this.#violations);
     if (scenario.deployCount > 0)
@@ -188,11 +198,14 @@ class Simulation {
       ...(scenario.tableBurstCount > 0 && tableFunctions),
       ...(scenario.watchedCallCount > 0 && watchedFunctions(1, scenario.watchedDeadlineMs)),
       ...(scenario.deployCount > 0 && shopFunctions(1)),
+      ...(scenario.searchCount > 0 && stockFunctions("plain")),
       ...(scenario.bucket && { series }),
       ...tasks.functions,
       ...unique.functions,
       ...renewals.functions,
     };
+    const releases = new StockReleases(functions);
+    const { featureOptions, onStart } = releases;
     const cluster = await SimulatedCluster.create({
       functions,
       seed,
@@ -207,12 +220,13 @@ class Simulation {
       logger: (node) => recordingLogger(node, records, () => cluster.time.now),
       ...(scenario.hasDisks ? { hasDisks: true, acks: "durable" } : {}),
       auth: scenario.watchedCallCount > 0 ? authByName : undefined,
+      ...(scenario.searchCount > 0 && { featureOptions, onStart }),
       coldKeys: scenario.coldKeys,
       verifyFrames: seed % 8 === 0,
       link: jitteryLink(latencyMs, 0.3),
     });
     return new Simulation(
-      { scenario, cluster, functions, records, lost, tasks, unique, renewals },
+      { scenario, cluster, functions, records, lost, tasks, unique, renewals, releases },
       isReadable,
     );
   }
@@ -242,6 +256,7 @@ class Simulation {
           this.#transactions.burst(withinMs);
           this.#unique.burst(withinMs);
           this.#watched?.callWithin(withinMs);
+          this.#searches?.burst(withinMs);
           this.#flow.ambush();
           this.#transfers.ambush(withinMs);
         },
@@ -270,6 +285,18 @@ class Simulation {
           clients: users,
         });
         this.#watched.start();
+      }
+      if (this.#scenario.searchCount > 0) {
+        this.#searches = new SearchCalls({
+          cluster: this.#cluster,
+          scenario: this.#scenario,
+          violations: this.#violations,
+          releases: this.#releases,
+          client: workload.protectedClient.client,
+          faults,
+          observer,
+        });
+        this.#searches.start();
       }
       workload.start();
       sessions.start();
@@ -309,7 +336,7 @@ class Simulation {
         cluster: this.#cluster,
         violations: this.#violations,
         transfers: this.#transfers.records,
-        renewals: this.#renewals.counts,
+        counted: { ...this.#renewals.counts, ...this.#releases.counts },
         lostBatches: this.#lost.count,
         hash: this.#transcript.hash,
         ...(parts ?? {}),
@@ -375,6 +402,7 @@ class Simulation {
     const tasks = await this.#tasks.finish(workload.protectedClient);
     await this.#watched?.finish(() => this.#judgeRest(healedAt));
     await this.#deploys?.finish(() => this.#judgeRest(healedAt));
+    await this.#searches?.finish(() => this.#judgeRest(healedAt));
     const final = await this.#readAll(workload);
     // Meanwhile a partition may be handed over to its preferred primary.
     await this.#judgeRest(healedAt);
@@ -389,6 +417,7 @@ class Simulation {
       (name) => this.#committed(name),
       (name) =>
         deleted.has(name) ||
+        SearchCalls.mayGo(name) ||
         [MotionCalls, Backups, UniqueCalls, WatchedCalls, TransferCalls, RenewalCalls].some((one) =>
           one.mayGo(name),
         ),

@@ -14,6 +14,7 @@ import type { Acks } from "../model/acks.ts";
 import type { NodeId } from "../model/ids.ts";
 import { beginNode } from "../node/launch.ts";
 import type { Buggify } from "../runtime/buggify.ts";
+import type { FeatureOptions } from "../runtime/feature.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import type { ExactKeys } from "../model/principal.ts";
 import { checkNodeOptions, type NodeOptions, type NodeSettings } from "../node/options.ts";
@@ -50,6 +51,8 @@ export interface SimulatedClusterOptions {
   readonly exposeErrors?: boolean;
   /** Called each time a node has started. */
   readonly onStart?: (node: LatticeNode) => void;
+  /** Creates what a node's features need from their process, each time the node starts. */
+  readonly featureOptions?: (life: Life) => FeatureOptions;
   /** Gives each node a virtual disk that survives its restarts. @default false */
   readonly hasDisks?: boolean;
   /** Lets idle keys leave memory for the disks that `hasDisks` provides. @default false */
@@ -208,6 +211,7 @@ export class SimulatedCluster {
       platform,
       transport,
       compute: this.#compute,
+      featureOptions: this.#options.featureOptions?.(life),
       folder: disk && new VirtualFolder(disk, platform),
       stores: {
         open: ({ url, endpoint = "" }: StoreAddress) =>

@@ -1,10 +1,13 @@
 /** Faults that the simulator found once, as the shortest stories that show them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { stockFunctions, valuesOf } from "../../scripts/simulation/workload/stock-functions.ts";
+import { StockReleases } from "../../scripts/simulation/workload/stock-releases.ts";
 import { crdt, defineFunction, LatticeError } from "../../src/entry/main.ts";
 import { createTestCluster } from "../../src/entry/testing.ts";
 import { nodeOf } from "../../src/model/ids.ts";
 import { nextEra } from "../../src/model/term.ts";
+import { pause } from "../../src/platform/pause.ts";
 import { VirtualTime } from "../../src/platform/virtual/virtual-time.ts";
 import { NodeCall } from "../../src/runtime/calls/node-call.ts";
 import { Access, ofNodes } from "../../src/runtime/clients/access.ts";
@@ -249,4 +252,35 @@ test("a read that loses its answer too late for a retry is no bug of the reader"
   });
   assert.equal(await cluster.client.get("reader", "any").sum(), 0);
   assert.equal(mock.callCount(), 2);
+});
+
+test("a node that is still loading the deployed code does not search the index of its start file", async () => {
+  const functions = stockFunctions("plain");
+  const releases = new StockReleases(functions);
+  const cluster = await SimulatedCluster.create({
+    functions,
+    seed: 1,
+    partitionCount: 2,
+    hasDisks: true,
+    acks: "durable",
+    featureOptions: (life) => {
+      const world = releases.featureOptions(life).deploy!;
+      const load: typeof world.load = (...bundle) =>
+        pause(life.platform.timers, 3_000).then(() => world.load(...bundle));
+      return { deploy: { ...world, load } };
+    },
+  });
+  const { time } = cluster;
+  const lot = { place: 0, stamp: 1 };
+  cluster.start("n1", { join: [] });
+  await time.sleep(1_000);
+  const { deploys } = cluster.running()[0]!;
+  const source = new TextEncoder().encode("all");
+  await time.settled(deploys!.deploy({ id: "1", by: "ann" }, "stock.ts", source, 0));
+  const client = await time.settled(cluster.connect<typeof functions>(["n1"]));
+  await time.settled(client.get("stock", "s00").put(lot));
+  cluster.crash("n1");
+  cluster.start("n1", { join: [] });
+  const { items } = await time.settled(client.find("stock", {}).page().then());
+  assert.deepEqual(items, [{ key: "s00", values: valuesOf("all", lot) }]);
 });

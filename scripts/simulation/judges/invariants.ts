@@ -1,7 +1,7 @@
 /**
  * What must hold in every simulated run, by name. M: membership, P: the promises of replication and
- * placement, C: state and calls, U: unique values, V: versions of code, W: watched queries, S: saving to a bucket,
- * X: transactions between any keys, L: liveness, B: bounds. A failure names one of these;
+ * placement, C: state and calls, U: unique values, V: versions of code, W: watched queries, I: indexes,
+ * S: saving to a bucket, X: transactions between any keys, L: liveness, B: bounds. A failure names one of these;
  * anything else that goes wrong (an exception out of the node's code) is reported as what it is.
  */
 export const invariants = {
@@ -71,6 +71,9 @@ export const invariants = {
   W3: "a watch whose sync gave true includes every call that was answered before",
   W4: "once all watches have ended, no node tracks their reads",
   W5: "a watched query outlasts the faults, and syncs within 30 s after they stop",
+  I1: "a search whose keys and release stand still gives exactly what the index computes from their state",
+  I2: "any other search shows only rows that its keys had meanwhile, and misses no key that matched throughout",
+  I3: "once writes and deploys stop, a live search shows what the index computes from the keys' state",
   S1: "only the cluster that owns a prefix writes its head, and each instant follows the one before",
   S2: "a prefix is taken over only when its head is closed, or has been silent for long enough",
   S3: "a kept instant is whole, loads, and holds a state that the cluster had",
