@@ -50,7 +50,8 @@ spec:
   replicas: 3
   # All start at once, because none is ready alone. Updates still replace one after the other.
   podManagementPolicy: Parallel
-  # Time to copy its share of the keys, before the next one is replaced.
+  # Time to copy its share of the keys, before the next one is replaced. It counts from readiness, which
+  # waits up to five minutes for the node's indexes: add what their build takes beyond that.
   minReadySeconds: 30
   selector:
     matchLabels:
@@ -134,6 +135,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 150
+          # A restarted node is ready once it has the indexes to take over from the next one.
           readinessProbe:
             exec:
               command: [wget, -qO-, http://127.0.0.1:7400/healthz/ready]

@@ -24,9 +24,10 @@ export class Progress {
 
   /**
    * Shows the progress, unless it was shown very recently.
+   * @param keys how many keys are done, or `undefined` if the task counts none
    * @param share the fraction done, 0 to 1, or `undefined` if the total is unknown
    */
-  show(keys: number, share: number | undefined, label = ""): void {
+  show(keys: number | undefined, share: number | undefined, label = ""): void {
     const { isInteractive } = this.#terminal;
     const now = performance.now();
     if (now < this.#saidAt + (isInteractive ? redrawMs : lineMs)) return;
@@ -36,9 +37,9 @@ export class Progress {
     else this.#terminal.comment(text);
   }
 
-  #textOf(keys: number, share: number | undefined, passedMs: number): string {
-    const parts = [`${keys.toLocaleString("en-US")} keys`];
-    if (passedMs > 0)
+  #textOf(keys: number | undefined, share: number | undefined, passedMs: number): string {
+    const parts = keys === undefined ? [] : [`${keys.toLocaleString("en-US")} keys`];
+    if (keys !== undefined && passedMs > 0)
       parts.push(`${Math.round(keys / (passedMs / 1_000)).toLocaleString("en-US")}/s`);
     // Work that is counted in partitions stays at 0 to its end if there is only one.
     if (share === undefined || share === 0) return parts.join("  ");

@@ -50,6 +50,8 @@ export interface Overview extends Percentiles {
   readonly failingKeys?: readonly Remark[];
   /** What was saved aside in the bucket, newest first; absent if nothing was. It does not affect `healthy`. */
   readonly savedAside?: readonly Remark[];
+  /** The progress of the indexes that a deploy or rollback waits for, if any. It does not affect `healthy`. */
+  readonly deployBuild?: Remark;
   /** The version of the cluster's data format. Older nodes do not report it. */
   readonly format?: number;
   /**
@@ -282,7 +284,7 @@ export interface FunctionLoad extends Load, Percentiles {
 
 export interface DoctorView {
   readonly healthy: boolean;
-  /** Whether any copies of partitions are missing or being made, which usually resolves itself. */
+  /** Whether copies of partitions, or their indexes, are missing or being made, which usually resolves itself. */
   readonly isCopying: boolean;
   readonly findings: readonly Finding[];
 }

@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { test } from "node:test";
@@ -11,6 +13,7 @@ import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { verbs } from "../../src/cli/verbs.ts";
 import { checkNodeOptions } from "../../src/node/options.ts";
 import { requires } from "../support/requires.ts";
+import { runProgram } from "../support/run-program.ts";
 import { complaintsOf, container, manifests, podSpec, statefulSet } from "./manifests.ts";
 
 const folder = path.join(repositoryRoot, "examples/deploy");
@@ -104,6 +107,29 @@ test(
     };
     const texts = [undefined, "", "4600\n", "900\n", "$(echo x)"];
     assert.deepEqual(texts.map(alarmFor), ["", "", "3600", "1", ""]);
+  },
+);
+
+test(
+  "a start under systemd lasts until the node is ready, or has died",
+  requires("wget"),
+  async (t) => {
+    const [, written = ""] = /^ExecStartPost=.*? -c '(.*)'$/m.exec(read(unit)) ?? [];
+    const asked: unknown[] = [];
+    const node = createServer(({ url }, response) => {
+      response.writeHead(asked.push(url) < 2 ? 503 : 200).end();
+    });
+    await new Promise<void>((resolve) => node.listen(0, "127.0.0.1", resolve));
+    t.after(() => node.close());
+    const waitFor = (pid: number) =>
+      runProgram("/bin/sh", ["-c", written.replaceAll("$$", "$")], {
+        cwd: folder,
+        env: { MAINPID: `${pid}`, LATTICEWORK_PORT: `${(node.address() as AddressInfo).port}` },
+      });
+    await waitFor(spawnSync("true").pid);
+    assert.equal(asked.length, 0);
+    assert.equal((await waitFor(process.pid)).code, 0);
+    assert.deepEqual(asked, ["/healthz/ready", "/healthz/ready"]);
   },
 );
 

@@ -1,7 +1,6 @@
 /** Asks one node to deploy or roll back, and prints which nodes run the resulting release. */
 import { randomUUID } from "node:crypto";
 import { userInfo } from "node:os";
-import { setTimeout as pause } from "node:timers/promises";
 import { LatticeError } from "latticework";
 import type { Impact } from "../../model/deploy-impact.ts";
 import type { Overview, ReleaseView } from "../../views/views.ts";
@@ -9,17 +8,23 @@ import { counted, printable } from "../../views/wording.ts";
 import { exitCodes, type ExitCode } from "../exit-codes.ts";
 import { givenNode } from "../given-node.ts";
 import { Operator } from "../operate/operator.ts";
-import { underNewCode, whileAlive } from "../operate/while-alive.ts";
 import { Cluster } from "../state/cluster.ts";
 import type { Terminal } from "../terminal.ts";
 import type { Invocation } from "../verb.ts";
+import { answerMsMax, followOrder } from "./follow-order.ts";
 import { hasFailures, impactTexts } from "./impact-text.ts";
 
 interface Deployed {
   readonly release: ReleaseView;
   readonly nodes: readonly string[];
-  readonly behind: readonly { readonly node: string; readonly problem: string }[];
+  readonly behind: readonly NodeProblem[];
   readonly impact?: readonly Impact[];
+  readonly unprepared?: readonly NodeProblem[];
+}
+
+interface NodeProblem {
+  readonly node: string;
+  readonly problem: string;
 }
 
 export interface ReleaseOrder {
@@ -28,27 +33,18 @@ export interface ReleaseOrder {
   readonly body: string;
 }
 
-/**
- * How long to keep asking the other nodes whether an interrupted deploy succeeded in creating its
- * release.
- */
-const inquireMs = 15_000;
-const inquireEveryMs = 500;
-const answerMsMax = 2_000;
-
 export async function orderRelease(
   { page, query, body }: ReleaseOrder,
   invocation: Invocation,
   terminal: Terminal,
 ): Promise<ExitCode> {
   const [operator, cluster] = [await Operator.reach(invocation), await Cluster.reach(invocation)];
-  if ((await operator.status()).format === undefined) {
+  const before = await operator.status();
+  if (before.format === undefined) {
     throw new LatticeError("incompatible", `${operator.address} runs an older version: upgrade it`);
   }
   const id = randomUUID();
   const target = `${page}?${String(new URLSearchParams({ ...query, id, by: userName() }))}`;
-  const send = (to: Operator): Promise<Deployed> =>
-    whileAlive(to, underNewCode, (signal) => to.send(target, body, signal));
   terminal.progress(
     page === "deploy" ? "trying it on one node, then on all …" : "waiting for all nodes …",
   );
@@ -59,20 +55,17 @@ export async function orderRelease(
     process.exit(130);
   };
   process.once("SIGINT", interrupted);
-  const outcome = send(operator).catch(async (error: unknown) => {
-    const isOpen = error instanceof LatticeError && (error.retryable || isUnknown(error));
-    if (!isOpen) throw error;
-    // Do not simply retry: code that has crashed one node would crash them all.
-    const witness = await whoKnows(id, cluster);
-    if (witness !== undefined) return send(witness);
-    const what = `the ${page} was interrupted, and no node that answers has it`;
-    throw new LatticeError("unavailable", `${what}: check latticework status; ${error.message}`);
-  });
+  const entry = { operator: operator.pinned(), before };
+  const outcome = followOrder<Deployed>({ id, name: page, target, body }, entry, cluster, terminal);
   const deployed = await outcome.finally(() => process.off("SIGINT", interrupted));
-  const { release, nodes, behind, impact = [] } = deployed;
+  const { release, nodes, behind, impact = [], unprepared = [] } = deployed;
   terminal.result(deployed, () => `${titleOf(release)} runs on ${counted(nodes.length, "node")}`);
   for (const { node, problem } of behind) {
     terminal.comment(`${terminal.paint("yellow", "●")} not on ${node}: ${printable(problem)}`);
+  }
+  for (const { node, problem } of unprepared) {
+    const what = `searches wait while ${node} builds its indexes: it ${printable(problem)}`;
+    terminal.comment(`${terminal.paint("yellow", "●")} ${what}`);
   }
   for (const text of impact.flatMap((one) => impactTexts(one, invocation))) {
     terminal.comment(`${terminal.paint("yellow", "●")} ${text}`);
@@ -110,23 +103,6 @@ function userName(): string {
     // A container's user often has no name.
     return "";
   }
-}
-
-function isUnknown({ code }: LatticeError): boolean {
-  return code === "indeterminate" || code === "deadline_exceeded";
-}
-
-/**
- * Polls the nodes until one lists the release `id`, and returns that node; `undefined` on timeout.
- */
-async function whoKnows(id: string, cluster: Cluster): Promise<Operator | undefined> {
-  for (const until = performance.now() + inquireMs; performance.now() < until;) {
-    const operator = cluster.next();
-    const view = await overviewOf(operator);
-    if (view.releases?.some((release) => release.id === id) === true) return operator;
-    await pause(inquireEveryMs);
-  }
-  return undefined;
 }
 
 function titleOf({ number, bundle, rollbackTo }: ReleaseView): string {

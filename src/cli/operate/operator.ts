@@ -207,7 +207,9 @@ export class Operator {
     });
     if (response.ok) return response;
     const problem = (await response.json().catch(() => undefined)) as Problem | undefined;
-    if (problem?.code !== undefined) throw new LatticeError(problem.code, problem.detail);
+    // A proxy's own answer may be JSON with a `code` too.
+    if (typeof problem?.code === "string" && typeof problem.detail === "string")
+      throw new LatticeError(problem.code, problem.detail);
     throw new LatticeError("unavailable", `${this.address} answered ${response.status}`);
   }
 

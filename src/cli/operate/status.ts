@@ -33,11 +33,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   terminal.result(view, () => [tablesText(view), ...notes].join("\n"));
   warnOf(view.troubles, invocation, terminal);
   if (view.healthy) terminal.comment(`${terminal.paint("green", "●")} ${view.summary}`);
-  if (view.heldAt !== undefined) warnOf([heldRemark(view.heldAt)], invocation, terminal);
-  const upgrade = view.format === undefined ? olderNode : view.upgrade;
-  if (upgrade !== undefined) warnOf([upgrade], invocation, terminal);
-  warnOf([...(view.savedAside ?? []), ...(view.failingKeys ?? [])], invocation, terminal);
-  warnOf(taskRemarks(view.tasks), invocation, terminal);
+  warnOf(harmlessRemarks(view), invocation, terminal);
   for (const note of uncountedNotes(view.tasksNotReported)) terminal.comment(note);
   // Older nodes do not report this count.
   const hasRefused = view.refusedSendCount > 0;
@@ -49,6 +45,18 @@ export const run: RunVerb = async (invocation, terminal) => {
   terminal.next([view.healthy ? whenHealthy : "timeline", ...givenNode(invocation)]);
   return view.healthy ? exitCodes.ok : exitCodes.unhealthy;
 };
+
+/** What deserves attention, but leaves the cluster healthy. */
+function harmlessRemarks(view: Overview): Remark[] {
+  return [
+    view.deployBuild,
+    view.heldAt === undefined ? undefined : heldRemark(view.heldAt),
+    view.format === undefined ? olderNode : view.upgrade,
+    ...(view.savedAside ?? []),
+    ...(view.failingKeys ?? []),
+    ...taskRemarks(view.tasks),
+  ].filter((remark) => remark !== undefined);
+}
 
 function tablesText({ nodes, releases = [], connectors = [], bucket }: Overview): string {
   const latest = releases.slice(0, releasesShown).map((each) => releaseRow(each, timeText));

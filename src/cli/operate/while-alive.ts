@@ -1,6 +1,7 @@
 /** Waits for a request whose work has no fixed length, for as long as its node shows signs of life. */
 import { setTimeout as pause } from "node:timers/promises";
 import { LatticeError } from "latticework";
+import type { NodeStatus } from "latticework/node";
 import type { Operator } from "./operator.ts";
 
 /** How long the node may be unresponsive, and the end of the message if it stays so. */
@@ -17,11 +18,15 @@ export const underNewCode: Silence = {
 
 const pollMs = 500;
 
-/** Polls a node's status while `request` runs, and fails if the node stops answering. */
+/**
+ * Polls a node's status while `request` runs, and fails if the node stops answering.
+ * @param onStatus is told each status that arrives before the request ends
+ */
 export async function whileAlive<T>(
   operator: Operator,
   { msMax, advice }: Silence,
   request: (signal: AbortSignal) => Promise<T>,
+  onStatus?: (status: NodeStatus) => void,
 ): Promise<T> {
   const pinned = operator.pinned();
   const over = new AbortController();
@@ -29,10 +34,11 @@ export async function whileAlive<T>(
   const watch = async (): Promise<never> => {
     for (;;) {
       await pause(pollMs, undefined, { signal });
-      await pinned.status(msMax).catch((error: unknown) => {
-        if (!(error instanceof LatticeError) || error.code !== "unavailable") return;
+      const status = await pinned.status(msMax).catch((error: unknown) => {
+        if (!(error instanceof LatticeError) || error.code !== "unavailable") return undefined;
         throw new LatticeError("unavailable", `${pinned.address} has stopped answering${advice}`);
       });
+      if (status !== undefined && !signal.aborted) onStatus?.(status);
     }
   };
   try {

@@ -44,6 +44,7 @@ export function OverviewPage({ overview, samples }: PageProps) {
           {view.failingKeys?.map((each) => (
             <Warning key={each.what} remark={each} />
           ))}
+          {view.deployBuild && <Warning remark={view.deployBuild} />}
           {view.upgrade && <Warning remark={view.upgrade} />}
           {view.refusedSendCount > 0 && (
             <p class="notice warning">

@@ -14,6 +14,7 @@ import { conflictsOf } from "./conflicts.ts";
 import { connectorsOf } from "./connectors.ts";
 import { failingKeysOf } from "./failing-keys.ts";
 import { fullOutboxesOf } from "./full-outboxes.ts";
+import { buildRemarks, missingStandbyRemarks } from "./index-builds.ts";
 import { largePartitionRemarks } from "./large-partition.ts";
 import { misfitFindingsOf } from "./misfits.ts";
 import { quarantineOf } from "./quarantine.ts";
@@ -64,7 +65,8 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
   ]);
   const troubles = troublesOf(members, health).map((trouble) => ({ isGood: false, ...trouble }));
   const well = { isGood: true, what: "all nodes answer, and every key has its copies" };
-  const slow = slowReadRemarks([...health.values()].map(({ status }) => status));
+  const statuses = [...health.values()].map(({ status }) => status);
+  const slow = slowReadRemarks(statuses);
   const failedTasks = failedTaskRemarks(counts.tasks);
   // Warnings leave the cluster healthy, and so change no exit code.
   const warnings: readonly Remark[] = [
@@ -72,6 +74,8 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     ...conflicts,
     ...strainRemarks(strain, node.parts.settings.partitionCount),
     ...largePartitionRemarks(largest),
+    ...missingStandbyRemarks(statuses),
+    ...buildRemarks(statuses, "deploy"),
     ...failedTasks.handled,
   ];
   const findings: readonly Finding[] = [
@@ -93,7 +97,9 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
   ];
   return {
     healthy: findings.every(({ isGood }) => isGood),
-    isCopying: [...health.values()].some(({ lackingCount }) => lackingCount > 0),
+    isCopying:
+      [...health.values()].some(({ lackingCount }) => lackingCount > 0) ||
+      buildRemarks(statuses, "takeover").length > 0,
     findings,
   };
 }

@@ -9,6 +9,7 @@ import { bucketFieldsOf, bucketNowOf, savedAsideOf } from "./bucket.ts";
 import { connectorsOf } from "./connectors.ts";
 import { failingKeysOf } from "./failing-keys.ts";
 import { fullOutboxesOf } from "./full-outboxes.ts";
+import { buildRemarks } from "./index-builds.ts";
 import { nodeViewOf } from "./nodes.ts";
 import { percentilesOf } from "./percentiles.ts";
 import { quarantineOf } from "./quarantine.ts";
@@ -55,6 +56,8 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
   const functions = [...load.values()].flatMap((report) => report.functions);
   const { format } = node.parts;
   const saved = bucketFieldsOf(health, now);
+  const statuses = [...health.values()].map(({ status }) => status);
+  const [deployBuild] = buildRemarks(statuses, "deploy");
   const { isGood: _, ...upgrade } = upgradeFindingOf(format.stages, health);
   return {
     cluster: node.parts.settings.cluster,
@@ -64,6 +67,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     undefinedFunctions: undefinedFunctionsOf(health),
     ...(failingKeys.length > 0 && { failingKeys }),
     ...(savedAside.length > 0 && { savedAside }),
+    ...(deployBuild && { deployBuild }),
     format: format.current,
     ...(upgrade.advice === undefined ? {} : { upgrade }),
     refusedSendCount: sum([...refused.values()], (count) => count),

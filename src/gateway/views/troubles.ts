@@ -6,6 +6,7 @@ import type { Remark } from "../../views/views.ts";
 import { printable } from "../../views/wording.ts";
 import type { MemberUpdate } from "../../wire/membership-messages.ts";
 import { bucketTroublesOf } from "./bucket.ts";
+import { buildRemarks } from "./index-builds.ts";
 import type { Survey } from "./survey.ts";
 
 /** The fields of a node's status whose problems have their own wording and advice in this file. */
@@ -20,9 +21,12 @@ export function troublesOf(
 ): readonly Remark[] {
   const lost = members.filter(({ id }) => !health.has(id));
   const present = members.filter(({ id }) => health.has(id));
+  const statuses = [...health.values()].map(({ status }) => status);
   return [
     ...lost.map(lossOf),
     ...present.flatMap((member) => troublesOfNode(member, health.get(member.id)!)),
+    ...buildRemarks(statuses, "searches"),
+    ...buildRemarks(statuses, "takeover"),
     ...codeTroublesOf(health),
     ...bucketTroublesOf(health),
   ];
