@@ -6,7 +6,8 @@
  *     primary   batch 7: [delta p3, delta p9, snapshot p4, delta p1] ─▶
  *     follower  ◀─ receipt 7, except [1]          p9 was not in steady state, and replies separately
  *
- * A receipt is only shorthand for `ack`s, so replicas and their rules are unaware of it.
+ * A receipt is only shorthand for `ack`s, so replicas and their rules are unaware of it. A batch of
+ * pieces gets one too, which paces its sender (`piece-window.ts`).
  */
 import type { ProcessId } from "../../model/ids.ts";
 import type { ReplicationMessage } from "../../wire/replication-messages.ts";
@@ -20,8 +21,13 @@ interface Batch {
 
 const noEntries: Entries = [];
 
+/** Whether a batch holds pieces of a long message. Those are never mixed with other messages. */
+export function arePieces(entries: Entries): boolean {
+  return entries[0]?.message.type === "piece";
+}
+
 /**
- * The batches of deltas that this process has sent, kept until their receipt arrives or the link
+ * The batches of deltas or pieces that this process has sent, kept until their receipt arrives or the link
  * breaks.
  */
 export class OpenBatches {
@@ -29,11 +35,12 @@ export class OpenBatches {
   #count = 0;
 
   /**
-   * Builds a replication message from `entries`. If they include a delta, the batch is numbered and
+   * Builds a replication message from `entries`. If they include a delta or a piece, the batch is numbered and
    * kept until the receiver acknowledges it.
    */
   open(to: ProcessId, entries: Entries): ReplicationMessage {
-    if (!entries.some(({ message }) => message.type === "delta")) return { entries };
+    if (!arePieces(entries) && !entries.some(({ message }) => message.type === "delta"))
+      return { entries };
     const batch = { number: ++this.#count, entries };
     const open = this.#open.get(to);
     if (open === undefined) this.#open.set(to, [batch]);

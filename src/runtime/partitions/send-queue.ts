@@ -14,6 +14,7 @@ import type {
 } from "../../wire/replication-messages.ts";
 import { deltaBytesOf } from "../../wire/transaction.ts";
 import { imageBytes } from "./image-contents.ts";
+import { PieceWindow } from "./piece-window.ts";
 
 /** The approximate size of one batch of replication messages. */
 export const messageBytes = 64 * 1024;
@@ -48,8 +49,9 @@ export class SendQueue {
   isFull = false;
   /** How long the next snapshot has waited for a receiver that is behind. */
   pausedMs = 0;
-  /** The timer that checks again whether that snapshot may leave. */
+  /** The timer that checks again whether waiting pieces may leave. */
   retry: Timer | undefined = undefined;
+  readonly window = new PieceWindow();
   #small: OutgoingEntry[] = [];
   /** Each partition's first large message or transfer, and all its later messages. */
   readonly #held = new Map<PartitionId, Held[]>();
@@ -152,6 +154,7 @@ export class SendQueue {
   }
 
   #takePieces(isPaused: boolean): readonly OutgoingEntry[] {
+    if (this.window.isFull) return [];
     const transfer = (this.#begun ??= this.#nextTransfer(isPaused));
     if (transfer === undefined) return [];
     if (!isPaused) this.pausedMs = 0;

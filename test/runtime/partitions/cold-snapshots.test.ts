@@ -5,6 +5,7 @@ import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
 import { ImageAssembly } from "../../../src/runtime/partitions/image-pieces.ts";
 import { Incoming } from "../../../src/runtime/partitions/incoming.ts";
 import { Outgoing, pauseMsMax } from "../../../src/runtime/partitions/outgoing.ts";
+import { receiptMsMax } from "../../../src/runtime/partitions/piece-window.ts";
 import type { OutgoingEntry } from "../../../src/runtime/partitions/send-queue.ts";
 import { Entity } from "../../../src/state/entity.ts";
 import type { ImageEntity, PartitionMessage } from "../../../src/wire/replication-messages.ts";
@@ -20,6 +21,8 @@ class Sender {
   readCount = 0;
   pinCount = 0;
   isBehind = false;
+  /** Whether the receiver confirms each batch at once. */
+  confirms = true;
   /** The number of batches that the link still takes. */
   #room = 0;
   readonly outgoing = new Outgoing({
@@ -28,6 +31,7 @@ class Sender {
     send: (_to, { entries }) => {
       this.#room -= 1;
       this.sent.push(...entries);
+      if (this.confirms) this.time.timers.defer(() => this.outgoing.confirmed(peer));
       return undefined;
     },
     isBehind: () => this.isBehind,
@@ -89,6 +93,23 @@ test("many small cold keys are read over several turns of the event loop", async
   sender.outgoing.flush(peer);
   assert.ok(sender.readCount < 2_000);
   await done;
+  assert.deepEqual(sender.finished, [1]);
+});
+
+test("pieces wait for receipts, but commits do not, and a lost receipt only delays them", async () => {
+  const sender = new Sender();
+  sender.confirms = false;
+  sender.push(1, snapshotOf(sender.coldKeys(10_000, 300)));
+  await sender.allow();
+  await sender.time.sleep(receiptMsMax / 2);
+  const { length } = sender.sent;
+  assert.ok(length > 1 && sender.readCount < 1_500, `${sender.readCount} keys have left`);
+  sender.push(2, delta(keyBytes));
+  await sender.allow();
+  sender.outgoing.confirmed(peer);
+  const types = new Set(sender.sent.slice(length).map(({ message }) => message.type));
+  assert.deepEqual([...types], ["delta", "piece"]);
+  await sender.time.sleep(30 * receiptMsMax);
   assert.deepEqual(sender.finished, [1]);
 });
 

@@ -40,6 +40,7 @@ function stage() {
     send: (_to, message) => sent.push(message),
     perform: () => assert.fail("there are no effects"),
     failed: (_partition, error) => assert.ifError(error),
+    confirmedPieces: (by) => log.push(`${by} confirms pieces`),
     stamped: () => undefined,
   });
   return { log, sent, batches, incoming };
@@ -53,6 +54,15 @@ test("a receipt acknowledges the deltas that were followed, and leaves the other
   assert.equal(follower.sent.length, 1);
   primary.incoming.receive("b#1", follower.sent[0]!, 0);
   assert.deepEqual(primary.log, ["b#1 holds 10", "b#1 holds 13"]);
+});
+
+test("a batch of pieces gets a receipt too", () => {
+  const [primary, follower] = [stage(), stage()];
+  const message = { type: "piece", image: 0, index: 0, entities: [], log: [] } as const;
+  const entries = [{ partition: 0, message: { ...message, rest: undefined } }];
+  follower.incoming.receive("a#1", primary.batches.open("b#1", entries), 0);
+  primary.incoming.receive("b#1", follower.sent[0]!, 0);
+  assert.deepEqual(primary.log, ["b#1 confirms pieces"]);
 });
 
 test("a receipt says nothing of a batch that was lost, of another process, or of an earlier link", () => {
