@@ -86,6 +86,7 @@ export const searchFeature = (runtime: Runtime) => {
       const { type } = event;
       if (type === "reloaded") indexes.switchCode(event.change);
       else if (type === "linked") indexes.otherNodes.tell([event.node]);
+      else if (type === "leaving") indexes.otherNodes.isLeaving = true;
       else if (type === "started" || type === "memory-short") indexes.review();
       else if (type === "clock-set") {
         lists.clear();

@@ -50,11 +50,15 @@ const olderNodeMs = 1_500;
 const stalledMs = 10_000;
 /** What is known of a target is forgotten when no handover has asked for it for this long. */
 const targetKeptMs = 2 * timeoutMs;
+/** Each move costs totals and counts a scan. So a node that stays lets partitions go only this often. */
+const batchMs = 10_000;
 
-/** A node to which this one wants to hand partitions. They go in one batch, since each change costs searches a scan. */
+/** A node to which this one wants to hand partitions. All that are offered go together. */
 interface Target {
   readonly offered: Set<PartitionId>;
   ready: ReadonlySet<PartitionId>;
+  /** When partitions were last added to `ready`. */
+  batchAt: number;
   stepCount: number;
   advancedAt: number;
   wantedAt: number;
@@ -62,6 +66,7 @@ interface Target {
 
 export class OtherNodes {
   readonly operations = answering(indexesOperation, ({ input }) => this.#answer(input));
+  isLeaving = false;
   readonly #runtime: Runtime;
   readonly #indexes: Indexes;
   readonly #targets = new Map<NodeId, Target>();
@@ -95,6 +100,7 @@ export class OtherNodes {
       target = {
         offered: new Set(),
         ready: new Set(),
+        batchAt: -Infinity,
         stepCount: -1,
         advancedAt: now,
         wantedAt: now,
@@ -164,10 +170,13 @@ export class OtherNodes {
   #noteAnswer(target: Target, offered: readonly PartitionId[], answer: Answer): void {
     // The target may be waiting for this node's own build.
     const stepCount = answer.stepCount + this.#indexes.stepCount;
-    if (stepCount !== target.stepCount || answer.isReady)
-      target.advancedAt = this.#runtime.platform.clock.now();
+    const now = this.#runtime.platform.clock.now();
+    if (stepCount !== target.stepCount || answer.isReady) target.advancedAt = now;
     target.stepCount = stepCount;
-    if (answer.isReady && offered.length > 0) target.ready = new Set([...target.ready, ...offered]);
+    if (!answer.isReady || offered.length === 0) return;
+    if (!this.isLeaving && now < target.batchAt + batchMs) return;
+    target.ready = new Set([...target.ready, ...offered]);
+    target.batchAt = now;
   }
 
   async #answer({ searched, offered }: Question): Promise<Answer> {
