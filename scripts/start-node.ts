@@ -44,6 +44,7 @@ const usage = `Usage: npm run node -- [options]
   --data-dir FOLDER where it writes down what it holds (default nowhere)
   --durable         with --data-dir: answer when a majority has a change on disk
   --cold-keys       with --data-dir: let idle keys leave memory
+  --accept-deploys  run what \`latticework deploy\` sends
   --bucket URL      save the cluster there, and start from it: s3://bucket/prefix or file:///path
   --bucket-every T  how often to save, such as 30s (default 10s)
   --bucket-keep T   how long to keep earlier instants (default 7d)
@@ -74,6 +75,7 @@ const flags = {
   "data-dir": { type: "string" },
   durable: { type: "boolean", default: false },
   "cold-keys": { type: "boolean", default: false },
+  "accept-deploys": { type: "boolean", default: false },
   bucket: { type: "string" },
   "bucket-every": { type: "string" },
   "bucket-keep": { type: "string" },
@@ -112,6 +114,7 @@ async function main(): Promise<void> {
       minNodes: values["min-nodes"],
       dataDir: values["data-dir"],
       coldKeys: values["cold-keys"],
+      acceptDeploys: values["accept-deploys"],
       bucketEvery: values["bucket-every"],
       bucketKeep: values["bucket-keep"],
       tlsCert: values["tls-cert"],

@@ -3,6 +3,7 @@
  * its insides: the process that started it may ask what this process itself holds. Such a node may
  * be killed as often as a proof likes.
  */
+import * as latticework from "latticework";
 import { connectToWatch } from "../../src/client/watching-client.ts";
 import type { NodeOptions } from "latticework/node";
 import { Gateway } from "../../src/gateway/gateway.ts";
@@ -14,6 +15,7 @@ import { threadedGzip } from "../../src/features/bucket/format/gzip.ts";
 import { openStore } from "../../src/features/bucket/stores/open-store.ts";
 import type { StoreAddress } from "../../src/features/bucket/stores/store-address.ts";
 import { ThreadPool } from "../../src/features/compute/thread-pool.ts";
+import { realCode } from "../../src/features/deploy/real-code.ts";
 import { launchNode } from "../../src/node/launch.ts";
 import { nodeTransport } from "../../src/node/node-transport.ts";
 import { checkNodeOptions } from "../../src/node/options.ts";
@@ -61,16 +63,21 @@ export async function launchInspectable(
   const gateway = new Gateway(platform);
   const transport = new ReroutedTransport(nodeTransport(settings, platform, gateway), ways);
   const compute = new ThreadPool({ logger: platform.logger });
+  const code = settings.acceptDeploys
+    ? await realCode(settings, platform, { latticework })
+    : undefined;
   const world = {
     platform,
     transport,
     compute,
+    featureOptions: { deploy: code?.world },
     folder: folderOf(settings.dataDir, powerRecord),
     stores: { open: (address: StoreAddress) => openStore(address, platform), gzip: threadedGzip },
     connectToWatch: (address: string, auth: string) =>
       connectToWatch(address, auth, { platform, transport }),
   };
-  const node = await launchNode(settings, world).catch((error: unknown) => {
+  const { functions } = code ?? settings;
+  const node = await launchNode({ ...settings, functions }, world).catch((error: unknown) => {
     platform.close();
     throw error;
   });

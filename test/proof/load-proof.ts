@@ -21,6 +21,7 @@ const modules: Record<ProofName, () => Promise<{ readonly proof: Proof }>> = {
   pause: () => import("./failover/pause.ts"),
   "power-cut": () => import("./failover/power-cut.ts"),
   "rolling-restart": () => import("./failover/rolling-restart.ts"),
+  "searches-go-on": () => import("./failover/searches-go-on.ts"),
   "three-hosts": () => import("./failover/three-hosts.ts"),
   follow: () => import("./features/follow.ts"),
   "keys-and-find": () => import("./features/keys-and-find.ts"),

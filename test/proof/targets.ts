@@ -38,6 +38,9 @@ export const promises = {
   "live-pages":
     "three nodes with half a core each: after SIGKILL of one, the longest call beside 200 watches takes at " +
     "most twice as long as without any (medians of three interleaved runs), and every watch stays live",
+  "searches-go-on":
+    "30,000 indexed orders on three nodes, through two deploys, a rollback, a crash, and each node leaving " +
+    "and joining: 0 failed or wrong searches, the longest within 1 s of twice the longest call",
   pause:
     "SIGSTOP of a primary for 1 s: not declared dead, no primary moved; for 30 s: others serve " +
     "within 5 s, it comes back with a higher incarnation, its unacknowledged calls are " +
@@ -176,6 +179,7 @@ export const targets = {
     firstSuccessMsMax: 2_000,
   },
   livePages: { orders: 100_000, watches: 200, callsPerS: 250, runs: 3, ratioMax: 2 },
+  searchesGoOn: { orders: 30_000, callsPerS: 20, slackMs: 1_000 },
   rollingRestart: { p99MsMax: 500 },
   pause: { shortMs: 1_000, longMs: 30_000, servedMsMax: 5_000 },
   movement: { timesIdealMax: 1.25, sizes: [3, 10, 30], restartMs: 5_000 },

@@ -13,12 +13,14 @@ export interface ClusterProof<F> {
   readonly control: string;
   readonly fault: Parameters<Plant["change"]>;
   readonly proxied?: boolean;
+  /** More options of `npm run node`. */
+  readonly nodeArgs?: readonly string[];
   readonly run: (stage: Stage<F>) => Promise<Omit<Verdict, "records">>;
 }
 
 export function clusterProof<F>(
   functionsFile: string,
-  { control, fault, proxied = false, run }: ClusterProof<F>,
+  { control, fault, proxied = false, nodeArgs = [], run }: ClusterProof<F>,
 ): Proof {
   return {
     control,
@@ -29,6 +31,7 @@ export function clusterProof<F>(
         nodes: 3,
         functionsFile,
         proxied,
+        nodeArgs: () => nodeArgs,
         ...(options.smoke && smokeCluster),
         root: plant?.root,
       });
