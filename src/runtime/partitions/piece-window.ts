@@ -5,7 +5,7 @@
  */
 
 /** Pieces wait once this many batches, and this many keys in them, are unconfirmed. */
-const most = { batchCount: 2, keyCount: 512 };
+const most = { batchCount: 2, keyCount: 128 };
 /** After waiting this long, the sender goes on, since a batch or its receipt may have been lost. */
 export const receiptMsMax = 1_000;
 

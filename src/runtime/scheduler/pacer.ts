@@ -14,7 +14,7 @@ export class Pacer {
 
   constructor(clock: Clock, timers: Timers) {
     this.#clock = clock;
-    this.#slice = new TimeSlice(clock, timers, () => void this.#wake());
+    this.#slice = new TimeSlice(clock, timers, () => void this.#wake(), { matchesOthers: true });
   }
 
   /** Whether a job must await `wait` before its next piece of work. */
