@@ -44,7 +44,7 @@ export type { ExactKeys, Grant, Permission, Principal } from "../model/principal
 export type { Session, SessionOptions } from "../definition/calling/session.ts";
 export type { AttachOptions } from "../gateway/attach-options.ts";
 export type { EventStats } from "../features/events/event-stats.ts";
-export type { IndexStats } from "../features/search/index-stats.ts";
+export type { IndexBuild, IndexStats, MissingStandby } from "../features/search/index-stats.ts";
 export type { KeyStats, Usage } from "../runtime/metering/function-stats.ts";
 export type { FunctionSummary } from "../runtime/registry/registry.ts";
 export type { KeyPlace } from "../node/where-is.ts";

@@ -35,12 +35,17 @@ function quarantineRemark(call: QuarantinedCallView): Remark {
   const place = call.stack?.find((frame) => !frame.endsWith("(<anonymous>)"));
   return {
     what: quarantineText(call) + (place === undefined ? "" : `; it was in ${printable(place)}`),
-    advice:
-      call.pausedUntil === undefined
-        ? "deploy a fix; if the call is still quarantined after that, run"
-        : "move long work to ctx.compute; to try again now, run",
+    advice: adviceFor(call),
     command: ["release", releaseTarget(call)],
   };
+}
+
+function adviceFor({ operation, pausedUntil }: QuarantinedCallView): string {
+  if (operation.startsWith("[index of release"))
+    return "that release does not run now: fix its index before you deploy it or roll back to it, and run";
+  return pausedUntil === undefined
+    ? "deploy a fix; if the call is still quarantined after that, run"
+    : "move long work to ctx.compute; to try again now, run";
 }
 
 function overrunRemark(overrun: OverrunView): Remark {

@@ -207,7 +207,7 @@ test("behind a load balancer, a deploy is not repeated after its node has died",
   await nodes[0]!.process.ended;
   rmSync(project.at("slow"));
   const { stderr, how } = await deploy.ended;
-  assert.match(stderr, /the deploy was interrupted, and no node that answers has it/);
+  assert.match(stderr, /the deploy was interrupted, and no node that answers has it: .* repeat it/);
   assert.deepEqual([how, proxy.deployCount()], [3, 2]);
 });
 

@@ -59,14 +59,15 @@ export async function followOrder<T>(
     } catch (error) {
       if (!leavesOpen(error)) throw error;
       const lost = (what: string): LatticeError =>
-        new LatticeError(
-          "unavailable",
-          `the ${order.name} ${what}: check latticework status; ${error.message}`,
-        );
+        new LatticeError("unavailable", `the ${order.name} ${what}`);
+      const unclear = `check latticework status; ${error.message}`;
       if (outcomeTryCount === outcomeTriesMax)
-        throw lost("was made, but its report did not arrive");
+        throw lost(`was made, but its report did not arrive: ${unclear}`);
       const witness = await whoKnows(order, entry, cluster, show);
-      if (witness === undefined) throw lost("was interrupted, and no node that answers has it");
+      if (typeof witness === "string") {
+        const advice = witness === "nobody" ? "check latticework status, and repeat it" : unclear;
+        throw lost(`was interrupted, and no node that answers has it: ${advice}`);
+      }
       if (witness.hasRelease) outcomeTryCount += 1;
       to = witness.operator;
     }
@@ -81,19 +82,21 @@ function leavesOpen(error: unknown): error is LatticeError {
 
 /**
  * Polls the nodes until it is safe to repeat the order at one of them, and returns that node.
- * Returns `undefined` if none has known the order for a while.
+ * If none has known the order for a while, it says whether any has answered at all.
  */
 async function whoKnows(
   order: SentOrder,
   entry: Entry,
   cluster: Cluster,
   show: (status: NodeStatus) => void,
-): Promise<{ readonly operator: Operator; readonly hasRelease: boolean } | undefined> {
+): Promise<{ readonly operator: Operator; readonly hasRelease: boolean } | "nobody" | "no answer"> {
+  let hasAnswer = false;
   for (let until = performance.now() + inquireMs; performance.now() < until;) {
     await pause(inquireEveryMs);
     for (const operator of [entry.operator, cluster.next()]) {
       const status = await operator.status(answerMsMax).catch(() => undefined);
       if (status === undefined) continue;
+      hasAnswer = true;
       show(status);
       if (listingOf(order, status) !== undefined) {
         until = performance.now() + inquireMs;
@@ -106,7 +109,7 @@ async function whoKnows(
         return { operator, hasRelease: true };
     }
   }
-  return undefined;
+  return hasAnswer ? "nobody" : "no answer";
 }
 
 /**

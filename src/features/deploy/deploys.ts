@@ -318,7 +318,8 @@ const notAccepting = "does not accept deploys: restart it with --accept-deploys"
 /** Refuses code that would block or end one node after the other. */
 function refuseDanger(impact: readonly Impact[]): void {
   for (const { function: name, danger } of impact) {
-    const way = "look into it with deploy --check, or deploy anyway with --trial 0s";
+    const way =
+      "look into it with deploy --check, or if it is only slow, deploy anyway with --trial 0s";
     if (danger !== undefined) throw refusal(`${name}: ${danger}; ${way}`);
   }
 }

@@ -50,12 +50,16 @@ export async function prepareAll(runtime: Runtime, plan: Plan): Promise<readonly
   };
   if ((await askNode(self)) === "nothing") return [];
   for (let waitMs = pauseMs.first; ; waitMs = Math.min(2 * waitMs, pauseMs.max)) {
-    const peers = requests.peers.filter((one) => runtime.cluster.members.get(one)?.status !== "dead");
+    const peers = requests.peers.filter(
+      (one) => runtime.cluster.members.get(one)?.status !== "dead",
+    );
     const nodes = [self, ...peers.filter((node) => format.speaks(node, protocol))];
     const answers = (await Promise.all(nodes.map(askNode))).map((answer) =>
       answer === "nothing" ? ready : answer,
     );
-    const problem = answers.find((answer) => answer !== undefined && answer.problem !== "")?.problem;
+    const problem = answers.find(
+      (answer) => answer !== undefined && answer.problem !== "",
+    )?.problem;
     if (problem !== undefined) throw refusal(problem);
     share = answers.reduce((sum, answer) => sum + (answer?.share ?? 0), 0) / answers.length;
     advanced(share);
@@ -66,7 +70,10 @@ export async function prepareAll(runtime: Runtime, plan: Plan): Promise<readonly
       const older = peers.filter((node) => !nodes.includes(node));
       return [
         ...nodes.map((node, at) => ({ node, problem: shortfallOf(answers[at]) })),
-        ...older.map((node) => ({ node, problem: "cannot build indexes ahead until it is upgraded" })),
+        ...older.map((node) => ({
+          node,
+          problem: "cannot build indexes ahead until it is upgraded",
+        })),
       ].filter((one) => one.problem !== "");
     }
     await pause(scheduler, waitMs);

@@ -54,7 +54,14 @@ export interface Requests {
 }
 
 /** The timeout of each request. Requests that load a bundle get longer than a load may take. */
-const timeoutsMs = { verify: 40_000, examine: 40_000, look: 40_000, history: 2_000, piece: 10_000, prepare: 10_000 };
+const timeoutsMs = {
+  verify: 40_000,
+  examine: 40_000,
+  look: 40_000,
+  history: 2_000,
+  piece: 10_000,
+  prepare: 10_000,
+};
 
 /**
  * Sends a deploy request to a node.

@@ -34,7 +34,10 @@ export class KeyLists {
 
   changed(partition: PartitionId, name: EntityName): void {
     if (this.#lists.size === 0) return;
-    this.#lists.get(name.slice(0, name.indexOf("/")))?.get(partition)?.changed(name);
+    this.#lists
+      .get(name.slice(0, name.indexOf("/")))
+      ?.get(partition)
+      ?.changed(name);
   }
 
   /** Lists the keys in those of the partitions that this node leads, and yields after each. */

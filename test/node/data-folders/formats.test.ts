@@ -104,7 +104,9 @@ describe("the samples", { concurrency: 8 }, () => {
         [sum, await long.read(0), await long.read(100)],
         [103, "message 0", "message 100"],
       );
-      assert.ok(nodes.some(({ parts }) => parts.feature(searchFeature)!.indexes.excerpts.foundCount > 0));
+      assert.ok(
+        nodes.some(({ parts }) => parts.feature(searchFeature)!.indexes.excerpts.foundCount > 0),
+      );
       assert.ok(nodes.some(({ parts }) => parts.foundation.disk!.cold!.branchCount > 0));
     });
   }

@@ -55,7 +55,9 @@ export function joined(query: FindQuery | TotalQuery, all: readonly Found[]): Fo
   const leftOut = all.map((found) => found.leftOut).reduce(addLeftOut, undefined);
   const found = { part: answer.result(), ...(leftOut && { leftOut }) };
   if (query.type === "find")
-    return query.count ? { ...found, count: all.reduce((sum, { count }) => sum + count!, 0) } : found;
+    return query.count
+      ? { ...found, count: all.reduce((sum, { count }) => sum + count!, 0) }
+      : found;
   const once = new TotalMerger();
   for (const { part, overall } of all) once.add(overall ?? (part as Subtotal[]));
   return { ...found, overall: once.sums.subtotals() };
