@@ -30,6 +30,8 @@ export function recordingLogger(
       if (message.includes("another cluster has taken over")) return;
       // A node that leaves while it is cut off is right to say where its state is.
       if (message.includes("What its nodes hold is saved aside")) return;
+      // A node that is cut off from the deployed code is right to say so, and asks again.
+      if (message.includes("its bundle is out of reach")) return;
       defects.push(`${node}: ${message} ${JSON.stringify(fields ?? {})}`.slice(0, 300));
     },
     child: () => logger,
