@@ -7,6 +7,7 @@ import { sliceMs } from "../../runtime/scheduler/time-slice.ts";
 import { logThrown } from "../../runtime/turns/turn-failures.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { ReadTag } from "../watch/tracking/requests.ts";
+import { Backlog } from "./ahead/backlog.ts";
 import type { Standby } from "./ahead/standby.ts";
 import type { Twin } from "./ahead/twin.ts";
 import type { Excerpts } from "./excerpts.ts";
@@ -64,6 +65,7 @@ export class FunctionIndex implements IndexCode {
   readonly rows: IndexRows;
   readonly tracked: TrackedSearches;
   readonly queue: IndexWork;
+  readonly backlog = new Backlog();
   /** How many steps the passes through whole partitions have taken, and how long. */
   readonly passed = { count: 0, ms: 0 };
   readonly #runtime: Runtime;
@@ -434,6 +436,7 @@ export class FunctionIndex implements IndexCode {
   #store({ side, partition }: PartitionIndex, key: string, computed: Computed): void {
     const { rows, hasFailureChanged } = this.rows.set(side, partition, key, computed);
     if (side !== "led") return;
+    this.backlog.doneCount += 1;
     this.tracked.touch(rows);
     if (!hasFailureChanged) return;
     // None of the key's values is known, so it concerns every watched search of its prefix.

@@ -22,6 +22,11 @@ export class IndexWork {
     return this.led.size + this.#followed.size === 0;
   }
 
+  /** The number of changed keys that the next search would wait for. */
+  get staleCount(): number {
+    return [...this.led].reduce((sum, index) => sum + index.staleCount, 0);
+  }
+
   /** Returns the partitions to work on next. Steady writes must not starve the followed ones. */
   next(): PartitionIndex[] {
     const led = nextOf(this.led);

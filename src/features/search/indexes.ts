@@ -21,6 +21,7 @@ import { Excerpts } from "./excerpts.ts";
 import { FunctionIndex, type IndexHost } from "./function-index.ts";
 import type { IndexBuild } from "./index-stats.ts";
 import type { IndexGap } from "./query/left-out.ts";
+import type { Side } from "./query/split-table.ts";
 
 /**
  * The pace of background indexing: how many keys are indexed at a time, and the pauses in between.
@@ -97,11 +98,15 @@ export class Indexes implements IndexHost {
 
   /** The unfinished builds. */
   get builds(): IndexBuild[] {
-    const incomplete = [...this.#releases.running].filter(([, index]) => !index.isComplete);
-    const running = incomplete.flatMap(([name, index]): IndexBuild[] => [
-      { function: name, purpose: "searches", share: meanOf(index.progress("led")) },
-      { function: name, purpose: "takeover", share: meanOf(index.progress("standby")) },
-    ]);
+    const running = [...this.#releases.running].flatMap(([name, index]): IndexBuild[] => {
+      const built = (side: Side): number => (index.isComplete ? 1 : meanOf(index.progress(side)));
+      const led = built("led");
+      const share = led < 1 ? led : index.backlog.shareWith(index.queue.staleCount);
+      return [
+        { function: name, purpose: "searches", share },
+        { function: name, purpose: "takeover", share: built("standby") },
+      ];
+    });
     const next = this.#releases.nextShares.map(([name, share]): IndexBuild => ({
       function: name,
       purpose: "deploy",
@@ -225,8 +230,10 @@ export class Indexes implements IndexHost {
     this.#isLookDue = true;
     this.#runtime.scheduler.after(lookMs, () => {
       this.#isLookDue = false;
-      for (const [name, { tracked }] of this.#releases.running)
+      for (const [name, { tracked, backlog, queue }] of this.#releases.running) {
         if (!tracked.isEmpty) this.noteSearch(name);
+        backlog.look(this.searched.has(name) ? queue.staleCount : 0);
+      }
       this.review();
       this.report.log();
     });

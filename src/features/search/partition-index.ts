@@ -91,6 +91,11 @@ export class PartitionIndex {
     return this.#pass !== undefined;
   }
 
+  /** The number of changed keys that wait to be indexed. */
+  get staleCount(): number {
+    return this.#stale.size;
+  }
+
   get isCurrent(): boolean {
     return !this.isPassing && this.#stale.size === 0;
   }

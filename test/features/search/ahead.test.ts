@@ -394,6 +394,17 @@ test("a key that has expired by a wrong clock is found again once the clock is s
   assert.deepEqual(counts, [keyCount - 1, keyCount]);
 });
 
+test("writes that outrun the index count as a build for which searches wait", async () => {
+  await using stage = await started(["a"]);
+  await stage.warm();
+  const purposes = () => stage.statuses()[0]!.indexBuilds?.map(({ purpose }) => purpose);
+  await stage.cluster.settled(Promise.all(numbers.map((n) => stage.set(n, n + 1))));
+  await stage.cluster.until("it is reported", () => purposes() !== undefined, 5_000);
+  assert.deepEqual(purposes(), ["searches"]);
+  await stage.check("own");
+  assert.equal(purposes(), undefined);
+});
+
 test("a long build is logged", async () => {
   await using stage = await started(["a"]);
   await stage.warm();
@@ -403,6 +414,8 @@ test("a long build is logged", async () => {
     stage.cluster
       .lines("info")
       .flatMap(({ message }) => (message.includes("index") ? [message] : [])),
-    ["builds the index of order for a deploy", "no longer builds the index of order for a deploy"],
+    ["builds", "no longer builds"].map(
+      (verb) => `${verb} the index of order for a deploy or rollback`,
+    ),
   );
 });

@@ -27,7 +27,7 @@ const measuredKeysMin = 1_000;
 const purposes = {
   searches: "for searches, which wait meanwhile",
   takeover: "for a takeover",
-  deploy: "for a deploy",
+  deploy: "for a deploy or rollback",
 } as const;
 
 interface Logged {
