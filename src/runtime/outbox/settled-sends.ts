@@ -87,6 +87,15 @@ export class SettledSends {
    * deduplicating them. Notices are sent in batches.
    */
   note(target: EntityName, ended: EndedCalls): void {
+    const senders = this.#add(target, ended);
+    if (senders.size < this.#atOnce) return;
+    this.#waiting.delete(target);
+    this.#makeDue(target, senders);
+    this.#telling.run();
+  }
+
+  /** Lets a notice wait, and returns all that wait for its target. */
+  #add(target: EntityName, ended: EndedCalls): Senders {
     let senders = this.#waiting.get(target);
     if (senders === undefined) this.#waiting.set(target, (senders = new Map<string, Ended>()));
     const before = senders.get(ended.caller);
@@ -97,12 +106,8 @@ export class SettledSends {
       before.below = Math.max(before.below, ended.below);
       before.until = Math.max(before.until, ended.until);
     }
-    if (senders.size >= this.#atOnce) {
-      this.#waiting.delete(target);
-      this.#makeDue(target, senders);
-      this.#telling.run();
-    }
     this.#arm();
+    return senders;
   }
 
   /** Whether notices are being sent, or are about to be. */
@@ -154,8 +159,9 @@ export class SettledSends {
       }
     } catch (error) {
       logger.debug("could not tell a target which sends are over", { target, error });
+      // Even a full batch waits now. On a node that has stopped, it would fail again at once, for ever.
       if (this.#options.isSure === true && !isFinal(error as LatticeError))
-        for (const one of ended) this.note(target, one);
+        for (const one of ended) this.#add(target, one);
     } finally {
       this.#underWayCount -= 1;
     }
