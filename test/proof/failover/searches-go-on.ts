@@ -35,8 +35,8 @@ async function run(shop: Shop) {
     await untilHealthy(shop);
     const { call, search } = await load.takeLongest();
     say(`${name}: the longest call took ${call.toFixed(0)} ms, a search ${search.toFixed(0)} ms`);
-    if (!smoke)
-      figures.push(atMost(`${name}: longest search`, search, 2 * call + target.slackMs, "ms"));
+    const mostMs = Math.round(2 * call + target.slackMs);
+    if (!smoke) figures.push(atMost(`${name}: longest search`, search, mostMs, "ms"));
   }
   const { failed, wrong, payments } = await load.end();
   figures.push(none("failed calls and searches", failed), none("wrong answers", wrong));
