@@ -23,6 +23,8 @@ export interface FailedView {
   readonly next?: string | undefined;
   /** What was dropped for lack of room: calls in the whole cluster, tasks in the matching keys. */
   readonly dropped: { readonly calls: number; readonly tasks: number };
+  /** How many older refusals the keys of the whole cluster have dropped. It is absent if there are none. */
+  readonly evictedRefusalCount?: number;
   readonly missingPartitions: number;
   readonly notReported: readonly string[];
   /** The sinks of which some keys could not be read. */
@@ -116,6 +118,7 @@ export function failedNotes(view: FailedView): readonly string[] {
       `No longer defined: ${removedFunctions.join(", ")}. A removed sink's messages are listed once you define it again.`,
     dropped.calls > 0 &&
       `Not kept: ${counted(dropped.calls, "failed call")} in the cluster, for lack of room. Discarding all calls acknowledges the loss.`,
+    view.evictedRefusalCount !== undefined && evictedNote(view.evictedRefusalCount),
     dropped.tasks > 0 && `Not kept: ${counted(dropped.tasks, "failed task")}, for lack of room.`,
     view.items.some(({ kind, code }) => kind !== "task" && code === "handler_error") &&
       "latticework failures shows what the handlers threw most recently.",
@@ -123,4 +126,8 @@ export function failedNotes(view: FailedView): readonly string[] {
       "A key's messages are retried or discarded together. latticework tail KEY shows why they were rejected.",
   ];
   return [...notes.filter((note) => note !== false), ...gapNotes(view)];
+}
+
+export function evictedNote(count: number): string {
+  return `Not kept: ${counted(count, "older refusal")} so far, since a key keeps only its latest 128.`;
 }

@@ -64,6 +64,8 @@ export interface Overview extends Percentiles {
    * the cluster unhealthy unless some are dropped.
    */
   readonly refusedSendCount: number;
+  /** How many older refusals their keys have dropped. It is absent if there are none. */
+  readonly evictedRefusalCount?: number;
   /** The number of tasks that wait for missing code. Nodes before 0.3.0 do not report it. */
   readonly stuckTaskCount?: number;
   /** The counts of tasks by kind, absent if there are none. Failed ones do not affect `healthy`. */

@@ -2,6 +2,7 @@
 import type { Feature } from "../../runtime/feature.ts";
 import { timersFeature } from "../timers/feature.ts";
 import { ExpirySweep } from "./expiry-sweep.ts";
+import { failedExpiry } from "./failed-expiry.ts";
 import { expiryInTurns, timerCountOf, timersOf } from "./expiry-turns.ts";
 
 export const expiryFeature: Feature = (runtime) => {
@@ -12,6 +13,7 @@ export const expiryFeature: Feature = (runtime) => {
   const sweep = new ExpirySweep(runtime);
   return {
     ...expiryInTurns(runtime),
+    ...failedExpiry(runtime),
     onCommit: (partition, entity, cause) => {
       if (entity.expireAt !== undefined && cause !== "fork")
         sweep.note(partition, entity.name, entity);

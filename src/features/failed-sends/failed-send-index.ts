@@ -17,6 +17,7 @@ export class FailedSendIndex {
   readonly #partitions = new Map<PartitionId, Map<EntityName, Entry>>();
   #count = 0;
   #lostCount = 0;
+  #evictedCount = 0;
 
   /** The total number of refused sends. */
   get count(): number {
@@ -26,6 +27,11 @@ export class FailedSendIndex {
   /** The number of sends that were dropped for lack of room, and are not acknowledged. */
   get lostCount(): number {
     return this.#lostCount;
+  }
+
+  /** The number of older sends, which need no operator, that the keys with refusals have dropped so far. */
+  get evictedCount(): number {
+    return this.#evictedCount;
   }
 
   *senders(): Iterable<Entry> {
@@ -61,5 +67,6 @@ export class FailedSendIndex {
   #tally({ count, parked }: Entry, sign: 1 | -1): void {
     this.#count += sign * count;
     this.#lostCount += sign * parked.lostCount;
+    if (count > parked.sends.count) this.#evictedCount += sign * parked.losses.acknowledged;
   }
 }

@@ -18,6 +18,7 @@ declare module "../../runtime/hooks.ts" {
   interface FeatureReports {
     refusedCount(): number;
     lostSendCount(): number;
+    evictedRefusalCount(): number;
   }
 }
 
@@ -39,7 +40,7 @@ export const failedSendsFeature = (runtime: Runtime) => {
     },
     // A packed key's failed sends must be in the index, so a new primary reads it at once.
     upkeepAt: (_, { hasFailedSends }) => (hasFailedSends ? -Infinity : Infinity),
-    reports: { refusedCount: () => index.count, lostSendCount: () => index.lostCount },
+    reports: { refusedCount: () => index.count, lostSendCount: () => index.lostCount, evictedRefusalCount: () => index.evictedCount },
     metrics: () => [
       {
         name: "refused_sends",
@@ -50,6 +51,11 @@ export const failedSendsFeature = (runtime: Runtime) => {
         name: "refused_sends_dropped",
         help: "Failed sends that were dropped for lack of room, until an operator acknowledges them.",
         value: index.lostCount,
+      },
+      {
+        name: "refused_sends_evicted",
+        help: "Sends refused with ctx.fail that newer refusals have displaced, while their keys list any.",
+        value: index.evictedCount,
       },
     ],
   } satisfies Hooks & { index: FailedSendIndex };

@@ -1,4 +1,5 @@
 /** Tells sends, events and timers apart, which are all kept as failed sends, and selects among them. */
+import { expireAgainOperation } from "../../definition/expiry.ts";
 import { entityName, type EntityName } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import type { FailedSend } from "../../state/envelope/failed-sends.ts";
@@ -30,7 +31,7 @@ export function kindOf(sender: EntityName, send: FailedSend): SendKind {
   // Only a timer's call to its own key is parked by the very commit that adds it.
   const isTimer =
     send.failedAt === send.hybridTime && sender === entityName(send.functionName, send.key);
-  return isTimer ? "timer" : kindOfOperation(send.operation);
+  return isTimer || send.operation === expireAgainOperation ? "timer" : kindOfOperation(send.operation);
 }
 
 function kindOfOperation(operation: string): SendKind {
@@ -40,6 +41,7 @@ function kindOfOperation(operation: string): SendKind {
 
 /** Returns the name of the handler that an operation runs, without the prefix of an event. */
 export function handlerOf(operation: string): string {
+  if (operation === expireAgainOperation) return "onExpire";
   const prefix = [onPrefix, heardPrefix].find((each) => operation.startsWith(each)) ?? "";
   return operation.slice(prefix.length);
 }

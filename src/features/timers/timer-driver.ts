@@ -7,6 +7,8 @@ import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import { TimerDelivery, type TimerTask } from "./timer-delivery.ts";
 import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
+import { encodeValue } from "../../codec/value-bytes.ts";
+import { expireAgainOperation, expireOperation } from "../../definition/expiry.ts";
 import { majority } from "../../model/acks.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntitySummary } from "../../model/entity-summary.ts";
@@ -213,7 +215,12 @@ export class TimerDriver {
   ): void {
     const { clusterNow, registry } = this.#runtime;
     if (!draft.take(timer, clusterNow())) return;
-    if (accident === undefined || !isOneOff(timer)) return;
+    if (accident === undefined) return;
+    if (timer.operation === expireOperation) {
+      const input = encodeValue(timer.at).slice();
+      return parkCall(draft, { functionName, key, operation: expireAgainOperation, input }, accident);
+    }
+    if (timer.every !== undefined || isInternalName(timer.operation)) return;
     const { operation, input, principal } = timer;
     const call = { functionName, key, operation, input, principal };
     const neverRan =
@@ -228,9 +235,4 @@ export class TimerDriver {
     if (registry.hasOperation(functionName, timer.operation)) return false;
     return clusterNow() < timer.at + missingHandlerMs;
   }
-}
-
-/** Whether `ctx.schedule` set the timer to fire once. */
-function isOneOff({ every, lease, operation }: EntityTimer): boolean {
-  return every === undefined && lease === undefined && !isInternalName(operation);
 }

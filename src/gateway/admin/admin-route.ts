@@ -46,6 +46,7 @@ import { LatticeError } from "../../model/error.ts";
 import { isGranted, type Permission } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { reportOf } from "../../node/reports/reports.ts";
+import { Visibility } from "../../node/reports/visibility.ts";
 import type { NodeStats } from "../../node/stats.ts";
 import { finishUpgrade } from "../../runtime/cluster/finish-upgrade.ts";
 import { intervene } from "../../runtime/calls/interventions.ts";
@@ -88,12 +89,14 @@ type Answer = HttpAnswer | Promise<HttpAnswer>;
 type Page = (node: LatticeNode, request: AdmittedRequest, words: readonly string[]) => Answer;
 
 const questions: Readonly<Record<string, Page>> = {
-  status: (node) => json(node.status()),
+  status: (node, { principal }) =>
+    json(new Visibility(principal, node.registry).status(node.status())),
   functions: (node) => json(node.functions()),
   fields: (node, _, [name = ""]) => json(fieldTypesOf(node.registry.find(name))),
   stats: (node, request) => json(statsFor(node, request)),
   where: (node, _, [functionName = "", ...key]) => json(node.where(functionName, key.join("/"))),
-  events: (node) => eventLines(node.events(), node.parts.foundation.platform.timers),
+  events: (node, { principal }) =>
+    eventLines(node.events(), new Visibility(principal, node.registry), node.parts.foundation.platform.timers),
   export: (node, request, [partition = ""]) => exportPartition(node, request, partition),
   past: async (node, request) => json(await pastOf(node, request)),
   "last-change": async (node, request) => json(await lastChangeOf(node, request)),

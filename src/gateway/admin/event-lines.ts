@@ -1,14 +1,15 @@
 /** The events of a node as server-sent events, one JSON object each. */
+import type { Visibility } from "../../node/reports/visibility.ts";
 import type { NodeEvent } from "../../runtime/diagnostics/node-event.ts";
 import type { Timers } from "../../platform/platform.ts";
 import type { HttpAnswer } from "../../transport/http.ts";
 import { keepAlive, keepAliveMs, streamHeaders } from "../event-stream.ts";
 
-export function eventLines(events: AsyncIterableIterator<NodeEvent>, timers: Timers): HttpAnswer {
+export function eventLines(events: AsyncIterableIterator<NodeEvent>, visibility: Visibility, timers: Timers): HttpAnswer {
   return {
     status: 200,
     headers: streamHeaders,
-    body: { [Symbol.asyncIterator]: () => new EventLines(events, timers) },
+    body: { [Symbol.asyncIterator]: () => new EventLines(events, visibility, timers) },
   };
 }
 
@@ -18,12 +19,14 @@ export function eventLines(events: AsyncIterableIterator<NodeEvent>, timers: Tim
  */
 class EventLines implements AsyncIterator<string> {
   readonly #events: AsyncIterableIterator<NodeEvent>;
+  readonly #visibility: Visibility;
   readonly #timers: Timers;
   #next: Promise<IteratorResult<NodeEvent>> | undefined;
   #hasBegun = false;
 
-  constructor(events: AsyncIterableIterator<NodeEvent>, timers: Timers) {
+  constructor(events: AsyncIterableIterator<NodeEvent>, visibility: Visibility, timers: Timers) {
     this.#events = events;
+    this.#visibility = visibility;
     this.#timers = timers;
   }
 
@@ -38,7 +41,7 @@ class EventLines implements AsyncIterator<string> {
     if (event === undefined) return { value: keepAlive, done: false };
     this.#next = undefined;
     if (event.done === true) return { value: undefined, done: true };
-    return { value: `data: ${JSON.stringify(event.value)}\n\n`, done: false };
+    return { value: `data: ${JSON.stringify(this.#visibility.event(event.value))}\n\n`, done: false };
   }
 
   async return(): Promise<IteratorResult<string>> {

@@ -3,6 +3,7 @@
  */
 import type { Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
+import { Visibility } from "../../node/reports/visibility.ts";
 import { refusalText } from "../../views/failure-rows.ts";
 import { quarantineRemarks } from "../../views/quarantine-text.ts";
 import { failedTaskRemarks, uncountedNotes } from "../../views/task-rows.ts";
@@ -63,7 +64,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     bucketNowOf(node),
     survey(node, "misfits"),
   ]);
-  const troubles = troublesOf(members, health).map((trouble) => ({ isGood: false, ...trouble }));
+  const troubles = troublesOf(members, health, new Visibility(principal, node.registry)).map((trouble) => ({ isGood: false, ...trouble }));
   const well = { isGood: true, what: "all nodes answer, and every key has its copies" };
   const statuses = [...health.values()].map(({ status }) => status);
   const slow = slowReadRemarks(statuses);

@@ -13,7 +13,7 @@ import {
 import { withoutLabel } from "../../views/failure-rows.ts";
 import { sum } from "../../views/sum.ts";
 import { stores, type FailedQuery } from "./failed-query.ts";
-import { gatherRefused, lostSendCountOf } from "./refused.ts";
+import { evictedRefusalCountOf, gatherRefused, lostSendCountOf } from "./refused.ts";
 import { setAsideOf, sinksIn } from "./set-aside.ts";
 import { survey } from "./survey.ts";
 import { cursorOf } from "./task-query.ts";
@@ -45,8 +45,9 @@ const nothing: Part = {
 /** Returns one page. @throws LatticeError for an unknown function, handler or task */
 export async function failedOf(node: LatticeNode, query: FailedQuery): Promise<FailedView> {
   const { limit, after } = query;
-  const [removedFunctions, ...parts] = await Promise.all([
+  const [removedFunctions, evictedRefusalCount, ...parts] = await Promise.all([
     removedFunctionsOf(node, query),
+    query.calls === undefined ? 0 : evictedRefusalCountOf(node),
     callsOf(node, query),
     tasksOf(node, query),
     messagesOf(node, query),
@@ -67,6 +68,7 @@ export async function failedOf(node: LatticeNode, query: FailedQuery): Promise<F
     items: entries.slice(0, limit).map(({ item }) => item),
     next: last && String(new URLSearchParams({ [last.store]: last.cursor })),
     dropped: { calls: calls.droppedCount, tasks: tasks.droppedCount },
+    ...(evictedRefusalCount > 0 && { evictedRefusalCount }),
     missingPartitions: Math.max(calls.missingPartitions, tasks.missingPartitions),
     notReported: [...new Set([...calls.notReported, ...tasks.notReported])],
     unreadSinks: messages.unreadSinks,

@@ -1,6 +1,7 @@
 /** Builds the summary of the cluster's health and load. */
 import type { Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
+import { Visibility } from "../../node/reports/visibility.ts";
 import { quarantineRemarks } from "../../views/quarantine-text.ts";
 import { sum } from "../../views/sum.ts";
 import type { Overview, UndefinedFunctionView } from "../../views/views.ts";
@@ -13,7 +14,7 @@ import { buildRemarks } from "./index-builds.ts";
 import { nodeViewOf } from "./nodes.ts";
 import { percentilesOf } from "./percentiles.ts";
 import { quarantineOf } from "./quarantine.ts";
-import { lostSendsOf } from "./refused.ts";
+import { evictedRefusalCountOf, lostSendsOf } from "./refused.ts";
 import { membersOf, survey, type Survey } from "./survey.ts";
 import { taskFieldsOf } from "./tasks.ts";
 import { troublesOf } from "./troubles.ts";
@@ -26,6 +27,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     load,
     refused,
     lost,
+    evictedRefusalCount,
     full,
     quarantine,
     failingKeys,
@@ -38,6 +40,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     survey(node, "load"),
     survey(node, "refusedCount"),
     lostSendsOf(node),
+    evictedRefusalCountOf(node),
     fullOutboxesOf(node, principal),
     quarantineOf(node, principal),
     failingKeysOf(node, principal),
@@ -48,7 +51,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
   ]);
   const troubles = [
     ...quarantineRemarks(quarantine),
-    ...troublesOf(members, health),
+    ...troublesOf(members, health, new Visibility(principal, node.registry)),
     ...ofConnectors,
     ...lost,
     ...full,
@@ -71,6 +74,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     format: format.current,
     ...(upgrade.advice === undefined ? {} : { upgrade }),
     refusedSendCount: sum([...refused.values()], (count) => count),
+    ...(evictedRefusalCount > 0 && { evictedRefusalCount }),
     stuckTaskCount: sum([...health.values()], ({ status }) => status.stuckTasks?.withoutCode ?? 0),
     ...tasks,
     callsPerS: sum(functions, ({ callsPerS }) => callsPerS),

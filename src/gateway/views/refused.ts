@@ -112,6 +112,10 @@ export async function lostSendCountOf(node: LatticeNode): Promise<number> {
   return sum([...(await survey(node, "lostSendCount")).values()], (each) => each);
 }
 
+export async function evictedRefusalCountOf(node: LatticeNode): Promise<number> {
+  return sum([...(await survey(node, "evictedRefusalCount")).values()], (each) => each);
+}
+
 function textOf({ hybridTime, writer, number, sender }: SendPlace): string {
   return `${hybridTime}-${writer}-${number}-${sender}`;
 }

@@ -1,6 +1,7 @@
 /** Describes a cluster's problems in words, each with a remedy. */
 import { partitionsText } from "../../model/partitions-text.ts";
 import type { Report } from "../../node/reports/reports.ts";
+import type { Visibility } from "../../node/reports/visibility.ts";
 import type { NodeStatus } from "../../node/status.ts";
 import type { Remark } from "../../views/views.ts";
 import { printable } from "../../views/wording.ts";
@@ -18,13 +19,17 @@ const explainedFields = new Set(["disk", "code", "usage", "bucket"]);
 export function troublesOf(
   members: readonly MemberUpdate[],
   health: Survey<"health">,
+  visibility: Visibility,
 ): readonly Remark[] {
   const lost = members.filter(({ id }) => !health.has(id));
   const present = members.filter(({ id }) => health.has(id));
   const statuses = [...health.values()].map(({ status }) => status);
   return [
     ...lost.map(lossOf),
-    ...present.flatMap((member) => troublesOfNode(member, health.get(member.id)!)),
+    ...present.flatMap((member) => {
+      const report = health.get(member.id)!;
+      return troublesOfNode(member, { ...report, status: visibility.status(report.status) });
+    }),
     ...buildRemarks(statuses, "searches"),
     ...buildRemarks(statuses, "takeover"),
     ...codeTroublesOf(health),

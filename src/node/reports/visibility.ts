@@ -4,12 +4,14 @@
  * reading it another way. For example, `operate` allows exporting every key, so it shows all key
  * names and error messages.
  */
+import type { NodeEvent } from "../../runtime/diagnostics/node-event.ts";
 import type { Registry } from "../../runtime/registry/registry.ts";
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import { isGranted, type Permission, type Principal } from "../../model/principal.ts";
 import type { TaskErrorView } from "../../views/task-views.ts";
 import type { RefusedSendView, SendView } from "../../views/views.ts";
 import { printable } from "../../views/wording.ts";
+import type { NodeStatus } from "../status.ts";
 import { showsState } from "./sends.ts";
 
 export class Visibility {
@@ -56,7 +58,7 @@ export class Visibility {
     const { id, target, operation, input, at } = send;
     return {
       id,
-      target: this.seesName(target) ? target : splitEntityName(target).functionName,
+      target: this.#nameOf(target),
       operation,
       input: this.seesState(sender) ? input : undefined,
       at,
@@ -76,6 +78,39 @@ export class Visibility {
    */
   taskError(error: TaskErrorView | undefined): TaskErrorView | undefined {
     return error === undefined || this.mayOperate ? error : { code: error.code };
+  }
+
+  /** Returns a node's status without the keys that its problems name. */
+  status(status: NodeStatus): NodeStatus {
+    const stuck = status.stuckTransactions;
+    if (stuck === undefined || this.mayOperate) return status;
+    return { ...status, stuckTransactions: { ...stuck, problem: "transactions are stuck" } };
+  }
+
+  /** Returns a node event in which a hidden key is replaced by its function, and other hidden text by "". */
+  event(event: NodeEvent): NodeEvent {
+    if (this.mayOperate) return event;
+    const messageOf = (entity: EntityName, text: string): string =>
+      this.seesMessages(entity) ? text : "";
+    if (event.type === "defect") return { ...event, message: "" };
+    if (event.type === "outbox.failed") {
+      const { sender, target, message } = event;
+      const names = { sender: this.#nameOf(sender), target: this.#nameOf(target) };
+      return { ...event, ...names, message: messageOf(target, message) };
+    }
+    if (event.type === "timer.failed") {
+      const { entity, id, message } = event;
+      const texts = { id: this.seesState(entity) ? id : "", message: messageOf(entity, message) };
+      return { ...event, ...texts, entity: this.#nameOf(entity) };
+    }
+    if ("entity" in event) return { ...event, entity: this.#nameOf(event.entity) };
+    if ("entities" in event)
+      return { ...event, entities: event.entities.map((entity) => this.#nameOf(entity)) };
+    return event;
+  }
+
+  #nameOf(entity: EntityName): string {
+    return this.seesName(entity) ? entity : splitEntityName(entity).functionName;
   }
 
   #may(permission: Permission, entity: EntityName): boolean {

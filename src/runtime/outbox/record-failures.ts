@@ -1,6 +1,6 @@
 /**
  * Stores sends that failed permanently. A refusal with `ctx.fail` is an answer, and only the latest
- * are kept. Any other failure is an accident, which tends to hit every call until the code is fixed,
+ * are kept; the others are counted, but need no operator. Any other failure is an accident, which tends to hit every call until the code is fixed,
  * so those sends are parked in a much larger store. A send that was parked once is parked again
  * even if it is refused, so that redelivering a backlog cannot destroy it.
  */
@@ -19,7 +19,7 @@ function isRoutine({ entry, error }: Failure): boolean {
   return isDeliberate(error) && entry.wasParked !== true;
 }
 
-/** Takes failed sends out of delivery, and counts the parked ones that they push out. */
+/** Takes failed sends out of delivery, and counts those that they push out. */
 export function recordFailures(draft: Draft, failed: readonly Failure[]): void {
   if (failed.length === 0) return;
   const { pending } = draft.outbox;
@@ -31,6 +31,7 @@ export function recordFailures(draft: Draft, failed: readonly Failure[]): void {
   makeRoomFor(
     draft,
     accidents.map(({ entry }) => entry),
+    refusals.length,
   );
 }
 
@@ -40,10 +41,15 @@ export function parkCall(draft: Draft, call: SendRequest, error: LatticeError): 
   makeRoomFor(draft, [call]);
 }
 
-function makeRoomFor(draft: Draft, added: readonly SendRequest[]): void {
-  const { parked } = draft.outbox;
+function makeRoomFor(draft: Draft, added: readonly SendRequest[], refusalCount = 0): void {
+  const { parked, failures } = draft.outbox;
   const evicted = parked.evictedBy(added);
-  const lostCount = evicted.length;
   draft.confirmSent(evicted);
-  if (lostCount > 0) draft.noteLosses({ ...parked.losses, total: parked.losses.total + lostCount });
+  const routineCount = failures.countEvictedBy(refusalCount);
+  if (evicted.length + routineCount === 0) return;
+  const { total, acknowledged } = parked.losses;
+  draft.noteLosses({
+    total: total + evicted.length + routineCount,
+    acknowledged: acknowledged + routineCount,
+  });
 }

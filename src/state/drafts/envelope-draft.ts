@@ -17,13 +17,14 @@ import type { FailedSend } from "../envelope/failed-sends.ts";
 import {
   checkOutboxRoom,
   outboxBytesMax,
+  outboxRoom,
   sendBytes,
   sendsMax,
   sendsPerCommitMax,
   type OutboxFill,
-  type SendLoad,
 } from "../envelope/outbox.ts";
 import type { Losses, SendFailure } from "../envelope/parked-sends.ts";
+import { hasSpareRoom } from "../envelope/spare-room.ts";
 import { collectFields, type WholeEnvelope } from "../whole-state.ts";
 import type { Scope } from "./scope.ts";
 import { requestOf, type SendId, type SendRequest } from "../envelope/send.ts";
@@ -77,7 +78,7 @@ export class EnvelopeDraft {
     });
   }
 
-  send(request: SendRequest, room?: SendLoad): void {
+  send(request: SendRequest, room = outboxRoom): void {
     const bytes = this.#sendBytes + sendBytes(request);
     const { outbox } = this.#scope.entity;
     const waiting = { count: this.#placesTaken(request), bytes: outbox.bytes };
@@ -86,7 +87,10 @@ export class EnvelopeDraft {
       count: this.#placesTaken(request, before),
       bytes: before.bytes,
     };
-    checkOutboxRoom({ count: this.#sends + 1, bytes }, waiting, deliverable ?? waiting, room);
+    const sent = { count: this.#sends + 1, bytes };
+    checkOutboxRoom(sent, waiting, deliverable ?? waiting, room, () =>
+      hasSpareRoom(outbox, request, sent, room),
+    );
     this.#add(sendOperation(this.#sends, request));
     this.#sends += 1;
     this.#sendBytes = bytes;
@@ -158,7 +162,7 @@ export class EnvelopeDraft {
     for (const call of records) this.#add({ type: "record", call });
     if (entries.length + failed.length > 0) this.#add({ type: "outbox", entries, failed });
     for (const send of parked.sends) this.park(send, send);
-    if (parked.lostCount > 0) this.noteLosses(parked.losses);
+    if (parked.losses.total > 0) this.noteLosses(parked.losses);
     this.#adopted = apart;
   }
 

@@ -63,6 +63,14 @@ export class FailedSends {
     return this.kept.filter((send) => isSameSend(send, id));
   }
 
+  /** How many refusals that were not discarded are evicted if so many newer ones are added. */
+  countEvictedBy(addedCount: number): number {
+    const { kept, dropped } = this;
+    const all = [...kept, ...dropped].sort(compareSends);
+    const excess = Math.max(0, all.length + addedCount - failedSendsMax);
+    return excess - all.slice(0, excess).filter((send) => dropped.includes(send)).length;
+  }
+
   with(failed: FailedSend): FailedSends {
     return FailedSends.of([...this.kept, failed], this.dropped);
   }

@@ -259,6 +259,7 @@ export const relayRoom: SendLoad = { count: 16 * sendsMax, bytes: 10 * 1024 * 10
  * Checks that a turn's sends fit into the outbox.
  * @param deliverable the part of `waiting` that can leave before a retry. The rest was sent by the
  *   turn's own transaction, which would send it again.
+ * @param isSpared says whether a full outbox takes the latest send nonetheless (`spare-room.ts`)
  * @throws LatticeError `overloaded` if `sent` does not fit next to the waiting calls, `too_large`
  *   if it can never fit
  */
@@ -267,6 +268,7 @@ export function checkOutboxRoom(
   waiting: SendLoad,
   deliverable: SendLoad,
   room = outboxRoom,
+  isSpared?: () => boolean,
 ): void {
   if (sent.count > sendsPerCommitMax || sent.bytes > outboxBytesMax) {
     const most = `${sendsPerCommitMax} calls of ${outboxBytesMax} bytes together`;
@@ -282,6 +284,7 @@ export function checkOutboxRoom(
     const problem = `in one transaction, a key can send ${most}: ${advice}`;
     throw new DataError("too_large", "ctx.send", problem);
   }
+  if (isSpared?.() === true) return;
   const limit = isTooMany ? `${room.count} calls` : `${room.bytes} bytes`;
   const message = `the outbox is full: it would exceed its limit of ${limit}; send less per turn, or wait until its targets can be reached`;
   throw new LatticeError("overloaded", message, { retryAfterMs: 1_000 });

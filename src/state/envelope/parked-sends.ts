@@ -26,7 +26,7 @@ export type ParkedSend = FailedSend & SendFailure;
 /** Counts the failed sends that were dropped for lack of room. Both numbers merge by maximum. */
 export interface Losses {
   readonly total: number;
-  /** The total when an operator last acknowledged the losses. */
+  /** Those that need no operator: deliberate refusals, and all up to the last acknowledgment. */
   readonly acknowledged: number;
 }
 

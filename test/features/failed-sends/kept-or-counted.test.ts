@@ -1,0 +1,131 @@
+/** Failed work is kept or counted, never neither. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { crdt, defineFunction } from "../../../src/entry/main.ts";
+import { failedQueryOf } from "../../../src/gateway/views/failed-query.ts";
+import { failedOf } from "../../../src/gateway/views/failed.ts";
+import { overviewOf } from "../../../src/gateway/views/overview.ts";
+import { anybody } from "../../../src/runtime/clients/access.ts";
+import { failedNotes } from "../../../src/views/failed-work.ts";
+import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
+
+async function open() {
+  const code = { isBroken: true };
+  const show = defineFunction({
+    state: { taken: crdt.counter() },
+    handlers: {
+      add: (ctx, seats: number) => ctx.state.taken.add(seats),
+      refuse: (ctx) => ctx.fail("failed_precondition", "closed"),
+    },
+    queries: { taken: (ctx) => ctx.state.taken.value },
+  });
+  const check = (): void => assert.ok(!code.isBroken, "a bug");
+  const hold = defineFunction({
+    state: { seats: crdt.counter() },
+    handlers: {
+      take(ctx, seats: number) {
+        ctx.state.seats.add(seats);
+        ctx.send(show, "tonight").add(seats);
+        ctx.expireIn(5_000);
+      },
+      watch: (ctx): void => void ctx.whileConnected("leave"),
+      leave(ctx) {
+        check();
+        ctx.send(show, "tonight").add(100);
+      },
+      ask(ctx, count: number) {
+        for (let at = 0; at < count; at++) ctx.send(show, `s${at}`).refuse();
+      },
+    },
+    queries: { seats: (ctx) => ctx.state.seats.value },
+    onExpire(ctx) {
+      check();
+      ctx.send(show, "tonight").add(-ctx.state.seats.value);
+    },
+  });
+  const cluster = new VirtualCluster();
+  const functions = { show, hold };
+  await cluster.form(["a", "b", "c"], {
+    functions,
+    partitionCount: 4,
+    buggify: { lapsedKeptMs: 10_000 },
+  });
+  const node = () => [...cluster.nodes.values()][0]!.node;
+  const all = () => [...cluster.nodes.values()].flatMap((each) => each.node.failedSends());
+  const request = { path: ["failed"], query: "", principal: anybody } as never;
+  return {
+    cluster,
+    code,
+    node,
+    hold: (key: string) => node().get<typeof hold>("hold", key),
+    taken: () => cluster.settled(node().get<typeof show>("show", "tonight").taken()),
+    list: () => cluster.settled(failedOf(node(), failedQueryOf(node(), request, []))),
+    async resolveAll(how: "redeliver" | "discardFailed") {
+      await cluster.settled(Promise.all(all().map(({ sender, id }) => node()[how](sender, id))));
+      await cluster.sleep(2_000);
+    },
+    [Symbol.asyncDispose]: () => cluster.end(),
+  };
+}
+
+test("a failed onExpire keeps its state until a retry has run on it, once", async () => {
+  await using stage = await open();
+  const { cluster, hold, list, taken } = stage;
+  await cluster.settled(hold("ann").take(2));
+  await cluster.sleep(60_000);
+  await stage.resolveAll("redeliver");
+  const { items } = await list();
+  assert.deepEqual(
+    items.map(({ kind, key, name }) => [kind, key, name]),
+    [["timer", "hold/ann", "onExpire"]],
+  );
+  stage.code.isBroken = false;
+  await stage.resolveAll("redeliver");
+  assert.deepEqual([await taken(), (await list()).count], [0, 0]);
+  assert.equal(await cluster.settled(hold("ann").seats()), 0);
+  await cluster.sleep(60_000);
+  assert.equal(await taken(), 0);
+});
+
+test("a retry of onExpire does not run on a later state of its key", async () => {
+  await using stage = await open();
+  const { cluster, hold, list, taken } = stage;
+  await cluster.settled(hold("ann").take(2));
+  await cluster.sleep(7_000);
+  stage.code.isBroken = false;
+  await cluster.settled(hold("ann").take(30));
+  await stage.resolveAll("redeliver");
+  assert.equal(await taken(), 32);
+  assert.match((await list()).items[0]!.message!, /written or deleted since it expired/);
+});
+
+test("a failed whileConnected can be retried", async () => {
+  await using stage = await open();
+  const { cluster } = stage;
+  const client = await cluster.client("user", ["a"]);
+  await cluster.settled((client.get("hold", "ann") as never as { watch(): Promise<void> }).watch());
+  await cluster.settled(client.close());
+  await cluster.sleep(15_000);
+  stage.code.isBroken = false;
+  await stage.resolveAll("redeliver");
+  assert.equal(await stage.taken(), 100);
+});
+
+test("dropped refusals are counted, also after a crash, and leave the cluster healthy", async () => {
+  await using stage = await open();
+  const { cluster, hold, list } = stage;
+  for (const count of [100, 200]) await cluster.settled(hold("june").ask(count));
+  await cluster.sleep(3_000);
+  const overview = () => cluster.settled(overviewOf(stage.node(), anybody));
+  const { healthy, refusedSendCount, evictedRefusalCount } = await overview();
+  assert.deepEqual([healthy, refusedSendCount, evictedRefusalCount], [true, 128, 172]);
+  const [host] = [...cluster.nodes].find(([, { node }]) => node.failedSends().length > 0)!;
+  cluster.crash(host);
+  await cluster.sleep(10_000);
+  assert.match(failedNotes(await list()).join("\n"), /Not kept: 172 older refusals/);
+  await stage.resolveAll("discardFailed");
+  assert.equal((await overview()).evictedRefusalCount, undefined);
+  await cluster.settled(hold("june").ask(128));
+  await cluster.sleep(3_000);
+  assert.equal((await overview()).evictedRefusalCount, 172);
+});
