@@ -15,6 +15,7 @@ import { copyOut, keysOf, writeToStandardOutput } from "./copy-out.ts";
 import { PartFile } from "./part-file.ts";
 import { nameIn, type Wanted } from "./read-cluster.ts";
 import { tellLeftOut, UnfinishedKeys } from "./unfinished-keys.ts";
+import { markExport } from "./whole-export.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
   const { options, words } = invocation;
@@ -66,6 +67,7 @@ async function exportToFile(
     await file.finish();
     const { size } = file;
     const { leftOut } = wanted.unfinished;
+    await markExport(path, wanted.functions.length === 0 && leftOut.unfinished === undefined);
     const done = isResumed ? "added to" : "in";
     terminal.result(
       { file: path, keys, bytes: size, ...leftOut },

@@ -12,6 +12,7 @@ export interface ImportFlags extends Partial<CsvFlags> {
   readonly timers?: boolean;
   readonly fromVersion?: readonly string[];
   readonly replace?: string | true;
+  readonly prune?: boolean;
   readonly yes?: boolean;
 }
 
@@ -57,6 +58,7 @@ export function wordsOf(flags: ImportFlags): readonly string[] {
     "fromVersion",
     "rejects",
     "strict",
+    "prune",
     "yes",
     "replace",
   ] as const;

@@ -4,6 +4,7 @@ import type { Terminal } from "../terminal.ts";
 import { UsageError } from "../usage-error.ts";
 import { keysOf } from "./copy-out.ts";
 import type { ImportFlags } from "./import-flags.ts";
+import type { Pruned } from "./prune.ts";
 import { Causes, Refusals } from "./refusals.ts";
 import { RepeatedKeys } from "./repeated-keys.ts";
 import type { Line, LineWriter, Problem } from "./write-lines.ts";
@@ -13,6 +14,7 @@ const takenAdvice =
 
 export class ImportReport {
   sentCount = 0;
+  pruned: Pruned | undefined;
   readonly #flags: ImportFlags;
   readonly #refusals = new Refusals();
   readonly #warnings = new Causes();
@@ -32,7 +34,7 @@ export class ImportReport {
   }
 
   get hasFailures(): boolean {
-    return this.#refusals.failedCount > 0;
+    return this.#refusals.failedCount + (this.pruned?.notDeleted ?? 0) > 0;
   }
 
   readonly admits = (line: Line): boolean => {
@@ -65,10 +67,13 @@ export class ImportReport {
     const { dryRun = false } = this.#flags;
     const later = laterCount + this.#skippedCount;
     const warnings = this.#warnings.count > 0 ? this.#warnings.all : undefined;
+    const { pruned } = this;
+    const would = dryRun ? "would be " : "";
+    const deleted = pruned ? `, ${pruned.deleted.toLocaleString("en-US")} ${would}deleted` : "";
     terminal.result(
-      { written, same, later, failed, problems, dryRun, warnings },
+      { written, same, later, failed, problems, dryRun, warnings, ...pruned },
       () =>
-        `${keysOf(written)} ${dryRun ? "would be " : ""}written, ${same.toLocaleString("en-US")} already up to date`,
+        `${keysOf(written)} ${would}written, ${same.toLocaleString("en-US")} already up to date${deleted}`,
     );
     if (this.sentCount + failed === 0)
       terminal.comment(`${terminal.paint("yellow", "●")} the file has no keys`);

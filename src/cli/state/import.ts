@@ -17,6 +17,7 @@ import { copyIn } from "./copy-in.ts";
 import { openCsv, type CsvFile } from "./csv/csv-file.ts";
 import { importFlagsOf, wordsOf, type ImportFlags } from "./import-flags.ts";
 import { ImportReport } from "./import-report.ts";
+import { prune } from "./prune.ts";
 import type { Answer } from "./write-lines.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
@@ -29,6 +30,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   const flags = await withReplaceTime(given, cluster, terminal);
   const page = pageOf(flags, versions);
   const report = new ImportReport(flags, csv?.header.text);
+  if (flags.prune === true) report.pruned = await prune(flags, cluster, terminal);
   if (!dryRun && (await cluster.isEmpty())) await beginGeneration(cluster);
   const { admits, refused, warned } = report;
   const copying = { path, terminal, cluster, page, batches: csv?.batches, admits, refused, warned };

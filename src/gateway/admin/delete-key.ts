@@ -1,7 +1,6 @@
 /**
- * Deletes a key whose function has been removed, and which therefore has no handler that could
- * delete it. The key is overwritten by importing an empty state, which primaries of every version
- * support.
+ * Deletes a key without a handler, because its function has been removed or an export lacks it. The key
+ * is overwritten by importing an empty state, which primaries of every version support.
  */
 import { isRecord } from "../../definition/checks/options.ts";
 import { adoptOperation, type AdoptInput } from "../../features/backup/adopt-operation.ts";
@@ -9,6 +8,7 @@ import { checkRemoved } from "../../features/jobs/step.ts";
 import { LatticeError } from "../../model/error.ts";
 import { entityName } from "../../model/ids.ts";
 import { checkFunctionName, checkKey } from "../../model/names.ts";
+import { hybridTicksPerMs } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import type { Adoption } from "../../state/whole-state.ts";
@@ -16,7 +16,7 @@ import type { AdmittedRequest } from "../authorization.ts";
 import { demandForKey } from "./deploy-route.ts";
 
 /**
- * Deletes one key of a function that is no longer defined.
+ * Deletes one key that has not changed since `replaceBefore`, or without that, one of a function that is no longer defined.
  * @param line `{"function":"cart","key":"alice"}`
  * @throws LatticeError `invalid_argument`; `failed_precondition` while a node defines the function;
  *   other errors are worth a retry
@@ -25,16 +25,16 @@ export async function deleteKey(
   node: LatticeNode,
   request: AdmittedRequest,
   line: string,
-  { isDryRun }: { readonly isDryRun: boolean },
+  { isDryRun, replaceBefore }: { readonly isDryRun: boolean; readonly replaceBefore: number },
 ): Promise<Adoption> {
   const { functionName, key } = targetOf(line);
   const { parts } = node;
   demandForKey(node, request, functionName);
-  checkRemoved(parts, functionName);
+  if (replaceBefore === 0) checkRemoved(parts, functionName);
   const state = { fields: {}, changedAt: 0 };
   const input: AdoptInput = {
     state,
-    before: Number.MAX_SAFE_INTEGER,
+    before: replaceBefore === 0 ? Number.MAX_SAFE_INTEGER : replaceBefore * hybridTicksPerMs,
     isOneOfMany: false,
     isDryRun,
   };

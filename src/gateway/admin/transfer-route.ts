@@ -14,7 +14,8 @@
  *          &dry-run                   reports the outcome without writing
  *          &from-version=cart=2       the version of lines that have none; may be given again
  *          &no-timers                 leaves out timers and expiry
- *          &delete                    deletes these keys instead, if no node defines their function
+ *          &delete                    deletes these keys instead, if no node defines their function,
+ *                                     or else as far as `replace-before` allows
  */
 import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
